@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { skipUnless } from '../../proto/testing/requirements.ts';
 import { FastGunzip } from './fast-gunzip.ts';
 
-const isMissing = FastGunzip.open() === undefined;
+const isMissing = skipUnless(FastGunzip.open(), 'libisal2 is not installed');
 
 /** Feeds small pieces and gives small buffers, so that every kind of boundary is met. */
 function unpack(data: Buffer): Buffer {

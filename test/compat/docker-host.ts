@@ -1,20 +1,17 @@
 import { mkdtemp, rm } from 'node:fs/promises';
-import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { delimiter, join } from 'node:path';
+import { join } from 'node:path';
 import * as lab from '../../deploy/lab/index.ts';
 import type { RunResult } from '../../deploy/lab/index.ts';
 import { runResult } from '../../deploy/lab/run.ts';
 import { makeImage } from '../../deploy/stacks/make-image.ts';
+import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
 
 /** Catches hangs only: no command here should take a tenth of it. */
 const patienceMs = 60_000;
 
-/** Why the tests that need Docker's command line are left out; false when it is there. */
-export const noClient =
-  (process.env['PATH'] ?? '').split(delimiter).some((folder) => existsSync(join(folder, 'docker'))) === false
-    ? "skipped: there is no docker command on this machine; install Debian's docker.io or docker-cli"
-    : false;
+/** The `skip` option of tests that need the docker CLI. */
+export const noClient = skipUnless(findProgram('docker'), 'the docker CLI is not installed; run test/install-programs');
 
 /** Hosts with an agent each and a registry, `registry:5000`, for Docker's command line. */
 export interface DockerHosts {

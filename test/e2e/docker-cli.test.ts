@@ -1,18 +1,14 @@
 import assert from 'node:assert/strict';
-import { existsSync } from 'node:fs';
 import { after, before, describe, it } from 'node:test';
 import { execResult } from '../../deploy/lab/index.ts';
+import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
 import { closeCluster, converged, eventually, listTasks, openCluster, patienceMs, withFile } from './cluster.ts';
 import type { Cluster } from './cluster.ts';
 
 /** Docker's own command line against a manager: whoever ran a swarm goes on as before. */
 
-const program = (process.env['PATH'] ?? '')
-  .split(':')
-  .map((folder) => `${folder}/docker`)
-  .find((path) => existsSync(path));
-const reason =
-  program === undefined ? "there is no docker command on this machine: install Debian's docker-cli" : false;
+const program = findProgram('docker');
+const reason = skipUnless(program, 'the docker CLI is not installed; run test/install-programs');
 
 let cluster: Cluster;
 

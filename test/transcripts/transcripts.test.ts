@@ -2,10 +2,16 @@ import assert from 'node:assert/strict';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { skipUnless } from '../../proto/testing/requirements.ts';
 import { checkTranscript } from './session.ts';
 
-/** Recorded from the reference implementation; kept beside the checkout, so it is not there everywhere. */
-const recorded = join(import.meta.dirname, '../../../shared/raft-transcripts');
+/** Test data of etcd-io/raft (Apache-2.0). It is not part of this repository. */
+const recorded =
+  process.env['TALLSHIP_RAFT_TRANSCRIPTS'] ?? join(import.meta.dirname, '../../../shared/raft-transcripts');
+const skip = skipUnless(
+  existsSync(recorded),
+  'the transcripts of etcd-io/raft were not found; set TALLSHIP_RAFT_TRANSCRIPTS to their directory',
+);
 
 function checkAll(directory: string): void {
   const names = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((name) => name.endsWith('.txt'));
@@ -17,9 +23,7 @@ function checkAll(directory: string): void {
 
 describe('transcripts of this project', () => checkAll(join(import.meta.dirname, 'own')));
 
-describe('transcripts of the reference', { skip: !existsSync(recorded) }, () => {
-  if (existsSync(recorded)) checkAll(recorded);
-});
+describe('transcripts of the reference', { skip }, () => checkAll(recorded));
 
 describe('the comparison', () => {
   const transcript = (output: string): string => `committed cfg=(1) idx=(12)\n----\n${output}\n`;

@@ -1,0 +1,21 @@
+import { existsSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
+
+/** Where `test/install-programs` puts the programs that Debian does not package. */
+const testPrograms = '/var/cache/tallship-test/bin';
+
+/** The absolute path of a program that a test needs, or undefined when it is not installed. */
+export function findProgram(name: string): string | undefined {
+  const directories = [testPrograms, ...(process.env['PATH'] ?? '').split(delimiter)];
+  return directories.map((directory) => join(directory, name)).find((path) => existsSync(path));
+}
+
+/**
+ * The value for a test's `skip` option: false when the requirement is met, otherwise the reason, which `test/run` reports.
+ * Throws under CI, where a skipped test is a failure.
+ */
+export function skipUnless(requirement: unknown, reason: string): string | false {
+  if (requirement) return false;
+  if (process.env['CI']) throw new Error(`tests cannot be skipped under CI: ${reason}`);
+  return `SKIPPED: ${reason}`;
+}
