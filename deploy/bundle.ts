@@ -3,6 +3,7 @@
  * that cannot be bundled (protos, and koffi's machine code). `deploy/install` copies it to /usr/lib/tallship.
  */
 import { chmod, copyFile, cp, mkdir, realpath, rm } from 'node:fs/promises';
+import { isBuiltin } from 'node:module';
 import { join, resolve } from 'node:path';
 import { build, type Plugin } from 'esbuild';
 
@@ -43,6 +44,27 @@ function builtinModule(name: string): string {
   ].join('\n');
 }
 
+/**
+ * esbuild gives a dynamically imported CommonJS package only a default export, so `const { x } = await import('package')` works in the
+ * sources and is undefined in the bundle. This routes such imports through a module that re-exports every name Node would provide.
+ */
+const dynamicPackages: Plugin = {
+  name: 'dynamic-packages',
+  setup(hooks) {
+    hooks.onResolve({ filter: /^[^./]/ }, ({ path, kind, importer }) =>
+      kind === 'dynamic-import' && !isBuiltin(path) && !importer.includes('/node_modules/')
+        ? { path, namespace: 'package' }
+        : undefined,
+    );
+    hooks.onLoad({ filter: /./, namespace: 'package' }, async ({ path }) => {
+      // @peculiar/x509 refuses to load without this polyfill.
+      await import('reflect-metadata');
+      const names = Object.keys((await import(path)) as object).filter((name) => /^(?!__)[\w$]+$/.test(name));
+      return { contents: `export { ${names.join(', ')} } from ${JSON.stringify(path)};`, resolveDir: project };
+    });
+  },
+};
+
 await rm(target, { recursive: true, force: true });
 await build({
   absWorkingDir: project,
@@ -62,7 +84,7 @@ await build({
   lineLimit: 120,
   legalComments: 'none',
   external: ['koffi'],
-  plugins: [lazyBuiltins],
+  plugins: [lazyBuiltins, dynamicPackages],
   logLevel: 'warning',
   // Packages of the older module kind ask for `require` when they run.
   banner: {
