@@ -3,6 +3,7 @@ import { flushCompileCache } from 'node:module';
 import { parseArgs } from 'node:util';
 import { join } from 'node:path';
 import { createLog, version } from '../proto/base/index.ts';
+import { setProcessName } from '../proto/base/process-name.ts';
 import { openAgent } from './agent.ts';
 import { clusterRoutes } from './cluster-routes.ts';
 import { loadConfig, type AgentConfig } from './config.ts';
@@ -14,6 +15,8 @@ import { returnFreeMemory } from './host/index.ts';
 
 /** After images, builds and collected garbage much that is free stays in the C library's heaps; to look takes it a millisecond. */
 const returnMemoryPeriodMs = 60_000;
+
+setProcessName('tsagent');
 
 const { values } = parseArgs({
   options: { config: { type: 'string', default: '/etc/tallship/agent.yaml' }, version: { type: 'boolean' } },

@@ -1,6 +1,9 @@
 import process from 'node:process';
+import { setProcessName } from '../proto/base/process-name.ts';
 import { settingsOf } from './client/settings.ts';
 import type { Io } from './io.ts';
+
+setProcessName('tsctl');
 
 const interrupted = new AbortController();
 const giveUp = (): void => interrupted.abort();

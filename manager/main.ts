@@ -1,11 +1,13 @@
 import { flushCompileCache } from 'node:module';
 import { parseArgs } from 'node:util';
 import { createLog } from '../proto/base/index.ts';
+import { setProcessName } from '../proto/base/process-name.ts';
 import { readConfig } from './config.ts';
 import { startManager } from './manager.ts';
 
 /** `tsmanager --config FILE`: started by the agent of a manager node. Prints `ready` once the API answers. */
 
+setProcessName('tsmanager');
 const log = createLog({ component: 'manager' });
 
 function fail(error: unknown): never {
