@@ -12,17 +12,7 @@ import { hostPlatform } from './platform.ts';
 import { scratchFolder } from './session.ts';
 import type { Session } from './session.ts';
 import { cloneRepository, isRepository, isUrl } from './steps/remote.ts';
-import type { BuildImages, BuildRequest, RemoteFolder } from './types.ts';
-
-/** The files that a build may use. */
-export interface BuildContext {
-  readonly folder: string;
-  /** Lines of .dockerignore. */
-  readonly ignore: readonly string[];
-  readonly dockerfile: Source;
-  /** Sees to it that the files which these paths name are in the folder; everything for none. */
-  readonly bring: (paths: readonly string[]) => Promise<void>;
-}
+import type { BuildContext, BuildImages, BuildRequest, RemoteFolder } from './types.ts';
 
 /** `place.scratch`: folder of this build for what must be fetched or unpacked. */
 export async function openContext(images: BuildImages, request: BuildRequest, place: Place): Promise<BuildContext> {

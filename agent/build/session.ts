@@ -5,9 +5,8 @@ import { openFlags, openInside } from '../host/index.ts';
 import type { IdMap } from '../host/index.ts';
 import type { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { BuildCache } from './cache.ts';
-import type { BuildContext } from './context.ts';
 import type { StagePlan } from './dockerfile/stages.ts';
-import type { BuildImages, BuildProgress, BuildRequest, StepRunner } from './types.ts';
+import type { BuildContext, BuildImages, BuildProgress, BuildRequest, StepRunner } from './types.ts';
 
 /** What all steps of one build share. */
 export interface Session {

@@ -1,6 +1,7 @@
 import type { IdMap } from '../host/index.ts';
 import type { ContainerDefaults, ImageStore, Platform, Progress, RegistryAuth } from '../image/index.ts';
-import type { ContainerConfig } from '../runtime/index.ts';
+import type { ContainerConfig } from '../runtime/config.ts';
+import type { Source } from './dockerfile/source.ts';
 
 /** A path that a build step sees besides its root. */
 export type StepMount =
@@ -179,4 +180,14 @@ export interface Builder {
   pruneCache(
     options?: CachePruneOptions,
   ): Promise<{ readonly removed: readonly string[]; readonly bytesReclaimed: number }>;
+}
+
+/** The files that a build may use. */
+export interface BuildContext {
+  readonly folder: string;
+  /** Lines of .dockerignore. */
+  readonly ignore: readonly string[];
+  readonly dockerfile: Source;
+  /** Fetches the files at these paths into the directory; an empty list fetches all. */
+  readonly bring: (paths: readonly string[]) => Promise<void>;
 }

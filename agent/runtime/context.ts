@@ -1,10 +1,10 @@
 import type { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { HostFacts, IdMap } from '../host/index.ts';
+import type { TarSink } from '../image/tar/reader.ts';
 import type { ImageStore } from '../image/types.ts';
 import type { ContainerLogs } from '../logs/types.ts';
 import type { ContainerNetwork } from '../network/types.ts';
 import type { VolumeStore } from '../volume/types.ts';
-import type { ArchiveReader } from './copy-in.ts';
 import type { Events } from './events.ts';
 import type { HostDefaults } from './host-defaults.ts';
 import type { Tools } from './monitor.ts';
@@ -28,6 +28,9 @@ export type RuntimeImages = Pick<
 
 /** The runtime's share of the volumes. */
 export type RuntimeVolumes = Pick<VolumeStore, 'ensure' | 'mount' | 'release' | 'remove'>;
+
+/** Parses a tar archive. Injected, because the tar codec belongs to the image store. */
+export type ArchiveReader = (sink: TarSink) => { write(chunk: Buffer): void; finish(): void };
 
 /** What the parts of the runtime share. */
 export interface Context {

@@ -1,16 +1,12 @@
 import type { Readable } from 'node:stream';
 import { AppError } from '../../proto/rpc/error.ts';
-import type { TarSink } from '../image/tar/reader.ts';
 import { followPath, holdPlace, placeOf, shownPath, viewFiles } from './container-files.ts';
-import type { Context } from './context.ts';
+import type { ArchiveReader, Context } from './context.ts';
 import type { CopyInOptions } from './port.ts';
 import { userIn } from './surroundings.ts';
 import type { Unit } from './unit.ts';
 import { Unpacker } from './unpacker.ts';
 import { idMapOf } from './user-namespace.ts';
-
-/** Reads a tar archive; handed in, because archives are the image store's business. */
-export type ArchiveReader = (sink: TarSink) => { write(chunk: Buffer): void; finish(): void };
 
 /** Unpacks an archive into an existing folder of a container. */
 export async function copyIn(

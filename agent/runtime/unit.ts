@@ -1,5 +1,4 @@
 import type { Container } from './container.ts';
-import type { HealthMonitor } from './health.ts';
 import type { AwaitedStreams } from './streams.ts';
 
 /** What the runtime must remember of a container beyond what it shows. */
@@ -30,7 +29,7 @@ export class Unit {
   comesBack = false;
   /** Clients that attached before the start. */
   readonly awaited = new Set<AwaitedStreams>();
-  health: HealthMonitor | undefined;
+  health: { stop(): void } | undefined;
 
   constructor(container: Container, hidden: Private) {
     this.id = container.id;

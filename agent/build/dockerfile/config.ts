@@ -1,7 +1,7 @@
 import { nanosecondsPerMs, parseDuration } from '../../../proto/base/duration.ts';
 import type { ContainerDefaults, HealthcheckConfig } from '../../image/index.ts';
 import type { Instruction } from './parse.ts';
-import { expandWord, expandWords, splitWords } from './words.ts';
+import { execForm, expandWord, expandWords, splitWords } from './words.ts';
 import type { WordRules } from './words.ts';
 
 /** What instructions without files change: the image's defaults for its containers. */
@@ -13,17 +13,6 @@ export interface Settings {
 }
 
 const defaultShell = ['/bin/sh', '-c'];
-
-/** The strings of an exec form, or undefined when the text is no JSON array of strings: then it is a shell form. */
-export function execForm(text: string): string[] | undefined {
-  if (!text.startsWith('[')) return undefined;
-  try {
-    const value: unknown = JSON.parse(text);
-    return Array.isArray(value) && value.every((item) => typeof item === 'string') ? value : undefined;
-  } catch {
-    return undefined;
-  }
-}
 
 /** The command of RUN, CMD or ENTRYPOINT in either form. */
 export function commandOf(text: string, config: ContainerDefaults): string[] {

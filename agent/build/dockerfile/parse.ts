@@ -1,6 +1,5 @@
-import { execForm } from './config.ts';
 import type { Position, Source } from './source.ts';
-import { splitWords } from './words.ts';
+import { execForm, splitWords } from './words.ts';
 
 /** A here-document of an instruction. */
 export interface Heredoc {

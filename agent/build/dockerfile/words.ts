@@ -210,3 +210,14 @@ function applyModifier(
       throw new Error(`unsupported modifier (${operator}) in substitution`);
   }
 }
+
+/** The strings of an exec form, or undefined when the text is no JSON array of strings: then it is a shell form. */
+export function execForm(text: string): string[] | undefined {
+  if (!text.startsWith('[')) return undefined;
+  try {
+    const value: unknown = JSON.parse(text);
+    return Array.isArray(value) && value.every((item) => typeof item === 'string') ? value : undefined;
+  } catch {
+    return undefined;
+  }
+}

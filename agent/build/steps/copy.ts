@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { execForm, joinDirectory } from '../dockerfile/config.ts';
+import { joinDirectory } from '../dockerfile/config.ts';
 import { isHeredoc } from '../dockerfile/parse.ts';
 import type { Heredoc, Instruction } from '../dockerfile/parse.ts';
-import { expandWord } from '../dockerfile/words.ts';
+import { execForm, expandWord } from '../dockerfile/words.ts';
 import type { WordRules } from '../dockerfile/words.ts';
 import { runFileStep } from '../file-step.ts';
 import type { StepRoot } from '../file-step.ts';

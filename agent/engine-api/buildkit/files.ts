@@ -6,7 +6,7 @@ import { familiarName } from '../images/names.ts';
 import type { Arrivals } from './arrivals.ts';
 import { withPrefix } from './attributes.ts';
 import type { ClientSession } from './session.ts';
-import type { Wish } from './solver.ts';
+import type { SolveOptions } from './solve-options.ts';
 import type { Trace } from './trace.ts';
 
 type Files = Pick<BuildRequest, 'context' | 'dockerfileFolder' | 'contexts'>;
@@ -16,7 +16,7 @@ const sessionAddress = 'http://buildkit-session/';
 
 /** Where context and Dockerfile come from: folders of the client, unless it says otherwise. */
 export function filesOf(
-  { attributes, archive, session }: Wish,
+  { attributes, archive, session }: SolveOptions,
   sessions: Arrivals<ClientSession>,
   trace: Trace,
   signal: AbortSignal,

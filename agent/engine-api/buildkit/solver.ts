@@ -1,39 +1,28 @@
-import type { Readable } from 'node:stream';
-import type { BuildRequest, StepSurroundings } from '../../build/types.ts';
+import type { BuildRequest } from '../../build/types.ts';
 import type { ApiContext } from '../context.ts';
 import { registryOf } from '../images/names.ts';
 import { readAttributes } from './attributes.ts';
-import type { Attributes } from './attributes.ts';
 import { filesOf } from './files.ts';
 import type { Arrivals } from './arrivals.ts';
 import type { ClientSession } from './session.ts';
+import type { SolveOptions } from './solve-options.ts';
 import { serveSshAgent } from './ssh-socket.ts';
 import type { Trace } from './trace.ts';
-
-export interface Wish {
-  readonly attributes: Attributes;
-  /** Id of the client's session; empty for none. */
-  readonly session: string;
-  /** The context, when it came with the request. */
-  readonly archive?: Readable | undefined;
-  /** For the commands; those that the attributes name go before. */
-  readonly limits?: StepSurroundings['limits'];
-}
 
 /** Builds an image with what its client lends, and gives the image's id. */
 export async function solve(
   { builder, events }: ApiContext,
   sessions: Arrivals<ClientSession>,
-  wish: Wish,
+  options: SolveOptions,
   trace: Trace,
   signal: AbortSignal,
 ): Promise<string> {
-  const session = wish.session === '' ? undefined : await sessions.get(wish.session, signal);
-  const { surroundings, ...described } = readAttributes(wish.attributes);
+  const session = options.session === '' ? undefined : await sessions.get(options.session, signal);
+  const { surroundings, ...described } = readAttributes(options.attributes);
   const id = await builder.buildImage({
     ...described,
-    surroundings: { ...surroundings, limits: { ...wish.limits, ...surroundings?.limits } },
-    ...filesOf(wish, sessions, trace, signal),
+    surroundings: { ...surroundings, limits: { ...options.limits, ...surroundings?.limits } },
+    ...filesOf(options, sessions, trace, signal),
     ...(session === undefined ? {} : lentBy(session)),
     signal,
     onProgress: (progress) => trace.hear(progress),

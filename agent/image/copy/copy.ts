@@ -16,12 +16,7 @@ import { parseModeChange } from './mode.ts';
 import type { ModeChange } from './mode.ts';
 import { selectSources } from './select.ts';
 import type { SelectedFile, SelectedSource, Selection } from './select.ts';
-import { findArchive, unpackFile } from './unpack.ts';
-
-export interface Owner {
-  readonly uid: number;
-  readonly gid: number;
-}
+import { findArchive, unpackFile, type Owner } from './unpack.ts';
 
 export interface CopyJob extends Selection {
   /** Root of the container's files. */

@@ -10,7 +10,11 @@ import { TreeWriter } from '../tree/writer.ts';
 import type { TreeLimits } from '../tree/writer.ts';
 import { chunkBytes, decompressed } from '../work/compression.ts';
 import { parseArchive } from '../work/faults.ts';
-import type { Owner } from './copy.ts';
+
+export interface Owner {
+  readonly uid: number;
+  readonly gid: number;
+}
 
 const programs = [
   { name: 'xz', magic: Buffer.from([0xfd, 0x37, 0x7a, 0x58, 0x5a, 0x00]) },
