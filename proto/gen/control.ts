@@ -3,6 +3,7 @@ import type * as grpc from '@grpc/grpc-js';
 import type { EnumTypeDefinition, MessageTypeDefinition } from '@grpc/proto-loader';
 
 import type { AddressPoolInput as _tallship_v1_AddressPoolInput, AddressPool as _tallship_v1_AddressPool } from './tallship/v1/AddressPool.ts';
+import type { CgroupLimitsInput as _tallship_v1_CgroupLimitsInput, CgroupLimits as _tallship_v1_CgroupLimits } from './tallship/v1/CgroupLimits.ts';
 import type { ChangeInput as _tallship_v1_ChangeInput, Change as _tallship_v1_Change } from './tallship/v1/Change.ts';
 import type { ChangeRequestInput as _tallship_v1_ChangeRequestInput, ChangeRequest as _tallship_v1_ChangeRequest } from './tallship/v1/ChangeRequest.ts';
 import type { ClusterInput as _tallship_v1_ClusterInput, Cluster as _tallship_v1_Cluster } from './tallship/v1/Cluster.ts';
@@ -11,11 +12,14 @@ import type { ConfigInput as _tallship_v1_ConfigInput, Config as _tallship_v1_Co
 import type { ContainerSpecInput as _tallship_v1_ContainerSpecInput, ContainerSpec as _tallship_v1_ContainerSpec } from './tallship/v1/ContainerSpec.ts';
 import type { ControlClient as _tallship_v1_ControlClient, ControlDefinition as _tallship_v1_ControlDefinition } from './tallship/v1/Control.ts';
 import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from './tallship/v1/DataSpec.ts';
+import type { DeviceRateInput as _tallship_v1_DeviceRateInput, DeviceRate as _tallship_v1_DeviceRate } from './tallship/v1/DeviceRate.ts';
+import type { DeviceWeightInput as _tallship_v1_DeviceWeightInput, DeviceWeight as _tallship_v1_DeviceWeight } from './tallship/v1/DeviceWeight.ts';
 import type { DnsConfigInput as _tallship_v1_DnsConfigInput, DnsConfig as _tallship_v1_DnsConfig } from './tallship/v1/DnsConfig.ts';
 import type { EndpointInput as _tallship_v1_EndpointInput, Endpoint as _tallship_v1_Endpoint } from './tallship/v1/Endpoint.ts';
 import type { FileReferenceInput as _tallship_v1_FileReferenceInput, FileReference as _tallship_v1_FileReference } from './tallship/v1/FileReference.ts';
 import type { GetRequestInput as _tallship_v1_GetRequestInput, GetRequest as _tallship_v1_GetRequest } from './tallship/v1/GetRequest.ts';
 import type { HealthCheckInput as _tallship_v1_HealthCheckInput, HealthCheck as _tallship_v1_HealthCheck } from './tallship/v1/HealthCheck.ts';
+import type { HookInput as _tallship_v1_HookInput, Hook as _tallship_v1_Hook } from './tallship/v1/Hook.ts';
 import type { ListRequestInput as _tallship_v1_ListRequestInput, ListRequest as _tallship_v1_ListRequest } from './tallship/v1/ListRequest.ts';
 import type { LogBatchInput as _tallship_v1_LogBatchInput, LogBatch as _tallship_v1_LogBatch } from './tallship/v1/LogBatch.ts';
 import type { LogDriverInput as _tallship_v1_LogDriverInput, LogDriver as _tallship_v1_LogDriver } from './tallship/v1/LogDriver.ts';
@@ -71,6 +75,7 @@ export interface ProtoGrpcType {
     v1: {
       AddressPool: MessageTypeDefinition<_tallship_v1_AddressPoolInput, _tallship_v1_AddressPool>
       Availability: EnumTypeDefinition
+      CgroupLimits: MessageTypeDefinition<_tallship_v1_CgroupLimitsInput, _tallship_v1_CgroupLimits>
       Change: MessageTypeDefinition<_tallship_v1_ChangeInput, _tallship_v1_Change>
       ChangeAction: EnumTypeDefinition
       ChangeRequest: MessageTypeDefinition<_tallship_v1_ChangeRequestInput, _tallship_v1_ChangeRequest>
@@ -84,6 +89,8 @@ export interface ProtoGrpcType {
        */
       Control: SubtypeConstructor<typeof grpc.Client, _tallship_v1_ControlClient> & { service: _tallship_v1_ControlDefinition }
       DataSpec: MessageTypeDefinition<_tallship_v1_DataSpecInput, _tallship_v1_DataSpec>
+      DeviceRate: MessageTypeDefinition<_tallship_v1_DeviceRateInput, _tallship_v1_DeviceRate>
+      DeviceWeight: MessageTypeDefinition<_tallship_v1_DeviceWeightInput, _tallship_v1_DeviceWeight>
       DnsConfig: MessageTypeDefinition<_tallship_v1_DnsConfigInput, _tallship_v1_DnsConfig>
       Endpoint: MessageTypeDefinition<_tallship_v1_EndpointInput, _tallship_v1_Endpoint>
       EndpointMode: EnumTypeDefinition
@@ -91,6 +98,7 @@ export interface ProtoGrpcType {
       FileReference: MessageTypeDefinition<_tallship_v1_FileReferenceInput, _tallship_v1_FileReference>
       GetRequest: MessageTypeDefinition<_tallship_v1_GetRequestInput, _tallship_v1_GetRequest>
       HealthCheck: MessageTypeDefinition<_tallship_v1_HealthCheckInput, _tallship_v1_HealthCheck>
+      Hook: MessageTypeDefinition<_tallship_v1_HookInput, _tallship_v1_Hook>
       Kind: EnumTypeDefinition
       ListRequest: MessageTypeDefinition<_tallship_v1_ListRequestInput, _tallship_v1_ListRequest>
       LogBatch: MessageTypeDefinition<_tallship_v1_LogBatchInput, _tallship_v1_LogBatch>

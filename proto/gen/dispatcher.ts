@@ -5,11 +5,14 @@ import type { EnumTypeDefinition, MessageTypeDefinition } from '@grpc/proto-load
 import type { AddressPoolInput as _tallship_v1_AddressPoolInput, AddressPool as _tallship_v1_AddressPool } from './tallship/v1/AddressPool.ts';
 import type { AgentMessageInput as _tallship_v1_AgentMessageInput, AgentMessage as _tallship_v1_AgentMessage } from './tallship/v1/AgentMessage.ts';
 import type { AssignmentsInput as _tallship_v1_AssignmentsInput, Assignments as _tallship_v1_Assignments } from './tallship/v1/Assignments.ts';
+import type { CgroupLimitsInput as _tallship_v1_CgroupLimitsInput, CgroupLimits as _tallship_v1_CgroupLimits } from './tallship/v1/CgroupLimits.ts';
 import type { ClusterInput as _tallship_v1_ClusterInput, Cluster as _tallship_v1_Cluster } from './tallship/v1/Cluster.ts';
 import type { ClusterSpecInput as _tallship_v1_ClusterSpecInput, ClusterSpec as _tallship_v1_ClusterSpec } from './tallship/v1/ClusterSpec.ts';
 import type { ConfigInput as _tallship_v1_ConfigInput, Config as _tallship_v1_Config } from './tallship/v1/Config.ts';
 import type { ContainerSpecInput as _tallship_v1_ContainerSpecInput, ContainerSpec as _tallship_v1_ContainerSpec } from './tallship/v1/ContainerSpec.ts';
 import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from './tallship/v1/DataSpec.ts';
+import type { DeviceRateInput as _tallship_v1_DeviceRateInput, DeviceRate as _tallship_v1_DeviceRate } from './tallship/v1/DeviceRate.ts';
+import type { DeviceWeightInput as _tallship_v1_DeviceWeightInput, DeviceWeight as _tallship_v1_DeviceWeight } from './tallship/v1/DeviceWeight.ts';
 import type { DispatcherClient as _tallship_v1_DispatcherClient, DispatcherDefinition as _tallship_v1_DispatcherDefinition } from './tallship/v1/Dispatcher.ts';
 import type { DnsConfigInput as _tallship_v1_DnsConfigInput, DnsConfig as _tallship_v1_DnsConfig } from './tallship/v1/DnsConfig.ts';
 import type { EndpointInput as _tallship_v1_EndpointInput, Endpoint as _tallship_v1_Endpoint } from './tallship/v1/Endpoint.ts';
@@ -18,6 +21,7 @@ import type { HealthCheckInput as _tallship_v1_HealthCheckInput, HealthCheck as 
 import type { HeartbeatInput as _tallship_v1_HeartbeatInput, Heartbeat as _tallship_v1_Heartbeat } from './tallship/v1/Heartbeat.ts';
 import type { HeartbeatAnswerInput as _tallship_v1_HeartbeatAnswerInput, HeartbeatAnswer as _tallship_v1_HeartbeatAnswer } from './tallship/v1/HeartbeatAnswer.ts';
 import type { HelloInput as _tallship_v1_HelloInput, Hello as _tallship_v1_Hello } from './tallship/v1/Hello.ts';
+import type { HookInput as _tallship_v1_HookInput, Hook as _tallship_v1_Hook } from './tallship/v1/Hook.ts';
 import type { LeaveAnswerInput as _tallship_v1_LeaveAnswerInput, LeaveAnswer as _tallship_v1_LeaveAnswer } from './tallship/v1/LeaveAnswer.ts';
 import type { LeaveRequestInput as _tallship_v1_LeaveRequestInput, LeaveRequest as _tallship_v1_LeaveRequest } from './tallship/v1/LeaveRequest.ts';
 import type { LogDriverInput as _tallship_v1_LogDriverInput, LogDriver as _tallship_v1_LogDriver } from './tallship/v1/LogDriver.ts';
@@ -74,11 +78,14 @@ export interface ProtoGrpcType {
       AgentMessage: MessageTypeDefinition<_tallship_v1_AgentMessageInput, _tallship_v1_AgentMessage>
       Assignments: MessageTypeDefinition<_tallship_v1_AssignmentsInput, _tallship_v1_Assignments>
       Availability: EnumTypeDefinition
+      CgroupLimits: MessageTypeDefinition<_tallship_v1_CgroupLimitsInput, _tallship_v1_CgroupLimits>
       Cluster: MessageTypeDefinition<_tallship_v1_ClusterInput, _tallship_v1_Cluster>
       ClusterSpec: MessageTypeDefinition<_tallship_v1_ClusterSpecInput, _tallship_v1_ClusterSpec>
       Config: MessageTypeDefinition<_tallship_v1_ConfigInput, _tallship_v1_Config>
       ContainerSpec: MessageTypeDefinition<_tallship_v1_ContainerSpecInput, _tallship_v1_ContainerSpec>
       DataSpec: MessageTypeDefinition<_tallship_v1_DataSpecInput, _tallship_v1_DataSpec>
+      DeviceRate: MessageTypeDefinition<_tallship_v1_DeviceRateInput, _tallship_v1_DeviceRate>
+      DeviceWeight: MessageTypeDefinition<_tallship_v1_DeviceWeightInput, _tallship_v1_DeviceWeight>
       /**
        * Between agents and the leader. Only agents dial. A manager that does not lead answers `unavailable` with the metadata entry
        * `ts-leader: host:port`.
@@ -93,6 +100,7 @@ export interface ProtoGrpcType {
       Heartbeat: MessageTypeDefinition<_tallship_v1_HeartbeatInput, _tallship_v1_Heartbeat>
       HeartbeatAnswer: MessageTypeDefinition<_tallship_v1_HeartbeatAnswerInput, _tallship_v1_HeartbeatAnswer>
       Hello: MessageTypeDefinition<_tallship_v1_HelloInput, _tallship_v1_Hello>
+      Hook: MessageTypeDefinition<_tallship_v1_HookInput, _tallship_v1_Hook>
       Kind: EnumTypeDefinition
       LeaveAnswer: MessageTypeDefinition<_tallship_v1_LeaveAnswerInput, _tallship_v1_LeaveAnswer>
       LeaveRequest: MessageTypeDefinition<_tallship_v1_LeaveRequestInput, _tallship_v1_LeaveRequest>

@@ -123,6 +123,8 @@ const emptyMount: Omit<Mount, 'target'> = {
   volumeLabels: {},
   tmpfsSizeBytes: 0,
   tmpfsMode: 0,
+  tmpfsOptions: [],
+  nonRecursive: false,
 };
 
 function removePort(ports: PublishedPort[], value: string): void {
@@ -140,6 +142,9 @@ function addNetwork(spec: ServiceSpec, value: string): void {
     driverOptions: {} as Record<string, string>,
     ipv4: '',
     ipv6: '',
+    links: {},
+    mac: '',
+    gatewayPriority: 0,
   };
   for (const [key, text] of fields.flatMap((field) => Object.entries(field))) {
     if (key === 'name') wish.network = text;

@@ -6,6 +6,8 @@ import type { FileReferenceInput as _tallship_v1_FileReferenceInput, FileReferen
 import type { HealthCheckInput as _tallship_v1_HealthCheckInput, HealthCheck as _tallship_v1_HealthCheck } from '../../tallship/v1/HealthCheck.ts';
 import type { UlimitInput as _tallship_v1_UlimitInput, Ulimit as _tallship_v1_Ulimit } from '../../tallship/v1/Ulimit.ts';
 import type { DnsConfigInput as _tallship_v1_DnsConfigInput, DnsConfig as _tallship_v1_DnsConfig } from '../../tallship/v1/DnsConfig.ts';
+import type { CgroupLimitsInput as _tallship_v1_CgroupLimitsInput, CgroupLimits as _tallship_v1_CgroupLimits } from '../../tallship/v1/CgroupLimits.ts';
+import type { HookInput as _tallship_v1_HookInput, Hook as _tallship_v1_Hook } from '../../tallship/v1/Hook.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface ContainerSpecInput {
@@ -77,10 +79,78 @@ export interface ContainerSpecInput {
   'registryAuth'?: (string);
   'oomScoreAdj'?: (number);
   /**
-   * `host` shares the node's; empty: private.
+   * `host`, or `service:<name>` to join a task of that service on the same node. Empty: private.
    */
   'pidMode'?: (string);
+  /**
+   * As `pid_mode`, and also `shareable` or `none`.
+   */
   'ipcMode'?: (string);
+  /**
+   * `none`, or `service:<name>` to join a task of that service on the same node. Empty: TaskSpec.networks applies.
+   */
+  'networkMode'?: (string);
+  /**
+   * `<service name>[:ro|:rw]`: mounts the volumes and binds of a task of that service on the same node.
+   */
+  'volumesFrom'?: (string)[];
+  /**
+   * `always`, `never`, `build` (nodes treat it as empty) or `refresh`. Empty: pull when the image is missing.
+   */
+  'pullPolicy'?: (string);
+  /**
+   * With `refresh`: pull again when the last pull is older than this.
+   */
+  'pullRefreshMs'?: (number | string | Long);
+  /**
+   * `os/arch[/variant]` of the image to run. Empty: the node's.
+   */
+  'platform'?: (string);
+  /**
+   * Drops the image's entrypoint when `command` is empty.
+   */
+  'clearEntrypoint'?: (boolean);
+  /**
+   * Drops the image's command when `args` is empty.
+   */
+  'clearCommand'?: (boolean);
+  'domainname'?: (string);
+  'annotations'?: ({[key: string]: string});
+  /**
+   * `host` or empty.
+   */
+  'utsMode'?: (string);
+  /**
+   * `host` or empty.
+   */
+  'usernsMode'?: (string);
+  /**
+   * `host`, `private`, or empty for the runtime's default.
+   */
+  'cgroupnsMode'?: (string);
+  'cgroupParent'?: (string);
+  /**
+   * For example `c 1:3 rwm`.
+   */
+  'deviceCgroupRules'?: (string)[];
+  /**
+   * For example `nvidia.com/gpu=all`.
+   */
+  'cdiDevices'?: (string)[];
+  'storageOptions'?: ({[key: string]: string});
+  /**
+   * For example `80/tcp`. Added to the image's exposed ports; proxies read them.
+   */
+  'exposedPorts'?: (string)[];
+  'cgroupLimits'?: (_tallship_v1_CgroupLimitsInput);
+  /**
+   * Run in order after the container starts. A failure fails the task.
+   */
+  'postStart'?: (_tallship_v1_HookInput)[];
+  /**
+   * Run in order before the container is sent its stop signal.
+   */
+  'preStop'?: (_tallship_v1_HookInput)[];
 }
 
 export interface ContainerSpec {
@@ -152,8 +222,76 @@ export interface ContainerSpec {
   'registryAuth': (string);
   'oomScoreAdj'?: (number);
   /**
-   * `host` shares the node's; empty: private.
+   * `host`, or `service:<name>` to join a task of that service on the same node. Empty: private.
    */
   'pidMode': (string);
+  /**
+   * As `pid_mode`, and also `shareable` or `none`.
+   */
   'ipcMode': (string);
+  /**
+   * `none`, or `service:<name>` to join a task of that service on the same node. Empty: TaskSpec.networks applies.
+   */
+  'networkMode': (string);
+  /**
+   * `<service name>[:ro|:rw]`: mounts the volumes and binds of a task of that service on the same node.
+   */
+  'volumesFrom': (string)[];
+  /**
+   * `always`, `never`, `build` (nodes treat it as empty) or `refresh`. Empty: pull when the image is missing.
+   */
+  'pullPolicy': (string);
+  /**
+   * With `refresh`: pull again when the last pull is older than this.
+   */
+  'pullRefreshMs': (number);
+  /**
+   * `os/arch[/variant]` of the image to run. Empty: the node's.
+   */
+  'platform': (string);
+  /**
+   * Drops the image's entrypoint when `command` is empty.
+   */
+  'clearEntrypoint': (boolean);
+  /**
+   * Drops the image's command when `args` is empty.
+   */
+  'clearCommand': (boolean);
+  'domainname': (string);
+  'annotations': ({[key: string]: string});
+  /**
+   * `host` or empty.
+   */
+  'utsMode': (string);
+  /**
+   * `host` or empty.
+   */
+  'usernsMode': (string);
+  /**
+   * `host`, `private`, or empty for the runtime's default.
+   */
+  'cgroupnsMode': (string);
+  'cgroupParent': (string);
+  /**
+   * For example `c 1:3 rwm`.
+   */
+  'deviceCgroupRules': (string)[];
+  /**
+   * For example `nvidia.com/gpu=all`.
+   */
+  'cdiDevices': (string)[];
+  'storageOptions': ({[key: string]: string});
+  /**
+   * For example `80/tcp`. Added to the image's exposed ports; proxies read them.
+   */
+  'exposedPorts': (string)[];
+  'cgroupLimits'?: (_tallship_v1_CgroupLimits);
+  /**
+   * Run in order after the container starts. A failure fails the task.
+   */
+  'postStart': (_tallship_v1_Hook)[];
+  /**
+   * Run in order before the container is sent its stop signal.
+   */
+  'preStop': (_tallship_v1_Hook)[];
 }

@@ -39,6 +39,14 @@ export interface MountInput {
    * 0: 01777.
    */
   'tmpfsMode'?: (number);
+  /**
+   * Other tmpfs mount options, such as `exec` or `uid=1000`.
+   */
+  'tmpfsOptions'?: (string)[];
+  /**
+   * Binds: leave out mounts below the source.
+   */
+  'nonRecursive'?: (boolean);
 }
 
 export interface Mount {
@@ -76,4 +84,12 @@ export interface Mount {
    * 0: 01777.
    */
   'tmpfsMode': (number);
+  /**
+   * Other tmpfs mount options, such as `exec` or `uid=1000`.
+   */
+  'tmpfsOptions': (string)[];
+  /**
+   * Binds: leave out mounts below the source.
+   */
+  'nonRecursive': (boolean);
 }

@@ -21,6 +21,10 @@ export interface NetworkEndpointInput {
    * Answers by the service's aliases too.
    */
   'aliases'?: (string)[];
+  /**
+   * Set until the task first becomes ready. It gets its service's internal traffic only while no endpoint is ready.
+   */
+  'starting'?: (boolean);
 }
 
 export interface NetworkEndpoint {
@@ -42,4 +46,8 @@ export interface NetworkEndpoint {
    * Answers by the service's aliases too.
    */
   'aliases': (string)[];
+  /**
+   * Set until the task first becomes ready. It gets its service's internal traffic only while no endpoint is ready.
+   */
+  'starting'?: (boolean);
 }

@@ -14,6 +14,18 @@ export interface NetworkWishInput {
    */
   'ipv4'?: (string);
   'ipv6'?: (string);
+  /**
+   * Names that only this service's tasks resolve: alias -> the name it stands for on this network.
+   */
+  'links'?: ({[key: string]: string});
+  /**
+   * Fixed MAC address. Only for networks that are local to a node, such as macvlan.
+   */
+  'mac'?: (string);
+  /**
+   * The network with the highest value provides the default route.
+   */
+  'gatewayPriority'?: (number);
 }
 
 export interface NetworkWish {
@@ -28,4 +40,16 @@ export interface NetworkWish {
    */
   'ipv4': (string);
   'ipv6': (string);
+  /**
+   * Names that only this service's tasks resolve: alias -> the name it stands for on this network.
+   */
+  'links': ({[key: string]: string});
+  /**
+   * Fixed MAC address. Only for networks that are local to a node, such as macvlan.
+   */
+  'mac': (string);
+  /**
+   * The network with the highest value provides the default route.
+   */
+  'gatewayPriority': (number);
 }
