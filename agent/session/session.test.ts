@@ -45,6 +45,10 @@ describe('Session', () => {
         GetNetworkState: async () => ({}),
         AcceptTunnel: async () => undefined,
         Leave: async () => ({}),
+        async *FetchContent() {
+          yield {};
+        },
+        ReplicateContent: async () => ({}),
       };
       return serve({ address: '127.0.0.1:0', listener, services: { Dispatcher }, onError: () => undefined });
     };

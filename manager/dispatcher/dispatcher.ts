@@ -5,6 +5,8 @@ import type { Node } from '../../proto/model/index.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { AppError, encode, NotLeaderError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
 import type { Batch, ChangeEvent, Store } from '../store/index.ts';
+import { relayContent } from './content-relay.ts';
+import { ContentReplicator } from './content-replicator.ts';
 import { Drains } from './drains.ts';
 import { Touched } from './events.ts';
 import { Liveness } from './liveness.ts';
@@ -42,12 +44,26 @@ export class Dispatcher implements Running {
       return this.#tunnels.accept(id.toString(), nodeIdOf(context), stream, context.signal);
     },
     Leave: (_, context) => this.#leave(nodeIdOf(context)),
+    FetchContent: (request, context) =>
+      relayContent(request, {
+        nodeId: nodeIdOf(context),
+        signal: context.signal,
+        replicator: this.#content,
+        openTunnel: (nodeId, address) => this.openTunnel(nodeId, address),
+      }),
+    ReplicateContent: async ({ digests }, context) => {
+      if (this.#options.store.view().get('NODE', nodeIdOf(context))?.spec.role !== 'MANAGER') {
+        throw new AppError('forbidden', 'only a manager node may ask for content to be replicated');
+      }
+      return this.#content.replicate(digests);
+    },
   };
 
   readonly #options: DispatcherOptions;
   readonly #sessions = new Map<string, AgentSession>();
   readonly #statuses: StatusWriter;
   readonly #tunnels: Tunnels;
+  readonly #content: ContentReplicator;
   readonly #liveness: Liveness;
   readonly #running: Running;
   #book: NetworkBook;
@@ -77,6 +93,12 @@ export class Dispatcher implements Running {
     this.#version = view.version;
     this.#statuses = new StatusWriter(options);
     this.#tunnels = new Tunnels(clock, options.newId ?? newId);
+    this.#content = new ContentReplicator({
+      clock,
+      view: () => store.view(),
+      hasSession: (id) => this.#sessions.has(id),
+      send: (id, content) => this.#sessions.get(id)?.send({ content }),
+    });
     this.#running = follow({
       source: watcher,
       clock,
@@ -127,6 +149,7 @@ export class Dispatcher implements Running {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#silence.stop();
+    this.#content.stop();
     this.#cancelReview();
     for (const session of this.#sessions.values()) session.end(new NotLeaderError('this manager leads no more'));
     await Promise.all([this.#running.stop(), this.#statuses.stop()]);
@@ -204,6 +227,7 @@ export class Dispatcher implements Running {
     });
     this.#sessions.get(nodeId)?.end(new AppError('cancelled', 'the node began a newer session'));
     this.#sessions.set(nodeId, session);
+    this.#content.disconnect(nodeId);
     try {
       const busAddresses = [...this.#options.busAddresses()];
       const clusterId = view().cluster()?.id ?? '';
@@ -211,7 +235,10 @@ export class Dispatcher implements Running {
       session.refresh();
       await Promise.race([this.#listen(messages, session), session.ended, untilAborted(context.signal)]);
     } finally {
-      if (this.#sessions.get(nodeId) === session) this.#sessions.delete(nodeId);
+      if (this.#sessions.get(nodeId) === session) {
+        this.#sessions.delete(nodeId);
+        this.#content.disconnect(nodeId);
+      }
     }
   }
 
@@ -251,6 +278,9 @@ export class Dispatcher implements Running {
     const { nodeId } = session;
     this.#liveness.heard(nodeId, this.#options.clock.now());
     if (message.reports.length > 0) this.#statuses.add(nodeId, message.reports);
+    if (message.content !== undefined && this.#sessions.get(nodeId) === session) {
+      this.#content.report(nodeId, message.content);
+    }
     if (message.heartbeat !== undefined) {
       session.acknowledge(message.heartbeat.networks);
       await session.answerHeartbeat((networkId) => this.#book.versionOf(networkId));

@@ -23,6 +23,10 @@ export function dispatcherService({ dispatcher, leader }: Leadership): Implement
     Session: async (stream, context) => current().Session(stream, context),
     GetNetworkState: async (request, context) => current().GetNetworkState(request, context),
     AcceptTunnel: async (stream, context) => current().AcceptTunnel(stream, context),
+    async *FetchContent(request, context) {
+      yield* current().FetchContent(request, context);
+    },
+    ReplicateContent: async (request, context) => current().ReplicateContent(request, context),
     Leave: async (request, context) => current().Leave(request, context),
   };
 }

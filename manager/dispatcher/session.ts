@@ -58,6 +58,11 @@ export class AgentSession {
     return this.#stream.write(message);
   }
 
+  /** Writes without waiting; a failure ends the session. */
+  send(message: ManagerMessageInput): void {
+    this.write(message).catch((error: Error) => this.end(error));
+  }
+
   /**
    * Tells the agent what is new. While it is slow to read, changes come together into one message. Without `hasOwnNews`
    * only what all agents hear alike is looked at, so that such a change costs nothing for each task of the cluster.

@@ -41,6 +41,7 @@ import type { ObjectInput as _tallship_v1_ObjectInput, Object as _tallship_v1_Ob
 import type { ObjectListInput as _tallship_v1_ObjectListInput, ObjectList as _tallship_v1_ObjectList } from './tallship/v1/ObjectList.ts';
 import type { PlacementInput as _tallship_v1_PlacementInput, Placement as _tallship_v1_Placement } from './tallship/v1/Placement.ts';
 import type { PlatformInput as _tallship_v1_PlatformInput, Platform as _tallship_v1_Platform } from './tallship/v1/Platform.ts';
+import type { ProjectSourceInput as _tallship_v1_ProjectSourceInput, ProjectSource as _tallship_v1_ProjectSource } from './tallship/v1/ProjectSource.ts';
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from './tallship/v1/PublishedPort.ts';
 import type { RebalanceAnswerInput as _tallship_v1_RebalanceAnswerInput, RebalanceAnswer as _tallship_v1_RebalanceAnswer } from './tallship/v1/RebalanceAnswer.ts';
 import type { RebalanceRequestInput as _tallship_v1_RebalanceRequestInput, RebalanceRequest as _tallship_v1_RebalanceRequest } from './tallship/v1/RebalanceRequest.ts';
@@ -124,6 +125,7 @@ export interface ProtoGrpcType {
       ObjectList: MessageTypeDefinition<_tallship_v1_ObjectListInput, _tallship_v1_ObjectList>
       Placement: MessageTypeDefinition<_tallship_v1_PlacementInput, _tallship_v1_Placement>
       Platform: MessageTypeDefinition<_tallship_v1_PlatformInput, _tallship_v1_Platform>
+      ProjectSource: MessageTypeDefinition<_tallship_v1_ProjectSourceInput, _tallship_v1_ProjectSource>
       Protocol: EnumTypeDefinition
       PublishMode: EnumTypeDefinition
       PublishedPort: MessageTypeDefinition<_tallship_v1_PublishedPortInput, _tallship_v1_PublishedPort>

@@ -10,12 +10,15 @@ import type { ClusterInput as _tallship_v1_ClusterInput, Cluster as _tallship_v1
 import type { ClusterSpecInput as _tallship_v1_ClusterSpecInput, ClusterSpec as _tallship_v1_ClusterSpec } from './tallship/v1/ClusterSpec.ts';
 import type { ConfigInput as _tallship_v1_ConfigInput, Config as _tallship_v1_Config } from './tallship/v1/Config.ts';
 import type { ContainerSpecInput as _tallship_v1_ContainerSpecInput, ContainerSpec as _tallship_v1_ContainerSpec } from './tallship/v1/ContainerSpec.ts';
+import type { ContentCommandInput as _tallship_v1_ContentCommandInput, ContentCommand as _tallship_v1_ContentCommand } from './tallship/v1/ContentCommand.ts';
+import type { ContentReportInput as _tallship_v1_ContentReportInput, ContentReport as _tallship_v1_ContentReport } from './tallship/v1/ContentReport.ts';
 import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from './tallship/v1/DataSpec.ts';
 import type { DeviceRateInput as _tallship_v1_DeviceRateInput, DeviceRate as _tallship_v1_DeviceRate } from './tallship/v1/DeviceRate.ts';
 import type { DeviceWeightInput as _tallship_v1_DeviceWeightInput, DeviceWeight as _tallship_v1_DeviceWeight } from './tallship/v1/DeviceWeight.ts';
 import type { DispatcherClient as _tallship_v1_DispatcherClient, DispatcherDefinition as _tallship_v1_DispatcherDefinition } from './tallship/v1/Dispatcher.ts';
 import type { DnsConfigInput as _tallship_v1_DnsConfigInput, DnsConfig as _tallship_v1_DnsConfig } from './tallship/v1/DnsConfig.ts';
 import type { EndpointInput as _tallship_v1_EndpointInput, Endpoint as _tallship_v1_Endpoint } from './tallship/v1/Endpoint.ts';
+import type { FetchContentRequestInput as _tallship_v1_FetchContentRequestInput, FetchContentRequest as _tallship_v1_FetchContentRequest } from './tallship/v1/FetchContentRequest.ts';
 import type { FileReferenceInput as _tallship_v1_FileReferenceInput, FileReference as _tallship_v1_FileReference } from './tallship/v1/FileReference.ts';
 import type { HealthCheckInput as _tallship_v1_HealthCheckInput, HealthCheck as _tallship_v1_HealthCheck } from './tallship/v1/HealthCheck.ts';
 import type { HeartbeatInput as _tallship_v1_HeartbeatInput, Heartbeat as _tallship_v1_Heartbeat } from './tallship/v1/Heartbeat.ts';
@@ -45,9 +48,12 @@ import type { NodeStatusInput as _tallship_v1_NodeStatusInput, NodeStatus as _ta
 import type { ObjectInput as _tallship_v1_ObjectInput, Object as _tallship_v1_Object } from './tallship/v1/Object.ts';
 import type { PlacementInput as _tallship_v1_PlacementInput, Placement as _tallship_v1_Placement } from './tallship/v1/Placement.ts';
 import type { PlatformInput as _tallship_v1_PlatformInput, Platform as _tallship_v1_Platform } from './tallship/v1/Platform.ts';
+import type { ProjectSourceInput as _tallship_v1_ProjectSourceInput, ProjectSource as _tallship_v1_ProjectSource } from './tallship/v1/ProjectSource.ts';
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from './tallship/v1/PublishedPort.ts';
 import type { PublishedServiceInput as _tallship_v1_PublishedServiceInput, PublishedService as _tallship_v1_PublishedService } from './tallship/v1/PublishedService.ts';
 import type { PublishedServicesInput as _tallship_v1_PublishedServicesInput, PublishedServices as _tallship_v1_PublishedServices } from './tallship/v1/PublishedServices.ts';
+import type { ReplicateContentRequestInput as _tallship_v1_ReplicateContentRequestInput, ReplicateContentRequest as _tallship_v1_ReplicateContentRequest } from './tallship/v1/ReplicateContentRequest.ts';
+import type { ReplicationStatusInput as _tallship_v1_ReplicationStatusInput, ReplicationStatus as _tallship_v1_ReplicationStatus } from './tallship/v1/ReplicationStatus.ts';
 import type { ResourcesInput as _tallship_v1_ResourcesInput, Resources as _tallship_v1_Resources } from './tallship/v1/Resources.ts';
 import type { RestartPolicyInput as _tallship_v1_RestartPolicyInput, RestartPolicy as _tallship_v1_RestartPolicy } from './tallship/v1/RestartPolicy.ts';
 import type { SecretInput as _tallship_v1_SecretInput, Secret as _tallship_v1_Secret } from './tallship/v1/Secret.ts';
@@ -83,6 +89,8 @@ export interface ProtoGrpcType {
       ClusterSpec: MessageTypeDefinition<_tallship_v1_ClusterSpecInput, _tallship_v1_ClusterSpec>
       Config: MessageTypeDefinition<_tallship_v1_ConfigInput, _tallship_v1_Config>
       ContainerSpec: MessageTypeDefinition<_tallship_v1_ContainerSpecInput, _tallship_v1_ContainerSpec>
+      ContentCommand: MessageTypeDefinition<_tallship_v1_ContentCommandInput, _tallship_v1_ContentCommand>
+      ContentReport: MessageTypeDefinition<_tallship_v1_ContentReportInput, _tallship_v1_ContentReport>
       DataSpec: MessageTypeDefinition<_tallship_v1_DataSpecInput, _tallship_v1_DataSpec>
       DeviceRate: MessageTypeDefinition<_tallship_v1_DeviceRateInput, _tallship_v1_DeviceRate>
       DeviceWeight: MessageTypeDefinition<_tallship_v1_DeviceWeightInput, _tallship_v1_DeviceWeight>
@@ -95,6 +103,7 @@ export interface ProtoGrpcType {
       Endpoint: MessageTypeDefinition<_tallship_v1_EndpointInput, _tallship_v1_Endpoint>
       EndpointMode: EnumTypeDefinition
       FailureAction: EnumTypeDefinition
+      FetchContentRequest: MessageTypeDefinition<_tallship_v1_FetchContentRequestInput, _tallship_v1_FetchContentRequest>
       FileReference: MessageTypeDefinition<_tallship_v1_FileReferenceInput, _tallship_v1_FileReference>
       HealthCheck: MessageTypeDefinition<_tallship_v1_HealthCheckInput, _tallship_v1_HealthCheck>
       Heartbeat: MessageTypeDefinition<_tallship_v1_HeartbeatInput, _tallship_v1_Heartbeat>
@@ -128,12 +137,15 @@ export interface ProtoGrpcType {
       Object: MessageTypeDefinition<_tallship_v1_ObjectInput, _tallship_v1_Object>
       Placement: MessageTypeDefinition<_tallship_v1_PlacementInput, _tallship_v1_Placement>
       Platform: MessageTypeDefinition<_tallship_v1_PlatformInput, _tallship_v1_Platform>
+      ProjectSource: MessageTypeDefinition<_tallship_v1_ProjectSourceInput, _tallship_v1_ProjectSource>
       Protocol: EnumTypeDefinition
       PublishMode: EnumTypeDefinition
       PublishedPort: MessageTypeDefinition<_tallship_v1_PublishedPortInput, _tallship_v1_PublishedPort>
       PublishedService: MessageTypeDefinition<_tallship_v1_PublishedServiceInput, _tallship_v1_PublishedService>
       PublishedServices: MessageTypeDefinition<_tallship_v1_PublishedServicesInput, _tallship_v1_PublishedServices>
       Reachability: EnumTypeDefinition
+      ReplicateContentRequest: MessageTypeDefinition<_tallship_v1_ReplicateContentRequestInput, _tallship_v1_ReplicateContentRequest>
+      ReplicationStatus: MessageTypeDefinition<_tallship_v1_ReplicationStatusInput, _tallship_v1_ReplicationStatus>
       Resources: MessageTypeDefinition<_tallship_v1_ResourcesInput, _tallship_v1_Resources>
       RestartCondition: EnumTypeDefinition
       RestartPolicy: MessageTypeDefinition<_tallship_v1_RestartPolicyInput, _tallship_v1_RestartPolicy>

@@ -30,6 +30,7 @@ import type { NodeStatusInput as _tallship_v1_NodeStatusInput, NodeStatus as _ta
 import type { ObjectInput as _tallship_v1_ObjectInput, Object as _tallship_v1_Object } from './tallship/v1/Object.ts';
 import type { PlacementInput as _tallship_v1_PlacementInput, Placement as _tallship_v1_Placement } from './tallship/v1/Placement.ts';
 import type { PlatformInput as _tallship_v1_PlatformInput, Platform as _tallship_v1_Platform } from './tallship/v1/Platform.ts';
+import type { ProjectSourceInput as _tallship_v1_ProjectSourceInput, ProjectSource as _tallship_v1_ProjectSource } from './tallship/v1/ProjectSource.ts';
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from './tallship/v1/PublishedPort.ts';
 import type { ResourcesInput as _tallship_v1_ResourcesInput, Resources as _tallship_v1_Resources } from './tallship/v1/Resources.ts';
 import type { RestartPolicyInput as _tallship_v1_RestartPolicyInput, RestartPolicy as _tallship_v1_RestartPolicy } from './tallship/v1/RestartPolicy.ts';
@@ -91,6 +92,7 @@ export interface ProtoGrpcType {
       Object: MessageTypeDefinition<_tallship_v1_ObjectInput, _tallship_v1_Object>
       Placement: MessageTypeDefinition<_tallship_v1_PlacementInput, _tallship_v1_Placement>
       Platform: MessageTypeDefinition<_tallship_v1_PlatformInput, _tallship_v1_Platform>
+      ProjectSource: MessageTypeDefinition<_tallship_v1_ProjectSourceInput, _tallship_v1_ProjectSource>
       Protocol: EnumTypeDefinition
       PublishMode: EnumTypeDefinition
       PublishedPort: MessageTypeDefinition<_tallship_v1_PublishedPortInput, _tallship_v1_PublishedPort>

@@ -15,7 +15,9 @@ export function hostPortsOf(service: Service): PublishedPort[] {
 function runtimePart(spec: TaskSpec): unknown {
   const { restart: _restart, placement: _placement, container, ...rest } = spec;
   const { registryAuth: _registryAuth, ...runtime } = container;
-  return { ...rest, container: runtime };
+  // Of a project source only the files matter: deploying them from another machine replaces no task.
+  const mounts = runtime.mounts.map((mount) => ({ ...mount, project: mount.project?.digest ?? '' }));
+  return { ...rest, container: { ...runtime, mounts } };
 }
 
 /** Whether a task does what its service asks for now. Scaling writes the spec anew but leaves the tasks, so their content decides. */

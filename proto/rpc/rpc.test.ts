@@ -61,6 +61,10 @@ const dispatcher: Implementation<'Dispatcher'> = {
     throw new AppError('unsupported', 'no tunnels here');
   },
   Leave: async () => ({}),
+  async *FetchContent() {
+    yield {};
+  },
+  ReplicateContent: async () => ({}),
 };
 
 describe('rpc', () => {

@@ -24,7 +24,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
   ],
   agent: [
     ['host'],
-    ['runtime', 'image', 'build', 'network', 'dns', 'volume', 'logs'],
+    ['runtime', 'image', 'build', 'network', 'dns', 'volume', 'logs', 'content'],
     ['worker', 'engine-api', 'session', 'membership'],
   ],
 };

@@ -76,6 +76,10 @@ export class Host {
       GetNetworkState: async (request, { signal }) =>
         this.#ask((client) => client.getNetworkState(request, { signal, timeoutMs: 5000 } satisfies CallOptions)),
       AcceptTunnel: () => Promise.reject(new Error('simulated hosts have no tunnels')),
+      FetchContent: () => {
+        throw new Error('simulated hosts store no content');
+      },
+      ReplicateContent: (request) => this.#ask((client) => client.replicateContent(request)),
       Leave: (request) => this.#ask((client) => client.leave(request)),
     };
   }

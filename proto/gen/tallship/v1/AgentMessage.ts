@@ -5,6 +5,7 @@ import type { HelloInput as _tallship_v1_HelloInput, Hello as _tallship_v1_Hello
 import type { HeartbeatInput as _tallship_v1_HeartbeatInput, Heartbeat as _tallship_v1_Heartbeat } from '../../tallship/v1/Heartbeat.ts';
 import type { TaskReportInput as _tallship_v1_TaskReportInput, TaskReport as _tallship_v1_TaskReport } from '../../tallship/v1/TaskReport.ts';
 import type { NodeDescriptionInput as _tallship_v1_NodeDescriptionInput, NodeDescription as _tallship_v1_NodeDescription } from '../../tallship/v1/NodeDescription.ts';
+import type { ContentReportInput as _tallship_v1_ContentReportInput, ContentReport as _tallship_v1_ContentReport } from '../../tallship/v1/ContentReport.ts';
 
 /**
  * Any number of fields may be set.
@@ -14,6 +15,7 @@ export interface AgentMessageInput {
   'heartbeat'?: (_tallship_v1_HeartbeatInput);
   'reports'?: (_tallship_v1_TaskReportInput)[];
   'description'?: (_tallship_v1_NodeDescriptionInput);
+  'content'?: (_tallship_v1_ContentReportInput);
 }
 
 /**
@@ -24,4 +26,5 @@ export interface AgentMessage {
   'heartbeat'?: (_tallship_v1_Heartbeat);
   'reports': (_tallship_v1_TaskReport)[];
   'description'?: (_tallship_v1_NodeDescription);
+  'content'?: (_tallship_v1_ContentReport);
 }

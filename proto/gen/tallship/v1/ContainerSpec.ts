@@ -151,6 +151,11 @@ export interface ContainerSpecInput {
    * Run in order before the container is sent its stop signal.
    */
   'preStop'?: (_tallship_v1_HookInput)[];
+  /**
+   * `<image>@<digest of its content manifest>` for an image that the cluster stores itself. Nodes fetch it from each other instead
+   * of pulling it. It has no effect once `image` differs from the name given here.
+   */
+  'imageContent'?: (string);
 }
 
 export interface ContainerSpec {
@@ -294,4 +299,9 @@ export interface ContainerSpec {
    * Run in order before the container is sent its stop signal.
    */
   'preStop': (_tallship_v1_Hook)[];
+  /**
+   * `<image>@<digest of its content manifest>` for an image that the cluster stores itself. Nodes fetch it from each other instead
+   * of pulling it. It has no effect once `image` differs from the name given here.
+   */
+  'imageContent': (string);
 }

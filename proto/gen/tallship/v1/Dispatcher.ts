@@ -4,11 +4,14 @@
 import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
 import type { AgentMessageInput as _tallship_v1_AgentMessageInput, AgentMessage as _tallship_v1_AgentMessage } from '../../tallship/v1/AgentMessage.ts';
+import type { FetchContentRequestInput as _tallship_v1_FetchContentRequestInput, FetchContentRequest as _tallship_v1_FetchContentRequest } from '../../tallship/v1/FetchContentRequest.ts';
 import type { LeaveAnswerInput as _tallship_v1_LeaveAnswerInput, LeaveAnswer as _tallship_v1_LeaveAnswer } from '../../tallship/v1/LeaveAnswer.ts';
 import type { LeaveRequestInput as _tallship_v1_LeaveRequestInput, LeaveRequest as _tallship_v1_LeaveRequest } from '../../tallship/v1/LeaveRequest.ts';
 import type { ManagerMessageInput as _tallship_v1_ManagerMessageInput, ManagerMessage as _tallship_v1_ManagerMessage } from '../../tallship/v1/ManagerMessage.ts';
 import type { NetworkStateInput as _tallship_v1_NetworkStateInput, NetworkState as _tallship_v1_NetworkState } from '../../tallship/v1/NetworkState.ts';
 import type { NetworkStateRequestInput as _tallship_v1_NetworkStateRequestInput, NetworkStateRequest as _tallship_v1_NetworkStateRequest } from '../../tallship/v1/NetworkStateRequest.ts';
+import type { ReplicateContentRequestInput as _tallship_v1_ReplicateContentRequestInput, ReplicateContentRequest as _tallship_v1_ReplicateContentRequest } from '../../tallship/v1/ReplicateContentRequest.ts';
+import type { ReplicationStatusInput as _tallship_v1_ReplicationStatusInput, ReplicationStatus as _tallship_v1_ReplicationStatus } from '../../tallship/v1/ReplicationStatus.ts';
 import type { TunnelFrameInput as _tallship_v1_TunnelFrameInput, TunnelFrame as _tallship_v1_TunnelFrame } from '../../tallship/v1/TunnelFrame.ts';
 
 /**
@@ -26,6 +29,19 @@ export interface DispatcherClient extends grpc.Client {
    */
   acceptTunnel(metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientDuplexStream<_tallship_v1_TunnelFrameInput, _tallship_v1_TunnelFrame>;
   acceptTunnel(options?: grpc.CallOptions): grpc.ClientDuplexStream<_tallship_v1_TunnelFrameInput, _tallship_v1_TunnelFrame>;
+  
+  /**
+   * Relays blobs from a node that holds them, concatenated in request order. The caller must need the content for a task, or have
+   * been told to hold it.
+   */
+  FetchContent(argument: _tallship_v1_FetchContentRequestInput, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_tallship_v1_TunnelFrame>;
+  FetchContent(argument: _tallship_v1_FetchContentRequestInput, options?: grpc.CallOptions): grpc.ClientReadableStream<_tallship_v1_TunnelFrame>;
+  /**
+   * Relays blobs from a node that holds them, concatenated in request order. The caller must need the content for a task, or have
+   * been told to hold it.
+   */
+  fetchContent(argument: _tallship_v1_FetchContentRequestInput, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_tallship_v1_TunnelFrame>;
+  fetchContent(argument: _tallship_v1_FetchContentRequestInput, options?: grpc.CallOptions): grpc.ClientReadableStream<_tallship_v1_TunnelFrame>;
   
   /**
    * Complete state of one network, for an agent that learned by version that it is behind.
@@ -58,6 +74,21 @@ export interface DispatcherClient extends grpc.Client {
   leave(argument: _tallship_v1_LeaveRequestInput, callback: grpc.requestCallback<_tallship_v1_LeaveAnswer>): grpc.ClientUnaryCall;
   
   /**
+   * Starts replicating content that no service refers to yet, and reports the progress. Only for agents of manager nodes.
+   */
+  ReplicateContent(argument: _tallship_v1_ReplicateContentRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ReplicationStatus>): grpc.ClientUnaryCall;
+  ReplicateContent(argument: _tallship_v1_ReplicateContentRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_ReplicationStatus>): grpc.ClientUnaryCall;
+  ReplicateContent(argument: _tallship_v1_ReplicateContentRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ReplicationStatus>): grpc.ClientUnaryCall;
+  ReplicateContent(argument: _tallship_v1_ReplicateContentRequestInput, callback: grpc.requestCallback<_tallship_v1_ReplicationStatus>): grpc.ClientUnaryCall;
+  /**
+   * Starts replicating content that no service refers to yet, and reports the progress. Only for agents of manager nodes.
+   */
+  replicateContent(argument: _tallship_v1_ReplicateContentRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ReplicationStatus>): grpc.ClientUnaryCall;
+  replicateContent(argument: _tallship_v1_ReplicateContentRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_ReplicationStatus>): grpc.ClientUnaryCall;
+  replicateContent(argument: _tallship_v1_ReplicateContentRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ReplicationStatus>): grpc.ClientUnaryCall;
+  replicateContent(argument: _tallship_v1_ReplicateContentRequestInput, callback: grpc.requestCallback<_tallship_v1_ReplicationStatus>): grpc.ClientUnaryCall;
+  
+  /**
    * Lives as long as the node is ready. The agent sends `hello` first; the manager answers `welcome` and then all assignments.
    */
   Session(metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientDuplexStream<_tallship_v1_AgentMessageInput, _tallship_v1_ManagerMessage>;
@@ -81,6 +112,12 @@ export interface DispatcherHandlers extends grpc.UntypedServiceImplementation {
   AcceptTunnel: grpc.handleBidiStreamingCall<_tallship_v1_TunnelFrame, _tallship_v1_TunnelFrameInput>;
   
   /**
+   * Relays blobs from a node that holds them, concatenated in request order. The caller must need the content for a task, or have
+   * been told to hold it.
+   */
+  FetchContent: grpc.handleServerStreamingCall<_tallship_v1_FetchContentRequest, _tallship_v1_TunnelFrameInput>;
+  
+  /**
    * Complete state of one network, for an agent that learned by version that it is behind.
    */
   GetNetworkState: grpc.handleUnaryCall<_tallship_v1_NetworkStateRequest, _tallship_v1_NetworkStateInput>;
@@ -91,6 +128,11 @@ export interface DispatcherHandlers extends grpc.UntypedServiceImplementation {
   Leave: grpc.handleUnaryCall<_tallship_v1_LeaveRequest, _tallship_v1_LeaveAnswerInput>;
   
   /**
+   * Starts replicating content that no service refers to yet, and reports the progress. Only for agents of manager nodes.
+   */
+  ReplicateContent: grpc.handleUnaryCall<_tallship_v1_ReplicateContentRequest, _tallship_v1_ReplicationStatusInput>;
+  
+  /**
    * Lives as long as the node is ready. The agent sends `hello` first; the manager answers `welcome` and then all assignments.
    */
   Session: grpc.handleBidiStreamingCall<_tallship_v1_AgentMessage, _tallship_v1_ManagerMessageInput>;
@@ -99,7 +141,9 @@ export interface DispatcherHandlers extends grpc.UntypedServiceImplementation {
 
 export interface DispatcherDefinition extends grpc.ServiceDefinition {
   AcceptTunnel: MethodDefinition<_tallship_v1_TunnelFrameInput, _tallship_v1_TunnelFrameInput, _tallship_v1_TunnelFrame, _tallship_v1_TunnelFrame>
+  FetchContent: MethodDefinition<_tallship_v1_FetchContentRequestInput, _tallship_v1_TunnelFrameInput, _tallship_v1_FetchContentRequest, _tallship_v1_TunnelFrame>
   GetNetworkState: MethodDefinition<_tallship_v1_NetworkStateRequestInput, _tallship_v1_NetworkStateInput, _tallship_v1_NetworkStateRequest, _tallship_v1_NetworkState>
   Leave: MethodDefinition<_tallship_v1_LeaveRequestInput, _tallship_v1_LeaveAnswerInput, _tallship_v1_LeaveRequest, _tallship_v1_LeaveAnswer>
+  ReplicateContent: MethodDefinition<_tallship_v1_ReplicateContentRequestInput, _tallship_v1_ReplicationStatusInput, _tallship_v1_ReplicateContentRequest, _tallship_v1_ReplicationStatus>
   Session: MethodDefinition<_tallship_v1_AgentMessageInput, _tallship_v1_ManagerMessageInput, _tallship_v1_AgentMessage, _tallship_v1_ManagerMessage>
 }

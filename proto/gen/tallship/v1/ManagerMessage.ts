@@ -6,6 +6,7 @@ import type { AssignmentsInput as _tallship_v1_AssignmentsInput, Assignments as 
 import type { HeartbeatAnswerInput as _tallship_v1_HeartbeatAnswerInput, HeartbeatAnswer as _tallship_v1_HeartbeatAnswer } from '../../tallship/v1/HeartbeatAnswer.ts';
 import type { TunnelRequestInput as _tallship_v1_TunnelRequestInput, TunnelRequest as _tallship_v1_TunnelRequest } from '../../tallship/v1/TunnelRequest.ts';
 import type { NodeInput as _tallship_v1_NodeInput, Node as _tallship_v1_Node } from '../../tallship/v1/Node.ts';
+import type { ContentCommandInput as _tallship_v1_ContentCommandInput, ContentCommand as _tallship_v1_ContentCommand } from '../../tallship/v1/ContentCommand.ts';
 
 export interface ManagerMessageInput {
   'welcome'?: (_tallship_v1_WelcomeInput);
@@ -20,6 +21,7 @@ export interface ManagerMessageInput {
    * Managers to dial when this session ends, `host:port`.
    */
   'managers'?: (string)[];
+  'content'?: (_tallship_v1_ContentCommandInput);
 }
 
 export interface ManagerMessage {
@@ -35,4 +37,5 @@ export interface ManagerMessage {
    * Managers to dial when this session ends, `host:port`.
    */
   'managers': (string)[];
+  'content'?: (_tallship_v1_ContentCommand);
 }

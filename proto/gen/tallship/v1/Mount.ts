@@ -2,6 +2,7 @@
 // Original file: specs.proto
 
 import type { MountTypeInput as _tallship_v1_MountTypeInput, MountType as _tallship_v1_MountType } from '../../tallship/v1/MountType.ts';
+import type { ProjectSourceInput as _tallship_v1_ProjectSourceInput, ProjectSource as _tallship_v1_ProjectSource } from '../../tallship/v1/ProjectSource.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface MountInput {
@@ -47,6 +48,10 @@ export interface MountInput {
    * Binds: leave out mounts below the source.
    */
   'nonRecursive'?: (boolean);
+  /**
+   * Binds: set when a Compose file gave the source as a relative path.
+   */
+  'project'?: (_tallship_v1_ProjectSourceInput);
 }
 
 export interface Mount {
@@ -92,4 +97,8 @@ export interface Mount {
    * Binds: leave out mounts below the source.
    */
   'nonRecursive': (boolean);
+  /**
+   * Binds: set when a Compose file gave the source as a relative path.
+   */
+  'project'?: (_tallship_v1_ProjectSource);
 }

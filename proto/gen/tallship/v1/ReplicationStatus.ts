@@ -1,0 +1,33 @@
+// @ts-nocheck
+// Original file: dispatcher.proto
+
+
+export interface ReplicationStatusInput {
+  /**
+   * Digests that have too few copies, including those in `missing`.
+   */
+  'pending'?: (string)[];
+  /**
+   * Digests that no connected node holds.
+   */
+  'missing'?: (string)[];
+  /**
+   * Set when every node that could take a copy has failed to.
+   */
+  'error'?: (string);
+}
+
+export interface ReplicationStatus {
+  /**
+   * Digests that have too few copies, including those in `missing`.
+   */
+  'pending': (string)[];
+  /**
+   * Digests that no connected node holds.
+   */
+  'missing': (string)[];
+  /**
+   * Set when every node that could take a copy has failed to.
+   */
+  'error': (string);
+}

@@ -1,0 +1,86 @@
+import type { ContainerSpec } from '../gen/tallship/v1/ContainerSpec.ts';
+
+/**
+ * Content is a built image or a snapshot of project files: a JSON manifest that lists blobs, all addressed by their SHA-256 digest.
+ * Specs refer to the digest of the manifest.
+ */
+export type ContentManifest = ImageManifest | TreeManifest;
+
+export interface ContentBlob {
+  readonly digest: string;
+  readonly size: number;
+}
+
+export interface ImageManifest {
+  readonly kind: 'image';
+  readonly config: ContentBlob;
+  /** Lowest first. */
+  readonly layers: readonly (ContentBlob & { readonly mediaType: string })[];
+}
+
+export interface TreeManifest {
+  readonly kind: 'tree';
+  /** The root has the empty path and comes first; every directory precedes its entries. */
+  readonly entries: readonly TreeEntry[];
+}
+
+export type TreeEntry = {
+  readonly path: string;
+  readonly mode: number;
+  readonly uid: number;
+  readonly gid: number;
+} & (
+  | { readonly type: 'directory' }
+  | { readonly type: 'symlink'; readonly target: string }
+  | ({ readonly type: 'file' } & ContentBlob)
+);
+
+/** Limits on the project files of one mount. */
+export const treeBytesMax: number = 256 * 2 ** 20;
+export const treeEntriesMax: number = 50_000;
+export const manifestBytesMax: number = 16 * 2 ** 20;
+
+/** Tunnel address prefix, followed by a manifest digest. The request is a list of blob digests, one per line. */
+export const contentTunnelPrefix = 'content:';
+
+/** The blobs of a manifest, each once. */
+export function blobsOf(manifest: ContentManifest): ContentBlob[] {
+  const blobs =
+    manifest.kind === 'image'
+      ? [manifest.config, ...manifest.layers]
+      : manifest.entries.filter((entry) => entry.type === 'file');
+  return [...new Map(blobs.map(({ digest, size }) => [digest, { digest, size }])).values()];
+}
+
+/** The manifest digest of the image, if the cluster stores it. An update that sets another image name invalidates it. */
+export function imageContentOf({ image, imageContent }: ContainerSpec): string | undefined {
+  return imageContent.startsWith(`${image}@`) ? imageContent.slice(image.length + 1) : undefined;
+}
+
+/** The digests of all manifests that a container needs. */
+export function contentOf(container: ContainerSpec): string[] {
+  const digests = [imageContentOf(container) ?? '', ...container.mounts.map(({ project }) => project?.digest ?? '')];
+  return digests.filter((digest) => digest !== '');
+}
+
+/** Response of `GET /content/host`. */
+export interface ContentHost {
+  readonly nodeId: string;
+  readonly bootId: string;
+  /** `device:inode` of the requested path as the agent sees it; empty when it is missing. */
+  readonly pathId: string;
+  /** Where data directories of projects deployed from outside the cluster are kept. */
+  readonly projectsDirectory: string;
+  /** Whether the agent's configuration names a default registry. */
+  readonly hasDefaultRegistry: boolean;
+}
+
+/** Response of `POST /content/preview`: what applying a snapshot to a writable source would find on one node. */
+export interface SyncPreview {
+  /** The source is missing or an empty directory. */
+  readonly isEmpty: boolean;
+  /** The source is a file that changed on the node after it was delivered. */
+  readonly isModifiedFile: boolean;
+  /** Paths that changed both in the project and on the node. */
+  readonly conflicts: readonly string[];
+}
