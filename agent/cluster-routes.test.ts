@@ -100,13 +100,13 @@ describe('the recovery of a cluster', () => {
     const { mode, advertiseAddress, listenAddress } = await config();
     assert.deepEqual([mode, advertiseAddress, listenAddress], ['recover', '10.0.0.2:2999', '0.0.0.0:2999']);
 
-    await assert.rejects(membership.leave(false), /the last manager, .*--force, after `tsctl cluster snapshot`/);
+    await assert.rejects(membership.leave(false), /the last manager, .*`tsctl cluster snapshot`, then use --force/);
 
     const other = await startOther(first);
     await membership.learnManagers(['10.0.0.2:2999', `127.0.0.1:${other.port}`]);
     const second = await init(usual);
     assert.equal(second.status, 409);
-    assert.match(second.text, /the manager at 127\.0\.0\.1:\d+ answers for it.*tsctl cluster recover --force/);
+    assert.match(second.text, /the manager at 127\.0\.0\.1:\d+ is still serving it.*tsctl cluster recover --force/);
     assert.equal((await init({ ...usual, Force: true })).status, 200);
     await other.stop();
     // It is lost now.

@@ -48,7 +48,7 @@ export function networkRoutes(network: HostNetwork): Route<Handler>[] {
 function namespaceOf(network: HostNetwork, containerId: string): string {
   const path = network.sandbox(containerId)?.namespacePath ?? '';
   if (path !== '') return path;
-  throw new AppError('notFound', `container ${containerId} has no network of its own on this host`);
+  throw new AppError('notFound', `container ${containerId} has no network namespace of its own on this host`);
 }
 
 /** Watches until the request's body has come, which says which connection mattered. The client may send packets once the answer begins. */

@@ -462,7 +462,7 @@ test('says where a Dockerfile is wrong', async () => {
     ['FROM base\nCOPY missing /', /Dockerfile:2:1: "\/missing": not found/],
     ['FROM base\nCOPY --what=1 a /', /Dockerfile:2:1: .*unknown flag: what/],
     ['FROM base\nRUN --mount=type=odd x', /unsupported mount type "odd"/],
-    ['FROM base\nCOPY <<../x /\n../x', /Dockerfile:2:1: .*"\.\.\/x" is no name for a file/],
+    ['FROM base\nCOPY <<../x /\n../x', /Dockerfile:2:1: .*invalid file name "\.\.\/x"/],
     ['FROM base\n\n  ENV A', /Dockerfile:3:3: .*must have a value/],
     ['FROM base AS 1', /invalid name for build stage/],
     ['FROM base\nCOPY --from=later /a /b', /Dockerfile:2:1: .*later/],

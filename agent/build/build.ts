@@ -101,7 +101,8 @@ async function openSession(workshop: Workshop, request: BuildRequest, own: Own):
 function epochOf({ buildArgs }: BuildRequest): number | undefined {
   const text = buildArgs?.['SOURCE_DATE_EPOCH'];
   if (text === undefined) return undefined;
-  if (!/^\d+$/.test(text)) throw new AppError('invalid', `SOURCE_DATE_EPOCH "${text}" is no number of seconds`);
+  if (!/^\d+$/.test(text))
+    throw new AppError('invalid', `invalid SOURCE_DATE_EPOCH "${text}": expected a number of seconds`);
   return Number(text) * 1000;
 }
 

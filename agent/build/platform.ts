@@ -17,7 +17,7 @@ export function parsePlatform(text: string): Platform {
   const parts = text.toLowerCase().split('/');
   const [os = '', name = '', variant] = parts.length === 1 ? completed(parts[0] ?? '') : parts;
   if (parts.length > 3 || os === '' || name === '')
-    throw new AppError('invalid', `"${text}" is an invalid platform: write system/architecture`);
+    throw new AppError('invalid', `"${text}" is an invalid platform: expected os/architecture`);
   return { os, architecture: otherNames[name] ?? name, ...(variant === undefined ? {} : { variant }) };
 }
 

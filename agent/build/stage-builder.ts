@@ -65,7 +65,7 @@ export class StageBuilder {
     const known = this.#results.get(index);
     if (known !== undefined) return known;
     const stage = this.#session.plan.stages[index];
-    if (stage === undefined) throw new AppError('internal', `there is no stage ${index}`);
+    if (stage === undefined) throw new AppError('internal', `stage ${index} does not exist`);
     const result = this.#build(stage);
     this.#results.set(index, result);
     return result;

@@ -264,7 +264,7 @@ if (inOwnMounts(import.meta.filename)) {
     const context = Readable.from([tarOf([{ path: 'Dockerfile', content: 'FROM box' }])]);
     const options = { cachefrom: '["other"]', buildargs: { BUILDKIT_INLINE_CACHE: '1' } };
     const output = await text(await docker.buildImage(context, options));
-    assert.match(output, /--cache-from has no effect.*the image holds no build cache.*Successfully built/s);
+    assert.match(output, /--cache-from has no effect.*inline cache is not supported.*Successfully built/s);
   });
 
   test('events tell the life of a container in order', async () => {

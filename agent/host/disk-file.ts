@@ -11,7 +11,7 @@ const sizeBytesMin = 1 << 20;
  */
 export async function makeDiskFile(path: string, sizeBytes: number): Promise<void> {
   if (sizeBytes < sizeBytesMin)
-    throw new AppError('invalid', `a limit of ${sizeBytes} bytes is too small: the least is ${sizeBytesMin}`);
+    throw new AppError('invalid', `a limit of ${sizeBytes} bytes is too small: the minimum is ${sizeBytesMin}`);
   const fresh = `${path}.new`;
   rmSync(fresh, { force: true });
   writeFileSync(fresh, '', { mode: 0o600 });

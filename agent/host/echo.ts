@@ -55,7 +55,7 @@ export async function answersEcho(address: string, patienceMs: number, options: 
 }
 
 function openRaw({ domain, protocol }: Family): number {
-  return checked(socketCall(domain, rawNotWaitingCloseOnExec, protocol), 'open a socket for echo requests');
+  return checked(socketCall(domain, rawNotWaitingCloseOnExec, protocol), 'open an ICMP socket');
 }
 
 /**

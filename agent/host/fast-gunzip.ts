@@ -61,7 +61,7 @@ export class FastGunzip {
       const output = room();
       state.writeBigUInt64LE(koffi.address(output), at.output);
       state.writeUInt32LE(output.length, at.outputLeft);
-      if (this.#library.inflate(state) !== 0) throw fault('Z_DATA_ERROR', 'incorrect gzip data');
+      if (this.#library.inflate(state) !== 0) throw fault('Z_DATA_ERROR', 'invalid gzip data');
       const left = state.readUInt32LE(at.outputLeft);
       isFull = left === 0;
       if (left < output.length) yield output.subarray(0, output.length - left);

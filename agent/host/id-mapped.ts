@@ -68,17 +68,17 @@ export function mountIdMapped(source: string, target: string, userNamespace: num
   const none = new BigUint64Array(1);
   const tree = checked(
     call(openTreeNumber, currentDirectory, source, cloneTree | closeOnExec, none, 0),
-    `open the tree ${source}`,
+    `open mount tree ${source}`,
   );
   try {
     const attributes = BigUint64Array.from([idMap, 0n, 0n, BigInt(userNamespace)]);
     checked(
       call(mountSetAttributesNumber, tree, '', emptyPath, attributes, attributes.byteLength),
-      `map the owners of ${source} (this needs kernel 5.19 and a file system that can do it)`,
+      `create an idmapped mount of ${source} (requires Linux 5.19 and file system support)`,
     );
     checked(
       call(moveMountNumber, tree, '', currentDirectory, target, moveFromEmptyPath),
-      `mount ${source} with mapped owners at ${target}`,
+      `attach the idmapped mount of ${source} at ${target}`,
     );
   } finally {
     closeSync(tree);

@@ -61,7 +61,7 @@ export function streamOver(connection: number, onread: OnReadOpts): Socket {
   try {
     // The stream first polls the descriptor after this function: by then it is the right one.
     const stream = new Socket({ fd: ours, readable: true, writable: true, allowHalfOpen: true, onread });
-    checked(dup3(connection, ours, closeOnExec), 'take over a connection');
+    checked(dup3(connection, ours, closeOnExec), 'duplicate a socket descriptor');
     return stream;
   } finally {
     closeSync(other);

@@ -74,18 +74,18 @@ export class PacketTap implements Disposable {
 /** The socket hears nothing before it is bound: by then the filter is in place. */
 function openTap(filter: Buffer): number {
   const { domain, type } = packetsNotWaitingCloseOnExec;
-  const descriptor = checked(socketCall(domain, type, 0), 'open a socket for packets');
+  const descriptor = checked(socketCall(domain, type, 0), 'open a packet capture socket');
   try {
     // struct sock_fprog
     const program = Buffer.alloc(16);
     program.writeUInt16LE(filter.length / 8);
     program.writeBigUInt64LE(koffi.address(filter), 8);
     const { level, option } = attachFilter;
-    checked(setsockopt(descriptor, level, option, program, program.length), 'choose packets');
+    checked(setsockopt(descriptor, level, option, program, program.length), 'attach a packet filter');
     const everyDevice = Buffer.alloc(addressBytes);
     everyDevice.writeUInt16LE(domain);
     everyDevice.writeUInt16BE(allProtocols, 2);
-    checked(bind(descriptor, everyDevice, everyDevice.length), 'listen for packets');
+    checked(bind(descriptor, everyDevice, everyDevice.length), 'bind a packet capture socket');
     return descriptor;
   } catch (error) {
     closeSync(descriptor);

@@ -58,7 +58,7 @@ export function pathMtu(address: string): number {
     const name = socketAddress(address, 9);
     checked(connect(descriptor, name, name.length), `find a route to ${address}`);
     const value = [0];
-    checked(getsockopt(descriptor, level, mtu, value, [4]), `read what the path to ${address} carries`);
+    checked(getsockopt(descriptor, level, mtu, value, [4]), `read the path MTU to ${address}`);
     return value[0] ?? 0;
   } finally {
     closeSync(descriptor);

@@ -43,7 +43,7 @@ export async function run(command: string, args: readonly string[], options: Run
   return { ...exit, stdout: out, stderr: err };
 }
 
-const endOf = { timeout: 'took too long and was stopped', cancelled: 'was cancelled' };
+const endOf = { timeout: 'timed out', cancelled: 'was cancelled' };
 
 /** As `run`, but throws `internal` with the command and what it wrote to standard error when it fails. */
 export async function runOrThrow(

@@ -19,7 +19,10 @@ function rangesOf(file: string, owner: string): IdRange[] {
       return range;
     });
   if (ranges.length > 0 && !Number.isNaN(next)) return ranges;
-  throw new AppError('failedPrecondition', `${file} has no ids for ${owner}: add a line such as ${owner}:100000:65536`);
+  throw new AppError(
+    'failedPrecondition',
+    `${file} has no subordinate IDs for ${owner}: add a line such as ${owner}:100000:65536`,
+  );
 }
 
 function linesOf(file: string): string[] {

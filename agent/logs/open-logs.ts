@@ -68,7 +68,7 @@ class Logs implements ContainerLogs {
     if (target.driver === 'none') return 'none';
     await mkdir(target.directory, { recursive: true, mode: 0o710 });
     const complain = (error: unknown): void =>
-      this.#options.log.warn({ id: target.id, error }, 'cannot turn over a log file');
+      this.#options.log.warn({ id: target.id, error }, 'failed to rotate a log file');
     const live = await LiveLog.open(target, retentionOf(target.driver, target.options), complain);
     const sink = sinks[target.driver]?.(target);
     const forwarder = sink === undefined ? undefined : new Forwarder(target.directory, live, sink);

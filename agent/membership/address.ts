@@ -16,7 +16,7 @@ export function parseHostPort(text: string, fallback = defaultPort): HostPort {
   const host = match?.[1] ?? match?.[2];
   const port = Number(match?.[3] ?? fallback);
   if (host === undefined || port < 1 || port > 65535)
-    throw new AppError('invalid', `"${text}" is no address of the form host[:port]`);
+    throw new AppError('invalid', `invalid address "${text}": expected host[:port]`);
   return { host, port };
 }
 
@@ -38,7 +38,7 @@ export function chooseAdvertiseAddress(wish: string, port = defaultPort, devices
   if (isIP(host) !== 0) return wanted;
   const onDevice = usable.find(({ device }) => device === host);
   if (onDevice === undefined)
-    throw new AppError('invalid', `"${host}" is neither an address nor a network device with one`);
+    throw new AppError('invalid', `"${host}" is neither an IP address nor an interface that has one`);
   return { host: onDevice.address, port: wanted.port };
 }
 
@@ -51,8 +51,7 @@ function onlyOne(usable: readonly (NetworkInterfaceInfo & { device: string })[])
   const candidates = usable.filter(({ device }) => !/^(ts|docker|br-|veth|cni|virbr)/.test(device));
   const first = candidates.filter(({ family }) => family === 'IPv4');
   const [choice, ...others] = first.length > 0 ? first : candidates;
-  if (choice === undefined)
-    throw new AppError('invalid', 'this host has no address that others could reach; set --advertise-addr');
+  if (choice === undefined) throw new AppError('invalid', 'this host has no routable address; set --advertise-addr');
   if (others.length > 0) {
     const list = first.map(({ address, device }) => `${address} on ${device}`).join(', ');
     throw new AppError('invalid', `this host has several addresses (${list}); choose one with --advertise-addr`);

@@ -35,7 +35,7 @@ function digestOfToken(token: string): string {
   if (digest === undefined) {
     throw new AppError(
       'invalid',
-      'the join token is malformed; `tsctl cluster token worker` on a manager prints the right one',
+      'the join token is malformed; run `tsctl cluster token worker` on a manager to get a valid one',
     );
   }
   return digest;
@@ -47,7 +47,7 @@ async function fetchRoot(address: string, digest: string): Promise<string> {
     const { certificate } = await client.getRoot({}, { timeoutMs });
     const found = createHash('sha256').update(new X509Certificate(certificate).raw).digest('hex');
     if (found !== digest) {
-      throw new AppError('unauthenticated', `the join token belongs to another cluster than the manager at ${address}`);
+      throw new AppError('unauthenticated', `the join token does not match the cluster of the manager at ${address}`);
     }
     return certificate;
   } finally {

@@ -24,8 +24,8 @@ export async function clusterOfSnapshot(file: string): Promise<ClusterRoot> {
     }
   } catch (error) {
     if (error instanceof AppError) throw new AppError(error.code, `${file}: ${error.message}`, error);
-    throw new AppError('invalid', `the snapshot ${file} cannot be read on this host`, error);
+    throw new AppError('invalid', `cannot read snapshot ${file} on this host`, error);
   }
   if (found !== undefined) return found;
-  throw new AppError('invalid', `${file} holds no cluster; take a snapshot with \`tsctl cluster snapshot\``);
+  throw new AppError('invalid', `${file} contains no cluster state; create a snapshot with \`tsctl cluster snapshot\``);
 }

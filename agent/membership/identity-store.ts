@@ -73,7 +73,7 @@ export class IdentityStore {
 
 function describe(credentials: Credentials): StoredIdentity {
   const identity = identityOf(new X509Certificate(credentials.certificate).raw);
-  if (identity === undefined) throw new Error('the certificate of this node names no role');
+  if (identity === undefined) throw new Error('the node certificate has no role');
   return { ...identity, credentials };
 }
 

@@ -112,7 +112,7 @@ export class ManagerProcess {
       const startedMs = Date.now();
       const exit = await this.#child?.exited;
       if (signal.aborted) return;
-      this.#options.log.error({ exit }, 'tsmanager ended and is started again');
+      this.#options.log.error({ exit }, 'tsmanager exited; restarting it');
       delayMs =
         Date.now() - startedMs > restartDelayMs.max * 2
           ? restartDelayMs.first
@@ -120,7 +120,7 @@ export class ManagerProcess {
       await sleep(delayMs, undefined, { signal }).catch(() => undefined);
       if (signal.aborted) return;
       await this.#launch(config).catch((error: unknown) =>
-        this.#options.log.error({ err: error }, 'tsmanager does not start'),
+        this.#options.log.error({ err: error }, 'failed to start tsmanager'),
       );
     }
   }
@@ -148,7 +148,7 @@ export class ManagerProcess {
     const died = child.exited.then(({ code, signal }) => {
       throw new AppError(
         'unavailable',
-        `tsmanager ended while it started (${signal ?? `exit code ${code}`}); its log says why`,
+        `tsmanager exited during startup (${signal ?? `exit code ${code}`}); see the agent log for details`,
       );
     });
     await Promise.race([ready, died]);
@@ -180,7 +180,7 @@ async function endOrphan(configFile: string, log: Log): Promise<void> {
   const pid = Number(await read(pidFileOf(configFile)));
   const isOurs = async (): Promise<boolean> => pid > 1 && (await read(`/proc/${pid}/cmdline`)).includes(configFile);
   if (!(await isOurs())) return;
-  log.info({ pid }, 'ending the tsmanager of the agent before');
+  log.info({ pid }, 'stopping the tsmanager left by the previous agent');
   process.kill(pid, 'SIGTERM');
   for (let waitedMs = 0; await isOurs(); waitedMs += orphanPollMs) {
     if (waitedMs >= stopGraceMs) process.kill(pid, 'SIGKILL');

@@ -70,7 +70,7 @@ describe('a node that is a manager', () => {
 
   it('is none any more when its first tsmanager does not start, and hears why', async () => {
     const membership = open('exit 1');
-    await assert.rejects(membership.init({ ...addresses, spec: {} }), /exit code 1.*its log says why/);
+    await assert.rejects(membership.init({ ...addresses, spec: {} }), /exit code 1.*see the agent log/);
     assert.equal(membership.member, undefined);
   });
 

@@ -102,14 +102,14 @@ export class Membership {
       this.#record = stored.record;
       this.#identity = stored.identity;
       if (stored.record.isBeginning === true) {
-        this.#options.log.warn('a cluster was to begin here when the agent ended; it is given up: begin it again');
+        this.#options.log.warn('cluster initialization was interrupted and has been discarded; run it again');
         return this.#forget();
       }
       this.#watchCertificate();
       await this.#options.onChange(this.member);
       if (stored.identity.role === 'manager') {
         await this.#manager.start(this.#managerConfig({ mode: 'restart' })).catch((error: unknown) => {
-          this.#options.log.error({ err: error }, 'tsmanager does not start; trying again');
+          this.#options.log.error({ err: error }, 'failed to start tsmanager; retrying');
           this.#reconcileLater();
         });
       }
@@ -154,7 +154,7 @@ export class Membership {
   recover({ force, ...addresses }: Addresses & { readonly force: boolean }): Promise<string> {
     return this.#next(async () => {
       if (this.#identity?.role !== 'manager') {
-        throw new AppError('failedPrecondition', 'this node is no manager; recover the cluster on one that was');
+        throw new AppError('failedPrecondition', 'this node is not a manager; run the recovery on a manager');
       }
       if (!force) await this.#refuseSecondCluster(this.#identity.credentials);
       const isMoving = Object.values(addresses).some((address) => address !== '');
@@ -198,8 +198,8 @@ export class Membership {
         throw new AppError(
           'failedPrecondition',
           isLast
-            ? 'this node is the last manager, and the cluster ends with it; use --force, after `tsctl cluster snapshot` if you may want it back'
-            : 'this node is a manager; demote it first (`tsctl node demote`), or use --force and risk the quorum of the others',
+            ? 'this node is the last manager, so leaving destroys the cluster; back up with `tsctl cluster snapshot`, then use --force'
+            : 'this node is a manager; demote it first (`tsctl node demote`), or use --force at the risk of losing quorum',
         );
       }
       await this.#forget();
@@ -248,7 +248,7 @@ export class Membership {
     if (answering === undefined) return;
     throw new AppError(
       'failedPrecondition',
-      `the cluster goes on without a recovery: the manager at ${answering} answers for it. To make a second cluster of this node all the same, run ` +
+      `the cluster does not need recovery: the manager at ${answering} is still serving it. To split this node off as a separate cluster, run ` +
         '`tsctl cluster recover --force`',
     );
   }
@@ -273,7 +273,7 @@ export class Membership {
 
   #reconcile(): void {
     this.#next(() => this.#followRole()).catch((error: unknown) => {
-      this.#options.log.warn({ err: error }, 'the change of role did not succeed yet');
+      this.#options.log.warn({ err: error }, 'role change failed; retrying');
       this.#reconcileLater();
     });
   }
@@ -296,7 +296,8 @@ export class Membership {
     if (node.spec.role === 'WORKER' && isManager) await this.#manager.forget(this.#managerConfig({ mode: 'restart' }));
     const wanted = node.spec.role === 'MANAGER' ? 'manager' : 'worker';
     if (this.#identity.role !== wanted) await this.#renew();
-    if (this.#identity.role !== wanted) throw new AppError('unavailable', `the certificate does not say ${wanted} yet`);
+    if (this.#identity.role !== wanted)
+      throw new AppError('unavailable', `the certificate does not have the ${wanted} role yet`);
     if (wanted === 'worker') return;
     const own = ownAddress(this.#record);
     // Whoever has its place on disk just goes on. That Raft knows it does not say so: it may have been killed before.
@@ -306,10 +307,7 @@ export class Membership {
 
   #refuseMember(): void {
     if (this.#record === undefined) return;
-    throw new AppError(
-      'failedPrecondition',
-      'this node is already part of a cluster; `tsctl cluster leave` takes it out',
-    );
+    throw new AppError('failedPrecondition', 'this node is already part of a cluster; run `tsctl cluster leave` first');
   }
 
   async #adopt(record: MembershipRecord, credentials: Credentials): Promise<void> {
@@ -345,7 +343,7 @@ export class Membership {
     this.#renewal = setInterval(() => {
       if (this.#identity === undefined || Date.now() < renewAtMs(this.#identity.credentials.certificate)) return;
       this.#next(() => this.#renew()).catch((error: unknown) => {
-        this.#options.log.warn({ err: error }, 'the certificate could not be renewed yet');
+        this.#options.log.warn({ err: error }, 'certificate renewal failed; retrying');
       });
     }, renewalCheckMs);
   }
@@ -412,13 +410,13 @@ function recordOf(options: Addresses, managers: readonly string[]): MembershipRe
 
 /** Asks one manager after the other; an answer that refuses counts, silence does not. */
 async function firstThatAnswers<T>(addresses: readonly string[], ask: (address: string) => Promise<T>): Promise<T> {
-  let last = new AppError('invalid', 'no manager was named to ask');
+  let last = new AppError('invalid', 'no manager address was given');
   for (const address of addresses) {
     try {
       return await ask(address);
     } catch (error) {
       if (!(error instanceof AppError) || !['unavailable', 'timeout'].includes(error.code)) throw error;
-      last = new AppError('unavailable', `manager ${address} does not answer: ${error.message}`, error);
+      last = new AppError('unavailable', `manager ${address} is unreachable: ${error.message}`, error);
     }
   }
   throw last;

@@ -6,30 +6,30 @@ export function describeStep(step: Step): string {
     case 'create link':
       return `${step.link.kind} ${step.link.name} is missing`;
     case 'restore port':
-      return `port ${step.name} of a container is missing`;
+      return `container bridge port ${step.name} is missing`;
     case 'remove link':
-      return `device ${step.name} should not be there`;
+      return `unexpected interface ${step.name}`;
     case 'change link':
-      return `device ${step.name} should have ${JSON.stringify(step.change)}`;
+      return `interface ${step.name} should have ${JSON.stringify(step.change)}`;
     case 'add address':
-      return `${step.address.device} lacks address ${step.address.address}`;
+      return `${step.address.device} is missing address ${step.address.address}`;
     case 'remove address':
-      return `${step.address.device} should not have address ${step.address.address}`;
+      return `${step.address.device} has unexpected address ${step.address.address}`;
     case 'set neighbour':
-      return `${step.neighbour.address} should be known at ${step.neighbour.mac}`;
+      return `neighbour entry ${step.neighbour.address} should point to ${step.neighbour.mac}`;
     case 'remove neighbour':
-      return `${step.neighbour.address} at ${step.neighbour.mac} should not be known`;
+      return `stale neighbour entry ${step.neighbour.address} at ${step.neighbour.mac}`;
     case 'set tunnel':
-      return `${step.tunnel.mac} should be reached through ${step.tunnel.vtep}`;
+      return `FDB entry ${step.tunnel.mac} should point to ${step.tunnel.vtep}`;
     case 'remove tunnel':
-      return `${step.tunnel.mac} through ${step.tunnel.vtep} should not be known`;
+      return `stale FDB entry ${step.tunnel.mac} via ${step.tunnel.vtep}`;
     case 'set route':
       return `the route to ${step.route.destination} in table ${step.route.table} is missing or wrong`;
     case 'remove route':
-      return `the route to ${step.route.destination} in table ${step.route.table} should not be there`;
+      return `unexpected route to ${step.route.destination} in table ${step.route.table}`;
     case 'add rule':
       return `the ${step.rule.family} rule for mark ${step.rule.mark} is missing`;
     case 'remove rule':
-      return `the ${step.rule.family} rule for mark ${step.rule.mark} should not be there`;
+      return `unexpected ${step.rule.family} rule for mark ${step.rule.mark}`;
   }
 }

@@ -31,7 +31,10 @@ async function limitEndpoint(
   { endpoint, port, rate }: EndpointRecord & { readonly rate: number },
 ): Promise<void> {
   if (port === '') {
-    throw new AppError('unsupported', `network ${network.name}: endpoints of a ${network.driver} network have no rate`);
+    throw new AppError(
+      'unsupported',
+      `network ${network.name}: the ${network.driver} driver does not support rate limits`,
+    );
   }
   using inside = Netlink.open(path);
   await limitDevice(inside, endpoint.device, rate);
@@ -48,7 +51,7 @@ async function plugOntoParent(
   const modes = ['private', 'vepa', 'bridge', 'passthru'] as const;
   const wanted = network.options['macvlan_mode'] ?? 'bridge';
   const mode = modes.find((each) => each === wanted);
-  if (mode === undefined) throw new AppError('invalid', `network ${network.name}: no macvlan mode ${wanted}`);
+  if (mode === undefined) throw new AppError('invalid', `network ${network.name}: unknown macvlan mode ${wanted}`);
   const { device, mac } = endpoint;
   await plugBranch(home, { parent: network.device, mode, mtu: network.mtu, namespace: path, device, mac });
 }

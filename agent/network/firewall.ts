@@ -93,7 +93,10 @@ export class Firewall implements Disposable {
     this.#generation = await this.#readGeneration();
     this.#round.within(lookMs.unasked);
     await this.#leadDatagrams(datagramTargets(state)).catch((error: unknown) =>
-      this.#options.report('datagrams to a published port may still go where they went before', { error }),
+      this.#options.report(
+        'failed to flush conntrack entries; UDP traffic to a published port may still reach its old destination',
+        { error },
+      ),
     );
   }
 
@@ -146,7 +149,7 @@ export class Firewall implements Disposable {
       .run('', async () => {
         if (!this.#ended && (await isDue())) await this.#verify();
       })
-      .catch((error: unknown) => this.#options.report('the iptables rules cannot be checked', { error }));
+      .catch((error: unknown) => this.#options.report('failed to check iptables rules', { error }));
   }
 
   /** Judged by what was last applied: what is desired may have moved on, and waits for its own turn. */
@@ -156,7 +159,7 @@ export class Firewall implements Disposable {
     this.#generation = generation;
     this.#round.within(lookMs.unasked);
     if (intact.every(Boolean)) return;
-    this.#options.report('iptables rules were changed by others and are put back', {});
+    this.#options.report('iptables rules were changed externally; restoring them', {});
     await this.#apply();
   }
 
@@ -170,7 +173,7 @@ export class Firewall implements Disposable {
   /** A number that grows with each change of any rule by anyone; -1 where the kernel has none. */
   async #readGeneration(): Promise<number> {
     try {
-      const request = { action: 'read the rules generation', type: getGeneration, flags: 0, body: Buffer.alloc(4) };
+      const request = { action: 'read the ruleset generation', type: getGeneration, flags: 0, body: Buffer.alloc(4) };
       const { body } = await this.#netlink.ask(request);
       return body.readUInt32BE(8);
     } catch {

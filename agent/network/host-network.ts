@@ -79,9 +79,7 @@ export class HostNetwork implements ContainerNetwork {
     const home = Netlink.open();
     const namespaces = join(options.runDirectory, 'namespaces');
     const restorePort = (port: string): void => {
-      this.#sandboxes
-        .restorePort(port)
-        .catch((error: unknown) => report('a container cannot be plugged in again', { error }));
+      this.#sandboxes.restorePort(port).catch((error: unknown) => report('failed to reattach a container', { error }));
     };
     const host = new NamespaceKeeper({
       name: 'host',
@@ -357,7 +355,7 @@ export class HostNetwork implements ContainerNetwork {
       enableForwarding();
       for (const device of [ingressDevice, ...bridges.map((network) => network.device)]) tuneDoor(device);
     } catch (error) {
-      this.#log.warn({ error }, 'the host cannot be set up to forward packets');
+      this.#log.warn({ error }, 'failed to enable IP forwarding');
     }
   }
 
@@ -367,7 +365,7 @@ export class HostNetwork implements ContainerNetwork {
     if (calls === this.#bridgeCallsIptables) return;
     this.#bridgeCallsIptables = calls;
     treatPorts(this.#context).catch((error: unknown) =>
-      this.#log.warn({ error }, 'containers that may not talk are perhaps not kept apart'),
+      this.#log.warn({ error }, 'failed to reconfigure bridge ports; container isolation may not be enforced'),
     );
   }
 
@@ -406,7 +404,7 @@ export class HostNetwork implements ContainerNetwork {
   async #forgetOn(path: string, { endpoint }: EndpointRecord, addresses: readonly string[]): Promise<void> {
     const others = addresses.filter((address) => address !== bare(endpoint.ipv4) && address !== bare(endpoint.ipv6));
     await forgetNeighbours(path, endpoint.device, others).catch((error: unknown) =>
-      this.#log.warn({ error }, 'a container may remember a neighbour that has moved'),
+      this.#log.warn({ error }, 'failed to flush stale neighbour entries in a container'),
     );
   }
 }

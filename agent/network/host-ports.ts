@@ -97,7 +97,7 @@ function takePort(wish: PortBinding, sockets: OpenSocket[]): PortBinding {
   const { protocol, containerPort } = port;
   if (protocol === 'sctp') {
     if (port.hostPort !== 0) return port;
-    throw new AppError('invalid', 'an sctp port of the host must be named: there is no free choice');
+    throw new AppError('invalid', 'publishing an sctp port requires an explicit host port');
   }
   for (let attempt = 1; ; attempt++) {
     const opened: number[] = [];
@@ -137,7 +137,7 @@ function takenError({ hostIp, hostPort, protocol }: PortBinding, error: unknown)
   const words = `Bind for ${hostIp === '' ? '0.0.0.0' : hostIp}:${hostPort} failed: port is already allocated`;
   return new AppError(
     'failedPrecondition',
-    `${words}; choose another for ${protocol}, or stop the program or container that has it`,
+    `${words}; choose another ${protocol} port, or stop the process or container that is using it`,
     error,
   );
 }

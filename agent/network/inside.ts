@@ -63,13 +63,13 @@ export function missingRoutes(endpoints: readonly EndpointRecord[], { destinatio
 
 /** In words, for people; none when nothing is missing. */
 export function insideDifferences(endpoints: readonly EndpointRecord[], inside: Inside): string[] {
-  const routes = missingRoutes(endpoints, inside).map(({ destination }) => `there is no route to ${destination}`);
+  const routes = missingRoutes(endpoints, inside).map(({ destination }) => `no route to ${destination}`);
   const devices = endpoints.flatMap(({ endpoint }) => {
     const device = inside.devices.find((each) => each.name === endpoint.device);
-    if (device === undefined) return [`device ${endpoint.device} is gone`];
+    if (device === undefined) return [`interface ${endpoint.device} is missing`];
     const missing = [endpoint.ipv4, endpoint.ipv6].filter((each) => each !== '' && !device.addresses.includes(each));
     const down = device.up ? [] : [`${endpoint.device} is down`];
-    return [...missing.map((address) => `${endpoint.device} lacks address ${address}`), ...down];
+    return [...missing.map((address) => `${endpoint.device} is missing address ${address}`), ...down];
   });
   return [...devices, ...routes];
 }

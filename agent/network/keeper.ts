@@ -111,7 +111,7 @@ export class NamespaceKeeper implements Disposable {
 
   #look(): void {
     this.#known = undefined;
-    this.ensure().catch((error: unknown) => this.#options.report('a namespace cannot be repaired', { error }));
+    this.ensure().catch((error: unknown) => this.#options.report('failed to reconcile a network namespace', { error }));
   }
 
   /** What the kernel learns by itself (neighbours, bridge entries) comes and goes all the time. */

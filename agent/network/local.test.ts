@@ -159,7 +159,7 @@ test('addresses can be chosen, run out, and are refused with a reason', async ()
   );
   await assert.rejects(
     host.call('setUp', wish('two', [on('tiny', { ipv4: '10.8.0.1' })])),
-    /10\.8\.0\.1 is in no subnet/,
+    /10\.8\.0\.1 is outside the subnets/,
   );
   await assert.rejects(host.call('setUp', wish('two', [on('absent')])), /network absent not found/);
   const overlap = { name: 'other', subnets: [{ cidr: '10.9.0.0/16' }] };
@@ -185,7 +185,7 @@ test('macvlan containers are neighbours of the host on its own wire', async () =
   for (const name of ['one', 'two']) await host.call('tearDown', `${name}-id`);
   await host.call('removeNetwork', 'wire');
   const lost = { name: 'lost', driver: 'macvlan', options: { parent: 'eth7' } };
-  await assert.rejects(host.call('createNetwork', lost), /parent device eth7 does not exist/);
+  await assert.rejects(host.call('createNetwork', lost), /parent interface eth7 does not exist/);
 });
 
 test('the cluster may tell a macvlan network anew, as it does with each change of its endpoints', async () => {

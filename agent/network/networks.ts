@@ -84,7 +84,7 @@ export class Networks {
     if (wish.name.trim() === '' || /[/\p{Cc}]/u.test(wish.name))
       throw new AppError(
         'invalid',
-        `network name "${wish.name}" must not be blank, nor hold slashes or control characters`,
+        `network name "${wish.name}" must not be blank or contain slashes or control characters`,
       );
     if (predefined.includes(wish.name))
       throw new AppError('forbidden', `operation is not permitted on predefined ${wish.name} network`);
@@ -95,12 +95,9 @@ export class Networks {
       );
     const { driver = 'bridge' } = wish;
     if (driver === 'overlay')
-      throw new AppError(
-        'failedPrecondition',
-        `network ${wish.name}: overlay networks are made by the cluster's managers`,
-      );
+      throw new AppError('failedPrecondition', `network ${wish.name}: overlay networks must be created on a manager`);
     if (driver === 'host' || driver === 'none')
-      throw new AppError('forbidden', `only one network of driver ${driver} is allowed, and it exists already`);
+      throw new AppError('forbidden', `only one network with driver ${driver} is allowed, and it already exists`);
     return this.#create(wish);
   }
 
@@ -207,7 +204,7 @@ export class Networks {
     if (subnet !== undefined) return subnet;
     throw new AppError(
       'exhausted',
-      `network ${name}: all address pools are in use: name a subnet, or remove networks that nobody needs`,
+      `network ${name}: all address pools are exhausted: specify a subnet or remove unused networks`,
     );
   }
 
@@ -233,7 +230,7 @@ export class Networks {
     if (taken || wanted.length > deviceNameMax || !/^[\w.-]+$/.test(wanted))
       throw new AppError(
         'invalid',
-        `bridge name ${wanted} is ${taken ? 'taken by another network' : 'no valid device name'}`,
+        `bridge name ${wanted} is ${taken ? 'in use by another network' : 'not a valid interface name'}`,
       );
     return wanted;
   }
@@ -241,12 +238,12 @@ export class Networks {
   /** `eth0.50` is made when missing: VLAN 50 of `eth0`. */
   async #parent(name: string): Promise<string> {
     if (name === '')
-      throw new AppError('invalid', 'a macvlan network needs the option parent: the device of the host to sit on');
+      throw new AppError('invalid', 'a macvlan network requires the parent option: the host interface to attach to');
     const links = await readLinks(this.#home);
     if (links.some((link) => link.name === name)) return name;
     const [, base = '', vlan = ''] = /^(.+)\.(\d+)$/.exec(name) ?? [];
     const below = links.find((link) => link.name === base);
-    if (below === undefined) throw new AppError('notFound', `the parent device ${name} does not exist on this host`);
+    if (below === undefined) throw new AppError('notFound', `parent interface ${name} does not exist on this host`);
     const kind = { kind: 'vlan', parentIndex: below.index, vlanId: Number(vlan) } as const;
     await this.#home.applyAll([createLink({ name, kind, up: true })]);
     return name;
@@ -258,20 +255,26 @@ const bridgeNameOption = 'com.docker.network.bridge.name';
 function driverOf(text: string, network: string): Driver {
   const driver = drivers.find((each) => each === (text === '' ? 'bridge' : text));
   if (driver === undefined)
-    throw new AppError('notFound', `network ${network}: plugin "${text}" not found; there are ${drivers.join(', ')}`);
+    throw new AppError(
+      'notFound',
+      `network ${network}: plugin "${text}" not found; available drivers: ${drivers.join(', ')}`,
+    );
   return driver;
 }
 
 function mtuOption(options: Readonly<Record<string, string>>): number {
   const text = options['com.docker.network.driver.mtu'] ?? options['mtu'] ?? '0';
-  if (!/^\d+$/.test(text)) throw new AppError('invalid', `the network's MTU "${text}" is not a number`);
+  if (!/^\d+$/.test(text)) throw new AppError('invalid', `invalid MTU "${text}": expected a number`);
   return Number(text);
 }
 
 function checkedSubnet(network: string, wish: NonNullable<NetworkWish['subnets']>[number]): SubnetRecord {
   const subnet = parseSubnet(wish.cidr);
   if (subnet === undefined)
-    throw new AppError('invalid', `network ${network}: "${wish.cidr}" is not a subnet like 10.1.0.0/24`);
+    throw new AppError(
+      'invalid',
+      `network ${network}: invalid subnet "${wish.cidr}": expected CIDR notation, such as 10.1.0.0/24`,
+    );
   const { gateway = '', range = '' } = wish;
   if (gateway !== '' && (!isAddress(gateway) || !subnetHas(subnet, gateway)))
     throw new AppError('invalid', `network ${network}: gateway ${gateway} is not in subnet ${wish.cidr}`);

@@ -21,7 +21,7 @@ export async function observeContainer(
   const name = request.containerName;
   const common = { id: request.containerId, name };
   if (!isNamespace(path)) {
-    const differences = [`container ${name}: its network namespace is gone`];
+    const differences = [`container ${name}: network namespace is missing`];
     return { container: { ...common, devices: [] }, balances: [], differences };
   }
   const [inside, balances] = await Promise.all([readInside(path, endpoints), readBalancer(path)]);
@@ -37,9 +37,9 @@ export async function observeContainer(
 function balanceDifferences(desired: readonly Balance[], seen: readonly ObservedBalance[]): string[] {
   return desired.flatMap(({ address, backends }) => {
     const found = seen.find((each) => each.address === address);
-    if (found === undefined) return [`virtual address ${address} leads nowhere`];
+    if (found === undefined) return [`virtual IP ${address} has no load-balancing rule`];
     return found.targets.toSorted().join() === backends.toSorted().join()
       ? []
-      : [`virtual address ${address} should lead to ${backends.join(', ') || 'nobody'}`];
+      : [`virtual IP ${address} should have backends: ${backends.join(', ') || 'none'}`];
   });
 }

@@ -66,7 +66,7 @@ export class Overlays {
       scope: { ownsLink: (link) => link !== 'lo' },
       desired: () => {
         const network = model.networks.get(id);
-        if (network === undefined) throw new Error(`overlay ${name} is kept after its removal`);
+        if (network === undefined) throw new Error(`overlay ${name} was reconciled after its removal`);
         return overlayState(network, model.states.get(id), model.cluster(), [...model.sandboxes.values()]);
       },
       restorePort,

@@ -35,7 +35,7 @@ export class Places {
     if (network.driver === 'host' || network.driver === 'none')
       throw new AppError(
         'invalid',
-        `network ${network.name} cannot be joined beside others: it is a mode of the whole container`,
+        `network ${network.name} is a network mode and cannot be combined with other networks`,
       );
     const taken = this.#takenOn(network, others);
     const address = (family: Family): string => this.#address(network, attachment, family, taken);
@@ -74,7 +74,7 @@ export class Places {
       if (wish.endpointId !== undefined) return '';
       throw new AppError(
         'failedPrecondition',
-        `network ${network.name} spans the cluster: its managers give out the addresses`,
+        `network ${network.name} is cluster-scoped: its addresses must be allocated by a manager`,
       );
     }
     for (const record of subnets) {
@@ -105,13 +105,13 @@ function fixedAddress(
   wanted: string,
   taken: ReadonlySet<string>,
 ): string {
-  if (!isAddress(wanted)) throw new AppError('invalid', `"${wanted}" is not an address`);
+  if (!isAddress(wanted)) throw new AppError('invalid', `invalid IP address "${wanted}"`);
   const subnet = subnets
     .map(({ cidr }) => parseSubnet(cidr))
     .find((each) => each !== undefined && subnetHas(each, wanted));
   if (subnet === undefined) {
     const all = network.subnets.map(({ cidr }) => cidr).join(', ');
-    throw new AppError('invalid', `address ${wanted} is in no subnet of network ${network.name} (${all})`);
+    throw new AppError('invalid', `address ${wanted} is outside the subnets of network ${network.name} (${all})`);
   }
   if (taken.has(wanted))
     throw new AppError('failedPrecondition', `address ${wanted} is already in use on network ${network.name}`);

@@ -10,5 +10,5 @@ export function rateOf({ driverOptions = {} }: Pick<AttachmentRequest, 'driverOp
   const [, number, unit = ''] = /^(\d+(?:\.\d+)?)([kmg]?)(?:bit)?$/i.exec(text) ?? [];
   const rate = Math.round((Number(number) * (units[unit.toLowerCase()] ?? 0)) / 8);
   if (rate > 0) return rate;
-  throw new AppError('invalid', `invalid rate "${text}": write it as 10mbit or 1gbit`);
+  throw new AppError('invalid', `invalid rate "${text}": expected a value such as 10mbit or 1gbit`);
 }

@@ -79,7 +79,7 @@ export class Sandboxes {
         throw error;
       }
       const [first] = added;
-      if (first === undefined) throw new AppError('internal', `container ${containerId} got no endpoint`);
+      if (first === undefined) throw new AppError('internal', `container ${containerId} has no endpoint`);
       return first.endpoint;
     });
   }
@@ -142,7 +142,7 @@ export class Sandboxes {
           .catch((error: unknown) => {
             // Those that may change their own network can spoil it; the others must not suffer from that.
             const container = record.request.containerName;
-            this.#context.report('the network of a container cannot be taken over', { container, error });
+            this.#context.report('failed to restore container network state', { container, error });
           }),
       ),
     );
@@ -157,7 +157,7 @@ export class Sandboxes {
       members.map((record) =>
         this.#balanceOne(record).catch((error: unknown) => {
           const container = record.request.containerName;
-          this.#context.report('a container does not learn which tasks a service has', { container, error });
+          this.#context.report('failed to update service backends in a container', { container, error });
         }),
       ),
     );
@@ -184,7 +184,7 @@ export class Sandboxes {
       const lost = await mendEndpoints(this.#context, record);
       if (lost.length === 0) return;
       const container = record.request.containerName;
-      this.#context.report('a container has lost part of its network and gets it back', { container, lost });
+      this.#context.report('container network configuration has drifted; repairing it', { container, lost });
     });
   }
 
@@ -238,7 +238,7 @@ export class Sandboxes {
     if (doors.length > 0) return;
     throw new AppError(
       'failedPrecondition',
-      `container ${request.containerName} cannot publish ports: none of its networks leads to the host`,
+      `container ${request.containerName} cannot publish ports: none of its networks is connected to the host`,
     );
   }
 
@@ -311,7 +311,7 @@ export class Sandboxes {
         turn: this.#turn++,
         ...(record.request.ownMaster === true ? {} : { onLoss: () => this.#mend(containerId) }),
         report: (error) =>
-          this.#context.report('the network inside a container cannot be repaired', {
+          this.#context.report('failed to repair a container network', {
             container: record.request.containerName,
             error,
           }),
@@ -357,7 +357,7 @@ export class Sandboxes {
       this.#context.hostPorts.take(containerId, record.ports);
       this.#leadPorts(record);
     } catch (error) {
-      this.#context.report('a published port is held by another program', { container: containerId, error });
+      this.#context.report('a published port is in use by another process', { container: containerId, error });
     }
     if (record.endpoints.length === 0) return;
     await this.#context.model.saveSandbox(await this.#startNames(record));
@@ -401,7 +401,7 @@ export class Sandboxes {
     if (record.request.mode !== 'networks')
       throw new AppError(
         'failedPrecondition',
-        `container ${record.request.containerName} has no network of its own to change`,
+        `container ${record.request.containerName} has no network namespace of its own to change`,
       );
     return record;
   }

@@ -31,7 +31,7 @@ export class Watch implements Disposable {
   constructor(context: Context, { flow, containers, network }: WatchWish) {
     const { from, to } = flow;
     if (!isAddress(to) || (from !== '' && (!isAddress(from) || familyOf(from) !== familyOf(to))))
-      throw new AppError('invalid', `"${from}" and "${to}" are not the ends of a flow: addresses of one family`);
+      throw new AppError('invalid', `"${from}" and "${to}" must be IP addresses of the same family`);
     this.#flow = flow;
     const overlay = context.overlays.keeper(network);
     const places = [

@@ -39,7 +39,7 @@ export async function adoptAll(context: Context, lifecycle: Lifecycle): Promise<
 }
 
 function report(context: Context, id: string, error: unknown): void {
-  context.log.error({ id, error }, 'cannot take over a container');
+  context.log.error({ id, error }, 'failed to restore a container');
 }
 
 /** A container without a record: its creation was cut short, or its removal. */

@@ -17,7 +17,7 @@ export function commandOf(config: ContainerConfig, initPath: string | undefined)
   if (args.length === 0 || args[0] === '') throw new AppError('invalid', 'no command specified');
   if (config.init !== true) return args;
   if (initPath === undefined) {
-    throw new AppError('unsupported', 'no init program on this host: install the package tini, or leave --init out');
+    throw new AppError('unsupported', 'no init binary found on this host: install the tini package or omit --init');
   }
   return [initTarget, '--', ...args];
 }
@@ -80,10 +80,7 @@ export function secretMounts(directory: string, files: ContainerConfig['files'] 
   return files.map(({ path }, index) => {
     const source = join(directory, String(index));
     if (!existsSync(source)) {
-      throw new AppError(
-        'failedPrecondition',
-        `the content of ${path} did not survive a reboot: create the container again`,
-      );
+      throw new AppError('failedPrecondition', `the content of ${path} was lost in a reboot: recreate the container`);
     }
     return { destination: path, type: 'bind', source, options: ['bind', 'ro', 'nosuid', 'nodev', 'noexec'] };
   });

@@ -48,7 +48,7 @@ function editsOf(name: string, directories: readonly string[]): Edits[] {
       return [...(description.containerEdits === undefined ? [] : [description.containerEdits]), found.containerEdits];
     }
   }
-  throw new AppError('notFound', `could not select device ${name}: no file in ${folders.join(' or ')} describes it`);
+  throw new AppError('notFound', `could not select device ${name}: no CDI spec in ${folders.join(' or ')} defines it`);
 }
 
 function readFolder(folder: string): z.infer<typeof file>[] {

@@ -55,7 +55,7 @@ export function followPath(unit: Unit, view: FileView, path: string, shown: stri
     const next = join(reached, left.shift() ?? '');
     const target = next === reached ? undefined : linkAt(placeOf(unit, view, next), shown);
     if (target === undefined) reached = next;
-    else if (++links > linksMax) throw new AppError('invalid', `${shown} has links in a circle`);
+    else if (++links > linksMax) throw new AppError('invalid', `${shown}: too many levels of symbolic links`);
     else {
       left.unshift(...target.split('/'));
       if (target.startsWith('/')) reached = '/';

@@ -48,7 +48,7 @@ async function feed(
     unpacker.finish();
   } catch (error) {
     if (error instanceof AppError) throw error;
-    throw new AppError('invalid', `the archive ${error instanceof Error ? error.message : 'is broken'}`, error);
+    throw new AppError('invalid', `the archive ${error instanceof Error ? error.message : 'is corrupt'}`, error);
   } finally {
     unpacker.close();
   }

@@ -26,7 +26,7 @@ export async function copyOut(
     const archive = pack(held, shown, () => {
       held.close();
       view.release().catch((error: unknown) => {
-        context.log.warn({ id: unit.id, error }, 'cannot let go of the files of a container');
+        context.log.warn({ id: unit.id, error }, 'failed to release a container file system');
       });
     });
     return { stat, archive };
@@ -55,7 +55,7 @@ function pack({ folder, name }: HeldName, shown: string, done: () => void): Read
     done();
     // 1 says that a file changed while it was read, which is normal in a running container.
     if (code === 0 || code === 1) archive.end();
-    else archive.destroy(new AppError('internal', `cannot pack ${name}: tar failed (${code ?? 'killed'})`));
+    else archive.destroy(new AppError('internal', `cannot archive ${name}: tar failed (${code ?? 'killed'})`));
   });
   return archive;
 }

@@ -75,7 +75,7 @@ function checkWish({ platform }: ContainerConfig, { config }: Image): void {
 function rootOptions(config: ContainerConfig): RootOptions {
   const { size, ...others } = config.storageOptions ?? {};
   const [unknown] = Object.keys(others);
-  if (unknown !== undefined) throw new AppError('invalid', `unknown storage option ${unknown}: there is only size`);
+  if (unknown !== undefined) throw new AppError('invalid', `unknown storage option ${unknown}: only size is supported`);
   const sizeBytes = size === undefined ? undefined : parseSize(size);
   if (size !== undefined && !sizeBytes) throw new AppError('invalid', `invalid size: '${size}'`);
   return { idMap: idMapOf(config), sizeBytes };

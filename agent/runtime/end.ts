@@ -22,7 +22,7 @@ export async function endUnit(context: Context, unit: Unit): Promise<number | un
   if (oomKilled) context.events.emit(unit.container, 'oom');
   await clearRun(context, unit.id).catch((error: unknown) => {
     // The container is over whatever is left of it; the next start or removal cleans up again.
-    context.log.warn({ id: unit.id, error }, 'cannot clean up after a container');
+    context.log.warn({ id: unit.id, error }, 'failed to clean up an exited container');
   });
   const ranMs = context.now() - Date.parse(unit.container.startedAt);
   const delayMs = restartDelay({

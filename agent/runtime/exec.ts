@@ -106,7 +106,7 @@ export async function runExec(context: Context, session: ExecSession): Promise<P
 
 async function connectFirst(monitor: ExecMonitor, socketPath: string): Promise<ProcessStreams> {
   try {
-    if ((await monitor.ready).trim() === '') throw new AppError('internal', 'the monitor of the command ended at once');
+    if ((await monitor.ready).trim() === '') throw new AppError('internal', 'conmon exited before the command started');
     return connectStreams(socketPath);
   } catch (error) {
     monitor.abandon();
@@ -187,7 +187,7 @@ async function follow(
       }
     }
   } catch (error) {
-    context.log.warn({ id: session.unit.id, error }, 'lost the monitor of a command');
+    context.log.warn({ id: session.unit.id, error }, 'failed to wait for the conmon process of an exec');
   }
   session.end(exitCode, failure);
   context.events.emit(session.unit.container, 'exec_die', { execID: session.id, exitCode: String(exitCode) });

@@ -24,7 +24,7 @@ export async function thaw(context: Context, unit: Unit): Promise<void> {
     if (unit.container.status !== 'paused') return;
     await setFrozen(context, unit, false).catch((error: unknown) => {
       // With version 2 it may have ended already.
-      context.log.info({ id: unit.id, error }, 'cannot let a paused container go on');
+      context.log.info({ id: unit.id, error }, 'failed to unpause a container');
     });
   });
 }

@@ -18,7 +18,7 @@ export async function clearUnfinishedRun(context: Context, id: string): Promise<
   for (;;) {
     const pids = await processesOf(context.paths.bundle(id));
     if (pids.length === 0) break;
-    if (Date.now() > deadline) throw new AppError('timeout', `processes ${pids.join(', ')} of a container do not end`);
+    if (Date.now() > deadline) throw new AppError('timeout', `container processes ${pids.join(', ')} did not exit`);
     for (const pid of pids) signalProcess(pid, 'SIGKILL');
     await new Promise((resolve) => setTimeout(resolve, askAgainMs));
   }

@@ -83,7 +83,7 @@ export class Lifecycle {
     const { pid } = unit.container;
     monitorEnd(this.#context, unit.id)
       .then(() => (this.#isClosed ? undefined : this.ended(unit, pid)))
-      .catch((error: unknown) => this.#context.log.error({ id: unit.id, error }, 'cannot end a container'));
+      .catch((error: unknown) => this.#context.log.error({ id: unit.id, error }, 'failed to handle a container exit'));
   }
 
   /** Called when process 1 of the run with this number has ended, or must. */
@@ -121,7 +121,7 @@ export class Lifecycle {
       await this.#startNow(unit);
     } catch (error) {
       // Docker gives up on a container that cannot be started at all: its image or configuration must change first.
-      this.#context.log.warn({ id: unit.id, error }, 'cannot restart a container');
+      this.#context.log.warn({ id: unit.id, error }, 'failed to restart a container');
     }
   }
 
@@ -198,7 +198,7 @@ export class Lifecycle {
     for (const name of unit.hidden.anonymousVolumes) {
       await this.#context.volumes.remove(name).catch((error: unknown) => {
         // Another container may use it by name by now: then it stays, as in Docker.
-        this.#context.log.info({ volume: name, error }, 'an anonymous volume stays');
+        this.#context.log.info({ volume: name, error }, 'failed to remove an anonymous volume');
       });
     }
   }

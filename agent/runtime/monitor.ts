@@ -102,7 +102,7 @@ export function parseMessage(line: string): MonitorMessage {
 function pidOf(line: string, id: string): number {
   const { data, message } = parseMessage(line);
   if (data > 0) return data;
-  const text = runtimeMessage(message) || `the monitor of container ${id.slice(0, 12)} ended at once`;
+  const text = runtimeMessage(message) || `conmon exited before container ${id.slice(0, 12)} started`;
   throw new AppError('invalid', `OCI runtime create failed: ${text}`);
 }
 

@@ -180,7 +180,7 @@ function holdSubpath(context: Context, id: string, index: number, volume: string
   try {
     descriptor = openInside(volume, subpath, openFlags.path);
   } catch (error) {
-    throw new AppError('invalid', `cannot access path ${subpath} of what is to be mounted`, error);
+    throw new AppError('invalid', `cannot access path ${subpath} in the mount source`, error);
   }
   try {
     return holdMount(context, id, String(index), descriptor);

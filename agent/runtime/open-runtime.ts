@@ -87,6 +87,6 @@ function programPath(name: string): string {
   const candidates = name.includes('/') ? [resolve(name)] : folders.map((folder) => join(folder, name));
   const path = candidates.find((candidate) => existsSync(candidate));
   if (path === undefined)
-    throw new AppError('notFound', `${name} is not installed on this host: install the package ${name}`);
+    throw new AppError('notFound', `${name} is not installed on this host: install the ${name} package`);
   return path;
 }

@@ -49,10 +49,7 @@ export async function saveWish(context: Context, unit: Unit): Promise<void> {
 }
 
 function complain({ log }: Context, { id }: Unit, error: unknown): void {
-  log.warn(
-    { id, error },
-    'cannot write down how a container goes: should the agent die now, the next one will not know',
-  );
+  log.warn({ id, error }, 'failed to save container state; it will be out of date if the agent restarts now');
 }
 
 export async function makeHome(paths: Paths, id: string): Promise<void> {

@@ -66,7 +66,7 @@ export class ContainerRuntime implements Runtime {
   }
 
   #complain(id: string, error: unknown): void {
-    this.#context.log.error({ id, error }, 'cannot deal with the end of a container');
+    this.#context.log.error({ id, error }, 'failed to handle a container exit');
   }
 
   #unit(ref: string): Unit {

@@ -18,7 +18,7 @@ export function complaintAbout(versionText: string): string | undefined {
   const repaired = safeFrom[name];
   const safe = repaired?.find((one) => one.startsWith(`${series}.`)) ?? repaired?.[0];
   if (safe === undefined || !isOlder(version, safe)) return undefined;
-  return `${name} ${version} is known to let containers out to the host: update it to ${safe} or later`;
+  return `${name} ${version} has known container escape vulnerabilities: update it to ${safe} or later`;
 }
 
 function isOlder(version: string, than: string): boolean {

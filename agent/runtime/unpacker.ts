@@ -107,7 +107,7 @@ export class Unpacker implements TarSink {
   #pathOf(name: string): string {
     const text = Buffer.from(name, 'latin1').toString('utf8');
     if (text.split('/').includes('..'))
-      throw new AppError('invalid', `the archive holds a name that leads out: ${text}`);
+      throw new AppError('invalid', `archive entry is outside the destination directory: ${text}`);
     return normalize(join(this.#target, text)).replace(/(.)\/$/, '$1');
   }
 

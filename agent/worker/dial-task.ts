@@ -18,7 +18,7 @@ export async function dialTask(
   const task = tasks.find(({ id }) => id === taskId);
   const container = task === undefined ? undefined : runtime.find(task.status.containerId);
   if (container?.status !== 'running')
-    throw new AppError('notFound', `task ${taskId ?? address} does not run on this node`);
+    throw new AppError('notFound', `task ${taskId ?? address} is not running on this node`);
   const namespace = container.sandboxPath === '' ? {} : { namespace: container.sandboxPath };
   const { descriptor } = openSocket({ ...namespace, protocol: 'tcp', address: '0.0.0.0', port: 0 });
   // The descriptor keeps the namespace that it was made in.

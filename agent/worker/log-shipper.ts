@@ -35,8 +35,7 @@ export class LogShipper {
     const abort = new AbortController();
     const done = this.#ship(task, abort.signal, since)
       .catch((error: unknown) => {
-        if (!abort.signal.aborted)
-          this.#ports.log.warn({ err: error, task: task.id }, 'the log of a task is not sent on');
+        if (!abort.signal.aborted) this.#ports.log.warn({ err: error, task: task.id }, 'failed to forward task logs');
       })
       .finally(() => this.#followers.delete(task.id));
     this.#followers.set(task.id, { abort, done });

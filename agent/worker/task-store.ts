@@ -33,7 +33,7 @@ export class TaskStore {
     try {
       return [decode('Task', await readFile(join(this.#directory, name)))];
     } catch (error) {
-      this.#log.warn({ err: error, file: name }, 'what was known of a task cannot be read');
+      this.#log.warn({ err: error, file: name }, 'failed to read saved task state');
       return [];
     }
   }

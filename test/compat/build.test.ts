@@ -215,9 +215,12 @@ if (inOwnMounts(import.meta.filename)) {
     assert.ok(records.length > 0);
     const solve = (request: object): Promise<unknown> =>
       client.ask('Solve', ['SolveRequest', 'SolveResponse'], { ref: 'refused', ...request });
-    await assert.rejects(solve({ definition: { operations: [Buffer.from('x')] } }), /runs no LLB definitions/);
-    await assert.rejects(solve({ frontend: 'gateway.v0' }), /this builder reads Dockerfiles/);
-    await assert.rejects(solve({ cache: { exports: [{ type: 'registry' }] } }), /leave --cache-to type=registry out/);
+    await assert.rejects(
+      solve({ definition: { operations: [Buffer.from('x')] } }),
+      /LLB definitions are not supported/,
+    );
+    await assert.rejects(solve({ frontend: 'gateway.v0' }), /only dockerfile\.v0 is available/);
+    await assert.rejects(solve({ cache: { exports: [{ type: 'registry' }] } }), /remove --cache-to type=registry/);
     const platforms = { frontend: 'dockerfile.v0', frontendAttributes: { platform: 'linux/amd64,linux/arm64' } };
     await assert.rejects(solve(platforms), /one platform at a time/);
   });

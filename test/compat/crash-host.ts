@@ -56,7 +56,7 @@ export class CrashHost {
     const after = await this.#lastLines();
     for (const [index, name] of lasting.entries()) {
       const [old = 0, now = 0] = [before[index], after[index]];
-      assert.ok(now > old, `the log of ${name} does not go on: from line ${old} to ${now}`);
+      assert.ok(now > old, `the log of ${name} stopped growing: from line ${old} to ${now}`);
       await this.#run(`docker logs ${name} | awk '$1 != NR - 1 { print "line", NR, "is", $0; exit 1 }'`);
     }
   }
@@ -66,7 +66,7 @@ export class CrashHost {
     for (;;) {
       const now = await this.#run(traces);
       if (now === this.#clean) return;
-      if (performance.now() > deadline) assert.fail(`left behind or missing:\n${difference(this.#clean, now)}`);
+      if (performance.now() > deadline) assert.fail(`leaked or missing:\n${difference(this.#clean, now)}`);
       await delay(200);
     }
   }

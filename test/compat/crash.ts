@@ -4,9 +4,9 @@ import { CrashHost } from './crash-host.ts';
 import { openDockerHosts } from './docker-host.ts';
 
 const usage = `npm run crashes -- [--kills N] [--seed S]
-  --kills  how often the agent is killed while clients pull, build, create, start, commit, remove and prune (default: 100)
-  --seed   chooses the moments (default: a random one)
-Needs root and the docker command: makes a host in namespaces of its own, and takes it away.`;
+  --kills  how many times the agent is killed while clients pull, build, create, start, commit, remove and prune (default: 100)
+  --seed   seed for the kill times (default: random)
+Requires root and the docker CLI. Runs on a temporary lab host.`;
 
 const { values } = parseArgs({
   options: {
@@ -29,7 +29,7 @@ for (const signal of ['SIGINT', 'SIGTERM'] as const) {
 try {
   const host = await CrashHost.prepare(hosts);
   for (let count = 1; count <= kills; count += 1) {
-    console.log(`seed ${seed}, kill ${count}: after ${await host.crash(random)} ms, nothing lost or left`);
+    console.log(`seed ${seed}, kill ${count}: after ${await host.crash(random)} ms, nothing lost or leaked`);
   }
 } catch (error) {
   console.error(error instanceof Error ? error.message : error);

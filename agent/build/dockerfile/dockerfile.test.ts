@@ -83,10 +83,7 @@ test('points at the place of a fault', () => {
   const cases: [string, RegExp][] = [
     ['FROM a\n\n  FOO bar', /^Dockerfile:3:3: .*unknown instruction: FOO\n3 \| {3}FOO bar\n {2}\| {3}\^$/],
     ['# only this', /no instructions/],
-    [
-      '# check=skip=all\n# syntax=me/buildpack:1\nFROM a',
-      /Dockerfile:2:1: .*does not run the frontend me\/buildpack:1/,
-    ],
+    ['# check=skip=all\n# syntax=me/buildpack:1\nFROM a', /Dockerfile:2:1: .*unsupported frontend me\/buildpack:1/],
     ['FROM a\nCOPY', /Dockerfile:2:1: .*COPY requires at least one argument/],
     ['FROM a\nRUN <<EOF\necho', /unterminated heredoc "EOF"/],
   ];

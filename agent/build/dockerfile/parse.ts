@@ -66,7 +66,7 @@ function readDirectives(source: Source): string {
     }
     // It names an image that reads the file. Those of Docker read this language, whichever registry they come from.
     const isForeign = name.toLowerCase() === 'syntax' && !/(?:^|\/)dockerfile(?:-upstream)?(?:[:@]|$)/.test(value);
-    if (isForeign) throw fail(`this builder reads Dockerfiles only: it does not run the frontend ${value}`);
+    if (isForeign) throw fail(`unsupported frontend ${value}: only Dockerfiles are supported`);
   }
   return escape;
 }

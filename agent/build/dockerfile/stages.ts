@@ -92,8 +92,7 @@ export function readArgs(text: string, rules: Rules, given: Variables): [string,
   return splitWords(text, rules.escape).map((word) => {
     const equals = word.indexOf('=');
     const name = equals < 0 ? word : word.slice(0, equals);
-    if (!/^\w+$/.test(name))
-      throw new Error(`ARG names can not be blank or hold other characters than letters, digits and _: "${name}"`);
+    if (!/^\w+$/.test(name)) throw new Error(`invalid ARG name "${name}": use only letters, digits and _`);
     return [name, given(name) ?? (equals < 0 ? undefined : expandWord(word.slice(equals + 1), rules))];
   });
 }

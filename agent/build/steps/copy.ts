@@ -116,7 +116,7 @@ async function findOrigins(
   const remote = isAdd ? paths.filter(isAddress) : [];
   const local = paths.filter((path) => !remote.includes(path));
   if (flags.checksum !== undefined && (local.length > 0 || remote.some(isRepository)))
-    throw new Error("checksum can't be specified for sources other than files from an http address");
+    throw new Error("checksum can't be specified for non-HTTP sources");
   const written = heredocs.length === 0 ? [] : [writeHeredocs(session, heredocs, rules)];
   const found = await Promise.all([
     ...(local.length === 0 ? [] : [localOrigin(context, local, flags, isAdd)]),
@@ -168,7 +168,7 @@ function writeHeredocs(session: Session, heredocs: readonly Heredoc[], rules: Wo
   const root = scratchFolder(session);
   for (const { name, content, expand } of heredocs) {
     // With a path for a name a Dockerfile could write anywhere on the host.
-    if (name.includes('/') || name === '.' || name === '..') throw new Error(`"${name}" is no name for a file`);
+    if (name.includes('/') || name === '.' || name === '..') throw new Error(`invalid file name "${name}"`);
     writeFileSync(join(root, name), expand ? expandText(content, rules) : content, { mode: 0o644 });
   }
   return { root, paths: heredocs.map(({ name }) => escapeGlob(name)), ignore: [], unpack: false };

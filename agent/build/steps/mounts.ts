@@ -179,7 +179,7 @@ function tmpfsMount(context: MountContext, options: MountOptions, text: string):
   const target = targetOf(context, options);
   const wish = options.get('size');
   const [, number, unit = ''] = /^(\d+)([kmg]?)b?$/i.exec(wish ?? '') ?? [];
-  if (wish !== undefined && number === undefined) throw new Error(`invalid size "${wish}" of a tmpfs mount`);
+  if (wish !== undefined && number === undefined) throw new Error(`invalid size "${wish}" for a tmpfs mount`);
   const size = number === undefined ? {} : { sizeBytes: Number(number) * (sizeUnits[unit.toLowerCase()] ?? 1) };
   return { input: text, open: async () => ({ mount: { type: 'tmpfs', target, ...size } }) };
 }

@@ -53,7 +53,7 @@ export async function downloadFile(
 export async function cloneRepository(session: Place, text: string, keepGitFolder: boolean): Promise<string> {
   const [url = '', fragment = ''] = text.split('#');
   const [reference = '', folder = ''] = fragment.split(':');
-  if (url.startsWith('-') || reference.startsWith('-')) throw new Error(`bad repository address: ${text}`);
+  if (url.startsWith('-') || reference.startsWith('-')) throw new Error(`invalid repository URL: ${text}`);
   const cwd = scratchFolder(session);
   const git = async (...args: readonly string[]): Promise<void> => {
     const env = { ...process.env, GIT_TERMINAL_PROMPT: '0', LC_ALL: 'C' };

@@ -16,7 +16,7 @@ export async function imageFrom(session: Session, sources: Sources, stage: Stage
   const found = findStage(session.plan.stages.slice(0, stage.index), name);
   if (found !== undefined) return await sources.stageImage(found.index);
   if (/^\d+$/.test(name) || name.toLowerCase() === stage.name) {
-    throw new AppError('invalid', `invalid from flag value ${name}: refers to no earlier build stage`);
+    throw new AppError('invalid', `invalid from flag value ${name}: must refer to an earlier build stage`);
   }
   return await sources.namedImage(name, stage);
 }

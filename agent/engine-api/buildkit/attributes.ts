@@ -39,9 +39,9 @@ export function withPrefix(attributes: Attributes, prefix: string): Record<strin
 /** What would change the result, if it were passed over. */
 const unsupported: readonly (readonly [RegExp, string])[] = [
   [/^requestid$/, 'unsupported request'],
-  [/^build-arg:BUILDKIT_SYNTAX$/, 'this builder runs no frontends from images: leave BUILDKIT_SYNTAX out, not'],
-  [/^attest:/, 'this builder makes no attestations: leave out --attest, --sbom and --provenance, not'],
-  [/^input-metadata:/, 'this builder does not link targets: build them one after the other, not'],
+  [/^build-arg:BUILDKIT_SYNTAX$/, 'custom frontend images are not supported: remove BUILDKIT_SYNTAX; got'],
+  [/^attest:/, 'attestations are not supported: remove --attest, --sbom and --provenance; got'],
+  [/^input-metadata:/, 'linked targets are not supported: build each target separately; got'],
 ];
 
 function refuseUnsupported(attributes: Attributes): void {
@@ -50,15 +50,15 @@ function refuseUnsupported(attributes: Attributes): void {
     if (reason !== undefined) throw new AppError('unsupported', `${reason} ${value}`);
   }
   if (attributes['multi-platform'] === 'true')
-    throw new AppError('unsupported', 'an image is built for one platform at a time: leave "multi-platform" out');
+    throw new AppError('unsupported', 'images are built for one platform at a time: remove "multi-platform"');
 }
 
 /** Caches only save work: a build goes on without those of others. */
 function warningsOf(attributes: Attributes): string[] {
   const reads = ['cache-from', 'cache-imports'].some((name) => (attributes[name] ?? '') !== '');
   return [
-    ...(reads ? ['--cache-from has no effect: only the build cache of this host is read'] : []),
-    ...(isTrue(attributes[inlineCache]) ? ['the image holds no build cache: it stays on this host'] : []),
+    ...(reads ? ['--cache-from has no effect: only the local build cache is used'] : []),
+    ...(isTrue(attributes[inlineCache]) ? ['inline cache is not supported: the build cache stays on this host'] : []),
   ];
 }
 
@@ -70,7 +70,7 @@ export function isTrue(text = 'false'): boolean {
 function platformOf(text: string): Wish['platform'] {
   if (text === '') return undefined;
   if (text.includes(',')) {
-    throw new AppError('unsupported', `an image is built for one platform at a time: build each of ${text} by itself`);
+    throw new AppError('unsupported', `images are built for one platform at a time: build each of ${text} separately`);
   }
   return parsePlatform(text);
 }

@@ -94,13 +94,13 @@ export class GrpcConnection {
     call.end();
     let answer: Message<Received> | undefined;
     for await (const one of call) answer ??= one;
-    if (answer === undefined) throw new AppError('unavailable', `the client gave no answer to ${path}`);
+    if (answer === undefined) throw new AppError('unavailable', `the client did not respond to ${path}`);
     return answer;
   }
 }
 
 function gone(cause?: unknown): AppError {
-  return new AppError('unavailable', "the client's session has ended", cause);
+  return new AppError('unavailable', 'the client session is closed', cause);
 }
 
 /** Resolves when the call has ended well; rejects with what the other side says of it. */
@@ -130,7 +130,7 @@ function errorOf(headers: IncomingHttpHeaders): AppError {
 }
 
 function textOf(message: string | string[] | undefined): string {
-  const text = String(message ?? 'the client gave no reason');
+  const text = String(message ?? 'unknown client error');
   try {
     return decodeURIComponent(text);
   } catch {

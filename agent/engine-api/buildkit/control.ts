@@ -91,10 +91,7 @@ function exportsOf({
   if (frontend !== '') refuseFrontend(frontend);
   const cacheExport = cache?.exports.find(({ type }) => type !== 'inline');
   if (cacheExport !== undefined)
-    throw new AppError(
-      'unsupported',
-      `the build cache stays on this host: leave --cache-to type=${cacheExport.type} out`,
-    );
+    throw new AppError('unsupported', `cache export is not supported: remove --cache-to type=${cacheExport.type}`);
   if (request.exporters.length > 0) return request.exporters;
   return [{ type: request.exporter, attributes: request.exporterAttributes }];
 }
@@ -102,12 +99,12 @@ function exportsOf({
 /** BuildKit's own low-level language is not spoken: a Dockerfile is carried out as it is. */
 export function refuseOperations(definition: Message<'Definition'> | null): void {
   if (definition === null || definition.operations.length === 0) return;
-  throw new AppError('unsupported', 'this builder runs no LLB definitions: describe the build in a Dockerfile');
+  throw new AppError('unsupported', 'LLB definitions are not supported: use a Dockerfile');
 }
 
 export function refuseFrontend(name: string): void {
   if (name === 'dockerfile.v0') return;
-  throw new AppError('unsupported', `frontend "${name}" is not there: this builder reads Dockerfiles (dockerfile.v0)`);
+  throw new AppError('unsupported', `unsupported frontend "${name}": only dockerfile.v0 is available`);
 }
 
 async function joinSession(
@@ -126,7 +123,7 @@ export async function serveSession(
   session: ClientSession,
 ): Promise<void> {
   try {
-    if (id === '') throw new AppError('invalid', 'a session needs an id');
+    if (id === '') throw new AppError('invalid', 'session ID is required');
     sessions.add(id, session);
   } catch (error) {
     session.close();

@@ -76,7 +76,7 @@ async function sendArchive(
   { index, session, signal }: Place,
 ): Promise<void> {
   if (attributes['tar'] !== undefined && !isTrue(attributes['tar']))
-    throw new AppError('unsupported', 'images are exported as archives only: leave "tar=false" out');
+    throw new AppError('unsupported', 'images can only be exported as archives: remove "tar=false"');
   const client = await session();
   // The archive tells the names, but here they may belong to other images, or to none.
   const before = names.map((name) => [name, images.resolve(name)?.id] as const);

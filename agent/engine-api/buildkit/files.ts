@@ -24,7 +24,7 @@ export function filesOf(
   const folder = (name: string, what: string): RemoteFolder => {
     // Compose lends a folder that several of its builds share by a session of its own.
     const id = attributes[`local-sessionid:${name}`] ?? session;
-    if (id === '') throw new AppError('invalid', 'no build context: neither a session nor an address is given');
+    if (id === '') throw new AppError('invalid', 'no build context: a session or a URL is required');
     const tell = (bytes: number, ended: boolean): void => trace.transfer(`load ${what}`, 'transferring:', bytes, ended);
     return lateFolder(async () => (await sessions.get(id, signal)).folder(name, tell));
   };
@@ -63,5 +63,5 @@ function furtherContext(text: string, folder: (name: string) => RemoteFolder): s
 /** Only addresses: `context` may also be a folder of this host, which is none of a client's business. */
 export function remoteContext(text: string): string {
   if (/^(?:https?:\/\/|git:\/\/|ssh:\/\/|git@)/.test(text)) return text;
-  throw new AppError('invalid', `unable to prepare context: "${text}" is no address of an archive or a repository`);
+  throw new AppError('invalid', `unable to prepare context: "${text}" is not an archive or repository URL`);
 }

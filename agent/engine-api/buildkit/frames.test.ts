@@ -22,5 +22,5 @@ test('refuses what no honest client sends', async () => {
   const large = Buffer.from([0, 0x7f, 0, 0, 0]);
   await assert.rejects(read(large), /a gRPC message of \d+ bytes is too large/);
   await assert.rejects(read(Buffer.from([1, 0, 0, 0, 0])), /compressed/);
-  await assert.rejects(read(toFrame(Buffer.from('text')).subarray(0, 7)), /cut off/);
+  await assert.rejects(read(toFrame(Buffer.from('text')).subarray(0, 7)), /truncated/);
 });

@@ -29,14 +29,14 @@ export async function* readFrames(source: AsyncIterable<Buffer>): AsyncGenerator
     rest = [data];
     bytes = data.length;
   }
-  if (bytes > 0) throw new AppError('invalid', 'a gRPC message was cut off');
+  if (bytes > 0) throw new AppError('invalid', 'truncated gRPC message');
 }
 
 /** Bytes of the frame that the data begins with, as far as its head tells. */
 function frameBytes(data: Buffer): number {
   if (data.length < headBytes) return headBytes;
   const length = data.readUInt32BE(1);
-  if (data[0] !== 0) throw new AppError('unsupported', 'compressed gRPC messages are not understood');
+  if (data[0] !== 0) throw new AppError('unsupported', 'compressed gRPC messages are not supported');
   if (length > messageBytesMax) throw new AppError('invalid', `a gRPC message of ${length} bytes is too large`);
   return headBytes + length;
 }

@@ -61,10 +61,10 @@ test('takes nothing that leads out of the context', () => {
   tree.add(0, stat('out', { mode: link, linkName: folder }));
   tree.add(1, stat('f'));
   for (const path of ['../x', '/x', 'a/../../x', 'out/x', '', '.', 'f/x', 'missing/x', 'a\0b', './x', 'x/'])
-    assert.throws(() => tree.add(2, stat(path)), /cannot take/, path);
-  assert.throws(() => tree.add(2, stat('h', { linkName: '../0' })), /cannot take/);
-  assert.throws(() => tree.add(2, stat('out', { mode: directory })), /it was no folder before/);
-  assert.throws(() => tree.write(7, Buffer.from('x')), /nobody asked for/);
+    assert.throws(() => tree.add(2, stat(path)), /rejected .* from the client/, path);
+  assert.throws(() => tree.add(2, stat('h', { linkName: '../0' })), /rejected .* from the client/);
+  assert.throws(() => tree.add(2, stat('out', { mode: directory })), /it was not a directory before/);
+  assert.throws(() => tree.write(7, Buffer.from('x')), /unrequested file/);
   tree.close();
   assert.equal(existsSync(join(folder, 'x')), false);
 });

@@ -74,11 +74,11 @@ export class IncomingTree {
   /** The next piece of a file; an empty one ends it. */
   write(id: number, data: Buffer): void {
     const file = this.#pending.get(id);
-    if (file === undefined) throw new AppError('invalid', `the client sends a file that nobody asked for (${id})`);
+    if (file === undefined) throw new AppError('invalid', `the client sent an unrequested file (${id})`);
     this.#bytes += data.length;
     if (this.#bytes > bytesMax) throw refuse(file.stat.path, `the context has more than ${bytesMax} bytes`);
     if (file.descriptor === undefined) {
-      if (this.#open >= openMax) throw refuse(file.stat.path, 'the client sends too many files at once');
+      if (this.#open >= openMax) throw refuse(file.stat.path, 'the client sent too many files at once');
       file.descriptor = openSync(file.path, constants.O_WRONLY | constants.O_NOFOLLOW);
       this.#open += 1;
     }
@@ -95,14 +95,14 @@ export class IncomingTree {
 
   #placeOf(name: string): string {
     const isClean = name.split('/').every((part) => part !== '' && part !== '.' && part !== '..');
-    if (!isClean || name.includes('\0')) throw refuse(name, 'it is no path below the context');
-    if (!this.#folders.has(dirname(name))) throw refuse(name, 'its folder did not come before it');
+    if (!isClean || name.includes('\0')) throw refuse(name, 'the path is outside the build context');
+    if (!this.#folders.has(dirname(name))) throw refuse(name, 'its parent directory has not been sent');
     return join(this.#root, name);
   }
 
   #makeFolder(path: string, stat: Stat): void {
     onlyNew(() => mkdirSync(path));
-    if (!lstatSync(path).isDirectory()) throw refuse(stat.path, 'it was no folder before');
+    if (!lstatSync(path).isDirectory()) throw refuse(stat.path, 'it was not a directory before');
     chmodSync(path, permissionsOf(stat.mode));
     this.#folders.set(stat.path, stat);
   }
@@ -174,5 +174,5 @@ function onlyNew(make: () => void): boolean {
 }
 
 function refuse(path: string, reason: string): AppError {
-  return new AppError('invalid', `cannot take "${path.slice(0, 200)}" from the client: ${reason}`);
+  return new AppError('invalid', `rejected "${path.slice(0, 200)}" from the client: ${reason}`);
 }

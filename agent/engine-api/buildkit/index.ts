@@ -63,8 +63,8 @@ function upgradedRoutes(kit: BuildKit): Route<Handler>[] {
 
 function upgrade(exchange: Exchange): ReturnType<Exchange['hijack']> {
   const { upgrade: protocol } = exchange.headers;
-  if (protocol === undefined) throw new AppError('invalid', 'no upgrade: this endpoint speaks h2c');
-  if (protocol !== 'h2c') throw new AppError('invalid', `an upgrade to ${protocol} is not supported, only to h2c`);
+  if (protocol === undefined) throw new AppError('invalid', 'this endpoint requires an upgrade to h2c');
+  if (protocol !== 'h2c') throw new AppError('invalid', `cannot upgrade to ${protocol}: only h2c is supported`);
   const connection = exchange.hijack('application/grpc');
   // HTTP/2 has no half-closed connections, but our sockets allow them.
   connection.once('end', () => connection.destroy());
@@ -75,7 +75,7 @@ const messageBytesMax = 16 << 20;
 
 function grpcServer(kit: BuildKit): Server {
   const server = new Server({ 'grpc.max_receive_message_length': messageBytesMax });
-  const onError = (error: unknown): void => kit.context.log.warn({ error }, 'a call to the builder failed');
+  const onError = (error: unknown): void => kit.context.log.warn({ error }, 'builder request failed');
   const control = new GrpcService(server, 'moby.buildkit.v1.Control', onError);
   addBuildCalls(control, kit);
   addWorkerCalls(control, kit.context);

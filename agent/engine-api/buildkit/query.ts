@@ -70,6 +70,6 @@ function jsonOf<T>(exchange: Exchange, name: string, schema: ZodType<T>): T | un
   try {
     return schema.parse(JSON.parse(text));
   } catch (error) {
-    throw new AppError('invalid', `error reading ${name}: not the JSON that it should be`, error);
+    throw new AppError('invalid', `error reading ${name}: invalid JSON value`, error);
   }
 }

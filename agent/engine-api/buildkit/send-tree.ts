@@ -17,7 +17,7 @@ export async function sendTree(call: Call<'Packet', 'Packet'>, root: string): Pr
   await call.write({ type: packetTypes.stat });
   for await (const packet of call) {
     if (packet.type === packetTypes.error)
-      throw new AppError('failedPrecondition', `the client: ${packet.data.toString()}`);
+      throw new AppError('failedPrecondition', `client error: ${packet.data.toString()}`);
     if (packet.type === packetTypes.request) await sendFile(call, root, packet.id, files[packet.id]);
     if (packet.type !== packetTypes.end) continue;
     await call.write({ type: packetTypes.end });
@@ -57,7 +57,7 @@ async function sendFile(
   id: number,
   path: string | undefined,
 ): Promise<void> {
-  if (path === undefined) throw new AppError('invalid', `the client asks for a file that is not there (${id})`);
+  if (path === undefined) throw new AppError('invalid', `the client requested an unknown file (${id})`);
   const descriptor = openSync(join(root, path), constants.O_RDONLY | constants.O_NOFOLLOW);
   try {
     const content = createReadStream('', { fd: descriptor, autoClose: false, highWaterMark: 32 * 1024 });

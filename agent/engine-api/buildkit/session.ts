@@ -142,7 +142,8 @@ async function receive(
   let id = 0;
   let isListed = false;
   for await (const packet of call) {
-    if (packet.type === packetTypes.error) throw new AppError('invalid', `the client: ${packet.data.toString('utf8')}`);
+    if (packet.type === packetTypes.error)
+      throw new AppError('invalid', `client error: ${packet.data.toString('utf8')}`);
     if (packet.type === packetTypes.end) call.end();
     else if (packet.type === packetTypes.data) tree.write(packet.id, packet.data);
     else if (packet.stat === null) isListed = true;

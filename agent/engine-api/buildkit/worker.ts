@@ -53,11 +53,12 @@ function versionOf({ host }: ApiContext): Draft<'Version'> {
 
 function refuseFilters(filters: readonly string[]): void {
   if (filters.length > 0)
-    throw new AppError('unsupported', `the build cache has no filter "${filters.join(',')}": leave --filter out`);
+    throw new AppError('unsupported', `unsupported build cache filter "${filters.join(',')}": remove --filter`);
 }
 
 export function refuseFreeSpace(bytes = 0): void {
-  if (bytes > 0) throw new AppError('unsupported', 'the build cache does not go by free space: use --max-used-space');
+  if (bytes > 0)
+    throw new AppError('unsupported', 'pruning the build cache by free space is not supported: use --max-used-space');
 }
 
 function showEntry({ id, description, bytes, createdMs, lastUsedMs }: BuildCacheEntry): Draft<'UsageRecord'> {

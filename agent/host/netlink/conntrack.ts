@@ -56,7 +56,7 @@ function removal({ body }: Message): KernelRequest {
   const original = decodeAttributes(body.subarray(4)).get(tuple.original) ?? Buffer.alloc(0);
   const nestedFlag = 0x8000;
   return {
-    action: 'forget a connection',
+    action: 'delete a conntrack entry',
     type: deleteEntry,
     flags: 0,
     body: Buffer.concat([

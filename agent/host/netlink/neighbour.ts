@@ -73,7 +73,7 @@ export function removeNeighbour({ index, address }: Omit<Neighbour, 'mac'>): Ker
 /** REPLACE, never APPEND: an entry with two tunnels would send every frame to both, the stale one too. */
 export function replaceForwarding({ index, mac, vtep }: ForwardingEntry): KernelRequest {
   return {
-    action: `set tunnel of ${mac} to ${vtep}`,
+    action: `set FDB entry ${mac} to ${vtep}`,
     type: neighbourMessage.create,
     flags: requestFlag.create | requestFlag.replace,
     body: Buffer.concat([
@@ -88,7 +88,7 @@ export function replaceForwarding({ index, mac, vtep }: ForwardingEntry): Kernel
 
 export function removeForwarding({ index, mac }: Omit<ForwardingEntry, 'vtep'>): KernelRequest {
   return {
-    action: `remove tunnel of ${mac}`,
+    action: `remove FDB entry ${mac}`,
     type: neighbourMessage.remove,
     flags: 0,
     body: Buffer.concat([

@@ -145,7 +145,7 @@ export class Netlink implements Disposable {
         const { messages, interrupted } = await this.#dumpOnce(type, body, extraFlags);
         if (!interrupted) return messages;
       }
-      throw new AppError('unavailable', 'the kernel tables change too fast to be read');
+      throw new AppError('unavailable', 'netlink dump was repeatedly interrupted by concurrent changes');
     });
   }
 
@@ -216,7 +216,7 @@ export class Netlink implements Disposable {
         if (message.sequence !== sequence) continue;
         interrupted ||= (message.flags & interruptedFlag) !== 0;
         if (message.type === messageType.done) return { messages, interrupted };
-        const error = message.type === messageType.error ? refusal(message, 'read the kernel tables') : undefined;
+        const error = message.type === messageType.error ? refusal(message, 'read a netlink dump') : undefined;
         if (error !== undefined) throw error;
         messages.push(message);
       }
@@ -227,7 +227,7 @@ export class Netlink implements Disposable {
     return new Promise((resolve, reject) => {
       send.async(this.#socket, data, data.length, 0, (error, bytes) => {
         if (error === null && bytes >= 0) resolve(bytes);
-        else reject(new AppError('unavailable', 'cannot send to the kernel by netlink', error));
+        else reject(new AppError('unavailable', 'cannot send a netlink message', error));
       });
     });
   }
@@ -244,7 +244,7 @@ export class Netlink implements Disposable {
         if (spareBuffers.length < spareBuffersMax) spareBuffers.push(buffer);
         return messages;
       }
-      const error = new KernelError('hear from the kernel by netlink', lastErrno());
+      const error = new KernelError('receive a netlink message', lastErrno());
       if (error.errno !== 'EAGAIN' || performance.now() > deadline) throw error;
     }
   }

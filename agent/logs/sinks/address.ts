@@ -24,7 +24,7 @@ export function parseAddress(text: string, allowed: readonly Address['protocol']
   if (protocol.startsWith('unix')) return { protocol, host: '', port: 0, path: rest };
   const parts = /^(?:\[([^\]]+)\]|([^:]*))(?::(\d+))?$/.exec(rest);
   const host = parts?.[1] ?? parts?.[2] ?? '';
-  if (host === '') throw new AppError('invalid', `no host in the log address ${text}`);
+  if (host === '') throw new AppError('invalid', `log address ${text} is missing a host`);
   return { protocol, host, port: Number(parts?.[3] ?? defaultPort), path: '' };
 }
 

@@ -20,7 +20,7 @@ export function syslogSink(target: LogTarget): LogSink {
   const local = `unixgram://${localSocket}`;
   const address = parseAddress(options['syslog-address'] ?? local, ['udp', 'tcp', 'tcp+tls', 'unix', 'unixgram'], 514);
   if (address.path !== '' && !existsSync(address.path)) {
-    throw new AppError('unsupported', `no syslog daemon listens at ${address.path}: name one with syslog-address`);
+    throw new AppError('unsupported', `no syslog daemon is listening at ${address.path}: set syslog-address`);
   }
   const facility = facilityOf(options['syslog-facility'] ?? 'daemon');
   const format = options['syslog-format'] ?? '';
