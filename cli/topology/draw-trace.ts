@@ -27,7 +27,7 @@ export function drawTrace({ name, addresses, port, traces }: TraceReport, paint:
   return [
     ...(isName || isBalanced
       ? [
-          `${isName ? `${name} is ` : ''}${addresses.join(', ')}${isBalanced ? `, which leads to ${traces.length === 0 ? paint('red', 'nobody') : behind}` : ''}`,
+          `${isName ? `${name} resolves to ` : ''}${addresses.join(', ')}${isBalanced ? `, backed by ${traces.length === 0 ? paint('red', 'no tasks') : behind}` : ''}`,
           '',
         ]
       : []),
@@ -38,7 +38,7 @@ export function drawTrace({ name, addresses, port, traces }: TraceReport, paint:
 function drawOne({ way, tookMs, stations, reason }: Trace, port: number, paint: Paint): string[] {
   const target = way.to === undefined ? way.address : `${shortName(way.to.container)} ${way.address}`;
   const result =
-    reason === undefined ? paint('green', `answers after ${tookMs.toFixed(1)} ms`) : paint('red', `✗ ${reason}`);
+    reason === undefined ? paint('green', `replied in ${tookMs.toFixed(1)} ms`) : paint('red', `✗ ${reason}`);
   const rows = stations.map((station) => [
     station.host,
     labelOf(station, way),
@@ -47,12 +47,12 @@ function drawOne({ way, tookMs, stations, reason }: Trace, port: number, paint: 
   ]);
   return [
     `${shortName(way.from.container)} to ${target}${port === 0 ? '' : ` port ${port}`}: ${result}`,
-    ...renderTable(['HOST', 'PLACE', 'THERE', 'BACK'], rows).map((line) => `  ${line}`),
+    ...renderTable(['HOST', 'HOP', 'REQUEST', 'REPLY'], rows).map((line) => `  ${line}`),
   ];
 }
 
 function labelOf({ kind, host, name }: Station, { from, to }: Way): string {
-  if (kind === 'host') return 'bridge and devices';
+  if (kind === 'host') return 'host bridge';
   if (kind === 'tunnel') return host === from.host ? `tunnel to ${to?.host}` : `tunnel from ${from.host}`;
   return `${kind} ${name}`;
 }

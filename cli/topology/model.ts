@@ -91,7 +91,7 @@ export function problemsOf({ hosts }: Topology): { readonly host: string; readon
       const other = others.get(vtep);
       return mtu > 0 || other === undefined
         ? []
-        : [`no answer from ${other} through the tunnel; is udp port 4789 open between them?`];
+        : [`no reply from ${other} over VXLAN; is udp port 4789 open between them?`];
     });
     return [...paths, ...host.seen.differences].map((problem) => ({ host: host.name, problem }));
   });
@@ -103,7 +103,7 @@ export function narrowPathsOf({ hosts }: Topology): string[] {
   return hosts.flatMap((host) =>
     (observationOf(host)?.poorPaths ?? [])
       .filter(({ mtu }) => mtu > 0)
-      .map(({ vtep, mtu }) => `${host.name} to ${names.get(vtep) ?? vtep}: ${mtu} bytes at once`),
+      .map(({ vtep, mtu }) => `${host.name} to ${names.get(vtep) ?? vtep}: ${mtu} bytes`),
   );
 }
 

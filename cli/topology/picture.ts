@@ -25,7 +25,7 @@ export function drawTopology(topology: Topology, columns: number, paint: Paint):
     ...drawRows(boxes, Math.max(40, Math.min(columns, 160))),
     ...networks.flatMap((network) => drawNetwork(network, topology, paint)),
     ...(networks.length === 0 ? [] : ['']),
-    ...narrowPathsOf(topology).map((path) => `narrow path  ${path}; containers are told`),
+    ...narrowPathsOf(topology).map((path) => `reduced path MTU  ${path}; reported to containers`),
     ...drawProblems(problems, paint),
   ];
 }
@@ -39,7 +39,7 @@ function drawHost(host: Host, problemCount: number, networks: readonly ClusterNe
   const seen = observationOf(host);
   const name = `${host.name} ${seen?.vtep || host.address}`;
   const title = problemCount === 0 ? name : paint('red', `✗ ${name}`);
-  if (seen === undefined) return { title, lines: [paint('red', 'does not answer')] };
+  if (seen === undefined) return { title, lines: [paint('red', 'unreachable')] };
   const own = networks.flatMap((network) => drawPlaces(network, host.name, paint));
   const loose = seen.containers.filter(({ devices }) => devices.length === 0).map(({ name }) => shortName(name));
   const broken =
@@ -47,7 +47,7 @@ function drawHost(host: Host, problemCount: number, networks: readonly ClusterNe
       ? []
       : [paint('red', `${problemCount} ${problemCount === 1 ? 'problem' : 'problems'}, see below`)];
   const lines = [...own, ...loose, ...drawPorts(seen), ...broken];
-  return { title, lines: lines.length === 0 ? ['nothing runs here'] : lines };
+  return { title, lines: lines.length === 0 ? ['no containers'] : lines };
 }
 
 function drawPlaces({ name, places }: ClusterNetwork, host: string, paint: Paint): string[] {
@@ -139,7 +139,7 @@ function drawNetwork(network: ClusterNetwork, { services }: Topology, paint: Pai
     ...virtualAddresses.map(({ address, backends }) => {
       const plain = withoutPrefix(address);
       const targets = backends.map((backend) => owners.get(withoutPrefix(backend)) ?? backend).toSorted(byNumber);
-      return `  ${services[plain] ?? 'service'} ${plain} → ${targets.length === 0 ? paint('yellow', 'nobody') : targets.join(', ')}`;
+      return `  ${services[plain] ?? 'service'} ${plain} → ${targets.length === 0 ? paint('yellow', 'no tasks') : targets.join(', ')}`;
     }),
   ];
 }
@@ -148,7 +148,8 @@ function drawNetwork(network: ClusterNetwork, { services }: Topology, paint: Pai
 const byNumber = new Intl.Collator('en', { numeric: true }).compare;
 
 function drawProblems(problems: ReturnType<typeof problemsOf>, paint: Paint): string[] {
-  if (problems.length === 0) return [paint('green', 'every kernel is as it should be, and every tunnel leads through')];
+  if (problems.length === 0)
+    return [paint('green', 'no problems found: kernel state matches the desired state and all tunnels work')];
   const lines = problems.map(({ host, problem }) => paint('red', `  ✗ ${host}: ${problem}`));
-  return [paint('red', 'not as it should be:'), ...lines];
+  return [paint('red', 'problems:'), ...lines];
 }

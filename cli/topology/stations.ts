@@ -82,20 +82,21 @@ export function explain(
   const arrived = stations.at(-1)?.there === 'passed';
   if (outcome === 'refused' && arrived && way.to !== undefined)
     return refusal(shortName(way.to.container), port, listeners);
-  if (way.to === undefined && way.network.id !== '') return `nobody on network ${way.network.name} has this address`;
+  if (way.to === undefined && way.network.id !== '')
+    return `no container on network ${way.network.name} has this address`;
   if (lost !== undefined) return lost;
-  if (outcome === 'unreachable') return `what leaves ${way.from.host} comes back as undeliverable`;
+  if (outcome === 'unreachable') return `the destination is unreachable from ${way.from.host}`;
   return outcome === 'refused'
-    ? `${way.address} refuses the connection`
-    : 'packets pass both ways, but no connection comes about';
+    ? `${way.address} refused the connection`
+    : 'packets pass in both directions, but no connection is established';
 }
 
 function refusal(name: string, port: number, listeners: Outcome['listeners']): string {
   if (listeners.some((each) => each.port === port && each.loopback))
-    return `${name} listens on port ${port} for itself alone (127.0.0.1): its program must listen on 0.0.0.0`;
+    return `${name} listens on port ${port} on loopback only (127.0.0.1): bind the application to 0.0.0.0`;
   const open = listeners.filter(({ loopback }) => !loopback).map((each) => each.port);
-  const hint = open.length === 0 ? 'on no port' : `on ${[...new Set(open)].toSorted((a, b) => a - b).join(', ')}`;
-  return `nothing listens on port ${port} in ${name}; it listens ${hint}`;
+  const hint = open.length === 0 ? 'none' : [...new Set(open)].toSorted((a, b) => a - b).join(', ');
+  return `nothing listens on port ${port} in ${name}; listening ports: ${hint}`;
 }
 
 /** `stations` in the order in which packets pass them on this way. */
@@ -107,19 +108,18 @@ function lossOn(direction: Direction, stations: readonly Station[]): string | un
   const [before, sender] = [stations[at - 1], stations[0]];
   if (at === 0)
     return direction === 'there'
-      ? `nothing leaves ${name}: it has no way there`
-      : `${name} gets the packets and does not answer`;
+      ? `no packets leave ${name}: no route to the destination`
+      : `${name} receives the packets but does not reply`;
   if (kind === 'tunnel' && before?.kind === 'tunnel')
-    return `what leaves ${before.host} never comes to ${host}: is udp port 4789 open between them?`;
-  if (kind === 'tunnel') return `${host} sends nothing to the other host: its firewall or its routes hold it back`;
+    return `packets from ${before.host} do not reach ${host}: is udp port 4789 open between them?`;
+  if (kind === 'tunnel') return `${host} sends no packets to the other host: check its firewall and routes`;
   if (station[direction] === 'stuck')
-    return `${kind === 'network' ? `network ${name} on ${host}` : host} does not pass it on`;
-  if (before?.kind === 'tunnel')
-    return `${host} drops what comes through the tunnel: does its firewall let udp port 4789 in?`;
-  return `it is lost on ${host} between ${describe(before)} and ${describe(station)}${kind === 'network' && before === sender ? ': is it plugged in?' : ''}`;
+    return `${kind === 'network' ? `network ${name} on ${host}` : host} does not forward the packets`;
+  if (before?.kind === 'tunnel') return `${host} drops incoming VXLAN packets: does its firewall allow udp port 4789?`;
+  return `packets are lost on ${host} between ${describe(before)} and ${describe(station)}${kind === 'network' && before === sender ? ': is the interface attached to the bridge?' : ''}`;
 }
 
 function describe(station: Station | undefined): string {
-  if (station === undefined) return 'its beginning';
+  if (station === undefined) return 'the source';
   return station.kind === 'host' || station.kind === 'tunnel' ? 'the host' : `${station.kind} ${station.name}`;
 }

@@ -54,7 +54,7 @@ test('containers are found by task, service and id, targets with and without a p
     { name: 'fd00::7', port: 0 },
     { name: 'fd00::7', port: 80 },
   ]);
-  assert.throws(() => parseTarget('api:70000'), /no port/);
+  assert.throws(() => parseTarget('api:70000'), /invalid port/);
   assert.deepEqual(backendsOf(topology, senderWay('10.0.1.5').from, '10.0.1.2'), ['10.0.1.4', '10.0.1.5']);
 });
 
@@ -99,27 +99,30 @@ test('a connection is lost behind the last place that its packets passed', () =>
         ]),
       ),
     );
-  assert.match(reasonFor([], []) ?? '', /nothing leaves shop_web.1/);
-  assert.match(reasonFor(onA, []) ?? '', /^a sends nothing to the other host/);
+  assert.match(reasonFor([], []) ?? '', /no packets leave shop_web.1/);
+  assert.match(reasonFor(onA, []) ?? '', /^a sends no packets to the other host/);
   const sent = [...onA, sighting('host', '', true)];
-  assert.match(reasonFor(sent, []) ?? '', /^what leaves a never comes to b: is udp port 4789 open/);
+  assert.match(reasonFor(sent, []) ?? '', /^packets from a do not reach b: is udp port 4789 open/);
   const came = [sighting('host', '', false)];
-  assert.match(reasonFor(sent, came) ?? '', /^b drops what comes through the tunnel/);
+  assert.match(reasonFor(sent, came) ?? '', /^b drops incoming VXLAN packets/);
   assert.match(
     reasonFor(sent, [...came, sighting('network', 'net', false)]) ?? '',
-    /network shop on b does not pass it on/,
+    /network shop on b does not forward the packets/,
   );
   const arrived = [...came, sighting('network', 'net', true), sighting('container', `id-of-shop_api.2.${task}`, false)];
-  assert.match(reasonFor(sent, arrived) ?? '', /^shop_api.2 gets the packets and does not answer/);
+  assert.match(reasonFor(sent, arrived) ?? '', /^shop_api.2 receives the packets but does not reply/);
   const answered = [
     sighting('container', `id-of-shop_api.2.${task}`, true, 'back'),
     sighting('network', 'net', true, 'back'),
     sighting('host', '', true, 'back'),
   ];
-  assert.match(reasonFor(sent, [...arrived, ...answered]) ?? '', /^what leaves b never comes to a/);
+  assert.match(reasonFor(sent, [...arrived, ...answered]) ?? '', /^packets from b do not reach a/);
 });
 
 test('an address that nobody has is told as such', () => {
   const way = senderWay('10.0.1.99');
-  assert.match(explain(way, 80, silent, stationsOf(way, new Map())) ?? '', /nobody on network shop has this address/);
+  assert.match(
+    explain(way, 80, silent, stationsOf(way, new Map())) ?? '',
+    /no container on network shop has this address/,
+  );
 });

@@ -45,7 +45,7 @@ export function parseTarget(text: string): { readonly name: string; readonly por
   const name = inBrackets ?? plain;
   if (name === undefined) return { name: text, port: 0 };
   const port = Number(digits ?? 0);
-  if (port > 65535 || digits === '0') throw new AppError('invalid', `${digits} is no port: it must be from 1 to 65535`);
+  if (port > 65535 || digits === '0') throw new AppError('invalid', `invalid port ${digits}: must be from 1 to 65535`);
   return { name, port };
 }
 

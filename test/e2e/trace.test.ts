@@ -24,21 +24,21 @@ test('a trace follows a connection from host to host, and names the place where 
     },
   });
   const found = await ask('trace', 'way_client', 'server:80');
-  assert.match(found, /^0: .*way_client\.1 to way_server\.1 \S+ port 80: answers/s);
+  assert.match(found, /^0: .*way_client\.1 to way_server\.1 \S+ port 80: replied/s);
   assert.match(found, /h4 +tunnel to h1 +→ +←\n +h1 +tunnel from h4 +→ +←/);
-  assert.match(await ask('trace', 'way_client.1', 'server'), /^0: .*answers/s);
+  assert.match(await ask('trace', 'way_client.1', 'server'), /^0: .*replied/s);
   assert.match(
     await ask('trace', 'way_client', 'server:82'),
-    /^1: .*nothing listens on port 82 in way_server.1; it listens on 80/s,
+    /^1: .*nothing listens on port 82 in way_server.1; listening ports: 80/s,
   );
-  assert.match(await ask('trace', 'way_client', 'shy:81'), /^1: .*way_shy.1 listens on port 81 for itself alone/s);
+  assert.match(await ask('trace', 'way_client', 'shy:81'), /^1: .*way_shy.1 listens on port 81 on loopback only/s);
   assert.match(await ask('trace', 'way_client', 'nobody'), /^\d+: .*way_client.1 does not find the name "nobody"/s);
   assert.match(await ask('check'), /^0: all answer: \d+ ways/);
 
   const closed = ['INPUT', '-p', 'udp', '--dport', '4789', '-j', 'DROP'];
   await onHost(cluster, 'h1', ['iptables', '-I', ...closed]);
   try {
-    assert.match(await ask('trace', 'way_client', 'server:80'), /^1: .*h1 drops what comes through the tunnel/s);
+    assert.match(await ask('trace', 'way_client', 'server:80'), /^1: .*h1 drops incoming VXLAN packets/s);
     assert.match(await ask('check'), /^1: .*h4 way_client\.1 +h1 way_server\.1/s);
   } finally {
     await onHost(cluster, 'h1', ['iptables', '-D', ...closed]);

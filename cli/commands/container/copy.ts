@@ -13,12 +13,12 @@ import { repeated } from '../repeated.ts';
 
 export function copyCommand(context: Context): Command {
   return new Command('cp')
-    .description('Copy files between a container and this host; - is an archive on standard input or output')
-    .argument('<from>', 'container:path or path')
-    .argument('<to>', 'container:path or path')
-    .option('-L, --follow-link', 'copy what links point to')
-    .option('-a, --archive', 'keep owners and groups')
-    .option('-q, --quiet', 'print nothing')
+    .description('Copy files to or from a container; use - for a tar archive on stdin or stdout')
+    .argument('<from>', 'CONTAINER:PATH or a local path')
+    .argument('<to>', 'CONTAINER:PATH or a local path')
+    .option('-L, --follow-link', 'follow symbolic links in the source path')
+    .option('-a, --archive', 'preserve file ownership')
+    .option('-q, --quiet', 'suppress output')
     .action(async (from: string, to: string, flags: { followLink?: boolean }) => {
       const engine = await context.engine();
       const [source, target] = [containerPath(from), containerPath(to)];
@@ -28,7 +28,7 @@ export function copyCommand(context: Context): Command {
       else
         throw new AppError(
           'invalid',
-          'one of the two must be in a container, as web:/etc/hosts, and the other one here',
+          'exactly one of source and destination must be a container path, such as web:/etc/hosts',
         );
     });
 }
@@ -71,9 +71,9 @@ async function copyOut({ io }: Context, engine: Engine, { container, path }: Con
   const stat = parseStat(answer.headers['x-docker-container-path-stat']);
   const target = resolve(io.cwd, to);
   const intoFolder = existsSync(target) && statSync(target).isDirectory();
-  if (!intoFolder && to.endsWith('/') && !isFolder(stat)) throw new AppError('notFound', `there is no folder ${to}`);
+  if (!intoFolder && to.endsWith('/') && !isFolder(stat)) throw new AppError('notFound', `no such directory: ${to}`);
   if (isFolder(stat) && existsSync(target) && !intoFolder) {
-    throw new AppError('invalid', `${to} is a file: a folder cannot be copied over it`);
+    throw new AppError('invalid', `cannot overwrite file ${to} with a directory`);
   }
   if (path.endsWith('/.')) await unpackFiles(answer, dirname(target), basename(target));
   else if (intoFolder) await unpackFiles(answer, target);
@@ -94,7 +94,7 @@ async function copyIn(
     return;
   }
   const source = resolve(io.cwd, from);
-  if (!existsSync(source)) throw new AppError('notFound', `there is no ${from}`);
+  if (!existsSync(source)) throw new AppError('notFound', `no such file or directory: ${from}`);
   const isContents = from.endsWith('/.');
   const target = await statInContainer(engine, to);
   const pack = { folder: dirname(source), names: [basename(source)], followLinks };
@@ -103,10 +103,10 @@ async function copyIn(
     return;
   }
   if (target !== undefined && statSync(source).isDirectory()) {
-    throw new AppError('invalid', `${to.path} is a file: a folder cannot be copied over it`);
+    throw new AppError('invalid', `cannot overwrite file ${to.path} with a directory`);
   }
   if (to.path.endsWith('/') && !statSync(source).isDirectory()) {
-    throw new AppError('notFound', `there is no folder ${to.path} in ${to.container}`);
+    throw new AppError('notFound', `no such directory: ${to.path} in container ${to.container}`);
   }
   const clean = to.path.replace(/\/+$/, '');
   await put(dirname(clean), packFiles({ ...pack, renameTo: basename(clean) }));
@@ -135,15 +135,15 @@ export async function writeArchive(
     return;
   }
   if (isTerminal(io.stdout))
-    throw new AppError('invalid', 'an archive is nothing for a terminal: write it to a file with -o');
+    throw new AppError('invalid', 'refusing to write an archive to a terminal: use -o or redirect the output');
   for await (const chunk of archive) if (!io.stdout.write(chunk)) await once(io.stdout, 'drain');
 }
 
 export function exportCommand(context: Context): Command {
   return new Command('export')
-    .description('Write the files of a container as an archive')
+    .description('Export the file system of a container as a tar archive')
     .argument('<container>')
-    .option('-o, --output <file>', 'standard output when absent')
+    .option('-o, --output <file>', 'output file (default: stdout)')
     .action(async (container: string, { output }: { output?: string }) => {
       await writeArchive(
         context,
@@ -162,13 +162,13 @@ interface CommitFlags {
 
 export function commitCommand(context: Context): Command {
   return new Command('commit')
-    .description('Make an image of what a container has become')
+    .description('Create an image from the current state of a container')
     .argument('<container>')
-    .argument('[image]', 'name of the image')
-    .option('-a, --author <author>')
-    .option('-m, --message <text>')
-    .addOption(repeated('-c, --change <instruction>', 'Dockerfile instruction, as \'CMD ["web"]\''))
-    .option('--no-pause', 'let the container go on meanwhile')
+    .argument('[image]', 'name of the new image')
+    .option('-a, --author <author>', 'author recorded in the image')
+    .option('-m, --message <text>', 'comment recorded in the image history')
+    .addOption(repeated('-c, --change <instruction>', 'Dockerfile instruction to apply, e.g. \'CMD ["web"]\''))
+    .option('--no-pause', 'do not pause the container during the commit')
     .action(async (container: string, image: string | undefined, { author, message, change, pause }: CommitFlags) => {
       const [repo, tag] = splitTag(image ?? '');
       const query = { container, repo, tag, author, comment: message, changes: change, pause };

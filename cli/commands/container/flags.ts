@@ -46,33 +46,43 @@ function health(body: CreateBody): HealthBody {
 }
 
 const healthFlags: readonly ContainerFlag[] = [
-  plain('--health-cmd <command>', 'checks whether the container is well', (body, value) => {
+  plain('--health-cmd <command>', 'health check command', (body, value) => {
     health(body).Test = ['CMD-SHELL', value];
   }),
-  parsed('--health-interval <duration>', 'time between checks', parseDuration, (body, ms) => {
+  parsed('--health-interval <duration>', 'time between health checks', parseDuration, (body, ms) => {
     health(body).Interval = ms * nanosPerMs;
   }),
-  parsed('--health-timeout <duration>', 'a check that takes longer has failed', parseDuration, (body, ms) => {
+  parsed('--health-timeout <duration>', 'time limit for one health check', parseDuration, (body, ms) => {
     health(body).Timeout = ms * nanosPerMs;
   }),
-  parsed('--health-retries <count>', 'failures in a row until it is unwell', parseCount, (body, value) => {
-    health(body).Retries = value;
-  }),
+  parsed(
+    '--health-retries <count>',
+    'consecutive failures before the container is unhealthy',
+    parseCount,
+    (body, value) => {
+      health(body).Retries = value;
+    },
+  ),
   parsed(
     '--health-start-period <duration>',
-    'failures do not count so long after the start',
+    'startup period during which failed checks are not counted',
     parseDuration,
     (body, ms) => {
       health(body).StartPeriod = ms * nanosPerMs;
     },
   ),
-  parsed('--health-start-interval <duration>', 'time between checks in the start period', parseDuration, (body, ms) => {
-    health(body).StartInterval = ms * nanosPerMs;
-  }),
+  parsed(
+    '--health-start-interval <duration>',
+    'time between health checks during the start period',
+    parseDuration,
+    (body, ms) => {
+      health(body).StartInterval = ms * nanosPerMs;
+    },
+  ),
   // Commander hands `false` in for `--no-healthcheck`.
   {
     flags: '--no-healthcheck',
-    description: "do not run the image's health check",
+    description: "disable the image's health check",
     apply: (body) => void (body.Healthcheck = { Test: ['NONE'] }),
   },
 ];
@@ -89,90 +99,82 @@ function linesOfFile(path: string): string[] {
 }
 
 const processFlags: readonly ContainerFlag[] = [
-  many('--env-file <file>', 'environment variables from a file', (body, path) => {
+  many('--env-file <file>', 'read environment variables from a file', (body, path) => {
     for (const line of linesOfFile(path)) setEnv(body, line);
   }),
-  many('-e, --env <NAME=value>', 'environment variable', setEnv),
-  many('--label-file <file>', 'labels from a file', (body, path) => {
+  many('-e, --env <NAME=value>', 'set an environment variable', setEnv),
+  many('--label-file <file>', 'read labels from a file', (body, path) => {
     for (const line of linesOfFile(path)) Object.assign(body.Labels, pairOf(line));
   }),
-  many('-l, --label <key=value>', 'label', (body, value) => void Object.assign(body.Labels, pairOf(value))),
+  many('-l, --label <key=value>', 'set a label', (body, value) => void Object.assign(body.Labels, pairOf(value))),
   many(
     '--annotation <key=value>',
-    'annotation for the runtime',
+    'set an OCI runtime annotation',
     (body, value) => void Object.assign(body.HostConfig.Annotations, pairOf(value)),
   ),
-  plain('--entrypoint <program>', "replaces the image's entrypoint", (body, value) => {
+  plain('--entrypoint <program>', "override the image's entrypoint", (body, value) => {
     body.Entrypoint = [value];
   }),
-  plain('-u, --user <user>', 'name or uid, with :group', (body, value) => {
+  plain('-u, --user <user>', 'user to run as: name or UID, optionally followed by :group', (body, value) => {
     body.User = value;
   }),
-  many(
-    '--group-add <group>',
-    'additional group of the user',
-    (body, value) => void body.HostConfig.GroupAdd.push(value),
-  ),
+  many('--group-add <group>', 'add a supplementary group', (body, value) => void body.HostConfig.GroupAdd.push(value)),
   plain('-w, --workdir <path>', 'working directory', (body, value) => {
     body.WorkingDir = value;
   }),
-  plain('--stop-signal <signal>', 'signal that asks it to end', (body, value) => {
+  plain('--stop-signal <signal>', 'signal used to stop the container', (body, value) => {
     body.StopSignal = value;
   }),
   parsed(
     '--stop-timeout <seconds>',
-    'time to end by itself',
+    'seconds to wait after the stop signal before killing the container',
     (text) => parseCount(text, { min: -1 }),
     (body, value) => {
       body.StopTimeout = value;
     },
   ),
-  toggle('-t, --tty', 'give it a terminal', (body) => {
+  toggle('-t, --tty', 'allocate a pseudo-terminal', (body) => {
     body.Tty = true;
   }),
-  toggle('-i, --interactive', 'keep its standard input open', (body) => {
+  toggle('-i, --interactive', 'keep stdin open', (body) => {
     body.OpenStdin = true;
   }),
-  toggle('--init', 'run an init process that reaps', (body) => {
+  toggle('--init', 'run an init process that forwards signals and reaps zombies', (body) => {
     body.HostConfig.Init = true;
   }),
 ];
 
 const isolationFlags: readonly ContainerFlag[] = [
-  toggle('--privileged', 'all capabilities and devices', (body) => {
+  toggle('--privileged', 'grant all capabilities and access to host devices', (body) => {
     body.HostConfig.Privileged = true;
   }),
-  toggle('--read-only', 'the root file system cannot be written', (body) => {
+  toggle('--read-only', 'mount the root file system read-only', (body) => {
     body.HostConfig.ReadonlyRootfs = true;
   }),
   many(
     '--cap-add <capability>',
-    'Linux capability, as NET_ADMIN',
+    'add a Linux capability, e.g. NET_ADMIN',
     (body, value) => void body.HostConfig.CapAdd.push(value),
   ),
-  many(
-    '--cap-drop <capability>',
-    'take a Linux capability away',
-    (body, value) => void body.HostConfig.CapDrop.push(value),
-  ),
+  many('--cap-drop <capability>', 'drop a Linux capability', (body, value) => void body.HostConfig.CapDrop.push(value)),
   many(
     '--security-opt <option>',
-    'as no-new-privileges or seccomp=profile.json',
+    'security option, e.g. no-new-privileges or seccomp=profile.json',
     (body, value) => void body.HostConfig.SecurityOpt.push(securityOption(value)),
   ),
-  plain('--cgroupns <mode>', 'host or private', (body, value) => {
+  plain('--cgroupns <mode>', 'cgroup namespace: host or private', (body, value) => {
     body.HostConfig.CgroupnsMode = value;
   }),
-  plain('--ipc <mode>', 'private, shareable, host, none or container:NAME', (body, value) => {
+  plain('--ipc <mode>', 'IPC namespace: private, shareable, host, none or container:NAME', (body, value) => {
     body.HostConfig.IpcMode = value;
   }),
-  plain('--pid <mode>', 'host or container:NAME', (body, value) => {
+  plain('--pid <mode>', 'PID namespace: host or container:NAME', (body, value) => {
     body.HostConfig.PidMode = value;
   }),
-  plain('--uts <mode>', 'host', (body, value) => {
+  plain('--uts <mode>', 'UTS namespace: host shares the hostname with the host', (body, value) => {
     body.HostConfig.UTSMode = value;
   }),
-  plain('--userns <mode>', 'host', (body, value) => {
+  plain('--userns <mode>', 'user namespace: host disables user remapping', (body, value) => {
     body.HostConfig.UsernsMode = value;
   }),
   plain('--runtime <name>', 'OCI runtime', (body, value) => {
@@ -180,7 +182,7 @@ const isolationFlags: readonly ContainerFlag[] = [
   }),
   many(
     '--sysctl <name=value>',
-    'kernel setting of the container',
+    'set a namespaced kernel parameter',
     (body, value) => void Object.assign(body.HostConfig.Sysctls, pairOf(value)),
   ),
 ];
@@ -193,20 +195,24 @@ function securityOption(value: string): string {
   try {
     return `seccomp=${JSON.stringify(JSON.parse(text))}`;
   } catch (error) {
-    throw new AppError('invalid', `--security-opt: ${path} is no seccomp profile: it must be JSON`, error);
+    throw new AppError('invalid', `--security-opt: seccomp profile ${path} is not valid JSON`, error);
   }
 }
 
 const storageFlags: readonly ContainerFlag[] = [
-  many('-v, --volume <mount>', 'as data:/data, /host:/path:ro or /path', (body, value) => {
-    if (!value.includes(':')) body.Volumes[value] = {};
-    // The agent knows nothing of our working directory.
-    else
-      body.HostConfig.Binds.push(
-        /^\.{1,2}(\/|:)/.test(value) ? resolve(value.split(':')[0] ?? '') + value.slice(value.indexOf(':')) : value,
-      );
-  }),
-  many('--mount <mount>', 'as type=volume,source=data,target=/data', (body, value) => {
+  many(
+    '-v, --volume <mount>',
+    'mount a volume or host path, e.g. data:/data, /host:/path:ro or /path',
+    (body, value) => {
+      if (!value.includes(':')) body.Volumes[value] = {};
+      // The agent knows nothing of our working directory.
+      else
+        body.HostConfig.Binds.push(
+          /^\.{1,2}(\/|:)/.test(value) ? resolve(value.split(':')[0] ?? '') + value.slice(value.indexOf(':')) : value,
+        );
+    },
+  ),
+  many('--mount <mount>', 'add a mount, e.g. type=volume,source=data,target=/data', (body, value) => {
     body.HostConfig.Mounts.push(
       mountBody(
         take(
@@ -216,21 +222,21 @@ const storageFlags: readonly ContainerFlag[] = [
       ),
     );
   }),
-  many('--tmpfs <path>', 'as /run:size=64m', (body, value) => {
+  many('--tmpfs <path>', 'mount a tmpfs, e.g. /run:size=64m', (body, value) => {
     const [path = '', options = ''] = value.split(':');
     body.HostConfig.Tmpfs[path] = options;
   }),
   many(
     '--volumes-from <container>',
-    'the volumes of another container',
+    'mount the volumes of another container',
     (body, value) => void body.HostConfig.VolumesFrom.push(value),
   ),
-  plain('--volume-driver <driver>', 'for new volumes', (body, value) => {
+  plain('--volume-driver <driver>', 'driver for new volumes', (body, value) => {
     body.HostConfig.VolumeDriver = value;
   }),
   many(
     '--storage-opt <key=value>',
-    'option of the storage driver',
+    'storage driver option',
     (body, value) => void Object.assign(body.HostConfig.StorageOpt, pairOf(value)),
   ),
   parsed('--shm-size <size>', 'size of /dev/shm', parseSize, (body, value) => {
@@ -239,19 +245,19 @@ const storageFlags: readonly ContainerFlag[] = [
 ];
 
 const otherFlags: readonly ContainerFlag[] = [
-  plain('--restart <policy>', 'no, always, unless-stopped or on-failure[:count]', (body, value) => {
+  plain('--restart <policy>', 'restart policy: no, always, unless-stopped or on-failure[:count]', (body, value) => {
     const [name = '', count = '0'] = value.split(':');
     body.HostConfig.RestartPolicy = { Name: name, MaximumRetryCount: take('--restart', parseCount(count)) };
   }),
-  plain('--log-driver <driver>', 'where the logs go', (body, value) => {
+  plain('--log-driver <driver>', 'logging driver', (body, value) => {
     body.HostConfig.LogConfig.Type = value;
   }),
   many(
     '--log-opt <key=value>',
-    'option of the log driver',
+    'logging driver option',
     (body, value) => void Object.assign(body.HostConfig.LogConfig.Config, pairOf(value)),
   ),
-  many('--ulimit <name=soft:hard>', 'resource limit of the processes', (body, value) => {
+  many('--ulimit <name=soft:hard>', 'set a ulimit, e.g. nofile=1024:4096', (body, value) => {
     const { name, soft, hard } = take('--ulimit', parseUlimit(value));
     body.HostConfig.Ulimits.push({ Name: name, Soft: soft, Hard: hard });
   }),
@@ -275,9 +281,9 @@ function expose(body: CreateBody, value: string): void {
 /** Flags that `run` and `create` share. */
 export const containerFlags: readonly ContainerFlag[] = [
   ...processFlags,
-  many('-p, --publish <port>', 'port that the host answers on, as 8080:80', publish),
-  many('--expose <port>', 'port that the container serves', expose),
-  toggle('-P, --publish-all', 'publish all exposed ports', (body) => {
+  many('-p, --publish <port>', 'publish a container port on the host, e.g. 8080:80', publish),
+  many('--expose <port>', 'expose a port without publishing it', expose),
+  toggle('-P, --publish-all', 'publish all exposed ports on free host ports', (body) => {
     body.HostConfig.PublishAllPorts = true;
   }),
   ...networkFlags,

@@ -11,7 +11,7 @@ import { attachCommand, execCommand, startCommand } from './start.ts';
 import { statsCommand } from './stats.ts';
 
 export function containerCommand(context: Context): Command {
-  const command = new Command('container').description('Manage the containers of a host').enablePositionalOptions();
+  const command = new Command('container').description('Manage containers on a node').enablePositionalOptions();
   const all = [
     createCommand,
     runCommand,
@@ -43,7 +43,7 @@ export function containerCommand(context: Context): Command {
     .addCommand(
       inspectCommand(context, {
         name: 'inspect',
-        description: 'Show containers whole',
+        description: 'Show details of containers as JSON',
         argument: '<container...>',
         load: async (references) => {
           const engine = await context.engine();

@@ -42,9 +42,9 @@ interface StopFlags {
 
 function withStopFlags(command: Command): Command {
   return command
-    .option('-t, --timeout <seconds>', 'time to end by itself; -1: no limit')
-    .option('--time <seconds>', 'the same')
-    .option('-s, --signal <signal>', 'signal that asks it to end');
+    .option('-t, --timeout <seconds>', 'seconds to wait before killing the container (-1: no limit)')
+    .option('--time <seconds>', 'alias for --timeout')
+    .option('-s, --signal <signal>', 'signal used to stop the container');
 }
 
 function stopQuery({ timeout, time, signal }: StopFlags): { t?: string; signal?: string } {
@@ -55,7 +55,7 @@ function stopQuery({ timeout, time, signal }: StopFlags): { t?: string; signal?:
 export function stopCommand(context: Context): Command {
   return forEach<StopFlags>(context, {
     name: 'stop',
-    description: 'Stop containers: ask first, then kill',
+    description: 'Stop containers, killing them after a grace period',
     options: withStopFlags,
     act: (engine, id, flags) => engine.json('POST', `/containers/${id}/stop`, { query: stopQuery(flags) }),
   });
@@ -64,7 +64,7 @@ export function stopCommand(context: Context): Command {
 export function restartCommand(context: Context): Command {
   return forEach<StopFlags>(context, {
     name: 'restart',
-    description: 'Stop containers and start them again',
+    description: 'Restart containers',
     options: withStopFlags,
     act: (engine, id, flags) => engine.json('POST', `/containers/${id}/restart`, { query: stopQuery(flags) }),
   });
@@ -73,8 +73,8 @@ export function restartCommand(context: Context): Command {
 export function killCommand(context: Context): Command {
   return forEach<{ signal?: string }>(context, {
     name: 'kill',
-    description: 'Send containers a signal',
-    options: (command) => command.option('-s, --signal <signal>', 'KILL when absent'),
+    description: 'Kill containers or send them a signal',
+    options: (command) => command.option('-s, --signal <signal>', 'signal to send (default: KILL)'),
     act: (engine, id, { signal }) => engine.json('POST', `/containers/${id}/kill`, { query: { signal } }),
   });
 }
@@ -82,7 +82,7 @@ export function killCommand(context: Context): Command {
 export function pauseCommand(context: Context): Command {
   return forEach(context, {
     name: 'pause',
-    description: 'Freeze all processes of containers',
+    description: 'Pause all processes in containers',
     act: (engine, id) => engine.json('POST', `/containers/${id}/pause`),
   });
 }
@@ -90,7 +90,7 @@ export function pauseCommand(context: Context): Command {
 export function unpauseCommand(context: Context): Command {
   return forEach(context, {
     name: 'unpause',
-    description: 'Let frozen containers go on',
+    description: 'Resume paused containers',
     act: (engine, id) => engine.json('POST', `/containers/${id}/unpause`),
   });
 }
@@ -105,7 +105,9 @@ export function removeCommand(context: Context): Command {
     name: 'rm',
     description: 'Remove containers',
     options: (command) =>
-      command.option('-f, --force', 'also running ones').option('-v, --volumes', 'with their anonymous volumes'),
+      command
+        .option('-f, --force', 'kill and remove running containers')
+        .option('-v, --volumes', 'also remove anonymous volumes'),
     act: (engine, id, { force, volumes }) =>
       engine.json('DELETE', `/containers/${id}`, { query: { force: force ?? false, v: volumes ?? false } }),
   });
@@ -113,7 +115,7 @@ export function removeCommand(context: Context): Command {
 
 export function waitCommand(context: Context): Command {
   return new Command('wait')
-    .description('Wait until containers end, and print their exit codes')
+    .description('Wait for containers to exit and print their exit codes')
     .argument('<container...>')
     .action(async (containers: string[]) => {
       const engine = await context.engine();
@@ -126,7 +128,7 @@ export function waitCommand(context: Context): Command {
 
 export function renameCommand(context: Context): Command {
   return new Command('rename')
-    .description('Give a container another name')
+    .description('Rename a container')
     .argument('<container>')
     .argument('<name>')
     .action(async (container: string, name: string) => {
@@ -136,9 +138,9 @@ export function renameCommand(context: Context): Command {
 
 export function updateCommand(context: Context): Command {
   const command = new Command('update')
-    .description('Change the limits of containers')
+    .description('Update the resource limits or restart policy of containers')
     .argument('<container...>')
-    .option('--restart <policy>', 'no, always, unless-stopped or on-failure[:count]');
+    .option('--restart <policy>', 'restart policy: no, always, unless-stopped or on-failure[:count]');
   addFlags(command, updatableFlags);
   return command.action(async (containers: string[], { restart }: { restart?: string }, self: Command) => {
     const { HostConfig: limits } = emptyBody('');

@@ -84,10 +84,10 @@ interface Flags extends ShowFlags {
 export function listCommand(context: Context, name = 'ps'): Command {
   const command = new Command(name)
     .description('List containers')
-    .option('-a, --all', 'also stopped ones')
-    .option('-n, --last <count>', 'the newest ones, whatever their state')
-    .option('-l, --latest', 'the newest one')
-    .option('-s, --size', 'with sizes');
+    .option('-a, --all', 'include stopped containers')
+    .option('-n, --last <count>', 'show this many of the newest containers, in any state')
+    .option('-l, --latest', 'show only the newest container, in any state')
+    .option('-s, --size', 'show disk usage');
   if (name === 'ls') command.alias('ps').alias('list');
   return withShowFlags(command).action(async (flags: Flags) => {
     const engine = await context.engine();

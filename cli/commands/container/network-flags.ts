@@ -24,7 +24,7 @@ function joinNetwork(body: CreateBody, value: string): void {
     if (key === 'name') name = text;
     else setField(settings, key, text, value);
   }
-  if (name === '') throw new AppError('invalid', `--network ${value}: say which one with name=`);
+  if (name === '') throw new AppError('invalid', `--network ${value}: the name= field is required`);
   body.HostConfig.NetworkMode ??= name;
   const isNamespace = ['host', 'none'].includes(name) || name.startsWith('container:');
   if (!isNamespace) body.NetworkingConfig.EndpointsConfig[name] = settings;
@@ -53,7 +53,7 @@ function setField(settings: EndpointBody, key: string, text: string, whole: stri
     default:
       throw new AppError(
         'invalid',
-        `--network ${whole}: no field ${key}; use name, alias, ip, ip6, mac-address, driver-opt or gw-priority`,
+        `--network ${whole}: unknown field ${key}; use name, alias, ip, ip6, mac-address, driver-opt or gw-priority`,
       );
   }
 }
@@ -65,14 +65,14 @@ function list(flags: string, description: string, listOf: (body: CreateBody) => 
 export const networkFlags: readonly ContainerFlag[] = [
   {
     flags: '--network <network>',
-    description: 'network to join, host, none or container:NAME',
+    description: 'network to connect to, or host, none or container:NAME',
     many: true,
     apply: joinNetwork,
   },
-  { flags: '--net <network>', description: 'the same as --network', many: true, apply: joinNetwork },
+  { flags: '--net <network>', description: 'alias for --network', many: true, apply: joinNetwork },
   {
     flags: '--network-alias <name>',
-    description: 'further name in the network',
+    description: 'add a DNS alias on the network',
     many: true,
     apply: (body, value) => {
       const settings = endpoint(body);
@@ -81,21 +81,21 @@ export const networkFlags: readonly ContainerFlag[] = [
   },
   {
     flags: '--ip <address>',
-    description: 'IPv4 address in the network',
+    description: 'static IPv4 address',
     apply: (body, value) => {
       endpoint(body).IPAMConfig = { ...endpoint(body).IPAMConfig, IPv4Address: value };
     },
   },
   {
     flags: '--ip6 <address>',
-    description: 'IPv6 address in the network',
+    description: 'static IPv6 address',
     apply: (body, value) => {
       endpoint(body).IPAMConfig = { ...endpoint(body).IPAMConfig, IPv6Address: value };
     },
   },
   {
     flags: '--mac-address <address>',
-    description: 'as 02:42:ac:11:00:02',
+    description: 'MAC address, e.g. 02:42:ac:11:00:02',
     apply: (body, value) => {
       endpoint(body).MacAddress = value;
       body.MacAddress = value;
@@ -103,7 +103,7 @@ export const networkFlags: readonly ContainerFlag[] = [
   },
   {
     flags: '-h, --hostname <name>',
-    description: 'host name of the container',
+    description: 'container hostname',
     apply: (body, value) => {
       body.Hostname = value;
     },
@@ -115,9 +115,9 @@ export const networkFlags: readonly ContainerFlag[] = [
       body.Domainname = value;
     },
   },
-  list('--add-host <name:address>', 'line for /etc/hosts', (body) => body.HostConfig.ExtraHosts),
-  list('--dns <address>', 'name server', (body) => body.HostConfig.Dns),
-  list('--dns-search <domain>', 'domain that is tried after short names', (body) => body.HostConfig.DnsSearch),
-  list('--dns-option <option>', 'option of the resolver', (body) => body.HostConfig.DnsOptions),
-  list('--link <container:alias>', 'further name for another container', (body) => body.HostConfig.Links),
+  list('--add-host <name:address>', 'add an entry to /etc/hosts', (body) => body.HostConfig.ExtraHosts),
+  list('--dns <address>', 'DNS server', (body) => body.HostConfig.Dns),
+  list('--dns-search <domain>', 'DNS search domain', (body) => body.HostConfig.DnsSearch),
+  list('--dns-option <option>', 'DNS resolver option', (body) => body.HostConfig.DnsOptions),
+  list('--link <container:alias>', 'link to another container under an alias', (body) => body.HostConfig.Links),
 ];

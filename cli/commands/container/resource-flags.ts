@@ -29,29 +29,34 @@ const signed = (text: string): Parsed<number> => parseCount(text, { min: -1, max
 const count = (text: string): Parsed<number> => parseCount(text);
 
 export const updatableFlags: readonly ContainerFlag[] = [
-  limit('-m, --memory <size>', 'memory that it may use', 'Memory', parseSize),
-  limit('--memory-reservation <size>', 'memory that it keeps when others need some', 'MemoryReservation', parseSize),
-  limit('--memory-swap <size>', 'memory and swap together; -1: no limit', 'MemorySwap', (text) =>
+  limit('-m, --memory <size>', 'memory limit', 'Memory', parseSize),
+  limit(
+    '--memory-reservation <size>',
+    'soft memory limit, enforced under memory pressure',
+    'MemoryReservation',
+    parseSize,
+  ),
+  limit('--memory-swap <size>', 'limit on memory plus swap (-1: unlimited)', 'MemorySwap', (text) =>
     text === '-1' ? good(-1) : parseSize(text),
   ),
-  limit('--cpus <cores>', 'cores that it may use', 'NanoCpus', parseCpus),
-  limit('-c, --cpu-shares <weight>', 'its weight when cores are short', 'CpuShares', count),
-  limit('--cpu-period <microseconds>', 'period of the CPU quota', 'CpuPeriod', count),
-  limit('--cpu-quota <microseconds>', 'CPU time in each period', 'CpuQuota', signed),
-  limit('--cpu-rt-period <microseconds>', 'period of real-time scheduling', 'CpuRealtimePeriod', count),
-  limit('--cpu-rt-runtime <microseconds>', 'real-time CPU time in each period', 'CpuRealtimeRuntime', count),
-  limit('--pids-limit <count>', 'processes that it may have; -1: no limit', 'PidsLimit', signed),
-  limit('--blkio-weight <weight>', 'weight of its disk access, 10 to 1000', 'BlkioWeight', count),
+  limit('--cpus <cores>', 'CPU limit in cores, e.g. 1.5', 'NanoCpus', parseCpus),
+  limit('-c, --cpu-shares <weight>', 'relative CPU weight', 'CpuShares', count),
+  limit('--cpu-period <microseconds>', 'CFS scheduler period', 'CpuPeriod', count),
+  limit('--cpu-quota <microseconds>', 'CPU time allowed per CFS period', 'CpuQuota', signed),
+  limit('--cpu-rt-period <microseconds>', 'real-time scheduler period', 'CpuRealtimePeriod', count),
+  limit('--cpu-rt-runtime <microseconds>', 'real-time CPU time allowed per period', 'CpuRealtimeRuntime', count),
+  limit('--pids-limit <count>', 'maximum number of processes (-1: unlimited)', 'PidsLimit', signed),
+  limit('--blkio-weight <weight>', 'relative block I/O weight, 10 to 1000', 'BlkioWeight', count),
   {
     flags: '--cpuset-cpus <cores>',
-    description: 'cores that it may run on, as 0-2,4',
+    description: 'allowed CPUs, e.g. 0-2,4',
     apply: ({ HostConfig }, value) => {
       HostConfig.CpusetCpus = value;
     },
   },
   {
     flags: '--cpuset-mems <nodes>',
-    description: 'memory nodes that it may use',
+    description: 'allowed NUMA memory nodes',
     apply: ({ HostConfig }, value) => {
       HostConfig.CpusetMems = value;
     },
@@ -71,7 +76,7 @@ function rate(
     const parsed = parse(value);
     return path.startsWith('/') && parsed.ok
       ? good({ Path: path, Rate: parsed.value })
-      : bad(`'${text}': write it as /dev/sda:10m`);
+      : bad(`'${text}': expected device:rate, such as /dev/sda:10m`);
   };
   return {
     flags,
@@ -97,7 +102,7 @@ function addGpus({ HostConfig }: CreateBody, value: string): void {
   const [, devices] = /^"?device=([^"]+)"?$/.exec(value) ?? [];
   const number = value === 'all' ? -1 : Number(value);
   if (devices === undefined && !Number.isInteger(number)) {
-    throw new AppError('invalid', `--gpus ${value}: write all, a number or device=0,1`);
+    throw new AppError('invalid', `--gpus ${value}: expected all, a count or device=0,1`);
   }
   const ids = devices?.split(',') ?? [];
   HostConfig.DeviceRequests.push({
@@ -110,43 +115,43 @@ function addGpus({ HostConfig }: CreateBody, value: string): void {
 
 export const resourceFlags: readonly ContainerFlag[] = [
   ...updatableFlags,
-  limit('--memory-swappiness <percent>', 'how readily its memory is swapped, 0 to 100', 'MemorySwappiness', signed),
-  limit('--oom-score-adj <number>', 'from -1000 to 1000', 'OomScoreAdj', (text) =>
+  limit('--memory-swappiness <percent>', 'memory swappiness, 0 to 100', 'MemorySwappiness', signed),
+  limit('--oom-score-adj <number>', 'OOM score adjustment, -1000 to 1000', 'OomScoreAdj', (text) =>
     parseCount(text, { min: -1000, max: 1000 }),
   ),
   {
     flags: '--oom-kill-disable',
-    description: 'wait for memory where others are killed',
+    description: 'disable the OOM killer for the container',
     apply: ({ HostConfig }) => {
       HostConfig.OomKillDisable = true;
     },
   },
   {
     flags: '--cgroup-parent <path>',
-    description: 'cgroup below which its own is made',
+    description: 'parent cgroup',
     apply: ({ HostConfig }, value) => {
       HostConfig.CgroupParent = value;
     },
   },
-  { flags: '--device <device>', description: 'device of the host, as /dev/x:/dev/y:rw', many: true, apply: addDevice },
+  { flags: '--device <device>', description: 'add a host device, e.g. /dev/x:/dev/y:rw', many: true, apply: addDevice },
   {
     flags: '--device-cgroup-rule <rule>',
-    description: "as 'c 10:200 rwm'",
+    description: "add a device cgroup rule, e.g. 'c 10:200 rwm'",
     many: true,
     apply: ({ HostConfig }, value) => void HostConfig.DeviceCgroupRules.push(value),
   },
-  { flags: '--gpus <gpus>', description: 'all, a number or device=0,1', apply: addGpus },
+  { flags: '--gpus <gpus>', description: 'GPUs to add: all, a count or device=0,1', apply: addGpus },
   {
     flags: '--blkio-weight-device <device:weight>',
-    description: 'weight of its access to one disk',
+    description: 'relative block I/O weight for one device',
     many: true,
     apply: ({ HostConfig }, value) => {
       const [path = '', weight = ''] = value.split(':');
       HostConfig.BlkioWeightDevice.push({ Path: path, Weight: take('--blkio-weight-device', parseCount(weight)) });
     },
   },
-  rate('--device-read-bps <device:rate>', 'bytes read in a second', 'BlkioDeviceReadBps', parseSize),
-  rate('--device-write-bps <device:rate>', 'bytes written in a second', 'BlkioDeviceWriteBps', parseSize),
-  rate('--device-read-iops <device:rate>', 'reads in a second', 'BlkioDeviceReadIOps', count),
-  rate('--device-write-iops <device:rate>', 'writes in a second', 'BlkioDeviceWriteIOps', count),
+  rate('--device-read-bps <device:rate>', 'read limit in bytes per second', 'BlkioDeviceReadBps', parseSize),
+  rate('--device-write-bps <device:rate>', 'write limit in bytes per second', 'BlkioDeviceWriteBps', parseSize),
+  rate('--device-read-iops <device:rate>', 'read limit in operations per second', 'BlkioDeviceReadIOps', count),
+  rate('--device-write-iops <device:rate>', 'write limit in operations per second', 'BlkioDeviceWriteIOps', count),
 ];

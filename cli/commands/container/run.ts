@@ -35,22 +35,22 @@ const notStarted = 125;
 function withCreateFlags(command: Command): Command {
   command
     .helpOption('--help', 'show this help')
-    .argument('<image>', 'what to run')
-    .argument('[command...]', "replaces the image's command")
+    .argument('<image>', 'image to run')
+    .argument('[command...]', "override the image's command")
     .passThroughOptions()
-    .option('--name <name>', 'name of the container')
-    .option('--platform <platform>', 'as linux/arm64')
+    .option('--name <name>', 'container name')
+    .option('--platform <platform>', 'image platform, e.g. linux/arm64')
     .addOption(
       new Option('--pull <when>', 'when to pull the image').choices(['missing', 'always', 'never']).default('missing'),
     )
-    .option('-q, --quiet', 'no progress of the pull')
-    .option('--cidfile <file>', "write the container's id there")
-    .option('--rm', 'remove the container when it ends');
+    .option('-q, --quiet', 'hide pull progress')
+    .option('--cidfile <file>', 'write the container ID to a file')
+    .option('--rm', 'remove the container when it exits');
   return addFlags(command, containerFlags);
 }
 
 export function createCommand(context: Context): Command {
-  const command = withCreateFlags(new Command('create').description('Make a container without starting it'));
+  const command = withCreateFlags(new Command('create').description('Create a container without starting it'));
   return command.action(async (image: string, args: string[], flags: RunFlags, self: Command) => {
     const body = bodyOf(image, args, flags, self);
     print(context.io, await createContainer(context, body, flags));
@@ -58,11 +58,11 @@ export function createCommand(context: Context): Command {
 }
 
 export function runCommand(context: Context): Command {
-  const command = withCreateFlags(new Command('run').description('Make a container and run it'))
-    .option('-d, --detach', 'do not wait for it; print its id')
-    .addOption(repeated('-a, --attach <stream>', 'stdin, stdout or stderr'))
-    .option('--detach-keys <keys>', 'keys that leave the container alone', 'ctrl-p,ctrl-q')
-    .option('--sig-proxy <flag>', 'pass signals on to the process', 'true');
+  const command = withCreateFlags(new Command('run').description('Create and start a container'))
+    .option('-d, --detach', 'run in the background and print the container ID')
+    .addOption(repeated('-a, --attach <stream>', 'attach to stdin, stdout or stderr'))
+    .option('--detach-keys <keys>', 'key sequence for detaching', 'ctrl-p,ctrl-q')
+    .option('--sig-proxy <flag>', 'forward signals to the container', 'true');
   return command.action(async (image: string, args: string[], flags: RunFlags, self: Command) => {
     context.exitCode = notStarted;
     const body = bodyOf(image, args, flags, self);
@@ -118,7 +118,7 @@ async function runInForeground(
 ): Promise<number> {
   const { io } = context;
   if (body.Tty && body.AttachStdin && !isTerminal(io.stdin)) {
-    throw new AppError('invalid', 'the input is no terminal: leave out -t');
+    throw new AppError('invalid', 'stdin is not a terminal: omit -t');
   }
   const query = { stream: true, stdin: body.AttachStdin, stdout: body.AttachStdout, stderr: body.AttachStderr };
   using open = new DisposableStack();

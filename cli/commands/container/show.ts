@@ -16,14 +16,14 @@ interface LogsFlags {
 
 export function logsCommand(context: Context): Command {
   return new Command('logs')
-    .description('Show what a container wrote')
+    .description('Show the logs of a container')
     .argument('<container>')
-    .option('-f, --follow', 'go on with new lines')
-    .option('-n, --tail <lines>', 'lines from the end', 'all')
-    .option('--since <time>', 'as 10m or 2026-01-02T10:00:00Z')
-    .option('--until <time>', 'as 10m or 2026-01-02T10:00:00Z')
-    .option('-t, --timestamps', 'begin each line with its time')
-    .option('--details', 'with the labels and variables that the log options name')
+    .option('-f, --follow', 'stream new log output')
+    .option('-n, --tail <lines>', 'show only this many of the last lines', 'all')
+    .option('--since <time>', 'show logs after this time, e.g. 10m or 2026-01-02T10:00:00Z')
+    .option('--until <time>', 'show logs before this time, e.g. 10m or 2026-01-02T10:00:00Z')
+    .option('-t, --timestamps', 'prefix each line with a timestamp')
+    .option('--details', 'include the labels and environment variables selected by the log options')
     .action(async (container: string, flags: LogsFlags) => {
       const { follow, tail, since, until, timestamps, details } = flags;
       const query = { stdout: true, stderr: true, follow, tail, since, until, timestamps, details };
@@ -68,9 +68,9 @@ type Bindings = Readonly<Record<string, readonly { HostIp: string; HostPort: str
 
 export function portCommand(context: Context): Command {
   return new Command('port')
-    .description('Show where the host answers for the ports of a container')
+    .description('List the published ports of a container')
     .argument('<container>')
-    .argument('[port]', 'as 80 or 80/udp')
+    .argument('[port]', 'container port, e.g. 80 or 80/udp')
     .action(async (container: string, port?: string) => {
       const engine = await context.engine();
       const path = `/containers/${container}/json`;

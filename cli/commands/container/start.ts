@@ -16,13 +16,14 @@ export function startCommand(context: Context): Command {
   return new Command('start')
     .description('Start stopped containers')
     .argument('<container...>')
-    .option('-a, --attach', 'show the output and wait for the end')
-    .option('-i, --interactive', 'pass our standard input on')
-    .option('--detach-keys <keys>', 'keys that leave the container alone')
+    .option('-a, --attach', 'attach to stdout and stderr and wait for the container to exit')
+    .option('-i, --interactive', 'attach stdin')
+    .option('--detach-keys <keys>', 'key sequence for detaching')
     .action(async (containers: string[], flags: { attach?: boolean; interactive?: boolean; detachKeys?: string }) => {
       const engine = await context.engine();
       const joins = flags.attach === true || flags.interactive === true;
-      if (joins && containers.length > 1) throw new AppError('invalid', 'only one container can be joined at a time');
+      if (joins && containers.length > 1)
+        throw new AppError('invalid', 'cannot attach to more than one container at a time');
       for (const container of containers) {
         if (joins) await attach(context, container, { ...flags, starts: true, stdin: flags.interactive ?? false });
         else {
@@ -35,11 +36,11 @@ export function startCommand(context: Context): Command {
 
 export function attachCommand(context: Context): Command {
   return new Command('attach')
-    .description('Join a running container')
+    .description('Attach to the standard streams of a running container')
     .argument('<container>')
-    .option('--no-stdin', 'do not pass our standard input on')
-    .option('--detach-keys <keys>', 'keys that leave the container alone')
-    .option('--sig-proxy <flag>', 'pass signals on to the process', 'true')
+    .option('--no-stdin', 'do not attach stdin')
+    .option('--detach-keys <keys>', 'key sequence for detaching')
+    .option('--sig-proxy <flag>', 'forward signals to the container', 'true')
     .action((container: string, flags: { stdin: boolean; detachKeys?: string; sigProxy: string }) =>
       attach(context, container, { ...flags, starts: false }),
     );
@@ -62,7 +63,7 @@ async function attach(context: Context, container: string, options: AttachOption
   if (!options.starts && !state.Running) {
     throw new AppError(
       'failedPrecondition',
-      `${container} does not run: start it with \`tsctl start -a ${container}\``,
+      `${container} is not running: start it with \`tsctl start -a ${container}\``,
     );
   }
   const interactive = options.stdin && config.OpenStdin;
@@ -93,18 +94,18 @@ export function withExecFlags(command: Command): Command {
   return command
     .argument('<command...>')
     .passThroughOptions()
-    .option('-d, --detach', 'do not wait for it')
-    .option('-i, --interactive', 'pass our standard input on')
-    .option('-t, --tty', 'give it a terminal')
-    .addOption(repeated('-e, --env <NAME=value>', 'environment variable'))
-    .option('-u, --user <user>', 'name or uid, with :group')
+    .option('-d, --detach', 'run the command in the background')
+    .option('-i, --interactive', 'attach stdin')
+    .option('-t, --tty', 'allocate a pseudo-terminal')
+    .addOption(repeated('-e, --env <NAME=value>', 'set an environment variable'))
+    .option('-u, --user <user>', 'user to run as: name or UID, optionally followed by :group')
     .option('-w, --workdir <path>', 'working directory')
-    .option('--privileged', 'all capabilities')
-    .option('--detach-keys <keys>', 'keys that leave the program alone');
+    .option('--privileged', 'grant all capabilities')
+    .option('--detach-keys <keys>', 'key sequence for detaching');
 }
 
 export function execCommand(context: Context): Command {
-  const command = new Command('exec').description('Run a program in a running container').argument('<container>');
+  const command = new Command('exec').description('Run a command in a running container').argument('<container>');
   return withExecFlags(command).action(async (container: string, words: string[], flags: ExecFlags) => {
     context.exitCode = await execIn(context, container, words, flags);
   });
@@ -116,8 +117,7 @@ export async function execIn(context: Context, container: string, words: string[
   const engine = await context.engine();
   const tty = flags.tty ?? false;
   const interactive = (flags.interactive ?? false) && !flags.detach;
-  if (tty && interactive && !isTerminal(io.stdin))
-    throw new AppError('invalid', 'the input is no terminal: leave out -t');
+  if (tty && interactive && !isTerminal(io.stdin)) throw new AppError('invalid', 'stdin is not a terminal: omit -t');
   const { Id: id } = await engine.json<{ Id: string }>('POST', `/containers/${container}/exec`, {
     body: {
       AttachStdin: interactive,

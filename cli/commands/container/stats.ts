@@ -81,10 +81,10 @@ const listing: Listing<Stats> = {
 
 export function statsCommand(context: Context): Command {
   const command = new Command('stats')
-    .description('Show what containers use; all running ones when none is named')
+    .description('Show live resource usage of containers (default: all running containers)')
     .argument('[container...]')
-    .option('-a, --all', 'also stopped ones')
-    .option('--no-stream', 'show it once');
+    .option('-a, --all', 'include stopped containers')
+    .option('--no-stream', 'print one sample and exit');
   return withListFlags(command).action(
     async (containers: string[], flags: ListFlags & { all?: boolean; stream: boolean }) => {
       const engine = await context.engine();
