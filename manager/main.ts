@@ -11,7 +11,7 @@ setProcessName('tsmanager');
 const log = createLog({ component: 'manager' });
 
 function fail(error: unknown): never {
-  log.fatal({ err: error }, 'tsmanager ends');
+  log.fatal({ err: error }, 'tsmanager is exiting after a fatal error');
   process.exit(1);
 }
 
@@ -27,7 +27,7 @@ const config = await readConfig(values.config).catch(fail);
 const manager = await startManager({ config, log, onFailure: fail }).catch(fail);
 
 process.on('SIGHUP', () => {
-  manager.reload().catch((error: unknown) => log.error({ err: error }, 'the renewed certificates cannot be read'));
+  manager.reload().catch((error: unknown) => log.error({ err: error }, 'failed to load the renewed certificates'));
 });
 for (const signal of ['SIGTERM', 'SIGINT'] as const) {
   process.once(signal, () => {

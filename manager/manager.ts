@@ -84,7 +84,9 @@ export async function startManager({ config, log, onFailure }: ManagerOptions): 
     if (config.mode === 'init') await untilLeading(raft);
     if (config.mode === 'recover') await demoteLostManagers(store, raft, config.nodeId);
   } catch (error) {
-    await manager.stop().catch((failure: unknown) => log.error({ err: failure }, 'the manager did not end well'));
+    await manager
+      .stop()
+      .catch((failure: unknown) => log.error({ err: failure }, 'the manager did not shut down cleanly'));
     throw error;
   }
   return manager;
@@ -127,5 +129,5 @@ async function untilKnown(store: Store): Promise<void> {
   const watch = store.watch({ signal: AbortSignal.timeout(joinTimeoutMs) });
   if (watch.view.cluster() !== undefined) return watch.close();
   for await (const _ of watch) if (store.view().cluster() !== undefined) return;
-  throw new AppError('timeout', 'the other managers did not send the cluster to this one; look at their logs');
+  throw new AppError('timeout', 'did not receive the cluster state from the other managers; check their logs');
 }

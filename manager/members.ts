@@ -19,7 +19,7 @@ export function startMembers({ store, raft, clock, log }: MembersOptions): Runni
   const following = follow({
     source: store.watch(),
     clock,
-    onError: (error) => log.warn({ err: error }, 'a change of managers waits; trying again'),
+    onError: (error) => log.warn({ err: error }, 'Raft membership change is pending; retrying'),
     follower: {
       observe: () => undefined,
       async work() {
@@ -29,7 +29,7 @@ export function startMembers({ store, raft, clock, log }: MembersOptions): Runni
         // The leader goes last: it hands over, and its successor takes it out.
         const inOrder = leaving.toSorted((a, b) => Number(a.raftId === raftId) - Number(b.raftId === raftId));
         await forEachDespiteErrors(inOrder, async (member) => {
-          log.info(`node ${member.nodeId} is no manager any more and leaves Raft`);
+          log.info(`node ${member.nodeId} is no longer a manager; removing it from Raft`);
           const force = store.view().get('NODE', member.nodeId)?.demotedByForce ?? false;
           await raft.remove(member.raftId, { force });
         });

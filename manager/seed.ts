@@ -16,7 +16,7 @@ export async function restoreCluster(store: Store, { nodeId, hostname }: Manager
   await store.restore(createReadStream(file));
   await store.update((tx) => {
     for (const { manager: _, ...node } of tx.view.list('NODE')) {
-      const status = { ...node.status, state: 'DOWN' as const, message: 'not heard of since the cluster was restored' };
+      const status = { ...node.status, state: 'DOWN' as const, message: 'no heartbeat since the cluster was restored' };
       tx.update('NODE', { ...node, status, spec: { ...node.spec, role: 'WORKER' } });
     }
     tx.create('NODE', { id: nodeId, spec: { role: 'MANAGER' }, description: { hostname } });
@@ -29,7 +29,7 @@ export async function restoreCluster(store: Store, { nodeId, hostname }: Manager
 /** The first transaction of a new cluster: the cluster, this node as its manager, and the networks that always exist. */
 export async function seedCluster(store: Store, config: ManagerConfig): Promise<void> {
   const { init, nodeId, hostname } = config;
-  if (init === undefined) throw new Error('mode init needs the part "init" in the configuration');
+  if (init === undefined) throw new Error('mode init requires the "init" section in the configuration');
   await store.update((tx) => {
     tx.create('CLUSTER', {
       id: init.clusterId,

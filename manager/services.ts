@@ -28,7 +28,7 @@ export function createServices({ store, raft, metrics, bus, leader, dispatcher }
     raft,
     openTunnel: async (nodeId, address) => {
       const current = dispatcher();
-      if (current === undefined) throw new NotLeaderError('this manager leads no more');
+      if (current === undefined) throw new NotLeaderError('this manager is no longer the leader');
       return current.openTunnel(nodeId, address);
     },
     readLogs: (request, signal) => bus.readLogs(request, signal),
@@ -58,10 +58,13 @@ export function admitManagers(
 ): Implementation<'RaftTransport'>['Join'] {
   return async (request, context) => {
     const { leading, leader } = raft.status();
-    if (!leading) throw new NotLeaderError('this manager does not lead; ask the one that does', leader?.address);
+    if (!leading) throw new NotLeaderError('this manager is not the leader', leader?.address);
     const nodeId = typeof context.peer === 'object' ? context.peer.nodeId : '';
     if (store.view().get('NODE', nodeId)?.spec.role !== 'MANAGER') {
-      throw new AppError('forbidden', `node ${nodeId} is no manager; promote it first: tsctl node promote ${nodeId}`);
+      throw new AppError(
+        'forbidden',
+        `node ${nodeId} is not a manager; promote it first: tsctl node promote ${nodeId}`,
+      );
     }
     return raft.service.Join(request, context);
   };
@@ -69,5 +72,5 @@ export function admitManagers(
 
 /** Writes down what went wrong in a call, without the call's content. */
 export function callErrors(log: Log = createLog({ component: 'rpc' })): (method: string, error: unknown) => void {
-  return (method, error) => log.error({ err: error, method }, 'a call failed');
+  return (method, error) => log.error({ err: error, method }, 'RPC failed');
 }

@@ -38,10 +38,7 @@ export async function openState(options: StateOptions): Promise<State> {
   const directory = join(config.stateDirectory, 'raft');
   if (config.mode === 'recover') {
     const { removed, epoch } = await recoverRaft(directory);
-    log.warn(
-      { removed, epoch },
-      'recovered without the other managers; they are refused until they leave and join again',
-    );
+    log.warn({ removed, epoch }, 'recovered as the only manager; the other managers must leave and join again');
   }
   const metrics = new Registry();
   const raft = await openRaft({

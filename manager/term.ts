@@ -24,7 +24,7 @@ export function followTerms({ raft, start, log, onFailure }: TermsOptions): Runn
     components = [];
     const results = await Promise.allSettled(running.toReversed().map((component) => component.stop()));
     for (const result of results) {
-      if (result.status === 'rejected') log.error({ err: result.reason }, 'a component did not end well');
+      if (result.status === 'rejected') log.error({ err: result.reason }, 'a leader component did not stop cleanly');
     }
   };
 
@@ -33,7 +33,7 @@ export function followTerms({ raft, start, log, onFailure }: TermsOptions): Runn
     // The lead may have been lost while the term before was ending.
     const { leading, term } = raft.status();
     if (!leading || stopped) return;
-    log.info(`leading the cluster in term ${term}`);
+    log.info(`became leader in term ${term}`);
     components = start();
   };
 

@@ -47,7 +47,7 @@ export class Bus {
     this.#keeper = follow({
       source: store.watch(),
       clock,
-      onError: (error) => log.warn({ err: error }, 'the bus could not be set up; trying again'),
+      onError: (error) => log.warn({ err: error }, 'failed to set up the event bus; retrying'),
       follower: {
         observe: (batch: Batch) => {
           isDue ||= concernsServers(batch);

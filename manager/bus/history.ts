@@ -36,7 +36,7 @@ export class History {
   constructor({ port, password, log }: HistoryOptions) {
     this.#log = log;
     this.#opening = this.#open(port, password).catch((error: unknown) =>
-      log.warn({ err: error }, 'the bus cannot be reached; going on without it'),
+      log.warn({ err: error }, 'the event bus is unreachable; continuing without it'),
     );
   }
 
@@ -133,7 +133,7 @@ export class History {
         await manager.streams.add({ name, ...config }).catch(() => manager.streams.update(name, config));
       }
     } catch (error) {
-      this.#log.warn({ err: error }, 'logs and events are not kept at the moment');
+      this.#log.warn({ err: error }, 'log and event history is temporarily unavailable');
     }
   }
 }
@@ -141,7 +141,7 @@ export class History {
 function unavailable(cause?: unknown): AppError {
   return new AppError(
     'unavailable',
-    'container logs cannot be read while the event bus is down; it is being started again, try in a moment',
+    'container logs are unavailable while the event bus is down; it is restarting, try again shortly',
     cause,
   );
 }

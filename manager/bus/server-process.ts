@@ -68,7 +68,7 @@ export class ServerProcess {
       this.#child = undefined;
       if (this.#stopped) return;
       if (clock.now() - startedMs > healthyMs) this.#delayMs = restartDelayMs.first;
-      log.warn({ reason, configFile }, 'nats-server ended and is started again; the cluster goes on without it');
+      log.warn({ reason, configFile }, 'nats-server exited; restarting it');
       this.#cancelRestart = clock.after(this.#delayMs, () => this.#launch());
       this.#delayMs = Math.min(2 * this.#delayMs, restartDelayMs.max);
     };

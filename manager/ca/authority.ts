@@ -62,20 +62,21 @@ export function createAuthority(options: AuthorityOptions): Implementation<'Cert
 
 function clusterOf(store: Store): Cluster {
   const cluster = store.view().cluster();
-  if (cluster === undefined) throw new AppError('unavailable', 'this manager does not know its cluster yet; try again');
+  if (cluster === undefined)
+    throw new AppError('unavailable', 'this manager has not loaded the cluster state yet; try again');
   return cluster;
 }
 
 function checkShare(limit: RateLimit, { peer, address }: CallContext): void {
   const host = address.replace(/:\d+$/, '');
   if (peer === 'local' || peer?.role === 'manager' || limit.allows(host)) return;
-  throw new AppError('exhausted', `too many certificates were asked for from ${host}; try again in a minute`);
+  throw new AppError('exhausted', `too many certificate requests from ${host}; try again in a minute`);
 }
 
 function memberNode(store: Store, nodeId: string): Node {
   const node = store.view().get('NODE', nodeId);
   if (node === undefined) {
-    throw new AppError('forbidden', `node ${nodeId} is not part of the cluster any more; join again with a token`);
+    throw new AppError('forbidden', `node ${nodeId} is no longer part of the cluster; join again with a token`);
   }
   return node;
 }
@@ -86,7 +87,7 @@ async function admit(store: Store, request: IssueRequest): Promise<Node> {
   if (role === undefined) {
     throw new AppError(
       'unauthenticated',
-      'the join token is wrong or was replaced; `tsctl cluster token` on a manager prints the present ones',
+      'the join token is invalid or has been rotated; run `tsctl cluster token` on a manager to get the current one',
     );
   }
   const id = idOf(request.signingRequest);
@@ -94,7 +95,7 @@ async function admit(store: Store, request: IssueRequest): Promise<Node> {
     if (tx.get('NODE', id) === undefined) tx.create('NODE', { id, spec: { role, availability: request.availability } });
   });
   const node = store.view().get('NODE', id);
-  if (node === undefined) throw new AppError('conflict', 'the node was removed while it joined; try again');
+  if (node === undefined) throw new AppError('conflict', 'the node was removed while joining; try again');
   return node;
 }
 

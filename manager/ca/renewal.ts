@@ -12,10 +12,13 @@ export function provenIdentity(cluster: Cluster, request: IssueRequest): Identit
   const root = new X509Certificate(cluster.rootCertificate);
   const identity = identityOf(certificate.raw);
   if (identity === undefined || identity.clusterId !== cluster.id || !certificate.verify(root.publicKey)) {
-    throw new AppError('unauthenticated', 'the present certificate is not from this cluster; join again with a token');
+    throw new AppError(
+      'unauthenticated',
+      'the current certificate was not issued by this cluster; join again with a token',
+    );
   }
   if (!verify('sha256', Buffer.from(request.signingRequest), certificate.publicKey, request.proof)) {
-    throw new AppError('unauthenticated', 'the renewal is not signed by the key of the present certificate');
+    throw new AppError('unauthenticated', 'the renewal request is not signed by the key of the current certificate');
   }
   return identity;
 }
@@ -24,6 +27,6 @@ function parse(pem: string): X509Certificate {
   try {
     return new X509Certificate(pem);
   } catch (error) {
-    throw new AppError('invalid', 'the present certificate cannot be read', error);
+    throw new AppError('invalid', 'cannot parse the current certificate', error);
   }
 }

@@ -114,7 +114,7 @@ export class Disk implements MemberDisk {
   }
 
   readState(): AsyncIterable<Uint8Array> {
-    if (this.#latest === undefined) throw new Error('there is no snapshot');
+    if (this.#latest === undefined) throw new Error('no snapshot exists');
     return readWholeState(this.#latest);
   }
 
@@ -183,8 +183,8 @@ async function readDisk(options: DiskOptions): Promise<ReadDisk> {
   if (place === 'gap') {
     throw new AppError(
       'failedPrecondition',
-      `the Raft log in ${options.directory} starts at entry ${log.contents.entries[0]?.index ?? log.contents.start?.index}, its snapshot ends at ${index}: entries between are ` +
-        'missing; remove this manager from the cluster and let it join again',
+      `the Raft log in ${options.directory} starts at entry ${log.contents.entries[0]?.index ?? log.contents.start?.index}, but its snapshot ends at ${index}: the entries in between are ` +
+        'missing; remove this manager from the cluster and rejoin it',
     );
   }
   const memory = new LogCache(snapshot, log.stretches, options.cacheBytes);

@@ -37,7 +37,7 @@ describe('a manager whose disk is full (needs root: mounts a small disk)', () =>
       for (;;) await write();
     };
     // The last one was taken before the disk was seen to be full, or after another manager took the lead.
-    const reasons = /no space left on|the leading manager is|no manager leads|the lead was lost/;
+    const reasons = /no space left on|the leader is|has not been elected|leadership was lost/;
     await assert.rejects(fill(), (error: Error) => reasons.test(error.message));
     assert.ok(first.raft.status().diskFull);
     await until(() => !first.raft.status().leading);

@@ -57,7 +57,7 @@ describe('a member that hostile peers write to', () => {
 
   it('lets nobody speak for another member', async () => {
     assert.match(await attack(manager, [{ sender: { ...evil, raftId: 1 } }]), /another member/);
-    assert.match(await attack(manager, [{ messages: [encodeMessage(heartbeat)] }]), /makes no sense/);
+    assert.match(await attack(manager, [{ messages: [encodeMessage(heartbeat)] }]), /malformed/);
     await attack(manager, [send(createMessage({ type: 'heartbeat', to: 1, from: 1, term: 99 }))]);
     assert.equal(await refusals('foreignId'), 2);
   });
@@ -105,7 +105,7 @@ describe('a member that hostile peers write to', () => {
     const client = connect('RaftTransport', { address: victim.address, credentials: manager });
     const call = client.sendSnapshot();
     await call.write({ clusterId, epoch: 1, message: Buffer.from('noise') });
-    assert.match((await call.answer).reason, /makes no sense/);
+    assert.match((await call.answer).reason, /malformed/);
     client.close();
   });
 

@@ -34,7 +34,7 @@ export async function readIdentity(directory: string): Promise<RaftIdentity | un
   if (parsed.success) return parsed.data;
   throw new AppError(
     'failedPrecondition',
-    `${path} does not say who this manager is; remove it from the cluster and let it join again`,
+    `invalid manager identity in ${path}; remove this manager from the cluster and rejoin it`,
     parsed.error,
   );
 }

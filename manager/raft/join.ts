@@ -12,7 +12,7 @@ const answerTimeoutMs = 15_000;
  * has no leader at the moment.
  */
 export async function askToJoin(options: RaftOptions, peers: readonly string[]): Promise<RaftJoinAnswer> {
-  let last = new AppError('invalid', 'no manager was named to join');
+  let last = new AppError('invalid', 'no manager address to join was given');
   for (let round = 0; round < roundsMax && peers.length > 0; round += 1) {
     for (const peer of peers) {
       const answer = await askVia(options, peer);
@@ -38,7 +38,7 @@ async function ask({ credentials, address, log }: RaftOptions, peer: string): Pr
     return await client.join({ address }, { timeoutMs: answerTimeoutMs });
   } catch (error) {
     const refusal = toAppError(error);
-    log.info(`manager ${peer} did not take this one in: ${refusal.message}`);
+    log.info(`failed to join through manager ${peer}: ${refusal.message}`);
     return refusal;
   } finally {
     client.close();

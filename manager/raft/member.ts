@@ -142,7 +142,7 @@ export class Member implements RaftNode {
       disk: this.#options.disk,
       syncSeconds: this.#metrics.syncSeconds,
       onDone: (messages) => this.#finishWrites(messages),
-      onFailure: (error) => this.#fail('its log cannot be written', error),
+      onFailure: (error) => this.#fail('failed to write the log', error),
     });
   }
 
@@ -243,7 +243,7 @@ export class Member implements RaftNode {
     try {
       return action();
     } catch (error) {
-      this.#fail('it met a state that must not be', error);
+      this.#fail('internal error', error);
       return undefined;
     }
   }
@@ -306,7 +306,7 @@ export class Member implements RaftNode {
     this.#proposals.giveUp();
     this.#tellMembers();
     this.#metrics.snapshots.inc({ event: 'restored' });
-    this.#options.log.info({ index }, 'took over a snapshot of the state');
+    this.#options.log.info({ index }, 'restored a Raft snapshot');
   }
 
   #deliver(responses: readonly Message[]): void {
@@ -368,10 +368,10 @@ export class Member implements RaftNode {
     const { log } = this.#options;
     this.#isDiskFull = isFull;
     if (!isFull) {
-      log.info('there is space for the Raft log again');
+      log.info('disk space for the Raft log is available again');
       return;
     }
-    log.error('no space left for the Raft log: this manager takes no more changes until there is');
+    log.error('no space left for the Raft log: this manager rejects writes until space is freed');
     this.#proposals.rejectWaiting(this.#noSpace());
     this.#ticksUntilLeaving = 0;
   }
@@ -444,16 +444,16 @@ export class Member implements RaftNode {
     this.#checkAlive();
     if (this.#core.role !== 'leader') throw this.#notLeader();
     const target = raftId ?? this.#findSuccessor();
-    if (target === undefined) throw new AppError('failedPrecondition', 'no other manager can take the lead');
+    if (target === undefined) throw new AppError('failedPrecondition', 'no other manager can become leader');
     if (this.#core.transferLeader(target) !== 'accepted') {
       throw new AppError(
         'failedPrecondition',
-        `manager ${this.#find(target)?.nodeId ?? target} cannot take the lead now`,
+        `manager ${this.#find(target)?.nodeId ?? target} cannot become leader now`,
       );
     }
     this.#schedule();
     const isOver = (): boolean => this.#core.role !== 'leader' && this.#core.leader !== noNode;
-    const error = new AppError('unavailable', 'the other manager did not take the lead in time');
+    const error = new AppError('unavailable', 'leadership transfer timed out');
     await this.#waits.until(isOver, 2 * this.#options.tuning.electionTicks, error, signal);
   }
 
@@ -515,13 +515,13 @@ export class Member implements RaftNode {
 
   async stop({ handOver = true }: { handOver?: boolean } = {}): Promise<void> {
     if (handOver && this.#core.role === 'leader') await this.transferLeader().catch(() => undefined);
-    await this.#end(new AppError('unavailable', 'this manager is stopping; ask another one'));
+    await this.#end(new AppError('unavailable', 'this manager is stopping; try another one'));
   }
 
   /** Nothing that this member knows can be trusted to go on from: better no member than a wrong one. */
   #fail(what: string, cause: unknown): void {
     if (this.#ended !== undefined) return;
-    const error = new AppError('internal', `the Raft member of this manager has ended: ${what}`, cause);
+    const error = new AppError('internal', `Raft has stopped on this manager: ${what}`, cause);
     this.#options.log.error({ err: cause }, error.message);
     this.#end(error).catch(() => undefined);
     this.#options.onFailure(error);

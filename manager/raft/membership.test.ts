@@ -69,13 +69,13 @@ it('a change that was lost with the lead is given up when the same member leads 
   membership.noteApplied(entryAt(12, 4));
   membership.tick();
   await new Promise(setImmediate);
-  assert.match(outcome, /the lead was lost/);
+  assert.match(outcome, /leadership was lost/);
 });
 
 it('a change that a snapshot may hold is not called lost', async () => {
   const core = new ForgetfulCore();
   const membership = create(core);
-  const change = assert.rejects(membership.remove(3, false), /look before you try again/);
+  const change = assert.rejects(membership.remove(3, false), /check the node list before retrying/);
   await new Promise(setImmediate);
   core.role = 'follower';
   membership.noteApplied(entryAt(core.lastIndex + 100, 3));

@@ -60,7 +60,7 @@ export class Membership {
         const roster = this.#options.roster();
         const before = findNode(roster, node.nodeId);
         if (before?.raftId === this.#options.core.id) {
-          throw new AppError('alreadyExists', `node ${node.nodeId} leads this cluster already`);
+          throw new AppError('alreadyExists', `node ${node.nodeId} is already the leader`);
         }
         raftId = undefined;
         if (before !== undefined) return changeOf('remove', before);
@@ -92,15 +92,15 @@ export class Membership {
     if (reachable >= needed) return;
     throw new AppError(
       'failedPrecondition',
-      `without ${member.nodeId} only ${reachable} of ${voters.length} managers could be reached, and ${needed} are needed: ` +
-        'bring others back or add one first, or use force',
+      `without ${member.nodeId} only ${reachable} of ${voters.length} managers would be reachable, and quorum requires ${needed}: ` +
+        'restore or add a manager first, or force the removal',
     );
   }
 
   #require(raftId: number): Member {
     const member = this.#options.roster().members.get(raftId);
     if (this.#options.core.role !== 'leader') throw this.#options.notLeader();
-    if (member === undefined) throw new AppError('notFound', `no manager has the raft id ${raftId}`);
+    if (member === undefined) throw new AppError('notFound', `no manager has Raft ID ${raftId}`);
     return member;
   }
 
@@ -119,7 +119,7 @@ export class Membership {
         this.#onTick.push(resolve);
       });
     }
-    throw new AppError('failedPrecondition', 'another change of managers is not finished; try again later');
+    throw new AppError('failedPrecondition', 'another membership change is in progress; try again later');
   }
 
   async #propose(change: ConfChange): Promise<Outcome> {
@@ -145,7 +145,7 @@ export class Membership {
       pending.resolve(entry.type === 'normal' ? 'refused' : 'done');
     } else
       pending.reject(
-        new AppError('unavailable', 'another manager took the lead before the change was stored; try again'),
+        new AppError('unavailable', 'the leader changed before the membership change was committed; try again'),
       );
   }
 
@@ -171,7 +171,7 @@ export class Membership {
     pending.reject(
       new AppError(
         'unavailable',
-        'the lead was lost before the change of managers was confirmed; look before you try again',
+        'leadership was lost before the membership change was confirmed; check the node list before retrying',
       ),
     );
   }

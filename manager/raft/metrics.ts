@@ -25,46 +25,42 @@ export function createMetrics(registry: Registry, status: () => RaftStatus | und
     };
     const made: Gauge = new Gauge({ name, help, registers, collect });
   };
-  gauge('tallship_raft_term', 'Present term', (now) => now.term);
+  gauge('tallship_raft_term', 'Current Raft term', (now) => now.term);
   gauge('tallship_raft_role', 'Follower 0, pre-candidate 1, candidate 2, leader 3', (now) => roles.indexOf(now.role));
   gauge('tallship_raft_has_leader', 'Whether a leader is known', (now) => (now.leader === undefined ? 0 : 1));
-  gauge(
-    'tallship_raft_commit_lag',
-    'Entries in the log that are not committed',
-    (now) => now.lastIndex - now.committed,
-  );
-  gauge('tallship_raft_apply_lag', 'Committed entries that are not applied', (now) => now.committed - now.applied);
-  gauge('tallship_raft_disk_full', 'Whether the disk has no room for the log', (now) => (now.diskFull ? 1 : 0));
+  gauge('tallship_raft_commit_lag', 'Number of uncommitted log entries', (now) => now.lastIndex - now.committed);
+  gauge('tallship_raft_apply_lag', 'Number of committed entries not yet applied', (now) => now.committed - now.applied);
+  gauge('tallship_raft_disk_full', 'Whether the log disk is full', (now) => (now.diskFull ? 1 : 0));
   const buckets = [0.0001, 0.0003, 0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1, 3];
   return {
     syncSeconds: new Histogram({
       name: 'tallship_raft_sync_seconds',
-      help: 'Time of a durable write',
+      help: 'Latency of a durable log write',
       buckets,
       registers,
     }),
     proposalSeconds: new Histogram({
       name: 'tallship_raft_proposal_seconds',
-      help: 'Time from a proposal until it is applied',
+      help: 'Latency from proposal to apply',
       buckets,
       registers,
     }),
     roundTripSeconds: new Histogram({
       name: 'tallship_raft_round_trip_seconds',
-      help: 'Time from a heartbeat to its answer',
+      help: 'Heartbeat round-trip time',
       labelNames: ['peer'],
       buckets,
       registers,
     }),
     refusals: new Counter({
       name: 'tallship_raft_refusals_total',
-      help: 'What peers sent and this member did not accept',
+      help: 'Peer messages rejected by this member',
       labelNames: ['kind'],
       registers,
     }),
     bytesSent: new Counter({
       name: 'tallship_raft_sent_bytes_total',
-      help: 'Bytes of messages to other members',
+      help: 'Bytes sent to other members',
       labelNames: ['peer'],
       registers,
     }),

@@ -52,13 +52,13 @@ async function readKnownIdentity({
   const identity = await readIdentity(directory);
   if (identity === undefined) {
     if (start.mode === 'restart')
-      throw new AppError('notFound', `${directory} holds no manager's state: let this node join the cluster`);
+      throw new AppError('notFound', `${directory} contains no manager state: join this node to the cluster`);
     return undefined;
   }
   if (identity.clusterId === clusterId && identity.nodeId === nodeId) return identity;
   throw new AppError(
     'failedPrecondition',
-    `${directory} belongs to node ${identity.nodeId} of cluster ${identity.clusterId}: move it away first`,
+    `${directory} belongs to node ${identity.nodeId} of cluster ${identity.clusterId}: move the directory aside first`,
   );
 }
 
@@ -66,7 +66,10 @@ async function makeIdentity(options: RaftOptions): Promise<RaftIdentity> {
   const { directory, clusterId, nodeId, start } = options;
   const names = await readdir(directory);
   if (names.some((name) => name.startsWith('log-'))) {
-    throw new AppError('failedPrecondition', `${directory} holds a Raft log, but not whose it is: move it away first`);
+    throw new AppError(
+      'failedPrecondition',
+      `${directory} contains a Raft log but no identity file: move the directory aside first`,
+    );
   }
   // Of a cluster that was begun here and never came to life. A log that goes on from its state would come to another one than all others.
   for (const name of names) if (name.startsWith('snapshot-')) await rm(join(directory, name), { force: true });
@@ -108,7 +111,7 @@ async function openMember(options: RaftOptions, identity: RaftIdentity): Promise
   const owner: { member?: Member } = {};
   const onFull = (isFull: boolean): void => owner.member?.noteDiskFull(isFull);
   const { disk, tornBytes } = await openDisk({ ...tuning, directory, onFull });
-  if (tornBytes > 0) log.warn(`cut ${tornBytes} bytes off the Raft log: a crash came before they were safe`);
+  if (tornBytes > 0) log.warn(`truncated ${tornBytes} bytes of a torn write from the Raft log`);
   if (disk.latest !== undefined) await stateMachine.restore(disk.readState());
   const { raftId, epoch } = identity;
   const self = { raftId, nodeId, address, clusterId, epoch };
@@ -135,11 +138,7 @@ async function openDisk(options: Parameters<typeof Disk.open>[0]): ReturnType<ty
     return await Disk.open(options);
   } catch (error) {
     if (!isNoSpace(error)) throw error;
-    throw new AppError(
-      'exhausted',
-      `no space left on ${options.directory}: this manager needs room for its log`,
-      error,
-    );
+    throw new AppError('exhausted', `no space left on ${options.directory}: free disk space for the Raft log`, error);
   }
 }
 

@@ -117,7 +117,7 @@ describe('proposals', () => {
     const [inLog, waiting] = [proposals.add(bytes()), proposals.add(bytes())];
     proposals.flush();
     proposals.rejectAll(new Error('it has ended'));
-    await assert.rejects(inLog, /may be stored or not/);
+    await assert.rejects(inLog, /check whether it took effect/);
     await assert.rejects(waiting, /it has ended/);
   });
 });

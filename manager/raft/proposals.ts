@@ -31,14 +31,14 @@ const batchBytesMax = 4 * 1024 * 1024;
 const batchesOnTheirWay = 4;
 
 export function notLeaderError(leader: RaftPeer | undefined): NotLeaderError {
-  if (leader === undefined) return new NotLeaderError('no manager leads at the moment; try again');
-  return new NotLeaderError(`the leading manager is ${leader.nodeId} at ${leader.address}`, leader.address);
+  if (leader === undefined) return new NotLeaderError('a leader has not been elected yet; try again');
+  return new NotLeaderError(`the leader is ${leader.nodeId} at ${leader.address}`, leader.address);
 }
 
 function replacedError(): AppError {
   return new AppError(
     'unavailable',
-    'another manager took the lead before the change was stored; nothing was changed, try again',
+    'the leader changed before the write was committed; nothing was changed, try again',
   );
 }
 
@@ -67,16 +67,16 @@ export class Proposals {
   /** Takes a place in the queue. Nothing is written before `flush`. */
   async add(data: Uint8Array, signal?: AbortSignal): Promise<Proposed> {
     signal?.throwIfAborted();
-    if (data.length === 0) throw new AppError('invalid', 'an empty proposal has no meaning');
+    if (data.length === 0) throw new AppError('invalid', 'a proposal must not be empty');
     if (data.length > proposalBytesMax) {
       throw new AppError(
         'invalid',
-        `a change of ${data.length} bytes is too large: at most ${proposalBytesMax}; split it`,
+        `a change of ${data.length} bytes is too large: the maximum is ${proposalBytesMax}; split it`,
       );
     }
     if (this.#core.role !== 'leader') throw notLeaderError(this.#leader());
     if (this.#waiting.length >= waitingMax.count || this.#bytesWaiting >= waitingMax.bytes) {
-      throw new AppError('exhausted', 'too many writes wait already; try again later');
+      throw new AppError('exhausted', 'too many pending writes; try again later');
     }
     const { promise, resolve, reject } = Promise.withResolvers<Proposed>();
     const waiter: Waiter = { data, resolve, reject, term: 0 };
@@ -168,7 +168,7 @@ export class Proposals {
   giveUp(index = 0): void {
     const error = new AppError(
       'unavailable',
-      'the lead was lost before the change was confirmed; it may be stored or not: look before you try again',
+      'leadership was lost before the write was confirmed; check whether it took effect before retrying',
     );
     for (const lost of this.#inLog.keys()) if (lost > index) this.#take(lost)?.reject(error);
   }

@@ -90,11 +90,11 @@ export class Reads {
     }
     this.#waiting = this.#keepEarly(
       this.#waiting,
-      'no manager that leads confirmed the read: most managers cannot be reached; try again',
+      'the read was not confirmed by a leader: a majority of managers is unreachable; try again',
     );
     // Who is cut off, or was removed, may never get what is missing.
     this.#confirmed = this.#confirmed.flatMap(({ index, reads }) => {
-      const early = this.#keepEarly(reads, 'this manager lags behind the others; ask another one, or try again');
+      const early = this.#keepEarly(reads, 'this manager is lagging behind the leader; retry or use another manager');
       return early.length === 0 ? [] : [{ index, reads: early }];
     });
   }

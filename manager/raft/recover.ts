@@ -39,7 +39,7 @@ export interface Recovery {
  */
 export async function recoverRaft(directory: string): Promise<Recovery> {
   const identity = await readIdentity(directory);
-  if (identity === undefined) throw new AppError('notFound', `${directory} holds no manager's state`);
+  if (identity === undefined) throw new AppError('notFound', `${directory} contains no manager state`);
   const { disk } = await Disk.open({ ...defaultTuning, directory, onFull: () => undefined });
   try {
     const before = readMembership(disk.memory);
@@ -47,7 +47,7 @@ export async function recoverRaft(directory: string): Promise<Recovery> {
     if (changes === undefined) {
       throw new AppError(
         'failedPrecondition',
-        `the manager of ${directory} is no member any more: recover from another one`,
+        `the manager in ${directory} is no longer a member: recover from another one`,
       );
     }
     // First of all: should this be interrupted, the member is alone rather than among those that it was cut off from.

@@ -44,7 +44,7 @@ export class Replica {
     const last = entries.at(-1);
     if (last === undefined) return;
     const first = entries[0]?.index;
-    if (first !== this.#index + 1) throw new Error(`entry ${first} came to be applied after ${this.#index}`);
+    if (first !== this.#index + 1) throw new Error(`entry ${first} was applied out of order, after ${this.#index}`);
     // Empty ones are the core's own.
     const proposed = entries.filter((entry) => entry.type === 'normal' && entry.data.length > 0);
     if (proposed.length > 0) this.#stateMachine.apply(proposed);

@@ -176,7 +176,7 @@ export async function* readState(
 function damaged(path: string): AppError {
   return new AppError(
     'failedPrecondition',
-    `the Raft snapshot ${path} is damaged; this manager must not go on with it: check the disk, remove the manager from the ` +
-      'cluster and let it join again, or, if no other manager is left, restore a snapshot of the cluster',
+    `the Raft snapshot ${path} is damaged; this manager cannot use it: check the disk, then remove the manager from the ` +
+      'cluster and rejoin it, or restore a cluster snapshot if no other manager is left',
   );
 }

@@ -37,9 +37,9 @@ export class Snapshotter {
   request(): void {
     if (this.#running !== undefined) return;
     this.take().catch((error: unknown) => {
-      const text = isNoSpace(error) ? 'no space left on the disk' : 'it failed';
+      const text = isNoSpace(error) ? 'no space left on the disk' : 'unexpected error';
       this.#options.metrics.snapshots.inc({ event: 'failed' });
-      this.#options.log.warn({ err: error }, `no Raft snapshot was taken: ${text}`);
+      this.#options.log.warn({ err: error }, `failed to take a Raft snapshot: ${text}`);
     });
   }
 

@@ -180,7 +180,7 @@ describe('store', () => {
     assert.equal(records.length, 3);
     const copy = createMemoryStore();
     for (const length of [0, 1, 2]) {
-      await assert.rejects(copy.restore(Readable.from(records.slice(0, length))), /no end: it was cut off/);
+      await assert.rejects(copy.restore(Readable.from(records.slice(0, length))), /snapshot is truncated/);
     }
     await assert.rejects(copy.restore(Readable.from([records[0], records[2]])), /damaged/);
     await assert.rejects(copy.restore(Readable.from([...records, records[0]])), /damaged/);
@@ -188,7 +188,7 @@ describe('store', () => {
     changed.write('P', changed.indexOf('precious'));
     await assert.rejects(copy.restore(Readable.from([changed])), {
       code: 'invalid',
-      message: /damaged; copy it again/,
+      message: /damaged.*; copy it again/,
     });
     assert.equal(copy.view().version, 0);
     // What Raft kept before there was an end.
@@ -211,6 +211,6 @@ describe('store', () => {
   it('soon refuses a file that claims to be endless', { timeout: 5000 }, async () => {
     const pieces = Array.from({ length: 4096 }, () => Buffer.alloc(16 * 1024));
     const length = Buffer.from([0xff, 0xff, 0xff, 0xff, 0x0f]);
-    await assert.rejects(createMemoryStore().restore(Readable.from([length, ...pieces])), /it was cut off/);
+    await assert.rejects(createMemoryStore().restore(Readable.from([length, ...pieces])), /snapshot is truncated/);
   });
 });

@@ -44,8 +44,8 @@ describe('constraints', () => {
   }
 
   it('say what is wrong', () => {
-    assert.match(wrong('zone a'), /is not of the form/);
-    assert.match(wrong('node.color == red'), /asks for node.color; there are node.id/);
-    assert.match(wrong('node.labels. == red'), /there are/);
+    assert.match(wrong('zone a'), /expected an expression/);
+    assert.match(wrong('node.color == red'), /unknown attribute node.color; valid attributes: node.id/);
+    assert.match(wrong('node.labels. == red'), /valid attributes/);
   });
 });

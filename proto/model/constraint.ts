@@ -31,11 +31,12 @@ export function architectureOf(name: string): string {
 /** The constraint, or a sentence that says what is wrong with it. */
 export function parseConstraint(text: string): Constraint | string {
   const [, attribute = '', operator, value = ''] = shape.exec(text) ?? [];
-  if (operator === undefined) return `constraint "${text}" is not of the form "node.labels.zone == a"`;
+  if (operator === undefined)
+    return `invalid constraint "${text}": expected an expression such as "node.labels.zone == a"`;
   const isLabel = labelPrefixes.some((prefix) => attribute.startsWith(prefix) && attribute.length > prefix.length);
   if (!isLabel && !Object.hasOwn(attributes, attribute)) {
     const known = [...Object.keys(attributes), ...labelPrefixes.map((prefix) => `${prefix}NAME`)];
-    return `constraint "${text}" asks for ${attribute}; there are ${known.join(', ')}`;
+    return `constraint "${text}" uses unknown attribute ${attribute}; valid attributes: ${known.join(', ')}`;
   }
   return { attribute, equal: operator === '==', value };
 }

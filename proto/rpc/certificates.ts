@@ -129,7 +129,7 @@ async function parseRequest(pem: string): Promise<X509.Pkcs10CertificateRequest>
     const request = new x509.Pkcs10CertificateRequest(pem);
     if (await request.verify()) return request;
   } catch (error) {
-    throw new AppError('invalid', 'the certificate signing request cannot be read', error);
+    throw new AppError('invalid', 'cannot parse the certificate signing request', error);
   }
   throw new AppError('invalid', 'the certificate signing request is not signed by its own key');
 }

@@ -134,7 +134,7 @@ type Call = { cancel(): void };
 
 function directCallerOf(method: Method, { address, credentials }: ConnectOptions) {
   return ({ signal }: CallOptions = {}): DirectCall => {
-    if (credentials === undefined) throw new AppError('unauthenticated', `${method.path} needs a certificate`);
+    if (credentials === undefined) throw new AppError('unauthenticated', `${method.path} requires a certificate`);
     return callDirectly(method, { address, credentials, signal });
   };
 }
@@ -190,7 +190,7 @@ function answered(signal: AbortSignal | undefined): { callback: Callback<object>
   const { promise, resolve, reject } = Promise.withResolvers<object>();
   const callback: Callback<object> = (error, value) => {
     if (error !== null) reject(errorOf(error, signal));
-    else if (value === undefined) reject(new AppError('internal', 'the answer was empty'));
+    else if (value === undefined) reject(new AppError('internal', 'empty response'));
     else resolve(value);
   };
   return { callback, answer: promise };
@@ -204,7 +204,7 @@ function cancelWith(call: Call & Partial<NodeJS.EventEmitter>, signal?: AbortSig
   if (signal?.aborted) cancel();
   call.on?.('status', (status: grpc.StatusObject) => {
     signal?.removeEventListener('abort', cancel);
-    ended.abort(new AppError('unavailable', status.details === '' ? 'the stream has ended' : status.details));
+    ended.abort(new AppError('unavailable', status.details === '' ? 'the stream is closed' : status.details));
   });
   return ended.signal;
 }

@@ -46,7 +46,7 @@ export function createFillers(definitions: PackageDefinition, packageName: strin
   const makers = new Map<string, () => Message>();
   const messageNamed = (typeName: string): LoadedMessage => {
     const definition = definitions[`${packageName}.${typeName}`];
-    if (definition === undefined || !('deserialize' in definition)) throw new Error(`no message type ${typeName}`);
+    if (definition === undefined || !('deserialize' in definition)) throw new Error(`unknown message type ${typeName}`);
     return definition as unknown as LoadedMessage;
   };
 

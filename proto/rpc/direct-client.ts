@@ -48,7 +48,7 @@ export function callDirectly(method: Method, { address, credentials, signal }: D
         socket.destroy();
       }
     } catch (error) {
-      socket.destroy(new Error('the answer makes no sense', { cause: error }));
+      socket.destroy(new Error('malformed response', { cause: error }));
     }
   });
   socket.on('error', (error) => reject(new AppError('unavailable', error.message, error)));

@@ -64,10 +64,10 @@ export class FrameReader {
     let rest = this.#pieces.length === 1 ? chunk : Buffer.concat(this.#pieces);
     for (this.#wanted = headerBytes; rest.length >= this.#wanted; this.#wanted = headerBytes) {
       this.#wanted += rest.readUInt32BE(1);
-      if (this.#wanted > headerBytes + this.bytesMax) throw new RangeError('a frame is too large');
+      if (this.#wanted > headerBytes + this.bytesMax) throw new RangeError('frame too large');
       if (rest.length < this.#wanted) break;
       const kind = kinds[rest[0] ?? kinds.length];
-      if (kind === undefined) throw new RangeError('a frame is of no known kind');
+      if (kind === undefined) throw new RangeError('unknown frame type');
       const bytes = rest.subarray(headerBytes, this.#wanted);
       rest = rest.subarray(this.#wanted);
       yield { kind, bytes };

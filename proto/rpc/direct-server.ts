@@ -43,13 +43,13 @@ export function serveDirectly(socket: TLSSocket, find: (path: string) => DirectS
     if (service === undefined && kind === 'method') begin(find(bytes.toString()));
     else if (service !== undefined && kind === 'message') requests.put(service.method.requestDeserialize(bytes));
     else if (service !== undefined && kind === 'end') requests.end();
-    else throw new RangeError(`a frame of kind ${kind} came out of turn`);
+    else throw new RangeError(`unexpected frame of type ${kind}`);
   };
   const read = (chunk: Buffer): void => {
     try {
       for (const frame of frames.read(chunk)) take(frame);
     } catch (error) {
-      const told = error instanceof AppError ? error : new AppError('invalid', 'the call makes no sense', error);
+      const told = error instanceof AppError ? error : new AppError('invalid', 'malformed request', error);
       requests.end(told);
       finish(encodeFailure(told));
     }
@@ -59,7 +59,7 @@ export function serveDirectly(socket: TLSSocket, find: (path: string) => DirectS
   socket.on('data', read);
   socket.on('error', () => undefined);
   socket.on('close', () => {
-    const error = new AppError('cancelled', 'the caller has gone');
+    const error = new AppError('cancelled', 'the client disconnected');
     gone.abort(error);
     requests.end(error);
   });

@@ -103,11 +103,11 @@ describe('a server that takes direct calls', () => {
     const message = encodeFrame('message', Buffer.from('noise'));
     const worker = await issue('worker');
     taken.length = 0;
-    assert.match(await ask([message]), /makes no sense/);
-    assert.match(await ask([encodeFrame('method', Buffer.alloc(10_000))]), /makes no sense/);
-    assert.match(await ask([method, message]), /makes no sense/);
-    assert.match(await ask([encodeFrame('method', Buffer.from('/tallship.v1.RaftTransport/Join'))]), /not served/);
-    assert.match(await ask([method], { cert: worker.certificate, key: worker.key }), /worker is no manager/);
+    assert.match(await ask([message]), /malformed request/);
+    assert.match(await ask([encodeFrame('method', Buffer.alloc(10_000))]), /malformed request/);
+    assert.match(await ask([method, message]), /malformed request/);
+    assert.match(await ask([encodeFrame('method', Buffer.from('/tallship.v1.RaftTransport/Join'))]), /unknown method/);
+    assert.match(await ask([method], { cert: worker.certificate, key: worker.key }), /worker is not a manager/);
     assert.match(await ask([method], { cert: undefined, key: undefined }), /certificate/);
     assert.deepEqual(taken, []);
   });

@@ -26,6 +26,6 @@ export function keepAlive(socket: TLSSocket): void {
 /** Takes `host:port` apart, as servers write their addresses: those of IPv6 stand in brackets. */
 export function splitAddress(address: string): { readonly host: string; readonly port: number } {
   const [, host, port] = /^\[?(.+?)\]?:(\d+)$/.exec(address) ?? [];
-  if (host === undefined) throw new AppError('invalid', `"${address}" is no address of the form host:port`);
+  if (host === undefined) throw new AppError('invalid', `invalid address "${address}": expected host:port`);
   return { host, port: Number(port) };
 }

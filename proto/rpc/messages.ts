@@ -81,7 +81,7 @@ export function messagesOf(stream: Readable, { onLeave, toError }: MessagesOptio
   const messages = new Messages(stream, onLeave);
   stream.on('end', () => messages.end());
   stream.on('error', (error) => messages.end(toError?.(error) ?? error));
-  stream.on('close', () => messages.end(new AppError('cancelled', 'the stream was cut off')));
+  stream.on('close', () => messages.end(new AppError('cancelled', 'the stream ended unexpectedly')));
   stream.on('data', (message: object) => messages.put(message));
   return messages;
 }

@@ -31,7 +31,7 @@ interface Coder {
 
 function coderOf(name: string): Coder {
   const definition = definitions[`${packageName}.${name}`];
-  if (definition === undefined || !('serialize' in definition)) throw new Error(`no message type ${name}`);
+  if (definition === undefined || !('serialize' in definition)) throw new Error(`unknown message type ${name}`);
   return definition as unknown as Coder;
 }
 

@@ -99,10 +99,13 @@ function findRefusal(path: string, peer: Identity | undefined): AppError | undef
   if (peer === undefined) {
     return new AppError(
       'unauthenticated',
-      'this needs a valid certificate of the cluster; on a manager, root can use its socket',
+      'a valid cluster certificate is required; on a manager, root can use the local socket instead',
     );
   }
-  return new AppError('forbidden', `node ${peer.nodeId} is no ${roles[0]}; only ${roles.join('s and ')}s may do this`);
+  return new AppError(
+    'forbidden',
+    `node ${peer.nodeId} is not a ${roles[0]}; only ${roles.join('s and ')}s may do this`,
+  );
 }
 
 /** Turns callers away before their message is read: to take one apart can cost a thousand times more than to send it. */
@@ -236,7 +239,7 @@ function answerDirectly(
     const refusal = findRefusal(path, peer);
     if (refusal !== undefined) throw refusal;
     const found = handlers.find(({ method }) => method.path === path);
-    if (found === undefined) throw new AppError('unsupported', `${path} is not served here`);
+    if (found === undefined) throw new AppError('unsupported', `unknown method ${path}`);
     const handle: DirectService['handle'] = async (requests, signal) => {
       try {
         return (await found.handle(requests, { peer, signal, metadata: new grpc.Metadata(), address })) as object;
@@ -257,7 +260,7 @@ function tell(path: string, error: unknown, { onError }: ServerOptions): void {
 
 function contextOfCall(call: AnyCall, { listener }: ServerOptions): CallContext {
   const abort = new AbortController();
-  call.on('cancelled', () => abort.abort(new AppError('cancelled', 'the caller has gone')));
+  call.on('cancelled', () => abort.abort(new AppError('cancelled', 'the client disconnected')));
   return {
     peer: listener === undefined ? 'local' : peerOf(call),
     signal: abort.signal,

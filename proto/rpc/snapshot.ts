@@ -85,7 +85,7 @@ function findFirst(buffer: Buffer): { readonly start: number; readonly end: numb
 function damaged(cause?: unknown): AppError {
   return new AppError(
     'invalid',
-    'this is no snapshot of a cluster, or it is damaged; copy it again from where it was saved, or use another one',
+    'the file is damaged or is not a cluster snapshot; copy it again from your backup, or use another one',
     cause,
   );
 }
@@ -93,7 +93,7 @@ function damaged(cause?: unknown): AppError {
 function cutOff(): AppError {
   return new AppError(
     'invalid',
-    'the snapshot has no end: it was cut off, or is of an earlier version of Tallship; copy it again from where it was saved, or ' +
+    'the snapshot is truncated or was written by an earlier version of Tallship; copy it again from your backup, or ' +
       'take a new one with `tsctl cluster snapshot`',
   );
 }

@@ -11,7 +11,8 @@ export function toStatus(error: unknown): StatusObject {
   const metadata = new Metadata();
   metadata.set(codeKey, known.code);
   if (known instanceof NotLeaderError && known.leader !== undefined) metadata.set(leaderKey, known.leader);
-  const details = known.code === 'internal' ? 'internal error; the log of the answering node says more' : known.message;
+  const details =
+    known.code === 'internal' ? 'internal error; see the log of the node that handled the request' : known.message;
   return { code: errorCodes[known.code].grpc, details, metadata };
 }
 
@@ -41,7 +42,7 @@ export class NotLeaderError extends AppError {
 export class UntrustedError extends AppError {
   constructor(reason: string) {
     const now = new Date().toISOString();
-    super('unavailable', `the manager is not trusted: ${reason}; it is ${now} by this host's clock: is that right?`);
+    super('unavailable', `the manager is not trusted: ${reason}; check this host's clock, which reads ${now}`);
   }
 }
 

@@ -24,7 +24,7 @@ let values = 0;
 
 export async function createRegister({ control }: Manager, name: string): Promise<Register> {
   const spec = { name, data: Buffer.from('register'), labels: { value: '' } };
-  await patiently(`register ${name} is there`, async (options) => {
+  await patiently(`register ${name} exists`, async (options) => {
     try {
       await control.change({ changes: [{ action: 'CREATE', object: { config: { spec } } }] }, options);
     } catch (error) {

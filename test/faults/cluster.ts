@@ -53,7 +53,7 @@ export async function startManagers(lab: Lab): Promise<Manager[]> {
 }
 
 async function join(lab: Lab, host: string, first: Manager): Promise<Manager> {
-  const { cluster } = await patiently('there is a token', (options) =>
+  const { cluster } = await patiently('a join token exists', (options) =>
     first.control.get({ kind: 'CLUSTER', reference: '' }, options),
   );
   const { key, signingRequest } = await createSigningRequest();
@@ -77,7 +77,7 @@ export async function findLeader({ control }: Manager): Promise<string | undefin
 /** Waits until every manager answers and says that all of them vote and are reached. */
 export async function untilHealthy(managers: readonly Manager[]): Promise<void> {
   const isWell = async ({ control, host }: Manager): Promise<boolean> => {
-    const { objects } = await patiently(`the manager on ${host} answers`, (options) =>
+    const { objects } = await patiently(`the manager on ${host} responds`, (options) =>
       control.list({ kind: 'NODE' }, options),
     );
     const members = objects.flatMap(({ node }) => node?.manager ?? []);
@@ -85,7 +85,7 @@ export async function untilHealthy(managers: readonly Manager[]): Promise<void> 
     return isFine && members.length === managers.length && members.filter(({ leader }) => leader).length === 1;
   };
   await until(
-    'all managers vote and reach each other',
+    'all managers are reachable voters',
     async () => ((await Promise.all(managers.map(isWell))).every(Boolean) ? true : undefined),
     { timeoutMs: patienceMs, pauseMs: 200 },
   );

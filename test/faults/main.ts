@@ -4,12 +4,12 @@ import { describeFaultsLab, run } from './run.ts';
 import { kinds, type Kind } from './troubles.ts';
 
 const usage = `npm run faults -- [--managers 3|5] [--rounds N] [--kinds LIST] [--seed S]
-  --managers  how many real managers, each on a lab host of its own (default: 3)
+  --managers  number of managers, one per lab host (default: 3)
   --rounds    default: 10
-  --kinds     taken in turns, of ${[...kinds, 'mixed'].join(',')} (default: all)
-  --seed      chooses the troubles (default: a random one)
-  --programs  folder with a bundle of the product (default: the sources)
-Needs root: makes network namespaces and mounts of its own, and takes them away.`;
+  --kinds     fault kinds to cycle through, from ${[...kinds, 'mixed'].join(',')} (default: all)
+  --seed      seed for the fault sequence (default: random)
+  --programs  directory of the bundled programs (default: the sources)
+Requires root. Creates temporary network namespaces and mounts.`;
 
 const { values } = parseArgs({
   options: {

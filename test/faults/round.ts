@@ -56,7 +56,7 @@ export async function runRound(options: RoundOptions): Promise<Round> {
   try {
     troubles = await makeTrouble(options);
     await untilHealthy(managers).catch((error: unknown) => {
-      throw new Error(`round ${number} did not end well after: ${troubles.join(', ')}`, { cause: error });
+      throw new Error(`round ${number} failed after: ${troubles.join(', ')}`, { cause: error });
     });
     await sleep(calmMs);
   } finally {

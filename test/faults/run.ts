@@ -52,7 +52,8 @@ export async function run(options: RunOptions): Promise<Outcome> {
       const verdict = round.wrong.length === 0 ? 'well' : 'FAILED';
       const numbers = `${countOperations(round.registers)} operations, longest gap ${(round.gapMs / 1000).toFixed(1)} s`;
       report(`round ${number}: ${round.troubles.join(', ')}: ${numbers}, ${verdict}`);
-      for (const register of round.wrong) report(`no order explains ${register.name}:\n${offendingPart(register)}`);
+      for (const register of round.wrong)
+        report(`the history of ${register.name} is not linearizable:\n${offendingPart(register)}`);
     }
     const registersLost = await findLost(managers, registers, report);
     const summary = `${options.rounds} rounds, ${countOperations(registers)} operations, ${registers.length} registers`;

@@ -41,7 +41,7 @@ async function openCopy(directory: string): Promise<Disk> {
 }
 
 async function play(host: string, disk: Disk, commit: number): Promise<View> {
-  const store = new Store({ proposer: { propose: () => Promise.reject(new Error('this state is only read')) } });
+  const store = new Store({ proposer: { propose: () => Promise.reject(new Error('this state is read-only')) } });
   if (disk.latest !== undefined) await store.restore(disk.readState());
   const first = disk.memory.firstIndex();
   if (disk.memory.lastIndex() < commit) {

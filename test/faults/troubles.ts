@@ -43,7 +43,7 @@ export const begin: Readonly<Record<Kind, (scene: Scene) => Promise<Trouble>>> =
     await burden([...others, victim], async () => (await fullCount(victim)) > before);
     const isFelt = (await fullCount(victim)) > before;
     const end = (): Promise<void> => victim.run(`rm -f ${ballast}`);
-    return { what: `${victim.host}'s disk full${isFelt ? '' : ' (without need of it)'}`, end };
+    return { what: `${victim.host}'s disk full${isFelt ? '' : ' (no write was affected)'}`, end };
   },
   async clock({ victim, random }) {
     // Certificates begin an hour before they are made: further back no host could talk to others.
@@ -68,14 +68,14 @@ function otherThan({ managers, victim, random }: Scene): Manager {
 
 async function cutOff({ lab, victim }: Scene): Promise<Trouble> {
   await cut(lab, victim.host);
-  return { what: `${victim.host} cut off`, end: () => heal(lab, victim.host) };
+  return { what: `${victim.host} isolated`, end: () => heal(lab, victim.host) };
 }
 
 async function cutPair(scene: Scene): Promise<Trouble> {
   const other = otherThan(scene);
   await cut(scene.lab, scene.victim.host, other.host);
   const end = (): Promise<void> => heal(scene.lab, scene.victim.host, other.host);
-  return { what: `${scene.victim.host} and ${other.host} cut from each other`, end };
+  return { what: `${scene.victim.host} and ${other.host} partitioned`, end };
 }
 
 async function loseSome({ lab, victim }: Scene): Promise<Trouble> {
@@ -93,5 +93,5 @@ async function cutOneWay(scene: Scene): Promise<Trouble> {
   const chain = `chain input { type filter hook input priority -300; ${rules.join('; ')}; };`;
   await victim.run(`nft 'table inet faults { ${chain} }'`);
   const end = (): Promise<void> => victim.run('nft delete table inet faults');
-  return { what: `${victim.host} hears nothing from ${other.host}`, end };
+  return { what: `${victim.host} drops packets from ${other.host}`, end };
 }

@@ -2,11 +2,11 @@ import { parseArgs } from 'node:util';
 import { installMachine } from './machine/hooks.ts';
 
 const usage = `npm run sim -- [--seed N] [--minutes M] [--trace]
-  --seed N      the first world; each number is one (default: a random one)
-  --world W     core: the pure Raft core alone; raft: managers that only agree; cluster: with all that they run, and hosts (default: all, in turns)
-  --minutes M   goes on with the next ones for this long (default: one world only)
-  --trouble S   simulated seconds of trouble in each (default: 40)
-  --trace       tells everything that happens`;
+  --seed N      seed of the first run (default: random)
+  --world W     core: the Raft state machine; raft: Raft with disk and network; cluster: full managers and hosts (default: all)
+  --minutes M   keep running consecutive seeds for this long (default: one seed)
+  --trouble S   simulated seconds of fault injection per run (default: 40)
+  --trace       print every event`;
 
 const { values } = parseArgs({
   options: {
@@ -36,21 +36,21 @@ let seed = first;
 const total = new Tally();
 const kinds = { core: runCoreChaos, raft: runChaos, cluster: runWholeChaos };
 const chosen = Object.entries(kinds).filter(([name]) => values.world === undefined || values.world === name);
-if (chosen.length === 0) throw new Error(`there is no world "${values.world}": see --help`);
+if (chosen.length === 0) throw new Error(`unknown world "${values.world}": see --help`);
 
 do {
   for (const [name, run] of chosen) {
     const troubleMs = Number(values.trouble) * 1000;
     const { violation, digest, summary, tally } = await run({ seed, listener: printer(values.trace), troubleMs });
     if (violation !== undefined) {
-      console.log(`${name} ${seed}: broken rule "${violation.checker}": ${violation.message}`);
+      console.log(`${name} ${seed}: invariant "${violation.checker}" violated: ${violation.message}`);
       console.log(`replay it with: npm run sim -- --world ${name} --seed ${seed} --trouble ${values.trouble} --trace`);
       process.exit(1);
     }
     if (tally !== undefined) total.addAll(tally);
-    console.log(`${name} ${seed}: all is well; ${summary}; ${digest}`);
+    console.log(`${name} ${seed}: passed; ${summary}; ${digest}`);
   }
   seed += 1;
 } while (performance.now() < endMs);
-console.log(`\nthe trouble that there was:\n${total.toString()}`);
+console.log(`\ninjected faults:\n${total.toString()}`);
 process.exit(0);

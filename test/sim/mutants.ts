@@ -49,7 +49,7 @@ async function lookForAll(): Promise<void> {
   };
   await Promise.all(Array.from({ length: availableParallelism() }, lookForNext));
   const seconds = ((performance.now() - beganMs) / 1000).toFixed(0);
-  console.log(`\n${found} of ${chosen.length} planted faults were found within ${worldsMax} worlds each; ${seconds} s`);
+  console.log(`\n${found} of ${chosen.length} mutations were detected within ${worldsMax} runs each; ${seconds} s`);
   process.exit(found === chosen.length ? 0 : 1);
 }
 
@@ -66,7 +66,7 @@ async function lookInProcess(number: number): Promise<Found | undefined> {
     child.on('message', (message) => (found = message as Found));
     child.on('exit', (code) => {
       if (code === 0) resolve(found);
-      else reject(new Error(`the search for "${mutations[number]?.name}" ended with code ${code}`));
+      else reject(new Error(`the search for "${mutations[number]?.name}" exited with code ${code}`));
     });
   });
 }

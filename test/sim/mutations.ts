@@ -159,7 +159,7 @@ export const mutations: readonly Mutation[] = [
     only: ['rot'],
     seed: 7,
     file: 'manager/raft/log/open-log.ts',
-    find: "if (isRotten(bytes, offset, salt)) throw damaged(path, offset, 'its last write has changed since it was made');\n  const later = findFrame(bytes, offset, salt);",
+    find: "if (isRotten(bytes, offset, salt)) throw damaged(path, offset, 'the last write is corrupt');\n  const later = findFrame(bytes, offset, salt);",
     replace: 'const later = undefined;',
   },
   {

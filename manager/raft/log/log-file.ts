@@ -81,7 +81,7 @@ export class LogFile {
    * may be written.
    */
   async write(records: readonly LogRecord[]): Promise<void> {
-    if (this.#isBroken) throw new Error('nothing can be written behind a write that failed');
+    if (this.#isBroken) throw new Error('cannot append to the log after a failed write');
     let payload = this.#encode(records);
     if (this.#offset > firstFrameAt && !this.#fits(payload)) {
       await this.#rotate();
@@ -150,7 +150,7 @@ export class LogFile {
   async #rotate(): Promise<void> {
     this.#prepareNext();
     const next = await this.#next;
-    if (next === undefined) throw new Error('no segment was prepared');
+    if (next === undefined) throw new Error('no log segment was preallocated');
     const { path, file } = this.#segment;
     this.#old.push({ path, lastIndex: this.#lastIndex });
     this.#segment = next;

@@ -125,7 +125,7 @@ describe('the Raft log on disk', () => {
       damaged[at] = (damaged[at] ?? 0) ^ 1;
       await writeFile(path, damaged);
       await assert.rejects(openLog(optionsOf(directory)), (error: Error) => {
-        assert.match(error.message, /log-0000000001 is damaged at byte \d+.*join again/);
+        assert.match(error.message, /log-0000000001 is damaged at byte \d+.*rejoin it/);
         return true;
       });
     }
@@ -141,7 +141,7 @@ describe('the Raft log on disk', () => {
     const at = bytes.indexOf('xxx');
     bytes[at] = 0x79;
     await writeFile(path, bytes);
-    await assert.rejects(openLog(optionsOf(directory)), /its last write has changed/);
+    await assert.rejects(openLog(optionsOf(directory)), /the last write is corrupt/);
     // The same write without its middle.
     bytes.fill(0, 1024, 1536);
     await writeFile(path, bytes);

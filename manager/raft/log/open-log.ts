@@ -76,9 +76,9 @@ async function playSegment(directory: string, number: number, replay: Replay): P
     offset = frame.end;
     frames += 1;
   }
-  if (isRotten(bytes, offset, salt)) throw damaged(path, offset, 'its last write has changed since it was made');
+  if (isRotten(bytes, offset, salt)) throw damaged(path, offset, 'the last write is corrupt');
   const later = findFrame(bytes, offset, salt);
-  if (later !== undefined) throw damaged(path, offset, `whole writes follow at byte ${later}`);
+  if (later !== undefined) throw damaged(path, offset, `valid frames follow at byte ${later}`);
   return { path, number, lastIndex, end: offset, frames, tornBytes: bytesUsed(bytes, offset) };
 }
 
@@ -87,7 +87,7 @@ function playFrame(replay: Replay, payload: Buffer, place: FramePlace): number {
   const { path, start: offset } = place;
   // A copy: entries live on, and would keep the whole file in memory.
   const records = decodeRecords(Buffer.from(payload));
-  if (records === undefined) throw damaged(path, offset, 'another version wrote it');
+  if (records === undefined) throw damaged(path, offset, 'unsupported format version');
   replay.stretches.note(place, records);
   let lastIndex = 0;
   for (const record of records) {

@@ -83,10 +83,10 @@ export async function readSegment(path: string, number: number): Promise<{ bytes
   const bytes = await readFile(path);
   const header = bytes.subarray(0, headerBytes);
   if (header.length < headerBytes || crc32(header.subarray(0, 20)) !== header.readUInt32LE(20)) {
-    throw damaged(path, 0, 'its header is damaged');
+    throw damaged(path, 0, 'corrupt header');
   }
-  if (!header.subarray(0, format.length).equals(format)) throw damaged(path, 0, 'another version wrote it');
-  if (Number(header.readBigUInt64LE(8)) !== number) throw damaged(path, 0, 'it was renamed');
+  if (!header.subarray(0, format.length).equals(format)) throw damaged(path, 0, 'unsupported format version');
+  if (Number(header.readBigUInt64LE(8)) !== number) throw damaged(path, 0, 'the file was renamed');
   return { bytes, salt: header.readUInt32LE(16) };
 }
 
@@ -94,7 +94,7 @@ export async function readSegment(path: string, number: number): Promise<{ bytes
 export function damaged(path: string, offset: number, what: string): AppError {
   return new AppError(
     'failedPrecondition',
-    `the Raft log ${path} is damaged at byte ${offset}: ${what}; this manager must not go on with it: ` +
-      'check the disk, remove the manager from the cluster and let it join again, or, if no other manager is left, restore a snapshot of the cluster',
+    `the Raft log ${path} is damaged at byte ${offset}: ${what}; this manager cannot use it: ` +
+      'check the disk, then remove the manager from the cluster and rejoin it, or restore a cluster snapshot if no other manager is left',
   );
 }

@@ -49,8 +49,7 @@ export class Stretches {
    */
   read(index: number): readonly Entry[] {
     const stretch = this.#stretches.findLast(({ first }) => first <= index);
-    if (stretch === undefined || index >= stretch.next)
-      throw new Error(`the log does not know where entry ${index} is`);
+    if (stretch === undefined || index >= stretch.next) throw new Error(`entry ${index} is not in the log index`);
     const entries = readStretch(stretch);
     const from = index - (entries[0]?.index ?? 0);
     const found = entries.slice(from, from + stretch.next - index);
@@ -89,8 +88,7 @@ function readStretch({ path, salt, start, end }: Stretch): readonly Entry[] {
   for (let offset = 0; offset < bytes.length;) {
     const frame = readFrame(bytes, offset, salt);
     const found = frame && decodeRecords(frame.payload);
-    if (frame === undefined || found === undefined)
-      throw damaged(path, start + offset, 'what was written there has changed');
+    if (frame === undefined || found === undefined) throw damaged(path, start + offset, 'the stored frame is corrupt');
     for (const record of found) records.push(record);
     offset = frame.end;
   }

@@ -98,8 +98,7 @@ function joinHandler(
       const name = typeof peer === 'object' ? peer.nodeId : caller;
       throw new AppError('forbidden', refusals.refuse(name, refusal ?? 'notAManager'));
     }
-    if (!/^.+:\d+$/.test(address))
-      throw new AppError('invalid', `the address "${address}" is not of the form host:port`);
+    if (!/^.+:\d+$/.test(address)) throw new AppError('invalid', `invalid address "${address}": expected host:port`);
     const raftId = await add({ nodeId: peer.nodeId, address }, signal);
     return { raftId, epoch: self.epoch, members: [...roster().members.values()] };
   };

@@ -165,7 +165,8 @@ export class Link {
 
   #tellFailure(reason: string): void {
     const { log, peer } = this.#options;
-    if (this.#failures === 0) log.info({ peer }, `no stream to manager ${peer.nodeId} at ${peer.address}: ${reason}`);
+    if (this.#failures === 0)
+      log.info({ peer }, `no connection to manager ${peer.nodeId} at ${peer.address}: ${reason}`);
   }
 
   async #waitForWork(): Promise<void> {
@@ -205,9 +206,9 @@ export class Link {
       this.flush();
       const { reason } = await stream.answer;
       if (reason !== '') onRefused(reason);
-      return reason === '' ? 'it closed the stream' : reason;
+      return reason === '' ? 'stream closed by peer' : reason;
     } catch (error) {
-      return signal.aborted ? 'it does not answer' : describe(error);
+      return signal.aborted ? 'peer is not responding' : describe(error);
     } finally {
       this.#stream = undefined;
       this.#session = undefined;

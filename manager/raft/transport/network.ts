@@ -65,8 +65,9 @@ export class Network {
     const source = this.#options.snapshotFile();
     const index = message.snapshot?.metadata.index;
     try {
-      if (peer === undefined) throw new Error('its address is not known');
-      if (source === undefined || source.snapshot.metadata.index !== index) throw new Error('a newer one has come');
+      if (peer === undefined) throw new Error('unknown peer address');
+      if (source === undefined || source.snapshot.metadata.index !== index)
+        throw new Error('superseded by a newer snapshot');
       const { signal } = this.#stopped;
       await sendSnapshot({ self, peer, credentials: credentials(), message, source, signal });
       metrics.snapshots.inc({ event: 'sent' });
@@ -74,7 +75,10 @@ export class Network {
     } catch (error) {
       if (this.#stopped.signal.aborted) return;
       metrics.snapshots.inc({ event: 'failed' });
-      log.warn({ err: error, peer, index }, `the Raft snapshot did not reach manager ${peer?.nodeId ?? message.to}`);
+      log.warn(
+        { err: error, peer, index },
+        `failed to send the Raft snapshot to manager ${peer?.nodeId ?? message.to}`,
+      );
       if (error instanceof AppError && error.code === 'failedPrecondition') onSnapshotDamaged();
       onSnapshotSent(message.to, 'failed');
     }

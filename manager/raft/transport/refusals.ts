@@ -18,20 +18,20 @@ export type Refusal =
   | 'beyondLog';
 
 const sentences: { readonly [Kind in Refusal]: string } = {
-  notAManager: 'only managers of this cluster may speak Raft',
-  foreignCluster: 'it belongs to another cluster',
-  oldEpoch: 'it belongs to the cluster as it was before a recovery: let it leave and join again',
-  newerEpoch: 'the cluster was recovered without this manager: let this one leave and join again',
-  removed: 'it was removed from the cluster: let it leave and join again',
-  foreignId: 'its certificate is that of another member',
-  oversized: 'a message is too large',
-  unexpectedType: 'members never send this type of message',
-  misaddressed: 'a message is for somebody else',
-  malformed: 'a message makes no sense',
-  unknownType: 'a message has no known type',
-  implausibleTerm: 'a term is too far ahead',
+  notAManager: 'only managers of this cluster may send Raft messages',
+  foreignCluster: 'the sender belongs to another cluster',
+  oldEpoch: 'the sender predates a cluster recovery: it must leave and join again',
+  newerEpoch: 'the cluster was recovered without this manager: this node must leave and join again',
+  removed: 'the sender was removed from the cluster: it must leave and join again',
+  foreignId: "the sender's certificate belongs to another member",
+  oversized: 'message too large',
+  unexpectedType: 'message type not allowed from a peer',
+  misaddressed: 'message addressed to another member',
+  malformed: 'malformed message',
+  unknownType: 'unknown message type',
+  implausibleTerm: 'term too far ahead',
   beyondLog:
-    'it speaks of entries that this log has lost or never had: if this repeats, remove this manager and let it join again',
+    'the message refers to entries missing from the local log: if this repeats, remove this manager and rejoin it',
 };
 
 const peersMax = 1000;
@@ -53,7 +53,7 @@ export class Refusals {
     const key = `${kind} ${peer}`;
     if (!this.#told.has(key) && this.#told.size < peersMax) {
       this.#told.add(key);
-      this.#log.warn({ peer, kind }, `refused what ${peer} sent: ${sentences[kind]}`);
+      this.#log.warn({ peer, kind }, `rejected a message from ${peer}: ${sentences[kind]}`);
     }
     return sentences[kind];
   }

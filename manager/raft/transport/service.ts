@@ -140,7 +140,7 @@ async function takeSnapshot(
   context: CallContext,
 ): Promise<RaftStreamEnd> {
   const { snapshot } = message;
-  if (snapshot === undefined) throw new AppError('internal', 'a snapshot message lost its snapshot');
+  if (snapshot === undefined) throw new AppError('internal', 'snapshot message has no snapshot');
   // If its content is here already, the message alone tells the leader so.
   if (!options.hasCommitted(snapshot.metadata.index)) {
     const target = options.receivedPath(snapshot);

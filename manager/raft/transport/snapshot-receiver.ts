@@ -56,13 +56,13 @@ export class SnapshotReceiver {
     target: string,
   ): Promise<ReceiveResult> {
     const partial = this.#find(snapshot, content);
-    if (offset !== partial.bytes) return { reason: 'go on from the offset', offset: partial.bytes };
+    if (offset !== partial.bytes) return { reason: 'resume from the offset', offset: partial.bytes };
     const file = await open(this.#draft, partial.bytes === 0 ? 'w' : 'r+', 0o600);
     try {
       await gather(file, partial, content, chunks);
-      if (partial.bytes < content.stateBytes) return { reason: 'the state is not complete', offset: partial.bytes };
+      if (partial.bytes < content.stateBytes) return { reason: 'incomplete snapshot', offset: partial.bytes };
       this.#partial = undefined;
-      if (partial.crc !== content.stateCrc) return { reason: 'the state arrived damaged', offset: 0 };
+      if (partial.crc !== content.stateCrc) return { reason: 'snapshot corrupted in transit', offset: 0 };
       await finishSnapshot(file, snapshot, content.stateBytes);
     } finally {
       await file.close();

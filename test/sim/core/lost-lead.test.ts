@@ -56,5 +56,5 @@ it('a write that its writer has lost may be stored all the same, and nobody says
   assert.ok(witness.applied.has('d'));
   proposals.giveUp();
   const last = (await outcomes).at(-1);
-  assert.match(last?.status === 'rejected' ? String(last.reason) : 'confirmed', /may be stored or not/);
+  assert.match(last?.status === 'rejected' ? String(last.reason) : 'confirmed', /check whether it took effect/);
 });

@@ -50,7 +50,7 @@ export class Call {
     this.#served = network.find(address);
     this.#watch(options);
     if (this.#served === undefined) {
-      caller.after(1, () => this.#fail(new AppError('unavailable', `nobody listens at ${address}`)));
+      caller.after(1, () => this.#fail(new AppError('unavailable', `connection to ${address} refused`)));
       return;
     }
     const { process } = this.#served;
@@ -71,14 +71,14 @@ export class Call {
     if (signal?.aborted === true) cancel();
     if (timeoutMs !== undefined) {
       caller.after(timeoutMs, () => {
-        this.#fail(new AppError('timeout', 'no answer in time'));
+        this.#fail(new AppError('timeout', 'deadline exceeded'));
         this.#up?.send(() => this.#cancelled());
       });
     }
     const look = (silentMs: number): void => {
       if (this.#isOver) return;
       const isSilent = this.#up?.isOpen !== true || this.#down?.isOpen !== true;
-      if (isSilent && silentMs >= keepAliveMs) this.#fail(new AppError('unavailable', 'the connection is dead'));
+      if (isSilent && silentMs >= keepAliveMs) this.#fail(new AppError('unavailable', 'connection lost'));
       else caller.after(5000, () => look(isSilent ? silentMs + 5000 : 0));
     };
     caller.after(5000, () => look(0));
@@ -88,7 +88,7 @@ export class Call {
 
   write(message: object): void {
     const { method, caller, network } = this.#target;
-    if (this.#isOver) throw new AppError('unavailable', 'the stream has ended');
+    if (this.#isOver) throw new AppError('unavailable', 'the stream is closed');
     if (!caller.mayAct()) return;
     network.tap(this.#target.service, message);
     const bytes = method.requestSerialize(message);
@@ -106,7 +106,7 @@ export class Call {
     };
     const { unruliness } = network;
     if (this.#befalls('messages lost', unruliness.loss)) return;
-    if (this.#befalls('messages doubled', unruliness.duplication)) this.#up?.sendAstray(deliverAstray);
+    if (this.#befalls('messages duplicated', unruliness.duplication)) this.#up?.sendAstray(deliverAstray);
     if (this.#befalls('messages out of order', unruliness.reordering)) this.#up?.sendAstray(deliverAstray);
     else this.#up?.send(deliver);
   }
@@ -145,7 +145,7 @@ export class Call {
   // The side that serves.
 
   #cancelled(): void {
-    const error = new AppError('cancelled', 'the caller has gone');
+    const error = new AppError('cancelled', 'the client disconnected');
     this.#abort.abort(error);
     this.#requests.end(error);
   }
@@ -171,7 +171,7 @@ export class Call {
     const services = this.#served?.services as Record<string, Record<string, Handler>> | undefined;
     const implementation = services?.[service];
     const handler = implementation?.[name]?.bind(implementation);
-    if (handler === undefined) throw new AppError('notFound', `${service}.${name} is not served`);
+    if (handler === undefined) throw new AppError('notFound', `unknown method ${service}.${name}`);
     const context: CallContext = {
       peer,
       signal: this.#abort.signal,

@@ -61,6 +61,6 @@ function pathOf(url: string | undefined): string | undefined {
 
 function apply(source: string, { file, find, replace }: Edit): string {
   const count = source.split(find).length - 1;
-  if (count !== 1) throw new Error(`${file} holds this ${count} times, not once: ${find}`);
+  if (count !== 1) throw new Error(`expected one match in ${file}, found ${count}: ${find}`);
   return source.replace(find, () => replace);
 }

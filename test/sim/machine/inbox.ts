@@ -21,7 +21,7 @@ export class Inbox<Message> implements AsyncIterableIterator<Message, undefined>
 
   #answer(): PromiseWithResolvers<IteratorResult<Message, undefined>> {
     const waiting = this.#waiting;
-    if (waiting === undefined) throw new Error('nobody waits');
+    if (waiting === undefined) throw new Error('no pending receiver');
     this.#waiting = undefined;
     return waiting;
   }

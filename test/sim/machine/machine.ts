@@ -40,7 +40,7 @@ export class Machine {
   }
 
   start(name: string): SimProcess {
-    if (!this.isOn) throw new Error(`${this.name} has no power`);
+    if (!this.isOn) throw new Error(`${this.name} is powered off`);
     const process = new SimProcess(this, name);
     this.processes.add(process);
     process.onEnd.add(() => this.processes.delete(process));
@@ -70,7 +70,7 @@ export class Machine {
   }
 
   fall(): void {
-    this.world.tell(this.name, this.#fallsWhole ? 'loses power in the middle of its work' : 'is killed in its work');
+    this.world.tell(this.name, this.#fallsWhole ? 'loses power mid-operation' : 'is killed mid-operation');
     this.world.tally.add('crashes between two effects');
     if (this.#fallsWhole) this.powerOff();
     else this.kill();

@@ -12,7 +12,7 @@ export function currentProcess(): SimProcess | undefined {
 /** For code that only simulated processes can reach. */
 export function requireProcess(): SimProcess {
   const process = context.getStore();
-  if (process === undefined) throw new Error('this is only for code that runs in a simulated process');
+  if (process === undefined) throw new Error('must be called from a simulated process');
   return process;
 }
 

@@ -62,6 +62,6 @@ export async function runChaos({ seed, listener, only, troubleMs = 40_000 }: Cha
   }
   if (cluster.violation === undefined) await cluster.heal();
   const { count, lastIndex } = cluster.ledger;
-  const summary = `${managers} managers, ${count} entries up to ${lastIndex}, ${cluster.clients.answered} answers`;
+  const summary = `${managers} managers, ${count} entries up to ${lastIndex}, ${cluster.clients.answered} responses`;
   return { violation: cluster.violation, digest: world.digest, summary, tally: world.tally };
 }

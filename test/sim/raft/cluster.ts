@@ -49,7 +49,9 @@ export class ManagerCluster {
         if (message === undefined) continue;
         this.ledger.sent(message);
         if (this.retired.has(message.from)) {
-          this.report(new Violation('who has stopped is silent', `member ${message.from} still sends ${message.type}`));
+          this.report(
+            new Violation('stopped members send no messages', `member ${message.from} still sends ${message.type}`),
+          );
         }
         if (message.type === 'voteResponse' && !message.reject) this.onVote();
       }
@@ -67,7 +69,7 @@ export class ManagerCluster {
   }
 
   report(violation: Violation): void {
-    this.world.tell('rules', `broken: ${violation.checker}: ${violation.message}`);
+    this.world.tell('rules', `invariant violated: ${violation.checker}: ${violation.message}`);
     this.violation ??= violation;
   }
 
@@ -81,7 +83,8 @@ export class ManagerCluster {
     await this.run(2000);
     this.#tend();
     await this.run(60_000, () => this.isSettled);
-    if (!this.isSettled) this.report(new Violation('everything converges', 'the cluster was never complete'));
+    if (!this.isSettled)
+      this.report(new Violation('everything converges', 'the cluster never reached full membership'));
   }
 
   /** Somebody who starts what is down and replaces what is beyond help, like the agents of real managers. */
@@ -163,7 +166,7 @@ export class ManagerCluster {
     await this.run(60_000, () => this.isSettled && this.#areAlike());
     if (this.violation !== undefined) return;
     if (!this.isSettled || !this.#areAlike()) {
-      this.report(new Violation('everything converges', `a minute after all was repaired: ${this.describe()}`));
+      this.report(new Violation('everything converges', `one minute after all faults were healed: ${this.describe()}`));
     }
     await this.run(10_000, () => this.clients.findForgotten() === undefined);
     this.checkAnswers();
@@ -175,7 +178,7 @@ export class ManagerCluster {
     const forgotten = this.clients.findForgotten(process);
     if (forgotten === undefined) return;
     const { client, kind, value } = forgotten;
-    this.report(new Violation('everybody gets an answer', `${client} was never told what became of ${kind} ${value}`));
+    this.report(new Violation('every request gets a response', `${client} got no response to ${kind} ${value}`));
   }
 
   #areAlike(): boolean {

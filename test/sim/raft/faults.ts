@@ -88,7 +88,7 @@ export const faults = {
       cluster.world.after(500, end);
       process.onEnd.add(() => cluster.retired.delete(raftId));
     });
-    return asked ? `${victim.machine.name} is told to stop ${seconds(ms)}` : undefined;
+    return asked ? `${victim.machine.name} is stopped gracefully ${seconds(ms)}` : undefined;
   },
 
   /** One power line for all. */
@@ -106,7 +106,7 @@ export const faults = {
     if (!victim.isRunning) return undefined;
     const effects = Math.floor(world.between(0, 60));
     victim.machine.fallAfter(effects, world.chance(0.7));
-    return `${victim.machine.name} will fall ${effects} effects from now`;
+    return `${victim.machine.name} will crash after ${effects} more effects`;
   },
 
   pause(cluster, victim) {
@@ -118,7 +118,7 @@ export const faults = {
 
   isolate(cluster, victim) {
     const ms = cut(cluster, linesBetween(cluster, [victim], others(cluster, victim)));
-    return `${victim.machine.name} is cut off ${seconds(ms)}`;
+    return `${victim.machine.name} is isolated ${seconds(ms)}`;
   },
 
   split(cluster, victim) {
@@ -126,14 +126,14 @@ export const faults = {
     const side = friend === undefined ? [victim] : [victim, friend];
     const rest = cluster.managers.filter((manager) => !side.includes(manager));
     const ms = cut(cluster, linesBetween(cluster, side, rest));
-    return `${side.map(({ machine }) => machine.name).join(' and ')} are cut off from the others ${seconds(ms)}`;
+    return `${side.map(({ machine }) => machine.name).join(' and ')} are partitioned from the others ${seconds(ms)}`;
   },
 
   cutOneWay(cluster, victim) {
     const other = cluster.world.pick(others(cluster, victim));
     if (other === undefined) return undefined;
     const ms = cut(cluster, [cluster.network.line(victim.machine, other.machine)]);
-    return `${other.machine.name} hears nothing from ${victim.machine.name} ${seconds(ms)}`;
+    return `${other.machine.name} drops messages from ${victim.machine.name} ${seconds(ms)}`;
   },
 
   deafen(cluster, victim) {
@@ -141,7 +141,7 @@ export const faults = {
       cluster,
       others(cluster, victim).map(({ machine }) => cluster.network.line(machine, victim.machine)),
     );
-    return `${victim.machine.name} hears nothing, but speaks ${seconds(ms)}`;
+    return `${victim.machine.name} can send but not receive ${seconds(ms)}`;
   },
 
   slowLines(cluster, victim) {
@@ -152,14 +152,14 @@ export const faults = {
     cluster.world.after(ms, () => {
       for (const { delayMs } of lines) Object.assign(delayMs, { low: 0.1, high: 1 });
     });
-    return `${all ? 'all lines' : `the lines of ${victim.machine.name}`} are slow ${seconds(ms)}`;
+    return `${all ? 'all links' : `the links of ${victim.machine.name}`} are slow ${seconds(ms)}`;
   },
 
   unruly(cluster) {
     const { world, network } = cluster;
     const share = (): number => (world.chance(0.5) ? world.between(0, 0.3) : 0);
     Object.assign(network.unruliness, { loss: share(), duplication: share(), reordering: share() });
-    return 'messages get lost, come twice or overtake each other';
+    return 'messages are lost, duplicated or reordered';
   },
 
   slowDisk(cluster, victim) {
@@ -189,7 +189,7 @@ export const faults = {
   loseDisk(cluster, victim) {
     if (!cluster.mayLoseMember) return undefined;
     victim.replace();
-    return `the disk of ${victim.machine.name} is gone`;
+    return `the disk of ${victim.machine.name} is lost`;
   },
 
   rot(cluster, victim) {
@@ -233,7 +233,7 @@ export const faults = {
       cluster.keepDown(leader, world.between(100, 6000));
       leader.machine.powerOff();
     });
-    return `${leader.machine.name} writes what ${heard?.machine.name ?? 'nobody'} hears, and falls after ${ms.toFixed(0)} ms`;
+    return `${leader.machine.name} replicates to ${heard?.machine.name ?? 'nobody'} and crashes after ${ms.toFixed(0)} ms`;
   },
 
   /** Somebody votes and loses power before anything comes of it; then one who heard nothing of that asks for the same term. */
@@ -259,7 +259,7 @@ export const faults = {
     };
     world.after(500, end);
     ask(cluster, leader, async ({ program }) => program?.raft.transferLeader(raftId));
-    return `${heir.machine.name} shall be elected without ${victim.machine.name}, and nothing shall come of it`;
+    return `${heir.machine.name} is to be elected without ${victim.machine.name} and commit nothing`;
   },
 
   /** Back before the others have noticed. */
@@ -274,7 +274,7 @@ export const faults = {
 
   handOver(cluster) {
     return ask(cluster, cluster.leader(), async ({ program }) => program?.raft.transferLeader())
-      ? 'the leader shall hand over'
+      ? 'leadership transfer requested'
       : undefined;
   },
 
@@ -300,7 +300,7 @@ export const faults = {
       else for (const line of lines) line.isCut = false;
     };
     world.after(500, follow);
-    return `${old.machine.name} writes what nobody hears, and shall lead again soon`;
+    return `${old.machine.name} appends unreplicated entries and is to be re-elected soon`;
   },
 
   snapshot(cluster, victim) {
@@ -313,7 +313,7 @@ export const faults = {
     if (raftId === undefined || cluster.managers.length < 3 || !cluster.isSettled) return undefined;
     cluster.removalAskedAtMs = cluster.world.nowMs;
     const asked = ask(cluster, cluster.leader(), async ({ program }) => program?.raft.remove(raftId));
-    return asked ? `${victim.machine.name} shall leave the cluster` : undefined;
+    return asked ? `${victim.machine.name} is to leave the cluster` : undefined;
   },
 
   /** Somebody gives a dead member up. It may come back. */
@@ -325,7 +325,7 @@ export const faults = {
     if (cluster.managers.some(({ isRotten }) => isRotten)) return undefined;
     cluster.removalAskedAtMs = cluster.world.nowMs;
     const asked = ask(cluster, cluster.leader(), async ({ program }) => program?.raft.remove(raftId, { force: true }));
-    return asked ? `${victim.machine.name} is given up` : undefined;
+    return asked ? `${victim.machine.name} is abandoned` : undefined;
   },
 
   /** One at a time: if all moved at once, nobody could find anybody. */

@@ -50,7 +50,7 @@ export class Ledger {
       },
       restored: (index, digest) => {
         if (index !== 0 && this.#history.get(index)?.digest !== digest) {
-          this.#report(new Violation('applied states are equal', `${name} restored a strange state at ${index}`));
+          this.#report(new Violation('applied states are equal', `${name} restored an unknown state at ${index}`));
         }
         at = index;
       },
@@ -58,9 +58,7 @@ export class Ledger {
         const known = this.#states.get(index) ?? hash;
         this.#states.set(index, known);
         if (known === hash) return;
-        this.#report(
-          new Violation('applied states are equal', `${name} holds another state after ${index} than others`),
-        );
+        this.#report(new Violation('applied states are equal', `the state of ${name} diverges after ${index}`));
       },
     };
   }
@@ -70,7 +68,7 @@ export class Ledger {
       const skipped = this.#history.get(index);
       if (skipped === undefined) continue;
       this.#report(
-        new Violation('committed is never lost', `${name} has no entry ${index}, which ${skipped.by} applied`),
+        new Violation('committed entries are never lost', `${name} has no entry ${index}, which ${skipped.by} applied`),
       );
     }
   }
@@ -82,7 +80,7 @@ export class Ledger {
       // Between two that are known there was nothing but Raft's own entries.
       if (index < this.#last) {
         this.#report(
-          new Violation('committed is never lost', `${name} applies ${index}, which others had without data`),
+          new Violation('committed entries are never lost', `${name} applies ${index}, which others had without data`),
         );
       }
       this.#history.set(index, { term, digest, by: name });
@@ -90,7 +88,10 @@ export class Ledger {
     } else if (known.digest !== digest) {
       const terms = `term ${term} against ${known.term}`;
       this.#report(
-        new Violation('committed is never lost', `${name} applies at ${index} other than ${known.by}: ${terms}`),
+        new Violation(
+          'committed entries are never lost',
+          `${name} applies a different entry at ${index} than ${known.by}: ${terms}`,
+        ),
       );
     }
     return digest;
@@ -100,7 +101,7 @@ export class Ledger {
     const known = this.#members.get(raftId) ?? member;
     this.#members.set(raftId, known);
     if (known === member) return;
-    this.#report(new Violation('ids are never used again', `${raftId} was the id of ${known}, now of ${member}`));
+    this.#report(new Violation('IDs are never reused', `${raftId} was the id of ${known}, now of ${member}`));
   }
 
   /** Every message that a member sends. */
@@ -114,7 +115,12 @@ export class Ledger {
     // An answer about the term before may have come late, and counts, too.
     const wasAsked = this.#encouraged.has(`${from} ${term}`) || this.#encouraged.has(`${from} ${term - 1}`);
     if (type === 'vote' && context.length === 0 && !wasAsked) {
-      this.#report(new Violation('nobody disturbs', `member ${from} campaigns in term ${term} without having asked`));
+      this.#report(
+        new Violation(
+          'pre-vote precedes every campaign',
+          `member ${from} campaigns in term ${term} without a pre-vote`,
+        ),
+      );
     }
   }
 
@@ -144,9 +150,7 @@ export class Ledger {
       const known = this.#entries.get(key);
       if (known === undefined) this.#entries.set(key, content);
       else if (known !== content) {
-        this.#report(
-          new Violation('log matching', `member ${from} has another entry ${index} of term ${term} than others`),
-        );
+        this.#report(new Violation('log matching', `member ${from} has a conflicting entry ${index} of term ${term}`));
       }
       before = term;
     }

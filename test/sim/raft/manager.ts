@@ -141,7 +141,7 @@ export class Manager {
           if (!process.isAlive) return;
           // It has found the damage, and will find it again at its next start.
           if (this.isRotten) machine.world.after(0, () => machine.kill());
-          else report(new Violation('members go on', `${machine.name}: ${String(error.cause)}`));
+          else report(new Violation('members keep running', `${machine.name}: ${String(error.cause)}`));
         },
         tuning,
       },
