@@ -45,7 +45,7 @@ async function hosts(): Promise<Lab> {
 
 async function start(): Promise<void> {
   const lab = await step('Booting 5 hosts on two subnets', hosts);
-  await step('Making a cluster with 3 managers', async (report) => {
+  await step('Creating a cluster with 3 managers', async (report) => {
     if (!(await isClustered(lab))) await formCluster(lab, report);
   });
   await step('Building the sample images and pushing them to the registry', () =>
@@ -55,7 +55,7 @@ async function start(): Promise<void> {
   console.log('Deploying the stack "shop":\n');
   // With this terminal: the command shows its plan, and how each service comes up.
   const code = await execAttached(lab, 'h1', ['tsctl', 'stack', 'deploy', '-c', compose, 'shop']);
-  if (code !== 0) throw new Error('the stack could not be deployed; the reason stands above');
+  if (code !== 0) throw new Error('failed to deploy the stack; see the output above');
   console.log();
   await execAttached(lab, 'h1', ['tsctl', 'network', 'topology']);
   console.log();
@@ -72,24 +72,24 @@ async function showAnswer(lab: Lab, host: string, port: number): Promise<void> {
   );
 }
 
-const nextSteps = `The cluster is yours. Every host is a shell away:
+const nextSteps = `The cluster is ready. Things to try:
 
-  deploy/lab/lab exec h1                           a shell on h1
-  deploy/lab/lab exec h1 tsctl stack ps shop       what runs where
+  deploy/lab/lab exec h1                           open a shell on h1
+  deploy/lab/lab exec h1 tsctl stack ps shop       list tasks and their nodes
   deploy/lab/lab exec h1 tsctl service scale shop_web=6
-  deploy/lab/lab power-off h5                      pull a plug
-  deploy/lab/lab exec h1 tsctl node ls --watch     and see what becomes of it
-  npm run quickstart -- down                       take everything away again`;
+  deploy/lab/lab power-off h5                      simulate a host failure
+  deploy/lab/lab exec h1 tsctl node ls --watch     watch the node go down
+  npm run quickstart -- down                       remove the cluster`;
 
 async function stop(): Promise<void> {
   const lab = await loadLab(spec.name).catch(() => describeLab(spec, undefined));
-  await step('Taking the lab down', () => down(lab));
+  await step('Removing the lab', () => down(lab));
 }
 
 try {
   await (process.argv[2] === 'down' ? stop() : start());
 } catch (error) {
   console.error(`\n\nquickstart: ${error instanceof Error ? error.message : String(error)}`);
-  console.error('The hosts, if any, are left as they are: their logs are in /var/tmp/tallship-lab/lab/*/log.');
+  console.error('Any hosts that started are still running. Their logs are in /var/tmp/tallship-lab/lab/*/log.');
   process.exitCode = 1;
 }
