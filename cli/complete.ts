@@ -1,5 +1,5 @@
 import type { Command, Option } from 'commander';
-import { commandOf, verbs } from './commands/verbs.ts';
+import { commandOf, findVerb, verbs } from './commands/verbs.ts';
 import { stackLabel } from './compose/project.ts';
 import type { Context } from './context.ts';
 import { print } from './io.ts';
@@ -22,7 +22,7 @@ async function candidates(before: readonly string[], last: string, context: Cont
   if (before.at(-1) === '--node') return namesFor('node', context);
   const [name, ...rest] = before[0] === '--node' ? before.slice(2) : before;
   if (name === undefined) return Object.entries(verbs).map(([text, { summary }]) => ({ text, note: summary }));
-  const verb = verbs[name];
+  const verb = findVerb(name);
   if (verb === undefined) return [];
   const { command, args, open } = follow(await commandOf(verb, context), rest);
   if (open?.argChoices !== undefined) return open.argChoices.map(word);
@@ -64,8 +64,8 @@ function placeholderOf(flags: string): string {
 }
 
 function flagsOf(command: Command): Word[] {
-  return command.options.flatMap(({ long, description }) =>
-    typeof long === 'string' ? [{ text: long, note: description }] : [],
+  return command.options.flatMap(({ long, description, hidden }) =>
+    typeof long === 'string' && !hidden ? [{ text: long, note: description }] : [],
   );
 }
 

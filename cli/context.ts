@@ -38,6 +38,13 @@ export class Context {
     return new Engine(tunnelDialer(await this.control(), node), this.io.signal);
   }
 
+  /** The Engine API of a manager, which serves the cluster's objects in Docker's form. */
+  async managerEngine(): Promise<Engine> {
+    if (this.node === undefined && settingsOf(this.io).manager === undefined) return this.engine();
+    const nodes = await (await this.control()).list('NODE');
+    return this.engine(nodes.find(({ manager }) => manager?.leader)?.id);
+  }
+
   close(): void {
     this.#control?.close();
   }

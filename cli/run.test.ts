@@ -32,7 +32,7 @@ test('a command line that makes no sense ends with 2 and a hint', async () => {
   assert.equal(unknown.code, 2);
   assert.match(unknown.err, /unknown command 'servce'\n\(Did you mean service\?\)/);
   assert.match((await runTsctl('service scale')).err, /^usage: tsctl service scale .*<service=count\.\.\.>/m);
-  assert.match((await runTsctl('swarm init')).err, /swarm is called cluster here/);
+  assert.match((await runTsctl('compose up')).err, /tsctl stack --help/);
   assert.equal((await runTsctl('ps --nonsense')).code, 2);
 });
 

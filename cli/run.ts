@@ -1,9 +1,10 @@
 import { Command, CommanderError } from 'commander';
 import { version } from '../proto/base/version.ts';
 import { AppError, toAppError, type ErrorCode } from '../proto/rpc/error.ts';
-import { commandOf, namesAtDocker, verbs } from './commands/verbs.ts';
+import { commandOf, findVerb, namesAtDocker, verbs } from './commands/verbs.ts';
 import { Context } from './context.ts';
 import { isTerminal, note, type Io } from './io.ts';
+import { acceptFlagValues } from './flag-values.ts';
 
 /** Exit codes that scripts may rely on. Commands that run a program end with that program's own code. */
 const exitCodes = {
@@ -36,6 +37,7 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
     // `tsctl help service scale` shows what `tsctl service scale --help` does.
     const words = args[0] === 'help' && args.length > 1 ? [...args.slice(1), '--help'] : args;
     const program = await programFor(words, context);
+    acceptFlagValues(program, words);
     await program.parseAsync([...words], { from: 'user' });
     return context.exitCode;
   } catch (error) {
@@ -71,7 +73,8 @@ async function programFor(args: readonly string[], context: Context): Promise<Co
   if (here !== undefined)
     throw new AppError('invalid', `${wanted} is called ${here} here: see \`tsctl ${here} --help\``);
   for (const [name, verb] of Object.entries(verbs)) {
-    const command = name === wanted ? await commandOf(verb, context) : new Command(name).description(verb.summary);
+    const command =
+      verb === findVerb(wanted ?? '') ? await commandOf(verb, context) : new Command(name).description(verb.summary);
     program.addCommand(command.helpGroup(verb.group));
   }
   program.hook('preAction', (_program, action) => {

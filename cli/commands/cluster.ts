@@ -3,8 +3,13 @@ import { Argument, Command, Option } from 'commander';
 import type { Context } from '../context.ts';
 import { note, print } from '../io.ts';
 import { recoverCommand, restoreCommand, snapshotCommand } from './cluster-backup.ts';
-import { inspectCommand } from './inspect.ts';
+import { dockerObject, inspectObjectCommand } from './inspect-object.ts';
 import { repeated } from './repeated.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { parseCount } from '../compose/values/quantity.ts';
+import { applySettings, caCommand, noAutolock, updateCommand, withSettingFlags } from './cluster-settings.ts';
+import { take } from './flags.ts';
+import { unsupportedCommand } from './unsupported.ts';
 
 /** Port on which managers answer. */
 const managerPort = 2377;
@@ -18,12 +23,14 @@ interface AddressFlags {
 
 interface InitFlags extends AddressFlags {
   readonly defaultAddrPool?: string[];
-  readonly defaultAddrPoolMaskLength?: string;
+  readonly defaultAddrPoolMaskLength: string;
+  readonly dataPathPort?: string;
   readonly forceNewCluster?: boolean;
 }
 
 export function clusterCommand(context: Context): Command {
   return new Command('cluster')
+    .alias('swarm')
     .description('Make, join and leave a cluster')
     .addCommand(initCommand(context))
     .addCommand(joinCommand(context))
@@ -31,6 +38,10 @@ export function clusterCommand(context: Context): Command {
     .addCommand(leaveCommand(context))
     .addCommand(tokenCommand(context))
     .addCommand(infoCommand(context))
+    .addCommand(updateCommand(context))
+    .addCommand(caCommand(context))
+    .addCommand(unsupportedCommand('unlock', noAutolock), { hidden: true })
+    .addCommand(unsupportedCommand('unlock-key', noAutolock), { hidden: true })
     .addCommand(recoverCommand(context))
     .addCommand(snapshotCommand(context))
     .addCommand(restoreCommand(context));
@@ -58,23 +69,36 @@ function addressesOf(flags: AddressFlags): Record<string, string | undefined> {
 }
 
 function initCommand(context: Context): Command {
-  return withAddressFlags(new Command('init'))
+  return withSettingFlags(withAddressFlags(new Command('init')))
     .description('Make a new cluster; this host becomes its first manager')
     .addOption(repeated('--default-addr-pool <cidr>', 'pool from which overlay networks take their subnets'))
     .option('--default-addr-pool-mask-length <bits>', 'size of those subnets', '24')
+    .option('--data-path-port <port>', 'UDP port for overlay (VXLAN) traffic (default: 4789)')
     .addOption(
       new Option(
         '--force-new-cluster',
         'keep state and settings of a cluster that lost its majority, with this node as the only manager; takes addresses only',
-      ).conflicts(['availability', 'defaultAddrPool', 'defaultAddrPoolMaskLength']),
+      ).conflicts(['availability', 'defaultAddrPool', 'defaultAddrPoolMaskLength', 'dataPathPort']),
     )
-    .action(async (flags: InitFlags) => {
+    .action(async (flags: InitFlags, self: Command) => {
+      const spec = applySettings(self);
+      if (flags.forceNewCluster && Object.keys(spec).length > 0) {
+        throw new AppError(
+          'invalid',
+          '--force-new-cluster keeps the settings; change them with `tsctl cluster update`',
+        );
+      }
       const engine = await context.engine();
       const id = await engine.json('POST', '/swarm/init', {
         body: {
           ...addressesOf(flags),
-          DefaultAddrPool: flags.defaultAddrPool ?? [],
-          SubnetSize: Number(flags.defaultAddrPoolMaskLength),
+          DefaultAddrPool: (flags.defaultAddrPool ?? []).flatMap((pools) => pools.split(',')),
+          Spec: spec,
+          DataPathPort: take('--data-path-port', parseCount(flags.dataPathPort ?? '0', { max: 65_535 })),
+          SubnetSize: take(
+            '--default-addr-pool-mask-length',
+            parseCount(flags.defaultAddrPoolMaskLength, { max: 128 }),
+          ),
           ForceNewCluster: flags.forceNewCluster ?? false,
         },
       });
@@ -130,6 +154,7 @@ type Role = 'worker' | 'manager';
 
 function tokenCommand(context: Context): Command {
   return new Command('token')
+    .alias('join-token')
     .description('Show the command by which a host joins')
     .addArgument(new Argument('[role]').choices(['worker', 'manager']).default('worker'))
     .option('--rotate', 'make a new token; the old one stops working')
@@ -154,15 +179,19 @@ async function joinLine(context: Context, role: Role): Promise<string> {
 }
 
 function infoCommand(context: Context): Command {
-  return inspectCommand(context, {
+  return inspectObjectCommand(context, {
     name: 'info',
     description: 'Show the cluster and its settings',
     load: async () => {
       const [cluster] = await (await context.control()).list('CLUSTER');
-      if (cluster === undefined) return [];
+      if (cluster === undefined) throw new AppError('unavailable', 'the cluster is not initialized yet');
       // Tokens let anybody join: they are shown only by the command that is asked for them.
       const { workerToken: _worker, managerToken: _manager, rootKey: _key, ...shown } = cluster;
-      return [shown];
+      return shown;
+    },
+    docker: async () => {
+      const { JoinTokens: _tokens, ...shown } = await dockerObject(context, '/swarm');
+      return shown;
     },
   });
 }

@@ -7,12 +7,15 @@ import { pairsOf } from '../compose/values/pairs.ts';
 import type { Context } from '../context.ts';
 import { isTerminal, print, type Io } from '../io.ts';
 import type { Listing } from '../output/list.ts';
-import { ago, labelText, shortId } from '../output/units.ts';
+import { ago, labelText, shortId, timestamp } from '../output/units.ts';
 import { readNamed } from '../read-file.ts';
 import { importDockerCommand } from './import-docker.ts';
-import { inspectCommand } from './inspect.ts';
+import { dockerObject, inspectObjectCommand } from './inspect-object.ts';
 import { repeated } from './repeated.ts';
 import { showList, withShowFlags, type ShowFlags } from './show-list.ts';
+import { forEachArgument } from './for-each.ts';
+import { pairLines, renderOutline } from '../output/outline.ts';
+import { withUnsupported } from './unsupported.ts';
 
 /** `secret` and `config` are alike, but for what the managers give back. */
 
@@ -22,6 +25,13 @@ type Kind = keyof typeof words;
 const listing: Listing<Secret | Config> = {
   id: ({ id }, full) => shortId(id, full),
   labels: ({ spec }) => spec.labels,
+  filters: { names: ({ spec }, name) => spec.name === name },
+  fields: {
+    CreatedAt: ({ createdAtMs }) => ago(createdAtMs, Date.now()),
+    UpdatedAt: ({ updatedAtMs }) => ago(updatedAtMs, Date.now()),
+    // Empty in Docker too, unless a plugin stores the secret.
+    Driver: () => '',
+  },
   columns: [
     { title: 'ID', value: ({ id }, full) => shortId(id, full) },
     { title: 'NAME', value: ({ spec }) => spec.name },
@@ -34,18 +44,27 @@ const listing: Listing<Secret | Config> = {
   ],
 };
 
+function prettyData(kind: Kind, { id, spec, createdAtMs, updatedAtMs }: Secret | Config): string {
+  const summary = renderOutline({
+    ID: id,
+    Name: spec.name,
+    Labels: pairLines(spec.labels),
+    'Created at': timestamp(createdAtMs),
+    'Updated at': timestamp(updatedAtMs),
+  });
+  return kind === 'SECRET' ? summary : `${summary}\nData:\n${Buffer.from(spec.data).toString()}`;
+}
+
 function dataCommand(context: Context, kind: Kind): Command {
   const word = words[kind];
   const description =
     kind === 'SECRET' ? 'Manage passwords and keys that services read as files' : 'Manage files that services read';
-  const inspect = inspectCommand(context, {
-    name: 'inspect',
-    description: `Show ${word}s${kind === 'SECRET' ? '; never their content' : ''}`,
+  const inspect = inspectObjectCommand(context, {
+    description: `Show details of ${word}s${kind === 'SECRET' ? ', without their content' : ''}`,
     argument: `<${word}...>`,
-    load: async (references) => {
-      const control = await context.control();
-      return Promise.all(references.map((reference) => control.get(kind, reference)));
-    },
+    load: async (reference) => (await context.control()).get(kind, reference),
+    docker: ({ id }) => dockerObject(context, `/${word}s/${id}`),
+    pretty: (object) => prettyData(kind, object),
   });
   return new Command(word)
     .description(description)
@@ -72,7 +91,9 @@ async function readData({ cwd, stdin }: Io, file: string): Promise<Buffer> {
 }
 
 function createCommand(context: Context, kind: Kind): Command {
-  return new Command('create')
+  const command = new Command('create');
+  if (kind === 'SECRET') withUnsupported(command, ['-d, --driver <driver>', 'secret plugins cannot be loaded']);
+  return command
     .description(`Store a ${words[kind]}`)
     .argument('<name>')
     .argument('[file]', '- reads standard input', '-')
@@ -108,14 +129,15 @@ function listCommand(context: Context, kind: Kind): Command {
 
 function removeCommand(context: Context, kind: Kind): Command {
   return new Command('rm')
+    .alias('remove')
     .description(`Remove ${words[kind]}s that no service uses`)
     .argument(`<${words[kind]}...>`)
     .action(async (references: string[]) => {
       const control = await context.control();
-      for (const reference of references) {
+      await forEachArgument(context.io, references, async (reference) => {
         const { id, spec } = await control.get(kind, reference);
         await control.remove(kind, id);
         print(context.io, spec.name);
-      }
+      });
     });
 }

@@ -2,7 +2,9 @@ import { Command } from 'commander';
 import { unwrap, type ObjectOfKind, type KnownKind } from '../../proto/model/index.ts';
 import type { Context } from '../context.ts';
 import { print } from '../io.ts';
-import { withoutBytes } from '../output/bytes.ts';
+import { withoutBytes } from '../../proto/template/bytes.ts';
+import type { Listing } from '../output/list.ts';
+import { matcherOf } from '../output/match.ts';
 import { filtersOf, withFilters, type FilterFlags } from './filters.ts';
 import { taskName } from './service/show.ts';
 
@@ -24,7 +26,9 @@ export function eventsCommand(context: Context): Command {
     .option('--format <template>', 'a Go template, or json');
   return withFilters(command).action((flags: EventsFlags) => {
     const isHost = flags.local || context.node !== undefined || flags.since !== undefined || flags.until !== undefined;
-    return isHost || !context.hasManager ? hostEvents(context, flags) : clusterEvents(context, flags);
+    return isHost || flags.filter?.some((filter) => hostFilter.test(filter)) || !context.hasManager
+      ? hostEvents(context, flags)
+      : clusterEvents(context, flags);
   });
 }
 
@@ -61,9 +65,36 @@ async function hostEvents(context: Context, flags: EventsFlags): Promise<void> {
   }
 }
 
+interface ClusterEvent {
+  readonly type: string;
+  readonly action: string;
+  readonly object: ObjectOfKind[KnownKind];
+}
+
+const eventFilters: Listing<ClusterEvent> = {
+  id: ({ object }) => object.id,
+  columns: [
+    { title: 'TYPE', value: ({ type }) => type },
+    { title: 'EVENT', value: ({ action }) => action },
+    { title: 'SCOPE', value: () => 'swarm' },
+  ],
+  labels: ({ object }) => ('spec' in object && 'labels' in object.spec ? object.spec.labels : {}),
+  filters: Object.fromEntries(
+    ['service', 'task', 'node', 'network', 'secret', 'config'].map((kind) => [
+      kind,
+      ({ type, object }: ClusterEvent, name: string) =>
+        type === kind && (object.id.startsWith(name) || describe(object).split(' ')[0] === name),
+    ]),
+  ),
+};
+
+/** Filters that only a host's events can match. */
+const hostFilter = /^((type=)?(container|image|volume|daemon)\b|scope=local)/;
+
 /** Changes of stored objects from now on. */
 async function clusterEvents(context: Context, flags: EventsFlags): Promise<void> {
   const control = await context.control();
+  const matches = matcherOf(eventFilters, flags.filter ?? []);
   let isNew = false;
   for await (const { action, object, version } of control.api.watch({}, { signal: context.io.signal })) {
     isNew ||= action === 'CAUGHT_UP';
@@ -72,6 +103,7 @@ async function clusterEvents(context: Context, flags: EventsFlags): Promise<void
     const kind = found.kind.toLowerCase();
     const time = new Date(action === 'REMOVED' ? Date.now() : found.object.updatedAtMs).toISOString();
     const event = { time, type: kind, action: action.toLowerCase(), version, object: found.object };
+    if (!matches(event)) continue;
     await printEvent(context, event, `${time} ${kind} ${event.action} ${describe(found.object)}`, flags);
   }
 }

@@ -8,7 +8,14 @@ const paths = {
   image: (name: string) => `/images/${name}/json`,
   network: (name: string) => `/networks/${name}`,
   volume: (name: string) => `/volumes/${name}`,
+  service: (name: string) => `/services/${name}`,
+  task: (name: string) => `/tasks/${name}`,
+  node: (name: string) => `/nodes/${name}`,
+  secret: (name: string) => `/secrets/${name}`,
+  config: (name: string) => `/configs/${name}`,
 } as const;
+
+const hostTypes: readonly Type[] = ['container', 'image', 'network', 'volume'];
 
 type Type = keyof typeof paths;
 
@@ -21,7 +28,8 @@ export function inspectAnyCommand(context: Context): Command {
     .option('-s, --size', 'with the sizes of containers');
   return withInspectFlags(command).action(
     async (names: string[], flags: InspectFlags & { type?: Type; size?: boolean }) => {
-      const types = flags.type === undefined ? (Object.keys(paths) as Type[]) : [flags.type];
+      const known = context.hasManager && context.node === undefined ? (Object.keys(paths) as Type[]) : hostTypes;
+      const types = flags.type === undefined ? known : [flags.type];
       const found = await Promise.all(names.map((name) => find(context, name, types, flags.size ?? false)));
       await printWhole(context, found, flags);
     },
@@ -34,8 +42,11 @@ async function find(context: Context, name: string, types: readonly Type[], size
     try {
       return await engine.json('GET', paths[type](name), { query: type === 'container' ? { size } : {} });
     } catch (error) {
-      if (!(error instanceof AppError) || error.code !== 'notFound') throw error;
+      if (!(error instanceof AppError)) throw error;
+      // A search for a container must not fail differently because the managers are unavailable.
+      if (error.code === 'unavailable' && types.length > 1 && !hostTypes.includes(type)) break;
+      if (error.code !== 'notFound') throw error;
     }
   }
-  throw new AppError('notFound', `there is no ${types.join(', ')} ${name} here`);
+  throw new AppError('notFound', `no such ${types.length === 1 ? types.join('') : 'object'}: ${name}`);
 }

@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 import type { Context } from '../context.ts';
 import { print } from '../io.ts';
-import { withoutBytes } from '../output/bytes.ts';
+import { withoutBytes } from '../../proto/template/bytes.ts';
 import { yamlOf } from '../output/list.ts';
 
 export interface InspectFlags {
@@ -28,9 +28,9 @@ export function inspectCommand(context: Context, { name, description, argument, 
     .action(async (references: string[], flags: InspectFlags) => printWhole(context, await load(references), flags));
 }
 
-export function withInspectFlags(command: Command): Command {
+export function withInspectFlags(command: Command, outputs: readonly string[] = ['json', 'yaml']): Command {
   return command
-    .addOption(new Option('-o, --output <form>').choices(['json', 'yaml']).default('json'))
+    .addOption(new Option('-o, --output <format>', 'output format').choices(outputs).default('json'))
     .option('-f, --format <template>', "a Go template, as '{{.Spec.Name}}'");
 }
 

@@ -1,20 +1,30 @@
 import { Command, Option } from 'commander';
 import type { NodeSpec } from '../../proto/gen/tallship/v1/NodeSpec.ts';
 import { isEqual, type Node } from '../../proto/model/index.ts';
-import type { Control } from '../client/control.ts';
 import { pairsOf } from '../compose/values/pairs.ts';
 import type { Context } from '../context.ts';
 import { print } from '../io.ts';
 import type { Listing } from '../output/list.ts';
-import { binarySize, labelText, shortId } from '../output/units.ts';
-import { inspectCommand } from './inspect.ts';
+import { binarySize, labelText, shortId, timestamp } from '../output/units.ts';
+import { dockerObject, inspectObjectCommand } from './inspect-object.ts';
 import { repeated } from './repeated.ts';
-import { taskListing, taskRows, type TaskRow } from './service/show.ts';
+import { showTasks, withTaskFlags, type TaskFlags } from './service/show.ts';
 import { showList, withShowFlags, type ShowFlags } from './show-list.ts';
+import { forEachArgument } from './for-each.ts';
+import { hasLabel } from '../output/match.ts';
+import { pairLines, renderOutline } from '../output/outline.ts';
+import { findNode, localNodeId } from './find-node.ts';
 
 const nodeListing: Listing<Node> = {
   id: (node, full) => shortId(node.id, full),
   labels: ({ spec }) => spec.labels,
+  filters: {
+    name: ({ description }, name) => description.hostname.startsWith(name),
+    label: ({ spec, description }, label) => hasLabel(spec.labels, label) || hasLabel(description.labels, label),
+    'node.label': ({ spec }, label) => hasLabel(spec.labels, label),
+    // A node is accepted by its join token, so none is ever pending.
+    membership: (_node, membership) => membership === 'accepted',
+  },
   columns: [
     { title: 'ID', value: (node, full) => shortId(node.id, full) },
     { title: 'HOSTNAME', value: ({ description }) => description.hostname },
@@ -47,16 +57,44 @@ function managerStatus({ manager, spec }: Node): string {
   return manager.voter ? 'Reachable' : 'Catching up';
 }
 
+function prettyNode(node: Node): string {
+  const { spec, description, status, manager } = node;
+  const { platform, resources } = description;
+  return renderOutline({
+    ID: node.id,
+    Labels: pairLines(spec.labels),
+    Hostname: description.hostname,
+    'Joined at': timestamp(node.createdAtMs),
+    Status: {
+      State: capitalized(status.state.replace(/^NODE_/, '')),
+      Message: status.message,
+      Availability: capitalized(spec.availability),
+      Address: status.address,
+    },
+    'Manager Status': manager && {
+      Address: manager.address,
+      'Raft Status': manager.leader ? 'Reachable' : managerStatus(node),
+      Leader: manager.leader ? 'Yes' : 'No',
+    },
+    Platform: { 'Operating System': platform.os, Architecture: platform.architecture },
+    Resources: { CPUs: resources.nanoCpus / 1e9, Memory: binarySize(resources.memoryBytes) },
+    'Engine Version': description.version,
+    'Engine Labels': pairLines(description.labels),
+  });
+}
+
 export function nodeCommand(context: Context): Command {
-  const load = async (references: readonly string[]): Promise<Node[]> => {
-    const control = await context.control();
-    return Promise.all(references.map((reference) => control.get('NODE', reference)));
-  };
-  const inspect = { name: 'inspect', description: 'Show nodes whole', argument: '<node...>', load };
+  const inspect = inspectObjectCommand(context, {
+    description: 'Show details of nodes; "self" is the local node',
+    argument: '<node...>',
+    load: (reference) => findNode(context, reference),
+    docker: ({ id }) => dockerObject(context, `/nodes/${id}`),
+    pretty: prettyNode,
+  });
   return new Command('node')
     .description('Manage the hosts of the cluster')
     .addCommand(listCommand(context))
-    .addCommand(inspectCommand(context, inspect))
+    .addCommand(inspect)
     .addCommand(updateCommand(context))
     .addCommand(roleCommand(context, 'promote', 'MANAGER'))
     .addCommand(roleCommand(context, 'demote', 'WORKER'))
@@ -70,9 +108,13 @@ function listCommand(context: Context): Command {
     return nodes.toSorted((a, b) => a.description.hostname.localeCompare(b.description.hostname));
   };
   const command = new Command('ls').alias('list').description('List the nodes');
-  return withShowFlags(command).action((flags: ShowFlags) =>
-    showList(context, { listing: nodeListing, load, from: 'cluster' }, flags),
-  );
+  return withShowFlags(command).action(async (flags: ShowFlags) => {
+    // A remote client has no local node.
+    const self = /self|json/i.test(flags.format ?? '') ? await localNodeId(context).catch(() => undefined) : undefined;
+    // The root CA is never rotated, so no node's certificate can be waiting for a rotation.
+    const fields = { Self: ({ id }: Node) => id === self, TLSStatus: () => 'Ready' };
+    await showList(context, { listing: { ...nodeListing, fields }, load, from: 'cluster' }, flags);
+  });
 }
 
 interface UpdateFlags {
@@ -91,7 +133,7 @@ function updateCommand(context: Context): Command {
     .addOption(repeated('--label-add <key=value>', 'label for placing services'))
     .addOption(repeated('--label-rm <key>', 'take a label away'))
     .action(async (reference: string, flags: UpdateFlags) => {
-      print(context.io, await editNode(await context.control(), reference, (spec) => edited(spec, flags)));
+      print(context.io, await editNode(context, reference, (spec) => edited(spec, flags)));
     });
 }
 
@@ -112,12 +154,13 @@ function edited(spec: NodeSpec, { availability, role, labelAdd = [], labelRm = [
  * the spec is the same: the node may have been demoted without it and still wait. Gives the hostname.
  */
 async function editNode(
-  control: Control,
+  context: Context,
   reference: string,
   edit: (spec: NodeSpec) => NodeSpec,
   force = false,
 ): Promise<string> {
-  const { id, description } = await control.get('NODE', reference);
+  const control = await context.control();
+  const { id, description } = await findNode(context, reference);
   await control.change(async () => {
     const node = await control.get('NODE', id);
     const spec = edit(node.spec);
@@ -137,9 +180,8 @@ function roleCommand(context: Context, name: string, role: 'MANAGER' | 'WORKER')
       .description('Make managers plain workers')
       .option('-f, --force', 'also when the managers may lose their majority');
   return command.action(async (references: string[], { force = false }: { force?: boolean }) => {
-    const control = await context.control();
     for (const reference of references) {
-      const hostname = await editNode(control, reference, (spec) => ({ ...spec, role }), force);
+      const hostname = await editNode(context, reference, (spec) => ({ ...spec, role }), force);
       print(context.io, `${hostname} is to be a ${role.toLowerCase()}`);
     }
   });
@@ -147,16 +189,17 @@ function roleCommand(context: Context, name: string, role: 'MANAGER' | 'WORKER')
 
 function removeCommand(context: Context): Command {
   return new Command('rm')
+    .alias('remove')
     .description('Remove nodes that have left or are down')
     .argument('<node...>')
     .option('-f, --force', 'also a worker that is up, or a manager that is lost for good')
     .action(async (references: string[], { force = false }: { force?: boolean }) => {
       const control = await context.control();
-      for (const reference of references) {
+      await forEachArgument(context.io, references, async (reference) => {
         const { id, description } = await control.get('NODE', reference);
         await control.remove('NODE', id, force);
         print(context.io, description.hostname);
-      }
+      });
     });
 }
 
@@ -164,11 +207,10 @@ function tasksCommand(context: Context): Command {
   const command = new Command('ps')
     .description('List the tasks of nodes; of all when none is named')
     .argument('[node...]');
-  return withShowFlags(command).action(async (references: string[], flags: ShowFlags) => {
+  return withTaskFlags(command).action(async (references: string[], flags: TaskFlags) => {
     const control = await context.control();
-    const nodes = await Promise.all(references.map((reference) => control.get('NODE', reference)));
+    const nodes = await Promise.all(references.map((reference) => findNode(context, reference)));
     const nodeIds = nodes.map(({ id }) => id);
-    const load = async (): Promise<TaskRow[]> => taskRows(context, await control.list('TASK', { nodeIds }));
-    await showList(context, { listing: taskListing, load, from: 'cluster' }, flags);
+    await showTasks(context, () => control.list('TASK', { nodeIds }), flags);
   });
 }

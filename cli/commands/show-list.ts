@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import type { Context } from '../context.ts';
 import { columnsOf, isTerminal } from '../io.ts';
 import { listLines, printList, withListFlags, type ListFlags, type Listing } from '../output/list.ts';
-import { keepMatching } from '../output/match.ts';
+import { matcherOf } from '../output/match.ts';
 import { Screen } from '../output/screen.ts';
 import { withFilters, type FilterFlags } from './filters.ts';
 
@@ -25,7 +25,7 @@ export async function showList<Row>(context: Context, view: View<Row>, flags: Sh
   const { io } = context;
   const load = async (): Promise<readonly Row[]> => {
     const rows = await view.load();
-    return view.from === 'cluster' ? keepMatching(view.listing, rows, flags.filter ?? []) : rows;
+    return view.from === 'cluster' ? rows.filter(matcherOf(view.listing, flags.filter ?? [])) : rows;
   };
   if (!flags.watch) {
     await printList(io, view.listing, await load(), flags);

@@ -10,19 +10,16 @@ import type { Context } from '../context.ts';
 import { note } from '../io.ts';
 import { withExecFlags, execIn, type ExecFlags } from './container/start.ts';
 import { take } from './flags.ts';
-import { inspectCommand } from './inspect.ts';
-import { taskListing, taskRows, type TaskRow } from './service/show.ts';
-import { showList, withShowFlags, type ShowFlags } from './show-list.ts';
+import { dockerObject, inspectObjectCommand } from './inspect-object.ts';
+import { showTasks, withTaskFlags, type TaskFlags } from './service/show.ts';
+import { findNode } from './find-node.ts';
 
 export function taskCommand(context: Context): Command {
-  const inspect = inspectCommand(context, {
-    name: 'inspect',
-    description: 'Show tasks whole',
+  const inspect = inspectObjectCommand(context, {
+    description: 'Show details of tasks',
     argument: '<task...>',
-    load: async (references) => {
-      const control = await context.control();
-      return Promise.all(references.map((reference) => control.get('TASK', reference)));
-    },
+    load: async (reference) => (await context.control()).get('TASK', reference),
+    docker: ({ id }) => dockerObject(context, `/tasks/${id}`),
   });
   return new Command('task')
     .description('Look at the tasks of services, and into them, wherever they run')
@@ -34,16 +31,14 @@ export function taskCommand(context: Context): Command {
 }
 
 function listCommand(context: Context): Command {
-  return withShowFlags(new Command('ls').alias('list').description('List all tasks'))
+  return withTaskFlags(new Command('ls').alias('list').description('List all tasks'))
     .option('--service <service>', 'only those of this service')
     .option('--on <node>', 'only those on this node')
-    .action(async (flags: ShowFlags & { service?: string; on?: string }) => {
+    .action(async (flags: TaskFlags & { service?: string; on?: string }) => {
       const control = await context.control();
       const serviceIds = flags.service === undefined ? [] : [(await control.get('SERVICE', flags.service)).id];
-      const nodeIds = flags.on === undefined ? [] : [(await control.get('NODE', flags.on)).id];
-      const load = async (): Promise<TaskRow[]> =>
-        taskRows(context, await control.list('TASK', { serviceIds, nodeIds }));
-      await showList(context, { listing: taskListing, load, from: 'cluster' }, flags);
+      const nodeIds = flags.on === undefined ? [] : [(await findNode(context, flags.on)).id];
+      await showTasks(context, () => control.list('TASK', { serviceIds, nodeIds }), flags);
     });
 }
 

@@ -111,9 +111,13 @@ export const verbs: Readonly<Record<string, Verb>> = {
   },
 };
 
+/** Finds a top-level command by name or alias. */
+export function findVerb(name: string): Verb | undefined {
+  return verbs[name === 'swarm' ? 'cluster' : name];
+}
+
 /** What Docker has under another name: a user of its is led there. */
 export const namesAtDocker: Readonly<Record<string, string>> = {
-  swarm: 'cluster',
   compose: 'stack',
   buildx: 'build',
   builder: 'system',

@@ -34,7 +34,11 @@ test('templates print what Go prints', () => {
     '{{printf "%-5s|%5s|%q|%.1f" .Name .Name .Name 1.25}}': 'web  |  web|"web"|1.3',
     '{{join .Ports ", "}}{{/* no */}}': '80, 443',
     'a {{- .Name -}} b': 'awebb',
-    '{{.Name}}\\t{{.Nothing}}': 'web\t<no value>',
+    '{{.Name}}\\t{{index .Labels "c"}}': 'web\t',
+    '{{.Labels.c}}': '<no value>',
+    '{{json .State}} {{json .State.Health}}': '{"Running":true,"ExitCode":0} null',
+    '{{if and .State.Health (eq .State.Health.Status "healthy")}}a{{else}}b{{end}}': 'b',
+    '{{if .Nothing}}a{{else}}b{{end}}': 'b',
   };
   for (const [template, expected] of Object.entries(cases))
     assert.equal(renderTemplate(template, value), expected, template);
@@ -47,6 +51,12 @@ test('a broken template is refused with the place', () => {
     '{{end}}': /\{\{end\}\} without a beginning/,
     '{{nonsense .}}': /no function nonsense/,
     '{{.Name &}}': /unexpected '&'/,
+    '{{.State.Runing}}': /unknown field \.State\.Runing \(available: Running, ExitCode\)/,
+    '{{json .Nothing}}': /unknown field \.Nothing/,
+    '{{range .Nothing}}{{end}}': /unknown field \.Nothing/,
+    '{{.Name.First}}': /unknown field \.Name\.First/,
+    '{{.State.Health.Status}}': /Health is not set/,
+    '{{.Name 1}}': /only functions take arguments/,
     '{{$x}}': /no variable \$x/,
   };
   for (const [template, message] of Object.entries(cases))

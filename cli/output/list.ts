@@ -1,17 +1,16 @@
 import { Option, type Command } from 'commander';
 import { columnsOf, print, type Io } from '../io.ts';
-import { withoutBytes } from './bytes.ts';
-import { cellsOf, fittingColumns, renderTable, type Column } from './table.ts';
+import { withoutBytes } from '../../proto/template/bytes.ts';
+import { fieldsOf, fittingColumns, renderTable, type RowFields } from './table.ts';
 
 /** How a kind of thing is shown in lists. */
-export interface Listing<Row> {
-  readonly columns: readonly Column<Row>[];
+export interface Listing<Row> extends RowFields<Row> {
   /** What `--quiet` prints. */
   readonly id: (row: Row, full: boolean) => string;
   /** What `-o json` and `-o yaml` print; the row itself when absent. */
   readonly raw?: (row: Row) => unknown;
-  /** For `--filter label=…`. */
-  readonly labels?: (row: Row) => Readonly<Record<string, string>>;
+  /** `--filter` keys that do not simply match the start of a column. */
+  readonly filters?: Readonly<Record<string, (row: Row, value: string) => boolean>>;
 }
 
 /** The flags that every list takes, as commander hands them over. */
@@ -51,9 +50,9 @@ export async function listLines<Row>(
   if (quiet && format === undefined) return rows.map((row) => id(row, full));
   if (format !== undefined && !['table', 'json'].includes(format)) {
     const { renderRows } = await import('./format.ts');
-    return renderRows(format, columns, rows, full);
+    return renderRows(format, listing, rows, full);
   }
-  if (format === 'json') return rows.map((row) => JSON.stringify(cellsOf(columns, row, full)));
+  if (format === 'json') return rows.map((row) => JSON.stringify(fieldsOf(listing, row, full)));
   const values = raw === undefined ? rows : rows.map(raw);
   switch (output) {
     case 'json':

@@ -66,7 +66,19 @@ export function fieldName(title: string): string {
     .join('');
 }
 
-/** `{ Name: 'web', … }`: what a template sees of a row. */
-export function cellsOf<Row>(columns: readonly Column<Row>[], row: Row, full: boolean): Record<string, string> {
-  return Object.fromEntries(columns.map(({ title, value }) => [fieldName(title), value(row, full)]));
+/** What a template can read of a row. */
+export interface RowFields<Row> {
+  readonly columns: readonly Column<Row>[];
+  /** Template fields that are not named after a column, under Docker's names. */
+  readonly fields?: Readonly<Record<string, (row: Row, full: boolean) => string | boolean>>;
+  /** For `--filter label=…` and `{{.Label "key"}}`. */
+  readonly labels?: (row: Row) => Readonly<Record<string, string>>;
+}
+
+/** A row as `--format` sees it: `{ Name: 'web', … }`. */
+export function fieldsOf<Row>({ columns, fields = {} }: RowFields<Row>, row: Row, full: boolean): object {
+  return Object.fromEntries([
+    ...columns.map(({ title, value }) => [fieldName(title), value(row, full)]),
+    ...Object.entries(fields).map(([name, value]) => [name, value(row, full)]),
+  ]);
 }

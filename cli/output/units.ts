@@ -57,3 +57,8 @@ export function labelText(labels: Readonly<Record<string, string>>): string {
     .map(([key, value]) => `${key}=${value}`)
     .join(',');
 }
+
+/** `2026-01-02 10:00:00 +0000 UTC`, the form of Docker's `.CreatedAt`. */
+export function timestamp(atMs: number): string {
+  return `${new Date(atMs).toISOString().slice(0, 19).replace('T', ' ')} +0000 UTC`;
+}

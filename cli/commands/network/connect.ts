@@ -3,9 +3,14 @@ import type { Context } from '../../context.ts';
 import { pairsOf } from '../../compose/values/pairs.ts';
 import type { EndpointBody } from '../container/body.ts';
 import { repeated } from '../repeated.ts';
+import { parseCount } from '../../compose/values/quantity.ts';
+import { take } from '../flags.ts';
+import { withUnsupported } from '../unsupported.ts';
 
 interface ConnectFlags {
   readonly alias?: string[];
+  readonly link?: string[];
+  readonly gwPriority?: string;
   readonly ip?: string;
   readonly ip6?: string;
   readonly driverOpt?: string[];
@@ -13,26 +18,34 @@ interface ConnectFlags {
 
 /** Joins a running container to a network, of its host or an attachable one of the cluster. */
 export function connectCommand(context: Context): Command {
-  return new Command('connect')
+  return withUnsupported(new Command('connect'), ['--link-local-ip <address>', 'use --ip or --ip6'])
     .description('Join a container to a network')
     .argument('<network>')
     .argument('<container>')
     .addOption(repeated('--alias <name>', 'further name in the network'))
+    .addOption(repeated('--link <container:alias>', 'resolve another container under an alias'))
+    .option('--gw-priority <number>', 'the network with the highest priority provides the default route')
     .option('--ip <address>', 'IPv4 address')
     .option('--ip6 <address>', 'IPv6 address')
     .addOption(repeated('--driver-opt <key=value>', 'option of the driver'))
-    .action(async (network: string, container: string, { alias, ip, ip6, driverOpt }: ConnectFlags) => {
-      const settings: EndpointBody = {
-        ...(alias === undefined ? {} : { Aliases: alias }),
-        IPAMConfig: {
-          ...(ip === undefined ? {} : { IPv4Address: ip }),
-          ...(ip6 === undefined ? {} : { IPv6Address: ip6 }),
-        },
-        DriverOpts: pairsOf(driverOpt),
-      };
-      const body = { Container: container, EndpointConfig: settings };
-      await (await context.engine()).json('POST', `/networks/${network}/connect`, { body });
-    });
+    .action(
+      async (network: string, container: string, { alias, ip, ip6, driverOpt, link, gwPriority }: ConnectFlags) => {
+        const settings: EndpointBody = {
+          ...(alias === undefined ? {} : { Aliases: alias.flatMap((names) => names.split(',')) }),
+          ...(link === undefined ? {} : { Links: link }),
+          ...(gwPriority === undefined
+            ? {}
+            : { GwPriority: take('--gw-priority', parseCount(gwPriority, { min: -(2 ** 31) })) }),
+          IPAMConfig: {
+            ...(ip === undefined ? {} : { IPv4Address: ip }),
+            ...(ip6 === undefined ? {} : { IPv6Address: ip6 }),
+          },
+          DriverOpts: pairsOf(driverOpt),
+        };
+        const body = { Container: container, EndpointConfig: settings };
+        await (await context.engine()).json('POST', `/networks/${network}/connect`, { body });
+      },
+    );
 }
 
 export function disconnectCommand(context: Context): Command {

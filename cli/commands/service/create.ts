@@ -9,8 +9,9 @@ import { defaultWait, waitForServices } from '../../converge/wait.ts';
 import { print } from '../../io.ts';
 import { addFlags, applyFlags, take } from '../flags.ts';
 import { encodeAuth, findCredentials, registryOf } from '../image/credentials.ts';
-import { emptyPolicy, flagsOn } from './flags.ts';
+import { emptyPolicy, flagsOn, windowsFlags } from './flags.ts';
 import { pinImage, withPinFlag, type PinFlags } from './pin-image.ts';
+import { withUnsupported } from '../unsupported.ts';
 
 export interface WaitFlags {
   readonly detach?: boolean;
@@ -79,6 +80,7 @@ export function createCommand(context: Context): Command {
     )
     .passThroughOptions();
   addFlags(withPinFlag(withAuthFlag(withWaitFlags(command))), flagsOn('create'));
+  withUnsupported(command, ...windowsFlags);
   return command.action(async (image: string, args: string[], flags: CreateFlags, self: Command) => {
     const spec = emptySpec(flags.name ?? nameOfImage(image), serviceModes[flags.mode]);
     spec.task.container.args = args;

@@ -10,6 +10,7 @@ import { parseCount, parseCpus, parseDuration, parseRatio, parseSize } from '../
 import { splitWords } from '../../compose/values/words.ts';
 import { longName, take } from '../flags.ts';
 import { listFlags, type ServiceFlag } from './list-flags.ts';
+import type { UnsupportedFlag } from '../unsupported.ts';
 
 type Setter<T> = (spec: ServiceSpec, value: T) => void;
 
@@ -29,10 +30,15 @@ function parsed<T>(
 }
 
 /** `--x` and `--no-x`. */
-function toggle(name: string, description: string, apply: Setter<boolean>): ServiceFlag[] {
+function toggle(name: string, description: string, apply: Setter<boolean>, short?: string): ServiceFlag[] {
   const set = (spec: ServiceSpec, value: string): void => apply(spec, value === 'true');
   return [
-    { flags: `--${name}`, description: `${description}; or --no-${name}`, on: 'both', apply: set },
+    {
+      flags: short === undefined ? `--${name}` : `${short}, --${name}`,
+      description: `${description} (disable with --no-${name})`,
+      on: 'both',
+      apply: set,
+    },
     { flags: `--no-${name}`, description: '', hidden: true, on: 'both', apply: set },
   ];
 }
@@ -229,9 +235,14 @@ const processFlags: readonly ServiceFlag[] = [
   ...toggle('read-only', 'the root file system cannot be written', (spec, value) => {
     spec.task.container.readOnly = value;
   }),
-  ...toggle('tty', 'give the process a terminal', (spec, value) => {
-    spec.task.container.tty = value;
-  }),
+  ...toggle(
+    'tty',
+    'give the process a terminal',
+    (spec, value) => {
+      spec.task.container.tty = value;
+    },
+    '-t',
+  ),
   capability('--cap-add', 'Linux capability to have, as NET_ADMIN', 'capDrop', 'capAdd'),
   capability('--cap-drop', 'Linux capability to lack', 'capAdd', 'capDrop'),
 ];
@@ -324,3 +335,8 @@ const serviceFlags: readonly ServiceFlag[] = [
 export function flagsOn(command: 'create' | 'update'): readonly ServiceFlag[] {
   return serviceFlags.filter(({ on }) => on === command || on === 'both');
 }
+
+export const windowsFlags: readonly UnsupportedFlag[] = [
+  ['--credential-spec <spec>', 'it applies to Windows containers only'],
+  ['--isolation <mode>', 'Linux containers have only the default isolation', 'default'],
+];

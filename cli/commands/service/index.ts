@@ -1,21 +1,20 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
-import { inspectCommand } from '../inspect.ts';
+import { dockerObject, inspectObjectCommand } from '../inspect-object.ts';
 import { createCommand } from './create.ts';
 import { logsCommand } from './logs.ts';
 import { rebalanceCommand } from './rebalance.ts';
 import { listCommand, removeCommand, tasksCommand } from './show.ts';
 import { rollbackCommand, scaleCommand, updateCommand } from './update.ts';
+import { prettyService } from './pretty.ts';
 
 export function serviceCommand(context: Context): Command {
-  const inspect = inspectCommand(context, {
-    name: 'inspect',
-    description: 'Show services whole',
+  const inspect = inspectObjectCommand(context, {
+    description: 'Show details of services',
     argument: '<service...>',
-    load: async (references) => {
-      const control = await context.control();
-      return Promise.all(references.map((reference) => control.get('SERVICE', reference)));
-    },
+    load: async (reference) => (await context.control()).get('SERVICE', reference),
+    docker: ({ id }) => dockerObject(context, `/services/${id}?insertDefaults=true`),
+    pretty: async (service) => prettyService(await context.control(), service),
   });
   return new Command('service')
     .description('Run images on the cluster')

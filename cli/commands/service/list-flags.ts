@@ -10,6 +10,8 @@ import { parsePublish } from '../../compose/values/publish.ts';
 import { parseFileReference } from '../../compose/values/file-reference.ts';
 import { parseUlimit } from '../../compose/values/ulimit.ts';
 import { take, type Flag } from '../flags.ts';
+import { readEnvFile } from '../env-file.ts';
+import { isEqual } from '../../../proto/model/index.ts';
 
 /** A flag of `service create`, of `service update`, or of both. */
 export interface ServiceFlag extends Flag<ServiceSpec> {
@@ -127,10 +129,24 @@ const emptyMount: Omit<Mount, 'target'> = {
   nonRecursive: false,
 };
 
+/** Adding a mapping that exists already is not an error, so scripts can run twice. */
+function addPort(ports: PublishedPort[], value: string): void {
+  for (const added of take('--publish', parsePublish(value))) {
+    removeWhere(ports, (port) => port.publishedPort !== 0 && isEqual(port, added));
+    ports.push(added);
+  }
+}
+
+/** Takes a target port, or any form of `--publish` to select one of several mappings of that port. */
 function removePort(ports: PublishedPort[], value: string): void {
-  const [target, protocol = 'tcp'] = value.split('/');
   const before = ports.length;
-  removeWhere(ports, (port) => String(port.targetPort) === target && port.protocol.toLowerCase() === protocol);
+  for (const { targetPort, publishedPort, protocol } of take('--publish-rm', parsePublish(value))) {
+    removeWhere(
+      ports,
+      (port) =>
+        port.targetPort === targetPort && port.protocol === protocol && [0, port.publishedPort].includes(publishedPort),
+    );
+  }
   if (ports.length === before) throw new AppError('notFound', `--publish-rm: port ${value} is not published`);
 }
 
@@ -158,6 +174,16 @@ function addNetwork(spec: ServiceSpec, value: string): void {
 }
 
 export const listFlags: readonly ServiceFlag[] = [
+  {
+    flags: '--env-file <file>',
+    description: 'read environment variables from a file; --env overrides them',
+    on: 'create',
+    many: true,
+    apply: (spec, path) => {
+      const lines = readEnvFile(path).filter((line) => line.includes('=') || process.env[line] !== undefined);
+      for (const line of lines) setEnv(container(spec), line);
+    },
+  },
   ...listFlag({
     name: 'env',
     short: 'e',
@@ -171,7 +197,7 @@ export const listFlags: readonly ServiceFlag[] = [
     short: 'p',
     value: 'port',
     description: 'port that the nodes answer on, as 8080:80 or published=8080,target=80,mode=host',
-    add: (spec, value) => void spec.ports.push(...take('--publish', parsePublish(value))),
+    add: (spec, value) => addPort(spec.ports, value),
     remove: (spec, value) => removePort(spec.ports, value),
   }),
   ...listFlag({
@@ -226,7 +252,16 @@ export const listFlags: readonly ServiceFlag[] = [
     'which nodes may run it, as node.labels.zone==a',
     (spec) => spec.task.placement.constraints,
   ),
-  ...textList('host', 'line for /etc/hosts, as name:address', (spec) => container(spec).extraHosts),
+  ...listFlag({
+    name: 'host',
+    value: 'name:address',
+    description: 'an /etc/hosts entry',
+    add: (spec, value) => {
+      if (!container(spec).extraHosts.includes(value)) container(spec).extraHosts.push(value);
+    },
+    remove: (spec, value) =>
+      removeWhere(container(spec).extraHosts, (entry) => entry === value || entry.split(':')[0] === value),
+  }),
   ...textList('dns', 'name server', (spec) => container(spec).dns.servers),
   ...textList('dns-search', 'domain that is tried after short names', (spec) => container(spec).dns.search),
   ...textList('dns-option', 'option of the resolver', (spec) => container(spec).dns.options),

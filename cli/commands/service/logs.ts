@@ -7,7 +7,9 @@ import { parseMoment } from '../moment.ts';
 import { parseCount } from '../../compose/values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { take } from '../flags.ts';
-import { hostnames, taskName } from './show.ts';
+import { hostnames } from './show.ts';
+import { pairsOf } from '../../compose/values/pairs.ts';
+import { shortId } from '../../output/units.ts';
 
 interface LogsFlags {
   readonly follow?: boolean;
@@ -16,6 +18,10 @@ interface LogsFlags {
   readonly until?: string;
   readonly timestamps?: boolean;
   readonly raw?: boolean;
+  readonly details?: boolean;
+  readonly trunc: boolean;
+  readonly resolve: boolean;
+  readonly taskIds: boolean;
 }
 
 export function logsCommand(context: Context): Command {
@@ -28,12 +34,16 @@ export function logsCommand(context: Context): Command {
     .option('--until <time>', 'as 10m or 2026-01-02T10:00:00Z')
     .option('-t, --timestamps', 'begin each line with its time')
     .option('--raw', 'the lines alone, without the name of their task')
+    .option('--details', "show the service's labels and variables that its log options select")
+    .option('--no-trunc', 'include the full task ID in the prefix')
+    .option('--no-task-ids', 'leave the task ID out of the prefix, even with --no-trunc')
+    .option('--no-resolve', 'show service and node IDs instead of names')
     .action(async (reference: string, flags: LogsFlags) => {
       const control = await context.control();
-      const prefixes = flags.raw ? undefined : new TaskNames(control);
+      const prefixes = flags.raw && !flags.details ? undefined : new Prefixes(control, flags);
       const request = { ...(await narrow(control, reference)), ...rangeOf(flags) };
       for await (const record of control.api.logs(request, { signal: context.io.signal })) {
-        const front = prefixes === undefined ? '' : `${await prefixes.of(record)} | `;
+        const front = prefixes === undefined ? '' : await prefixes.of(record);
         const time = flags.timestamps ? `${new Date(record.atMs).toISOString()} ` : '';
         const stream = record.stream === 2 ? context.io.stderr : context.io.stdout;
         stream.write(Buffer.concat([Buffer.from(time + front), record.line, Buffer.from('\n')]));
@@ -46,7 +56,7 @@ function rangeOf({ follow = false, tail, since, until }: LogsFlags): object {
     text === undefined ? 0 : take(flag, parseMoment(text, Date.now()));
   return {
     follow,
-    ...(tail === 'all' ? {} : { tail: take('--tail', parseCount(tail)) }),
+    ...(/^(all|-\d+)$/.test(tail) ? {} : { tail: take('--tail', parseCount(tail)) }),
     sinceMs: moment('--since', since),
     untilMs: moment('--until', until),
   };
@@ -64,18 +74,39 @@ async function narrow(control: Control, reference: string): Promise<{ serviceIds
   throw new AppError('notFound', `there is no service or task ${reference}`);
 }
 
-/** `shop_web.1@host` for each record; tasks that began later are looked up when they speak. */
-class TaskNames {
+function prefixOf(task: Task, host: string, { raw, details, trunc, resolve, taskIds }: LogsFlags): string {
+  const slot = task.slot || shortId(task.nodeId, !trunc);
+  const name = `${resolve ? task.serviceName : task.serviceId}.${slot}${!trunc && taskIds ? `.${task.id}` : ''}`;
+  return `${raw ? '' : `${name}@${resolve ? host : task.nodeId} | `}${details ? `${detailsOf(task)} ` : ''}`;
+}
+
+/** The attributes that the log options `labels`, `env`, `labels-regex` and `env-regex` select. */
+function detailsOf({ spec: { container, logDriver } }: Task): string {
+  const select = (option: string, values: Readonly<Record<string, string>>): string[] => {
+    const names = logDriver?.options[option]?.split(',') ?? [];
+    const pattern = logDriver?.options[`${option}-regex`];
+    return Object.entries(values)
+      .filter(([key]) => names.includes(key) || (pattern && new RegExp(pattern).test(key)))
+      .map(([key, value]) => `${key}=${value}`);
+  };
+  return [...select('labels', container.labels), ...select('env', pairsOf(container.env))].toSorted().join(',');
+}
+
+/** The prefix of each record, such as `shop_web.1@host | `. Tasks that start later are looked up on their first line. */
+class Prefixes {
+  readonly #flags: LogsFlags;
   readonly #control: Control;
   readonly #names = new Map<string, string>();
 
-  constructor(control: Control) {
+  constructor(control: Control, flags: LogsFlags) {
+    this.#flags = flags;
     this.#control = control;
   }
 
   async of({ taskId, serviceId, nodeId }: LogRecord): Promise<string> {
     if (!this.#names.has(taskId)) await this.#load(serviceId);
-    const name = this.#names.get(taskId) ?? `${taskId.slice(0, 12)}@${nodeId.slice(0, 12)}`;
+    const { raw, trunc } = this.#flags;
+    const name = this.#names.get(taskId) ?? (raw ? '' : `${shortId(taskId, !trunc)}@${shortId(nodeId, !trunc)} | `);
     // A task that is gone from the store must not cost a call per line.
     this.#names.set(taskId, name);
     return name;
@@ -87,7 +118,7 @@ class TaskNames {
       this.#control.list('NODE'),
     ]);
     const hosts = hostnames(nodes);
-    const nameOf = (task: Task): string => `${taskName(task)}@${hosts.get(task.nodeId) ?? task.nodeId}`;
+    const nameOf = (task: Task): string => prefixOf(task, hosts.get(task.nodeId) ?? task.nodeId, this.#flags);
     for (const task of tasks) this.#names.set(task.id, nameOf(task));
   }
 }

@@ -17,6 +17,8 @@ import { withoutDigest } from '../image/names.ts';
 import { showList, withShowFlags, type ShowFlags, type View } from '../show-list.ts';
 import { completedTasks } from '../../converge/judge.ts';
 import { ago, shortId, shorten } from '../../output/units.ts';
+import { forEachArgument } from '../for-each.ts';
+import { findNode } from '../find-node.ts';
 
 /** Tables of services and of their tasks. */
 
@@ -29,6 +31,7 @@ export const serviceListing: Listing<ServiceRow> = {
   id: ({ service }, full) => shortId(service.id, full),
   labels: ({ service }) => service.spec.labels,
   raw: ({ service }) => service,
+  filters: { mode: ({ service }, mode) => hasMode(service, mode.toLowerCase()) },
   columns: [
     { title: 'ID', spare: 1, value: ({ service }, full) => shortId(service.id, full) },
     { title: 'NAME', value: ({ service }) => service.spec.name },
@@ -45,6 +48,11 @@ function modeOf({ spec: { mode, labels } }: Service): string {
   return `${mode.toLowerCase().replace('_', '-')}${schedule === undefined ? '' : ` at ${schedule}`}`;
 }
 
+/** A complete mode name matches exactly: `replicated` does not select replicated jobs. */
+function hasMode(service: Service, mode: string): boolean {
+  return modeOf(service).startsWith(mode) && !(isJob(service.spec.mode) && ['replicated', 'global'].includes(mode));
+}
+
 function replicasOf({ service, tasks }: ServiceRow): string {
   const wanted = tasks.filter(
     (task) => compareTaskStates(task.desiredState, 'RUNNING') <= 0 && !isFinal(task.status.state),
@@ -55,7 +63,7 @@ function replicasOf({ service, tasks }: ServiceRow): string {
   return isJob(mode) ? `${counts} (${completedTasks(service, tasks).length} completed)` : counts;
 }
 
-function portsOf({ ports, spec }: Service): string {
+export function portsOf({ ports, spec }: Service): string {
   const shown = ports.length > 0 ? ports : spec.ports;
   return shown
     .map((port) => {
@@ -95,9 +103,22 @@ export interface TaskRow {
   readonly nowMs: number;
 }
 
-export const taskListing: Listing<TaskRow> = {
+const taskListing: Listing<TaskRow> = {
   id: ({ task }, full) => shortId(task.id, full),
   raw: ({ task }) => task,
+  labels: ({ task }) => task.labels,
+  fields: {
+    Ports: ({ task }) =>
+      task.status.ports
+        .map((port) => `*:${port.publishedPort}->${port.targetPort}/${port.protocol.toLowerCase()}`)
+        .join(','),
+  },
+  filters: {
+    name: ({ task }, name) =>
+      `${task.serviceName}.${task.slot || task.nodeId}.${task.id}`.toLowerCase().startsWith(name.toLowerCase()),
+    node: ({ task, node }, name) => task.nodeId === name || node.toLowerCase().startsWith(name.toLowerCase()),
+    service: ({ task }, name) => [task.serviceName, task.serviceId, shortId(task.serviceId)].includes(name),
+  },
   columns: [
     { title: 'ID', value: ({ task }, full) => shortId(task.id, full) },
     { title: 'NAME', value: ({ task }) => taskName(task) },
@@ -146,7 +167,7 @@ export function hostnames(nodes: readonly Node[]): ReadonlyMap<string, string> {
 }
 
 /** Sorted by service and slot, the newest task of each slot first. */
-export async function taskRows(context: Context, tasks: readonly Task[]): Promise<TaskRow[]> {
+async function taskRows(context: Context, tasks: readonly Task[]): Promise<TaskRow[]> {
   const names = hostnames(await (await context.control()).list('NODE'));
   const order = (a: Task, b: Task): number =>
     a.serviceName.localeCompare(b.serviceName) ||
@@ -158,6 +179,40 @@ export async function taskRows(context: Context, tasks: readonly Task[]): Promis
   return tasks.toSorted(order).map((task) => ({ task, node: names.get(task.nodeId) ?? task.nodeId, nowMs }));
 }
 
+export type TaskFlags = ShowFlags & { readonly resolve: boolean };
+
+export function withTaskFlags(command: Command): Command {
+  return withShowFlags(command).option('--no-resolve', 'show service and node IDs instead of names');
+}
+
+const unresolved: Readonly<Record<string, (row: TaskRow) => string>> = {
+  NAME: ({ task }) => `${task.serviceId}.${task.slot || task.nodeId}`,
+  NODE: ({ task }) => task.nodeId,
+};
+
+export async function showTasks(
+  context: Context,
+  tasks: () => Promise<readonly Task[]>,
+  flags: TaskFlags,
+): Promise<void> {
+  const columns = flags.resolve
+    ? taskListing.columns
+    : taskListing.columns.map((column) => ({ ...column, value: unresolved[column.title] ?? column.value }));
+  const filter = await Promise.all((flags.filter ?? []).map((text) => resolveNodeFilter(context, text)));
+  const load = async (): Promise<TaskRow[]> => taskRows(context, await tasks());
+  await showList(context, { listing: { ...taskListing, columns }, load, from: 'cluster' }, { ...flags, filter });
+}
+
+/** `node=h1` selects that node and not `h10`. A value that names no single node remains a hostname prefix. */
+async function resolveNodeFilter(context: Context, filter: string): Promise<string> {
+  const reference = /^node=(.+)/.exec(filter)?.[1];
+  if (reference === undefined) return filter;
+  if (reference === 'self') return `node=${(await findNode(context, reference)).id}`;
+  const nodes = await (await context.control()).list('NODE');
+  const [node, other] = nodes.filter(({ id, description }) => [description.hostname, shortId(id)].includes(reference));
+  return node === undefined || other !== undefined ? filter : `node=${node.id}`;
+}
+
 export function listCommand(context: Context): Command {
   const view: View<ServiceRow> = { listing: serviceListing, load: () => loadServices(context), from: 'cluster' };
   const command = new Command('ls').alias('list').description('List services');
@@ -166,25 +221,25 @@ export function listCommand(context: Context): Command {
 
 export function tasksCommand(context: Context): Command {
   const command = new Command('ps').description('List the tasks of services').argument('<service...>');
-  return withShowFlags(command).action(async (references: string[], flags: ShowFlags) => {
+  return withTaskFlags(command).action(async (references: string[], flags: TaskFlags) => {
     const control = await context.control();
     const services = await Promise.all(references.map((reference) => control.get('SERVICE', reference)));
     const serviceIds = services.map(({ id }) => id);
-    const load = async (): Promise<TaskRow[]> => taskRows(context, await control.list('TASK', { serviceIds }));
-    await showList(context, { listing: taskListing, load, from: 'cluster' }, flags);
+    await showTasks(context, () => control.list('TASK', { serviceIds }), flags);
   });
 }
 
 export function removeCommand(context: Context): Command {
   return new Command('rm')
+    .alias('remove')
     .description('Remove services and their tasks')
     .argument('<service...>')
     .action(async (references: string[]) => {
       const control = await context.control();
-      for (const reference of references) {
+      await forEachArgument(context.io, references, async (reference) => {
         const { id, spec } = await control.get('SERVICE', reference);
         await control.remove('SERVICE', id);
         print(context.io, spec.name);
-      }
+      });
     });
 }

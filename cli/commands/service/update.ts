@@ -1,4 +1,4 @@
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isGlobal, type Service } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
@@ -10,8 +10,9 @@ import { defaultWait } from '../../converge/wait.ts';
 import { print } from '../../io.ts';
 import { addRegistryAuth, follow, withAuthFlag, withWaitFlags, type AuthFlags, type WaitFlags } from './create.ts';
 import { addFlags, applyFlags, take } from '../flags.ts';
-import { flagsOn } from './flags.ts';
+import { flagsOn, windowsFlags } from './flags.ts';
 import { pinImage, withPinFlag, type PinFlags } from './pin-image.ts';
+import { withUnsupported } from '../unsupported.ts';
 
 interface UpdateFlags extends WaitFlags, AuthFlags, PinFlags {
   readonly rollback?: boolean;
@@ -23,9 +24,11 @@ export function updateCommand(context: Context): Command {
     .description('Change a service; its tasks are replaced step by step')
     .argument('<service>');
   addFlags(withPinFlag(withAuthFlag(withWaitFlags(command))), flagsOn('update'));
+  withUnsupported(command, ...windowsFlags);
   return command
     .option('--rollback', 'go back to the spec before the last update')
     .action(async (reference: string, flags: UpdateFlags, self: Command) => {
+      if (flags.rollback) refuseEdits(self);
       const control = await context.control();
       const image = flags.image === undefined ? undefined : await pinImage(context, flags.image, flags);
       const service = flags.rollback
@@ -38,6 +41,13 @@ export function updateCommand(context: Context): Command {
       print(context.io, service.spec.name);
       await follow(context, [service], flags);
     });
+}
+
+/** A rollback restores the previous spec as it was, so flags that edit the spec would be lost. */
+function refuseEdits(command: Command): void {
+  const options = flagsOn('update').map(({ flags }) => new Option(flags));
+  const given = options.find((option) => command.getOptionValueSource(option.attributeName()) === 'cli');
+  if (given !== undefined) throw new AppError('invalid', `--rollback cannot be combined with ${given.long}`);
 }
 
 export function rollbackCommand(context: Context): Command {
@@ -106,7 +116,7 @@ async function editService(control: Control, reference: string, edit: (spec: Ser
 }
 
 /** Specs are stored with ids; users speak of names. */
-async function referenceNames(control: Control, { task }: ServiceSpec): Promise<ReadonlyMap<string, string>> {
+export async function referenceNames(control: Control, { task }: ServiceSpec): Promise<ReadonlyMap<string, string>> {
   const names = new Map<string, string>();
   const { secrets, configs } = task.container;
   const load = async (kind: 'NETWORK' | 'SECRET' | 'CONFIG', wanted: number): Promise<void> => {

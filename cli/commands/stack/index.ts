@@ -3,11 +3,19 @@ import { stackLabel } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
 import { print } from '../../io.ts';
 import { yamlOf, type Listing } from '../../output/list.ts';
-import { loadServices, serviceListing, taskListing, taskRows, type ServiceRow, type TaskRow } from '../service/show.ts';
+import {
+  loadServices,
+  serviceListing,
+  showTasks,
+  withTaskFlags,
+  type ServiceRow,
+  type TaskFlags,
+} from '../service/show.ts';
 import { showList, withShowFlags, type ShowFlags } from '../show-list.ts';
 import { deployCommand } from './deploy.ts';
 import { readCompose, withComposeFlags, type ComposeFlags } from './read.ts';
 import { noStack, removeCommand } from './remove.ts';
+import { withUnsupported } from '../unsupported.ts';
 
 interface StackRow {
   readonly name: string;
@@ -23,7 +31,7 @@ const stackListing: Listing<StackRow> = {
 };
 
 export function stackCommand(context: Context): Command {
-  return new Command('stack')
+  const command = new Command('stack')
     .description('Run what Compose files say on the cluster')
     .addCommand(deployCommand(context))
     .addCommand(listCommand(context))
@@ -31,6 +39,7 @@ export function stackCommand(context: Context): Command {
     .addCommand(servicesCommand(context))
     .addCommand(removeCommand(context))
     .addCommand(configCommand(context));
+  return withUnsupported(command, ['--orchestrator <name>', 'stacks always run on the Tallship cluster', 'swarm']);
 }
 
 function listCommand(context: Context): Command {
@@ -40,7 +49,7 @@ function listCommand(context: Context): Command {
     const rows = [...byStack].map(([name, members]) => ({ name, services: members.length }));
     return rows.toSorted((a, b) => a.name.localeCompare(b.name));
   };
-  const command = new Command('ls').description('List stacks');
+  const command = new Command('ls').alias('list').description('List stacks');
   return withShowFlags(command).action((flags: ShowFlags) =>
     showList(context, { listing: stackListing, load, from: 'cluster' }, flags),
   );
@@ -54,16 +63,9 @@ async function servicesOf(context: Context, stack: string): Promise<ServiceRow[]
 
 function tasksCommand(context: Context): Command {
   const command = new Command('ps').description('List the tasks of a stack').argument('<stack>');
-  return withShowFlags(command).action(async (stack: string, flags: ShowFlags) => {
-    const load = async (): Promise<TaskRow[]> => {
-      const services = await servicesOf(context, stack);
-      return taskRows(
-        context,
-        services.flatMap(({ tasks }) => tasks),
-      );
-    };
-    await showList(context, { listing: taskListing, load, from: 'cluster' }, flags);
-  });
+  return withTaskFlags(command).action((stack: string, flags: TaskFlags) =>
+    showTasks(context, async () => (await servicesOf(context, stack)).flatMap(({ tasks }) => tasks), flags),
+  );
 }
 
 function servicesCommand(context: Context): Command {

@@ -8,6 +8,7 @@ import { stackLabel } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
 import { print } from '../../io.ts';
 import { loadStack } from './changes.ts';
+import { forEachArgument } from '../for-each.ts';
 
 /** Removes objects in one transaction; those that are gone already are no error. */
 export async function removeObjects(control: Control, kind: KnownKind, ids: readonly string[]): Promise<void> {
@@ -45,13 +46,13 @@ export function noStack(name: string): AppError {
 
 export function removeCommand(context: Context): Command {
   return new Command('rm')
-    .alias('down')
+    .aliases(['down', 'remove'])
     .description('Remove stacks: services first, then their networks, secrets and configs')
     .argument('<stack...>')
     .option('-d, --detach', 'do not wait for the tasks; networks that are still in use stay')
     .action(async (stacks: string[], { detach = false }: { detach?: boolean }) => {
       const control = await context.control();
-      for (const stack of stacks) {
+      await forEachArgument(context.io, stacks, async (stack) => {
         const { services, networks, secrets, configs } = await loadStack(control, stack);
         const removing = await control.list('SERVICE', { labels: [`${stackLabel}=${stack}`] });
         if (removing.length + networks.length + secrets.length + configs.length === 0) {
@@ -59,14 +60,14 @@ export function removeCommand(context: Context): Command {
         }
         await removeObjects(control, 'SERVICE', idsOf(services));
         for (const { spec } of services) print(context.io, `removed service ${spec.name}`);
-        if (detach) continue;
+        if (detach) return;
         // Also those that an earlier, interrupted removal has begun with.
         await waitUntilGone(context, idsOf(removing));
         await removeObjects(control, 'NETWORK', idsOf(networks));
         await removeObjects(control, 'SECRET', idsOf(secrets));
         await removeObjects(control, 'CONFIG', idsOf(configs));
         for (const { spec } of networks) print(context.io, `removed network ${spec.name}`);
-      }
+      });
     });
 }
 

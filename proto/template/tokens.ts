@@ -1,4 +1,4 @@
-import { AppError } from '../../../proto/rpc/error.ts';
+import { AppError } from '../rpc/error.ts';
 
 export type Token =
   | {

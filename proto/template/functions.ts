@@ -1,5 +1,6 @@
-import { AppError } from '../../../proto/rpc/error.ts';
-import { withoutBytes } from '../bytes.ts';
+import { AppError } from '../rpc/error.ts';
+import { withoutBytes } from './bytes.ts';
+import { isRecord, keyOf } from './fields.ts';
 
 /** Functions that templates may call: Go's own and Docker's. */
 export const functions: Readonly<Record<string, (...args: readonly unknown[]) => unknown>> = {
@@ -27,8 +28,6 @@ export const functions: Readonly<Record<string, (...args: readonly unknown[]) =>
   le: (a, b) => compare(a, b) <= 0,
   gt: (a, b) => compare(a, b) > 0,
   ge: (a, b) => compare(a, b) >= 0,
-  and: (...args) => args.find((arg) => !isTrue(arg)) ?? args.at(-1),
-  or: (...args) => args.find(isTrue) ?? args.at(-1),
   not: (value) => !isTrue(value),
 };
 
@@ -49,19 +48,19 @@ export function isTrue(value: unknown): boolean {
   return Boolean(value);
 }
 
-/** A field or an item. Names match whatever their case: `.Spec.Name` finds `spec.name` and Docker's own `Spec.Name`. */
-export function lookUp(value: unknown, key: unknown): unknown {
+/** One step of `index`. As in Go, a missing key of a map of strings is the empty string. */
+function lookUp(value: unknown, name: unknown): unknown {
   if (typeof value !== 'object' || value === null) return undefined;
-  const name = String(key);
-  if (Object.hasOwn(value, name)) return Reflect.get(value, name);
-  const found = Object.keys(value).find((other) => other.toLowerCase() === name.toLowerCase());
-  return found === undefined ? undefined : Reflect.get(value, found);
+  const key = keyOf(value, String(name));
+  if (key !== undefined) return Reflect.get(value, key);
+  return isRecord(value) && Object.values(value).every((item) => typeof item === 'string') ? '' : undefined;
 }
 
 /** A value as Go prints it. */
 export function textOf(value: unknown): string {
   if (value === undefined) return '<no value>';
   if (value === null) return '<nil>';
+  if (typeof value === 'function') throw new AppError('invalid', 'template: .Label needs a key, as in .Label "team"');
   if (value instanceof Uint8Array) return Buffer.from(value).toString('base64');
   if (Array.isArray(value)) return `[${value.map(textOf).join(' ')}]`;
   if (typeof value === 'object') {

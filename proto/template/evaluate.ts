@@ -1,8 +1,16 @@
-import { AppError } from '../../../proto/rpc/error.ts';
-import { functions, isTrue, lookUp, textOf } from './functions.ts';
+import { AppError } from '../rpc/error.ts';
+import { functions, isTrue, textOf } from './functions.ts';
 import type { Expression, Part } from './parse.ts';
+import { fieldAt, MissingFieldError } from './fields.ts';
 
-interface Scope {
+export interface TemplateOptions {
+  /** Functions in addition to the built-in ones. */
+  readonly functions?: typeof functions;
+  /** A missing field is always an error, except that `if` and `with` may test for one. This makes it an error there too. */
+  readonly strict?: boolean;
+}
+
+interface Scope extends TemplateOptions {
   /** What `.` stands for. */
   readonly dot: unknown;
   /** By name; `''` is `$`, the value that the template began with. */
@@ -10,8 +18,8 @@ interface Scope {
 }
 
 /** The text of a parsed template for one value. */
-export function evaluate(parts: readonly Part[], value: unknown): string {
-  return textOfParts(parts, { dot: value, variables: new Map([['', value]]) });
+export function evaluate(parts: readonly Part[], value: unknown, options: TemplateOptions = {}): string {
+  return textOfParts(parts, { dot: value, variables: new Map([['', value]]), ...options });
 }
 
 function textOfParts(parts: readonly Part[], scope: Scope): string {
@@ -29,7 +37,7 @@ function textOfPart(part: Part, scope: Scope): string {
       return '';
     case 'if':
     case 'with': {
-      const value = valueOf(part.value, scope);
+      const value = conditionOf(part.value, scope);
       const [name] = part.names;
       if (!isTrue(value)) return textOfParts(part.otherwise, inner(scope, scope.dot));
       return textOfParts(
@@ -47,8 +55,17 @@ function textOfPart(part: Part, scope: Scope): string {
   }
 }
 
-function inner({ variables }: Scope, dot: unknown, added: Readonly<Record<string, unknown>> = {}): Scope {
-  return { dot, variables: new Map([...variables, ...Object.entries(added)]) };
+function conditionOf(expression: Expression, scope: Scope): unknown {
+  try {
+    return valueOf(expression, scope);
+  } catch (error) {
+    if (scope.strict || expression.kind !== 'field' || !(error instanceof MissingFieldError)) throw error;
+    return undefined;
+  }
+}
+
+function inner({ variables, ...rest }: Scope, dot: unknown, added: Readonly<Record<string, unknown>> = {}): Scope {
+  return { ...rest, dot, variables: new Map([...variables, ...Object.entries(added)]) };
 }
 
 /** One name takes the item, two take key and item. */
@@ -73,12 +90,31 @@ function valueOf(expression: Expression, scope: Scope): unknown {
       return scope.variables.get(expression.name);
     case 'field': {
       const start = expression.of === undefined ? scope.dot : valueOf(expression.of, scope);
-      return expression.path.reduce<unknown>(lookUp, start);
+      return fieldAt(start, expression.path);
+    }
+    case 'method': {
+      const method = valueOf(expression.method, scope);
+      if (typeof method !== 'function') throw new AppError('invalid', 'template: only functions take arguments');
+      return method(...expression.args.map((arg) => valueOf(arg, scope)));
     }
     case 'call': {
-      const called = functions[expression.name];
+      if (expression.name === 'and' || expression.name === 'or') {
+        return shortCircuit(expression.args, expression.name === 'or', scope);
+      }
+      const table = [scope.functions ?? {}, functions].find((one) => Object.hasOwn(one, expression.name));
+      const called = table?.[expression.name];
       if (called === undefined) throw new AppError('invalid', `template: no function ${expression.name}`);
       return called(...expression.args.map((arg) => valueOf(arg, scope)));
     }
   }
+}
+
+/** `and` and `or` stop at the first argument that decides, so `and .A .A.B` is safe when `.A` is not set. */
+function shortCircuit(args: readonly Expression[], stopAt: boolean, scope: Scope): unknown {
+  let value: unknown;
+  for (const arg of args) {
+    value = conditionOf(arg, scope);
+    if (isTrue(value) === stopAt) break;
+  }
+  return value;
 }

@@ -1,4 +1,4 @@
-import { AppError } from '../../../proto/rpc/error.ts';
+import { AppError } from '../rpc/error.ts';
 import { tokensOf, type Token } from './tokens.ts';
 
 /** The part of Go's text/template that people use with `--format`. */
@@ -6,6 +6,8 @@ export type Expression =
   | { readonly kind: 'value'; readonly value: string | number | boolean | null }
   /** `.A.B`, `$x.A`, `(…).A`: `of` is absent for the dot itself. */
   | { readonly kind: 'field'; readonly of: Expression | undefined; readonly path: readonly string[] }
+  /** `.Label "key"` */
+  | { readonly kind: 'method'; readonly method: Expression; readonly args: readonly Expression[] }
   | { readonly kind: 'variable'; readonly name: string }
   | { readonly kind: 'call'; readonly name: string; readonly args: readonly Expression[] };
 
@@ -159,16 +161,14 @@ function parsePipeline(tokens: Tokens): Expression {
 
 function parseCommand(tokens: Tokens, piped: readonly Expression[]): Expression {
   const first = tokens.peek();
-  if (first?.kind !== 'name') {
-    if (piped.length > 0) throw tokens.unexpected();
-    return parseOperand(tokens);
-  }
-  tokens.take();
+  const head = parseOperand(tokens);
   const args: Expression[] = [];
   for (let next = tokens.peek(); next !== undefined && next.text !== '|' && next.text !== ')'; next = tokens.peek()) {
     args.push(parseOperand(tokens));
   }
-  return { kind: 'call', name: first.text, args: [...args, ...piped] };
+  args.push(...piped);
+  if (first?.kind === 'name') return { kind: 'call', name: first.text, args };
+  return args.length === 0 ? head : { kind: 'method', method: head, args };
 }
 
 function parseOperand(tokens: Tokens): Expression {

@@ -1,0 +1,86 @@
+import { Command } from 'commander';
+import { nanosecondsPerMs } from '../../proto/base/duration.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { parseCount, parseDuration } from '../compose/values/quantity.ts';
+import type { Context } from '../context.ts';
+import { print } from '../io.ts';
+import { addFlags, applyFlags, longName, take, type Flag } from './flags.ts';
+import { withUnsupported } from './unsupported.ts';
+
+/** The sections of Docker's swarm spec that flags can set. */
+type SwarmSpec = Partial<Record<'Orchestration' | 'Dispatcher' | 'CAConfig' | 'Raft', Record<string, number>>>;
+
+export const noAutolock = 'managers cannot be locked; keep their state directory on an encrypted disk';
+const noExternalCa = 'the managers sign node certificates themselves';
+const noRotation = 'the root CA cannot be rotated; it lasts as long as the cluster';
+
+function setting(flags: string, description: string, section: keyof SwarmSpec, key: string, min = 1): Flag<SwarmSpec> {
+  const name = longName(flags);
+  const apply = (spec: SwarmSpec, text: string): void => {
+    const value = flags.endsWith('<duration>')
+      ? take(name, parseDuration(text)) * nanosecondsPerMs
+      : take(name, parseCount(text));
+    // The API reads 0 as "unchanged".
+    if (value < min) throw new AppError('invalid', `${name} must be greater than 0`);
+    spec[section] = { ...spec[section], [key]: value };
+  };
+  return { flags, description, apply };
+}
+
+const settings: readonly Flag<SwarmSpec>[] = [
+  setting(
+    '--task-history-limit <count>',
+    'finished tasks to keep per replica',
+    'Orchestration',
+    'TaskHistoryRetentionLimit',
+    0,
+  ),
+  setting('--dispatcher-heartbeat <duration>', 'interval between node heartbeats', 'Dispatcher', 'HeartbeatPeriod'),
+  setting('--cert-expiry <duration>', 'lifetime of node certificates', 'CAConfig', 'NodeCertExpiry'),
+  setting('--snapshot-interval <count>', 'Raft log entries between snapshots', 'Raft', 'SnapshotInterval'),
+  setting('--max-snapshots <count>', 'old Raft snapshots to keep', 'Raft', 'KeepOldSnapshots', 0),
+];
+
+/** The flags that `cluster init` and `cluster update` share. */
+export function withSettingFlags(command: Command): Command {
+  return withUnsupported(
+    addFlags(command, settings),
+    ['--autolock', noAutolock],
+    ['--external-ca <spec>', noExternalCa],
+  );
+}
+
+/** Applies the command's flags to a spec and returns it. */
+export function applySettings(command: Command, spec: SwarmSpec = {}): SwarmSpec {
+  applyFlags(spec, settings, command);
+  return spec;
+}
+
+export function updateCommand(context: Context): Command {
+  const command = withSettingFlags(new Command('update').description('Change cluster settings'));
+  return command.action(async () => {
+    if (Object.keys(command.opts()).length === 0) command.error('error: specify at least one setting');
+    const engine = await context.managerEngine();
+    const swarm = await engine.json<{ Version: { Index: number }; Spec: SwarmSpec }>('GET', '/swarm');
+    const body = applySettings(command, swarm.Spec);
+    await engine.json('POST', '/swarm/update', { query: { version: swarm.Version.Index }, body });
+    print(context.io, 'Cluster updated.');
+  });
+}
+
+export function caCommand(context: Context): Command {
+  return withUnsupported(
+    new Command('ca').description('Print the root CA certificate'),
+    ['--rotate', noRotation],
+    ['--ca-cert <file>', noRotation],
+    ['--ca-key <file>', noRotation],
+    ['-d, --detach', noRotation],
+    ['--cert-expiry <duration>', 'use `tsctl cluster update --cert-expiry`'],
+    ['--external-ca <spec>', noExternalCa],
+  )
+    .option('-q, --quiet', 'print only the certificate (the default)')
+    .action(async () => {
+      const clusters = await (await context.control()).list('CLUSTER');
+      for (const { rootCertificate } of clusters) print(context.io, rootCertificate.trimEnd());
+    });
+}

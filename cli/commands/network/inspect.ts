@@ -1,0 +1,62 @@
+import type { Command } from 'commander';
+import type { Context } from '../../context.ts';
+import { dockerObject, inspectObjectCommand } from '../inspect-object.ts';
+import { findNetwork, withScope, type ScopeFlags } from './scope.ts';
+
+export function inspectCommand(context: Context): Command {
+  const command: Command = inspectObjectCommand(context, {
+    description: 'Show details of networks',
+    argument: '<network...>',
+    load: async (reference) => {
+      const flags = command.opts<ScopeFlags & { verbose?: boolean }>();
+      const network = await findNetwork(context, reference, flags);
+      const id = 'id' in network ? network.id : network.Scope === 'swarm' ? network.Id : undefined;
+      return { ...network, ...(flags.verbose && id !== undefined ? { Services: await servicesOn(context, id) } : {}) };
+    },
+    docker: async (network) => {
+      if (!('id' in network)) return network;
+      // Every host has its own instance of these, with its own subnet and containers.
+      const reference = ['bridge', 'host', 'none'].includes(network.spec.name) ? network.spec.name : network.id;
+      return { ...(await dockerObject(context, `/networks/${reference}`)), Services: network.Services };
+    },
+  });
+  return withScope(command).option('-v, --verbose', 'include the services and tasks attached to a cluster network');
+}
+
+/** The `Services` section of Docker's verbose output. */
+async function servicesOn(context: Context, networkId: string): Promise<object> {
+  const control = await context.control();
+  const services = (await control.list('SERVICE')).filter(({ spec }) =>
+    spec.task.networks.some(({ network }) => network === networkId),
+  );
+  if (services.length === 0) return {};
+  const serviceIds = services.map(({ id }) => id);
+  const [endpoints, tasks, nodes] = await Promise.all([
+    control.list('ENDPOINT', { serviceIds }),
+    control.list('TASK', { serviceIds }),
+    control.list('NODE'),
+  ]);
+  const names = new Map(
+    tasks.map(({ id, serviceName, slot, nodeId }) => [id, `${serviceName}.${slot || nodeId}.${id}`]),
+  );
+  const addresses = new Map(nodes.map(({ id, status }) => [id, status.address]));
+  const attached = Map.groupBy(
+    endpoints.filter((endpoint) => endpoint.networkId === networkId && !endpoint.released),
+    ({ serviceId }) => serviceId,
+  );
+  return Object.fromEntries(
+    services.map(({ id, spec, virtualAddresses, ports }) => [
+      spec.name,
+      {
+        VIP: virtualAddresses.find((address) => address.networkId === networkId)?.ipv4 ?? '',
+        Ports: ports.map((port) => `Target: ${port.targetPort}, Publish: ${port.publishedPort}`),
+        Tasks: (attached.get(id) ?? []).map((endpoint) => ({
+          Name: names.get(endpoint.taskId),
+          EndpointID: endpoint.id,
+          EndpointIP: endpoint.ipv4,
+          Info: { 'Host IP': addresses.get(endpoint.nodeId) },
+        })),
+      },
+    ]),
+  );
+}

@@ -1,0 +1,48 @@
+import type { Command } from 'commander';
+import type { Network } from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { Context } from '../../context.ts';
+import { settingsOf } from '../../client/settings.ts';
+
+/** On a manager, network commands act on cluster networks unless `--local` or `--node` selects a host. */
+export interface ScopeFlags {
+  readonly local?: boolean;
+}
+
+export function isCluster(context: Context, { local = false }: ScopeFlags): boolean {
+  return !local && context.node === undefined && context.hasManager;
+}
+
+export function withScope(command: Command): Command {
+  return command.option('--local', 'networks of one host, not of the cluster');
+}
+
+export interface HostNetwork {
+  readonly Id: string;
+  readonly Name: string;
+  readonly Driver: string;
+  readonly Scope: string;
+  readonly Created?: string;
+  readonly Internal?: boolean;
+  readonly Labels?: Readonly<Record<string, string>> | null;
+  readonly IPAM?: { readonly Config?: readonly { readonly Subnet?: string }[] | null };
+}
+
+/** The cluster network with this name or ID, or else the host's own. Throws `notFound`. */
+export async function findNetwork(
+  context: Context,
+  reference: string,
+  flags: ScopeFlags,
+): Promise<Network | HostNetwork> {
+  const onHost = async (): Promise<HostNetwork> =>
+    (await context.engine()).json('GET', `/networks/${encodeURIComponent(reference)}`);
+  if (!isCluster(context, flags)) return onHost();
+  try {
+    return await (await context.control()).get('NETWORK', reference);
+  } catch (error) {
+    // With a remote manager, this host's networks have nothing to do with the cluster.
+    if (!(error instanceof AppError) || error.code !== 'notFound' || settingsOf(context.io).manager !== undefined)
+      throw error;
+    return onHost().catch(() => Promise.reject(error));
+  }
+}

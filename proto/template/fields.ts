@@ -1,0 +1,41 @@
+import { AppError } from '../rpc/error.ts';
+
+/** A template names a field that the object does not have. */
+export class MissingFieldError extends AppError {
+  constructor(message: string) {
+    super('invalid', `template: ${message}`);
+  }
+}
+
+/** Maps whose keys users choose. As in Go, a missing key is not an error. */
+export const userMaps = /(labels|options|opts|sysctls|annotations|attributes)$/i;
+/** Marks an object in which any key may be looked up. */
+export const anyKey = Symbol('any key');
+
+export function isRecord(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array);
+}
+
+/** Field names are case-insensitive: `.Spec.Name` also finds `spec.name`, and `.ID` finds `Id`. */
+export function keyOf(value: object, name: string): string | undefined {
+  if (Object.hasOwn(value, name)) return name;
+  return Object.getOwnPropertyNames(value).find((key) => key.toLowerCase() === name.toLowerCase());
+}
+
+/** Follows `.A.B.C` from a value. Throws `MissingFieldError`. */
+export function fieldAt(start: unknown, path: readonly string[]): unknown {
+  return path.reduce((value, name, index) => {
+    if (value === undefined) return undefined;
+    const field = `.${path.slice(0, index + 1).join('.')}`;
+    if (value === null) {
+      if (userMaps.test(path[index - 1] ?? '')) return undefined;
+      throw new MissingFieldError(`cannot read ${field}: ${path[index - 1] ?? 'the value'} is not set`);
+    }
+    if (typeof value !== 'object') throw new MissingFieldError(`unknown field ${field}`);
+    const key = keyOf(value, name);
+    if (key !== undefined) return Reflect.get(value, key);
+    if (anyKey in value) return undefined;
+    const available = isRecord(value) ? Object.keys(value).join(', ') : '';
+    throw new MissingFieldError(`unknown field ${field}${available === '' ? '' : ` (available: ${available})`}`);
+  }, start);
+}
