@@ -9,7 +9,7 @@ import { print, type Io } from './io.ts';
 export async function printVersion(io: Io, socket: string): Promise<number> {
   print(io, `tsctl ${version}`);
   const agent = await askAgent(socket);
-  print(io, agent === undefined ? `tsagent does not answer on ${socket}` : `tsagent ${agent}`);
+  print(io, agent === undefined ? `cannot connect to tsagent at ${socket}` : `tsagent ${agent}`);
   return agent === undefined ? 4 : 0;
 }
 

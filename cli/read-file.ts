@@ -3,9 +3,9 @@ import { AppError } from '../proto/rpc/error.ts';
 import { bad, good, type Parsed } from './compose/values/parsed.ts';
 
 const reasons: Readonly<Record<string, string>> = {
-  ENOENT: 'there is no such file',
-  EISDIR: 'it is a folder',
-  EACCES: 'you may not read it',
+  ENOENT: 'no such file',
+  EISDIR: 'it is a directory',
+  EACCES: 'permission denied',
 };
 
 /** A file's content, or in words why it cannot be read. */

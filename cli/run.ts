@@ -61,17 +61,17 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
 /** The program with the code of the one verb that is asked for; the others stand in its help by name only. */
 async function programFor(args: readonly string[], context: Context): Promise<Command> {
   const program = new Command('tsctl')
-    .description('Runs containers on many hosts as if they were one')
+    .description('Run containers across a cluster of Linux hosts')
     .version(version)
-    .option('--node <node>', 'the host to do it on; this one when absent')
+    .option('--node <node>', 'target node (default: the local node)')
     .enablePositionalOptions()
-    .commandsGroup('Others:')
+    .commandsGroup('Other commands:')
     .helpCommand(true)
     .showSuggestionAfterError();
   const wanted = verbOf(args);
   const here = namesAtDocker[wanted ?? ''];
   if (here !== undefined)
-    throw new AppError('invalid', `${wanted} is called ${here} here: see \`tsctl ${here} --help\``);
+    throw new AppError('invalid', `unknown command '${wanted}'; see \`tsctl ${here} --help\` for the equivalent`);
   for (const [name, verb] of Object.entries(verbs)) {
     const command =
       verb === findVerb(wanted ?? '') ? await commandOf(verb, context) : new Command(name).description(verb.summary);
@@ -96,7 +96,7 @@ function prepare(command: Command, io: Io): void {
     writeErr: (text) => io.stderr.write(text),
     outputError: (text, write) => {
       const usage = command.createHelp().commandUsage(command);
-      write(`${text.replace(/^error: /, 'tsctl: ')}usage: ${usage}; --help says more\n`);
+      write(`${text.replace(/^error: /, 'tsctl: ')}usage: ${usage}; see --help\n`);
     },
   });
   for (const child of command.commands) prepare(child, io);

@@ -70,11 +70,11 @@ export class Control {
 }
 
 const lostMajority =
-  'Most managers do not answer. If this host has another address now, run `tsctl cluster move`; if they are lost for good, `tsctl cluster recover` on one that is left.';
+  "The managers have no quorum. If this host's address changed, run `tsctl cluster move`. If a majority of managers is permanently lost, run `tsctl cluster recover` on a remaining one.";
 
 export function objectOfKind<K extends KnownKind>(kind: K, stored: StoredObject): ObjectOfKind[K] {
   const object = stored[fieldOfKind[kind]];
-  if (object === undefined) throw new AppError('internal', `the manager answered without a ${fieldOfKind[kind]}`);
+  if (object === undefined) throw new AppError('internal', `the manager's response contains no ${fieldOfKind[kind]}`);
   return object as ObjectOfKind[K];
 }
 
@@ -85,7 +85,7 @@ function connectTo(settings: Settings): Client<'Control'> {
   if (!hasManager(settings)) {
     throw new AppError(
       'failedPrecondition',
-      `this host is no manager (no ${settings.managerSocket}): run this on a manager, or make a cluster with \`tsctl cluster init\``,
+      `this host is not a manager (${settings.managerSocket} does not exist): run this command on a manager, or create a cluster with \`tsctl cluster init\``,
     );
   }
   requireAccess(settings.managerSocket);

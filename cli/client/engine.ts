@@ -104,7 +104,7 @@ export class Engine {
     if (this.#signal.aborted) return new AppError('cancelled', 'interrupted', error);
     return new AppError(
       'unavailable',
-      `the agent of ${this.#dialer.name} does not answer (${error.message}); is tsagent running there?`,
+      `cannot connect to the agent on ${this.#dialer.name} (${error.message}); is tsagent running there?`,
       error,
     );
   }
@@ -124,7 +124,7 @@ interface Answer {
 /** The API of this host. */
 export function localDialer(io: Io): Dialer {
   const { agentSocket } = settingsOf(io);
-  requireAccess(agentSocket, ', or as a member of the socketGroup that /etc/tallship/agent.yaml names');
+  requireAccess(agentSocket, ' or as a member of the socketGroup set in /etc/tallship/agent.yaml');
   return { name: 'this host', dial: () => connectSocket(agentSocket) };
 }
 
@@ -152,7 +152,7 @@ async function errorOf(response: IncomingMessage): Promise<AppError> {
   const text = await textOf(response);
   return new AppError(
     codeOfStatus(response.statusCode ?? 500),
-    messageOf(text) ?? `the agent answered ${response.statusCode}`,
+    messageOf(text) ?? `the agent returned HTTP ${response.statusCode}`,
   );
 }
 

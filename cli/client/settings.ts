@@ -43,6 +43,6 @@ export function requireAccess(socket: string, wayOut = ''): void {
     accessSync(socket, constants.W_OK);
   } catch (error) {
     if (!(error instanceof Error && 'code' in error && error.code === 'EACCES')) return;
-    throw new AppError('forbidden', `you may not use ${socket}: run this as root${wayOut}`, error);
+    throw new AppError('forbidden', `permission denied on ${socket}: run this command as root${wayOut}`, error);
   }
 }

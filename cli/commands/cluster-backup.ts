@@ -6,8 +6,8 @@ import { note, print } from '../io.ts';
 
 export function snapshotCommand(context: Context): Command {
   return new Command('snapshot')
-    .description('Save the whole state of the cluster, with its keys and secrets, to a file')
-    .argument('<file>', 'where to write it')
+    .description('Back up the cluster state, including keys and secrets, to a file')
+    .argument('<file>', 'output file')
     .action(async (file: string) => {
       const { api, signal } = await context.control();
       const partial = `${file}.partial`;
@@ -29,35 +29,32 @@ export function snapshotCommand(context: Context): Command {
         await output.close();
       }
       print(context.io, `${file}: ${bytes} bytes`);
-      note(context.io, 'Keep it as safe as a key: it opens the cluster.');
+      note(context.io, "Store this file securely: it contains the cluster's CA key and all secrets.");
     });
 }
 
 export function recoverCommand(context: Context): Command {
   return new Command('recover')
-    .description('Go on with this host as the only manager, after most of the managers were lost for good')
-    .option('-f, --force', 'also while the others answer, which makes a second cluster')
+    .description('Recover from a permanent loss of quorum with this node as the only manager')
+    .option('-f, --force', 'recover even if other managers respond, which splits the cluster in two')
     .action(async ({ force = false }: { force?: boolean }) => {
       const body = { ForceNewCluster: true, Force: force };
       const id = await (await context.engine()).json('POST', '/swarm/init', { body });
       print(context.io, String(id));
-      note(context.io, 'Former managers that come back are workers now: tsctl node promote');
+      note(context.io, 'Former managers rejoin as workers. Promote them with `tsctl node promote`.');
     });
 }
 
 export function restoreCommand(context: Context): Command {
   return new Command('restore')
-    .description('Begin a cluster with the state of a snapshot; this host becomes its first manager')
+    .description('Restore a cluster from a snapshot with this host as its first manager')
     .argument('<file>', 'written by `tsctl cluster snapshot`')
-    .option('--advertise-addr <address>', 'address by which other nodes reach this one')
+    .option('--advertise-addr <address>', 'address to advertise to other nodes')
     .action(async (file: string, { advertiseAddr = '' }: { advertiseAddr?: string }) => {
       const body = { SnapshotFile: resolve(file), AdvertiseAddr: advertiseAddr };
       const id = await (await context.engine()).json('POST', '/swarm/init', { body });
       print(context.io, String(id));
-      note(
-        context.io,
-        'Nodes of that cluster come back by themselves when they reach this manager at an address they know.',
-      );
-      note(context.io, 'Others leave and join again: tsctl cluster token');
+      note(context.io, 'Existing nodes reconnect automatically if this manager has an address they know.');
+      note(context.io, 'Other nodes must leave and rejoin; see `tsctl cluster token`.');
     });
 }

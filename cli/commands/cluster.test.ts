@@ -94,7 +94,7 @@ describe('tsctl cluster', () => {
   });
 
   it('tells the host its new address', async () => {
-    assert.equal((await tsctl('cluster move eth0')).out, 'This host is at 10.0.0.9 now.\n');
+    assert.equal((await tsctl('cluster move eth0')).out, "This host's address is now 10.0.0.9.\n");
     assert.deepEqual(bodyOf('POST /tallship/address'), { AdvertiseAddr: 'eth0', DataPathAddr: '' });
   });
 

@@ -31,7 +31,7 @@ interface InitFlags extends AddressFlags {
 export function clusterCommand(context: Context): Command {
   return new Command('cluster')
     .alias('swarm')
-    .description('Make, join and leave a cluster')
+    .description('Create, join and manage a cluster')
     .addCommand(initCommand(context))
     .addCommand(joinCommand(context))
     .addCommand(moveCommand(context))
@@ -49,11 +49,11 @@ export function clusterCommand(context: Context): Command {
 
 function withAddressFlags(command: Command): Command {
   return command
-    .option('--advertise-addr <address>', 'address by which other nodes reach this one')
+    .option('--advertise-addr <address>', 'address to advertise to other nodes')
     .option('--listen-addr <address>', `address on which the manager listens (default: 0.0.0.0:${managerPort})`)
-    .option('--data-path-addr <address>', 'address of this end of the tunnels between hosts')
+    .option('--data-path-addr <address>', 'address for overlay network traffic')
     .addOption(
-      new Option('--availability <how>', 'whether this node takes tasks')
+      new Option('--availability <state>', 'whether this node accepts tasks')
         .choices(['active', 'pause', 'drain'])
         .default('active'),
     );
@@ -70,14 +70,14 @@ function addressesOf(flags: AddressFlags): Record<string, string | undefined> {
 
 function initCommand(context: Context): Command {
   return withSettingFlags(withAddressFlags(new Command('init')))
-    .description('Make a new cluster; this host becomes its first manager')
-    .addOption(repeated('--default-addr-pool <cidr>', 'pool from which overlay networks take their subnets'))
-    .option('--default-addr-pool-mask-length <bits>', 'size of those subnets', '24')
+    .description('Create a cluster with this host as its first manager')
+    .addOption(repeated('--default-addr-pool <cidr>', 'address pool for overlay network subnets'))
+    .option('--default-addr-pool-mask-length <bits>', 'prefix length of subnets allocated from the pool', '24')
     .option('--data-path-port <port>', 'UDP port for overlay (VXLAN) traffic (default: 4789)')
     .addOption(
       new Option(
         '--force-new-cluster',
-        'keep state and settings of a cluster that lost its majority, with this node as the only manager; takes addresses only',
+        'recover from lost quorum with this node as the only manager; combines only with address flags',
       ).conflicts(['availability', 'defaultAddrPool', 'defaultAddrPoolMaskLength', 'dataPathPort']),
     )
     .action(async (flags: InitFlags, self: Command) => {
@@ -105,17 +105,19 @@ function initCommand(context: Context): Command {
       print(context.io, String(id));
       note(context.io, `\nThis host (${hostname()}) is now a manager.`);
       // The cluster is made, whatever becomes of this question.
-      const line = await joinLine(context, 'worker').catch(() => 'tsctl cluster token    # on this host: it says how');
-      note(context.io, `On each host that shall join as a worker, run:\n\n    ${line}\n`);
-      note(context.io, 'To add a manager, run `tsctl cluster token manager` and follow it.');
+      const line = await joinLine(context, 'worker').catch(
+        () => 'tsctl cluster token    # run on this host to print the join command',
+      );
+      note(context.io, `To add a worker, run this command on it:\n\n    ${line}\n`);
+      note(context.io, 'To add a manager, use the command that `tsctl cluster token manager` prints.');
     });
 }
 
 function joinCommand(context: Context): Command {
   return withAddressFlags(new Command('join'))
     .description('Join this host to a cluster')
-    .argument('<manager...>', 'addresses of managers, as 10.0.0.1:2377')
-    .requiredOption('--token <token>', 'says which cluster, and in which role: see `tsctl cluster token`')
+    .argument('<manager...>', 'manager addresses, such as 10.0.0.1:2377')
+    .requiredOption('--token <token>', 'worker or manager join token from `tsctl cluster token`')
     .action(async (managers: string[], flags: AddressFlags & { token: string }) => {
       const engine = await context.engine();
       const addresses = managers.map((address) => (/:\d+$/.test(address) ? address : `${address}:${managerPort}`));
@@ -128,22 +130,22 @@ function joinCommand(context: Context): Command {
 
 function moveCommand(context: Context): Command {
   return new Command('move')
-    .description('Tell the cluster that this host has another address now; its containers run on')
-    .argument('<address>', 'address by which other nodes reach this one, or the device that has it')
-    .option('--data-path-addr <address>', 'address for the traffic between containers, if it is another')
+    .description("Change this node's address without stopping its containers")
+    .argument('<address>', 'new address to advertise, or the interface that has it')
+    .option('--data-path-addr <address>', 'address for overlay network traffic (default: the advertised address)')
     .action(async (address: string, { dataPathAddr = '' }: { dataPathAddr?: string }) => {
       const body = { AdvertiseAddr: address, DataPathAddr: dataPathAddr };
       const engine = await context.engine();
       // A device may have had several to choose from.
       const chosen = await engine.json<{ AdvertiseAddr: string }>('POST', '/tallship/address', { body });
-      print(context.io, `This host is at ${chosen.AdvertiseAddr} now.`);
+      print(context.io, `This host's address is now ${chosen.AdvertiseAddr}.`);
     });
 }
 
 function leaveCommand(context: Context): Command {
   return new Command('leave')
-    .description('Take this host out of its cluster; its tasks move elsewhere')
-    .option('-f, --force', 'also a manager, though the others may lose their majority')
+    .description("Leave the cluster; this node's tasks are rescheduled")
+    .option('-f, --force', 'leave even as a manager, at the risk of losing quorum')
     .action(async ({ force = false }: { force?: boolean }) => {
       await (await context.engine()).json('POST', '/swarm/leave', { query: { force } });
       print(context.io, 'This host has left the cluster.');
@@ -155,10 +157,10 @@ type Role = 'worker' | 'manager';
 function tokenCommand(context: Context): Command {
   return new Command('token')
     .alias('join-token')
-    .description('Show the command by which a host joins')
+    .description('Print the command that joins a host to the cluster')
     .addArgument(new Argument('[role]').choices(['worker', 'manager']).default('worker'))
-    .option('--rotate', 'make a new token; the old one stops working')
-    .option('-q, --quiet', 'print the token alone')
+    .option('--rotate', 'generate a new token and invalidate the old one')
+    .option('-q, --quiet', 'print only the token')
     .action(async (role: Role, { rotate = false, quiet = false }: { rotate?: boolean; quiet?: boolean }) => {
       const control = await context.control();
       if (rotate) await control.api.rotateToken({ role: role === 'worker' ? 'WORKER' : 'MANAGER' });

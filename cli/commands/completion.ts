@@ -25,17 +25,12 @@ if [ "$funcstack[1]" = _tsctl ]; then _tsctl "$@"; else compdef _tsctl tsctl; fi
 
 export function completionCommand(context: Context): Command {
   return new Command('completion')
-    .description(
-      'Print the completion script of a shell (deploy/install puts it in place): source <(tsctl completion bash)',
-    )
+    .description('Print a shell completion script')
     .argument('<shell>', Object.keys(scripts).join(', '))
     .action((shell: string) => {
       const script = scripts[shell];
       if (script === undefined)
-        throw new AppError(
-          'invalid',
-          `no completion for ${shell}; there is one for ${Object.keys(scripts).join(', ')}`,
-        );
+        throw new AppError('invalid', `unsupported shell ${shell}; use one of ${Object.keys(scripts).join(', ')}`);
       print(context.io, script);
     });
 }

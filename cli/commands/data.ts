@@ -58,7 +58,9 @@ function prettyData(kind: Kind, { id, spec, createdAtMs, updatedAtMs }: Secret |
 function dataCommand(context: Context, kind: Kind): Command {
   const word = words[kind];
   const description =
-    kind === 'SECRET' ? 'Manage passwords and keys that services read as files' : 'Manage files that services read';
+    kind === 'SECRET'
+      ? 'Manage secrets: passwords and keys mounted into containers'
+      : 'Manage configs: non-sensitive files mounted into containers';
   const inspect = inspectObjectCommand(context, {
     description: `Show details of ${word}s${kind === 'SECRET' ? ', without their content' : ''}`,
     argument: `<${word}...>`,
@@ -84,7 +86,7 @@ export function configCommand(context: Context): Command {
 
 async function readData({ cwd, stdin }: Io, file: string): Promise<Buffer> {
   if (file !== '-') return readNamed(resolve(cwd, file));
-  if (isTerminal(stdin)) throw new AppError('invalid', 'name the file, or send the content through a pipe');
+  if (isTerminal(stdin)) throw new AppError('invalid', 'specify a file, or pipe the content to standard input');
   const chunks: Buffer[] = [];
   for await (const chunk of Readable.from(stdin)) chunks.push(Buffer.from(chunk as Buffer));
   return Buffer.concat(chunks);
@@ -94,10 +96,10 @@ function createCommand(context: Context, kind: Kind): Command {
   const command = new Command('create');
   if (kind === 'SECRET') withUnsupported(command, ['-d, --driver <driver>', 'secret plugins cannot be loaded']);
   return command
-    .description(`Store a ${words[kind]}`)
+    .description(`Create a ${words[kind]} from a file or standard input`)
     .argument('<name>')
-    .argument('[file]', '- reads standard input', '-')
-    .addOption(repeated('-l, --label <key=value>', 'label'))
+    .argument('[file]', 'file to read, or - for standard input', '-')
+    .addOption(repeated('-l, --label <key=value>', 'add a label'))
     .action(async (name: string, file: string, { label = [] }: { label?: string[] }) => {
       const data = await readData(context.io, file);
       const labels = pairsOf(label);

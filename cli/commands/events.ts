@@ -18,12 +18,12 @@ interface EventsFlags extends FilterFlags {
 
 export function eventsCommand(context: Context): Command {
   const command = new Command('events')
-    .description('Show what happens: in the cluster, or with --local or --node on one host')
-    .option('--local', 'containers, images, volumes and networks of this host')
-    .option('--since <time>', 'begin in the past, as 10m (one host)')
-    .option('--until <time>', 'end then (one host)')
-    .option('-o, --output <form>', 'json: one object per line')
-    .option('--format <template>', 'a Go template, or json');
+    .description("Stream cluster events, or one host's with --local or --node")
+    .option('--local', "show this host's container, image, volume and network events")
+    .option('--since <time>', 'show host events since a timestamp or a relative time such as 10m')
+    .option('--until <time>', 'show host events until this time')
+    .option('-o, --output <format>', "'json' prints one object per line")
+    .option('--format <template>', "format each event with a Go template, or as 'json'");
   return withFilters(command).action((flags: EventsFlags) => {
     const isHost = flags.local || context.node !== undefined || flags.since !== undefined || flags.until !== undefined;
     return isHost || flags.filter?.some((filter) => hostFilter.test(filter)) || !context.hasManager
@@ -112,7 +112,7 @@ function describe(object: ObjectOfKind[KnownKind]): string {
   if ('desiredState' in object) {
     const { status } = object;
     const why = status.error === '' ? status.message : status.error;
-    return `${taskName(object)} ${status.state.toLowerCase()} (wanted: ${object.desiredState.toLowerCase()})${why === '' ? '' : `: ${why}`}`;
+    return `${taskName(object)} ${status.state.toLowerCase()} (desired: ${object.desiredState.toLowerCase()})${why === '' ? '' : `: ${why}`}`;
   }
   if ('description' in object) return `${object.description.hostname} ${object.status.state.toLowerCase()}`;
   if ('mac' in object)

@@ -10,7 +10,7 @@ export interface FilterFlags {
 export function withFilters(command: Command): Command {
   const hasForce = command.options.some(({ short }) => short === '-f');
   const flags = hasForce ? '--filter <key=value>' : '-f, --filter <key=value>';
-  return command.addOption(repeated(flags, 'only those that match; may be given several times'));
+  return command.addOption(repeated(flags, 'filter the results (repeatable)'));
 }
 
 /** The API's form: `{"label":["a=b","c"]}`. */
@@ -19,7 +19,7 @@ export function filtersOf({ filter = [] }: FilterFlags): { filters?: string } {
   const values: Record<string, string[]> = {};
   for (const text of filter) {
     const equals = text.indexOf('=');
-    if (equals < 1) throw new AppError('invalid', `--filter ${text}: write it as key=value`);
+    if (equals < 1) throw new AppError('invalid', `--filter ${text}: expected key=value`);
     const key = text.slice(0, equals);
     values[key] = [...(values[key] ?? []), text.slice(equals + 1)];
   }

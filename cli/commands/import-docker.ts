@@ -54,11 +54,11 @@ const always = new Set([
 
 /** Settings that have another place here; for all others there is none. */
 const elsewhere: Readonly<Record<string, string>> = {
-  'data-root': 'set stateDirectory to a folder of its own: the two cannot share one',
-  'exec-root': 'set runDirectory to a folder of its own: the two cannot share one',
-  'cgroup-parent': 'give each container its parent',
-  'seccomp-profile': 'give each container its profile',
-  'no-new-privileges': 'give each container this option',
+  'data-root': 'set stateDirectory to a separate directory; it cannot be shared with Docker',
+  'exec-root': 'set runDirectory to a separate directory; it cannot be shared with Docker',
+  'cgroup-parent': 'set --cgroup-parent per container',
+  'seccomp-profile': 'set --security-opt per container',
+  'no-new-privileges': 'set --security-opt per container',
 };
 
 /** `agent.yaml` as an object, and a sentence for each setting that is not in it. */
@@ -88,11 +88,11 @@ export function convertDaemon(settings: Daemon): { readonly agent: object; reado
   return {
     agent: Object.fromEntries(Object.entries(agent).filter(([, value]) => value !== undefined)),
     left: [
-      ...unknown.map((name) => `${name}: ${elsewhere[name] ?? 'there is no such setting'}`),
-      ...ranges.map((range) => `insecure-registries: ${range}: name each registry`),
+      ...unknown.map((name) => `${name}: ${elsewhere[name] ?? 'no equivalent setting'}`),
+      ...ranges.map((range) => `insecure-registries: ${range}: list each registry by name`),
       ...hosts
         .filter((host) => !own.includes(host))
-        .map((host) => `hosts: ${host}: add unix:///run/docker.sock when Docker has gone from this host`),
+        .map((host) => `hosts: ${host}: add unix:///run/docker.sock after removing Docker from this host`),
     ],
   };
 }
@@ -119,7 +119,7 @@ function proxiesOf(proxies: Readonly<Record<string, string>>): object | undefine
 
 function containersOf({ init, 'default-shm-size': size, 'default-ulimits': limits }: Daemon): object | undefined {
   const shmSizeBytes = size === undefined ? undefined : parseSize(String(size));
-  if (size !== undefined && !shmSizeBytes) throw new AppError('invalid', `default-shm-size: "${size}" is no size`);
+  if (size !== undefined && !shmSizeBytes) throw new AppError('invalid', `default-shm-size: invalid size "${size}"`);
   const ulimits = Object.entries(limits ?? {}).map(([name, { Soft: soft, Hard: hard }]) => [name, { soft, hard }]);
   const all = {
     ...(init === undefined ? {} : { init }),
@@ -150,8 +150,8 @@ function registriesOf(settings: Daemon): object {
 
 export function importDockerCommand({ io }: Context): Command {
   return new Command('import-docker')
-    .description("Print the settings of Docker's daemon.json as an agent.yaml")
-    .argument('<file>', 'e.g. /etc/docker/daemon.json')
+    .description("Convert Docker's daemon.json to agent.yaml and print it")
+    .argument('<file>', 'usually /etc/docker/daemon.json')
     .action((file: string) => {
       const { agent, left } = convertDaemon(readDaemon(resolve(io.cwd, file)));
       io.stdout.write(stringify(agent));

@@ -22,10 +22,10 @@ type Type = keyof typeof paths;
 /** `tsctl inspect`: whatever a host has by that name; the first kind in the order above that knows it. */
 export function inspectAnyCommand(context: Context): Command {
   const command = new Command('inspect')
-    .description('Show containers, images, networks or volumes whole')
+    .description("Show details of any object in Docker's JSON format")
     .argument('<name...>')
-    .addOption(new Option('--type <type>', 'look only for this').choices(Object.keys(paths)))
-    .option('-s, --size', 'with the sizes of containers');
+    .addOption(new Option('--type <type>', 'search only objects of this type').choices(Object.keys(paths)))
+    .option('-s, --size', 'include container sizes');
   return withInspectFlags(command).action(
     async (names: string[], flags: InspectFlags & { type?: Type; size?: boolean }) => {
       const known = context.hasManager && context.node === undefined ? (Object.keys(paths) as Type[]) : hostTypes;

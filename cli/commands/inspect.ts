@@ -31,7 +31,7 @@ export function inspectCommand(context: Context, { name, description, argument, 
 export function withInspectFlags(command: Command, outputs: readonly string[] = ['json', 'yaml']): Command {
   return command
     .addOption(new Option('-o, --output <format>', 'output format').choices(outputs).default('json'))
-    .option('-f, --format <template>', "a Go template, as '{{.Spec.Name}}'");
+    .option('-f, --format <template>', "format the output with a Go template, or as one-line 'json'");
 }
 
 export async function printWhole(context: Context, things: readonly unknown[], flags: InspectFlags): Promise<void> {

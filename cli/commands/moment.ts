@@ -7,5 +7,7 @@ export function parseMoment(text: string, nowMs: number): Parsed<number> {
   const span = parseDuration(text);
   if (span.ok) return good(nowMs - span.value);
   const at = Date.parse(/([zZ]|[+-]\d\d:?\d\d)$/.test(text) || !text.includes('T') ? text : `${text}Z`);
-  return Number.isNaN(at) ? bad(`'${text}' is no time: write it as 10m or 2026-01-02T10:00:00Z`) : good(at);
+  return Number.isNaN(at)
+    ? bad(`invalid time '${text}': use a duration such as 10m or a timestamp such as 2026-01-02T10:00:00Z`)
+    : good(at);
 }

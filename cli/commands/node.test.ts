@@ -117,7 +117,7 @@ describe('tsctl on other nodes', () => {
       /shop_front {2}overlay {2}VNI 4097 {2}10\.0\.1\.0\/24 {2}1 container\n {2}shop_web 10\.0\.1\.2 → shop_web\.1\n/,
     );
     assert.match(out, /✗ host1: network shop_front: 10\.0\.1\.4 should be known at 02:01/);
-    assert.match(out, /✗ host2: no manager hears from it/);
+    assert.match(out, /✗ host2: the node is down/);
     assert.match(
       (await tsctl('network topology -o dot')).out,
       /"host1\/shop_web\.1\.a+" -- "front" \[label="10\.0\.1\.3"\];/,
@@ -128,7 +128,7 @@ describe('tsctl on other nodes', () => {
     assert.match((await tsctl('node ls')).out, /n1 {2,}host1 {2,}Ready {2,}Active {2,}10\.1\.0\.11/);
     assert.equal((await tsctl('node update --availability drain --label-add zone=a host1')).code, 0);
     assert.deepEqual(manager.all('NODE')[0]?.spec, { role: 'WORKER', availability: 'DRAIN', labels: { zone: 'a' } });
-    assert.equal((await tsctl('node promote host1')).out, 'host1 is to be a manager\n');
+    assert.equal((await tsctl('node promote host1')).out, 'host1 will become a manager\n');
     // There is nothing to force.
     assert.equal((await tsctl('node promote --force host1')).code, 2);
   });
@@ -137,8 +137,8 @@ describe('tsctl on other nodes', () => {
     manager.put('NODE', { id: 'n0', description: { hostname: 'host1' }, status: { state: 'DOWN' } });
     const { out } = await tsctl('network topology');
     manager.objects.delete('n0');
-    assert.match(out, /host2: no manager hears from it/);
-    assert.doesNotMatch(out, /host1: no manager hears from it/);
+    assert.match(out, /host2: the node is down/);
+    assert.doesNotMatch(out, /host1: the node is down/);
   });
 
   it('shows the ids of nodes that were removed as short as others', async () => {

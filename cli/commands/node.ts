@@ -92,7 +92,7 @@ export function nodeCommand(context: Context): Command {
     pretty: prettyNode,
   });
   return new Command('node')
-    .description('Manage the hosts of the cluster')
+    .description('Manage cluster nodes')
     .addCommand(listCommand(context))
     .addCommand(inspect)
     .addCommand(updateCommand(context))
@@ -107,7 +107,7 @@ function listCommand(context: Context): Command {
     const nodes = await (await context.control()).list('NODE');
     return nodes.toSorted((a, b) => a.description.hostname.localeCompare(b.description.hostname));
   };
-  const command = new Command('ls').alias('list').description('List the nodes');
+  const command = new Command('ls').alias('list').description('List nodes');
   return withShowFlags(command).action(async (flags: ShowFlags) => {
     // A remote client has no local node.
     const self = /self|json/i.test(flags.format ?? '') ? await localNodeId(context).catch(() => undefined) : undefined;
@@ -126,12 +126,18 @@ interface UpdateFlags {
 
 function updateCommand(context: Context): Command {
   return new Command('update')
-    .description('Change labels, availability or role of a node')
+    .description("Change a node's labels, availability or role")
     .argument('<node>')
-    .addOption(new Option('--availability <how>', 'whether it takes tasks').choices(['active', 'pause', 'drain']))
-    .addOption(new Option('--role <role>').choices(['worker', 'manager']))
-    .addOption(repeated('--label-add <key=value>', 'label for placing services'))
-    .addOption(repeated('--label-rm <key>', 'take a label away'))
+    .addOption(
+      new Option('--availability <state>', 'pause stops new tasks; drain also moves running ones away').choices([
+        'active',
+        'pause',
+        'drain',
+      ]),
+    )
+    .addOption(new Option('--role <role>', 'node role').choices(['worker', 'manager']))
+    .addOption(repeated('--label-add <key=value>', 'add or change a node label'))
+    .addOption(repeated('--label-rm <key>', 'remove a node label'))
     .action(async (reference: string, flags: UpdateFlags) => {
       print(context.io, await editNode(context, reference, (spec) => edited(spec, flags)));
     });
@@ -174,15 +180,13 @@ async function editNode(
 function roleCommand(context: Context, name: string, role: 'MANAGER' | 'WORKER'): Command {
   const command = new Command(name).argument('<node...>');
   // Only fewer managers can cost the majority.
-  if (role === 'MANAGER') command.description('Make nodes managers');
+  if (role === 'MANAGER') command.description('Promote nodes to managers');
   else
-    command
-      .description('Make managers plain workers')
-      .option('-f, --force', 'also when the managers may lose their majority');
+    command.description('Demote managers to workers').option('-f, --force', 'demote even at the risk of losing quorum');
   return command.action(async (references: string[], { force = false }: { force?: boolean }) => {
     for (const reference of references) {
       const hostname = await editNode(context, reference, (spec) => ({ ...spec, role }), force);
-      print(context.io, `${hostname} is to be a ${role.toLowerCase()}`);
+      print(context.io, `${hostname} will become a ${role.toLowerCase()}`);
     }
   });
 }
@@ -192,7 +196,7 @@ function removeCommand(context: Context): Command {
     .alias('remove')
     .description('Remove nodes that have left or are down')
     .argument('<node...>')
-    .option('-f, --force', 'also a worker that is up, or a manager that is lost for good')
+    .option('-f, --force', 'remove a running worker or a permanently lost manager')
     .action(async (references: string[], { force = false }: { force?: boolean }) => {
       const control = await context.control();
       await forEachArgument(context.io, references, async (reference) => {
@@ -205,7 +209,7 @@ function removeCommand(context: Context): Command {
 
 function tasksCommand(context: Context): Command {
   const command = new Command('ps')
-    .description('List the tasks of nodes; of all when none is named')
+    .description('List the tasks on nodes (default: all nodes; "self" is the local node)')
     .argument('[node...]');
   return withTaskFlags(command).action(async (references: string[], flags: TaskFlags) => {
     const control = await context.control();

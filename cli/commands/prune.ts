@@ -25,22 +25,22 @@ const kinds = {
   containers: { path: '/containers/prune', warning: 'all stopped containers', deleted: 'ContainersDeleted' },
   images: {
     path: '/images/prune',
-    warning: 'images that nobody names',
+    warning: 'dangling images',
     deleted: 'ImagesDeleted',
-    withAll: 'also images that have names, when no container uses them',
+    withAll: 'remove all unused images, including tagged ones',
   },
   volumes: {
     path: '/volumes/prune',
     warning: 'anonymous volumes that no container uses',
     deleted: 'VolumesDeleted',
-    withAll: 'also volumes that have names',
+    withAll: 'include named volumes',
   },
   networks: { path: '/networks/prune', warning: 'networks that no container uses', deleted: 'NetworksDeleted' },
   builds: {
     path: '/build/prune',
     warning: 'the build cache',
     deleted: 'CachesDeleted',
-    withAll: 'also what was used just now',
+    withAll: 'include recently used entries',
   },
 } as const satisfies Readonly<Record<string, Kind>>;
 
@@ -48,9 +48,9 @@ type KindName = keyof typeof kinds;
 
 /** Asks before something goes for good. Without a terminal there is nobody to ask: then `--force` must say it. */
 async function confirm(io: Io, what: string): Promise<void> {
-  if (!isTerminal(io.stdin)) throw new AppError('invalid', `this removes ${what}: say so with --force`);
+  if (!isTerminal(io.stdin)) throw new AppError('invalid', `this removes ${what}: confirm with --force`);
   const reader = createInterface({ input: io.stdin, output: io.stderr });
-  const answer = await reader.question(`This removes ${what}. Go on? [y/N] `, { signal: io.signal });
+  const answer = await reader.question(`This removes ${what}. Continue? [y/N] `, { signal: io.signal });
   reader.close();
   if (!/^y(es)?$/i.test(answer.trim())) throw new AppError('cancelled', 'nothing was removed');
 }
@@ -78,7 +78,9 @@ function nameOf(item: unknown): string {
 
 export function pruneCommand(context: Context, kind: KindName): Command {
   const { warning, withAll }: Kind = kinds[kind];
-  const command = new Command('prune').description(`Remove ${warning}`).option('-f, --force', 'do not ask');
+  const command = new Command('prune')
+    .description(`Remove ${warning}`)
+    .option('-f, --force', 'skip the confirmation prompt');
   if (withAll !== undefined) command.option('-a, --all', withAll);
   return withFilters(command).action(async (flags: PruneFlags) => {
     if (!flags.force) await confirm(context.io, warning);
@@ -92,9 +94,9 @@ export function pruneCommand(context: Context, kind: KindName): Command {
 export function pruneAllCommand(context: Context): Command {
   const command = new Command('prune')
     .description('Remove stopped containers, unused networks, images and the build cache')
-    .option('-f, --force', 'do not ask')
-    .option('-a, --all', 'also images that have names, when no container uses them')
-    .option('--volumes', 'also anonymous volumes');
+    .option('-f, --force', 'skip the confirmation prompt')
+    .option('-a, --all', 'remove all unused images, including tagged ones')
+    .option('--volumes', 'include anonymous volumes');
   return withFilters(command).action(async (flags: PruneFlags) => {
     const order: KindName[] = [
       'containers',

@@ -17,7 +17,7 @@ export interface View<Row> {
 export type ShowFlags = ListFlags & FilterFlags & { readonly watch?: boolean };
 
 export function withShowFlags(command: Command): Command {
-  return withFilters(withListFlags(command)).option('-w, --watch', 'show it again whenever something changes');
+  return withFilters(withListFlags(command)).option('-w, --watch', 'refresh the list when it changes');
 }
 
 /** Prints a list once, or with `--watch` until the user has seen enough. */

@@ -9,7 +9,7 @@ import { pruneAllCommand } from './prune.ts';
 
 export function systemCommand(context: Context): Command {
   return new Command('system')
-    .description('Look after a host')
+    .description('Show disk usage and remove unused data')
     .addCommand(diskCommand(context))
     .addCommand(infoCommand(context))
     .addCommand(eventsCommand(context))
@@ -81,8 +81,8 @@ function rowsOf({
 
 function diskCommand(context: Context): Command {
   return new Command('df')
-    .description('Show what takes room on the disk, and how much of it nobody uses')
-    .option('-v, --verbose', 'each thing by itself')
+    .description('Show disk usage and reclaimable space')
+    .option('-v, --verbose', 'list individual objects')
     .action(async ({ verbose = false }: { verbose?: boolean }) => {
       const rows = rowsOf(await (await context.engine()).json<DiskUsage>('GET', '/system/df'));
       const sum = (items: DiskRow['items']): number => items.reduce((total, { size }) => total + size, 0);
@@ -131,7 +131,7 @@ const infoLines: readonly (readonly [label: string, key: string])[] = [
 ];
 
 export function infoCommand(context: Context): Command {
-  return withInspectFlags(new Command('info').description('Show a host and its settings')).action(
+  return withInspectFlags(new Command('info').description('Show host information')).action(
     async (flags: InspectFlags, self: Command) => {
       const info = await (await context.engine()).json<Info>('GET', '/info');
       if (flags.format !== undefined || self.getOptionValueSource('output') === 'cli') {

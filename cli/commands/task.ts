@@ -22,7 +22,7 @@ export function taskCommand(context: Context): Command {
     docker: ({ id }) => dockerObject(context, `/tasks/${id}`),
   });
   return new Command('task')
-    .description('Look at the tasks of services, and into them, wherever they run')
+    .description('Inspect and access service tasks on any node')
     .enablePositionalOptions()
     .addCommand(listCommand(context))
     .addCommand(inspect)
@@ -32,8 +32,8 @@ export function taskCommand(context: Context): Command {
 
 function listCommand(context: Context): Command {
   return withTaskFlags(new Command('ls').alias('list').description('List all tasks'))
-    .option('--service <service>', 'only those of this service')
-    .option('--on <node>', 'only those on this node')
+    .option('--service <service>', "list only this service's tasks")
+    .option('--on <node>', 'list only the tasks on this node')
     .action(async (flags: TaskFlags & { service?: string; on?: string }) => {
       const control = await context.control();
       const serviceIds = flags.service === undefined ? [] : [(await control.get('SERVICE', flags.service)).id];
@@ -54,14 +54,14 @@ async function findRunning(control: Control, reference: string): Promise<Task> {
     (task) => task.status.state === 'RUNNING' && (slot === undefined || task.slot === Number(slot)),
   );
   if (running === undefined)
-    throw new AppError('notFound', `no task of ${reference} runs now; see \`tsctl service ps ${service}\``);
+    throw new AppError('notFound', `${reference} has no running task; see \`tsctl service ps ${service}\``);
   return running;
 }
 
 function execCommand(context: Context): Command {
   const command = new Command('exec')
-    .description('Run a program in the container of a task, on whichever node it is')
-    .argument('<service>', 'shop_web, shop_web.1 or the id of a task');
+    .description("Run a command in a task's container on any node")
+    .argument('<service>', 'a service (shop_web), a replica (shop_web.1) or a task ID');
   return withExecFlags(command).action(async (reference: string, words: string[], flags: ExecFlags) => {
     const { nodeId, status } = await findRunning(await context.control(), reference);
     context.node = nodeId;
@@ -71,10 +71,10 @@ function execCommand(context: Context): Command {
 
 function forwardCommand(context: Context): Command {
   return new Command('port-forward')
-    .description('Reach a port of a task from this host, also one that is not published')
-    .argument('<service>', 'shop_web, shop_web.1 or the id of a task')
-    .argument('<port>', 'as 8080:80, or 80 for both')
-    .option('--address <address>', 'address of this host to listen on', '127.0.0.1')
+    .description("Forward a local port to a task's port, published or not")
+    .argument('<service>', 'a service (shop_web), a replica (shop_web.1) or a task ID')
+    .argument('<port>', 'LOCAL:TARGET, or one port number for both')
+    .option('--address <address>', 'local address to listen on', '127.0.0.1')
     .action(async (reference: string, ports: string, { address }: { address: string }) => {
       const [local = '', remote = local] = ports.split(':');
       const [[listenOn], [target]] = [take('port', parseRange(local)), take('port', parseRange(remote))];
@@ -91,7 +91,7 @@ function forwardCommand(context: Context): Command {
       });
       server.listen(listenOn, address);
       await once(server, 'listening');
-      note(context.io, `${address}:${listenOn} leads to port ${target} of ${reference} until you press Ctrl-C`);
+      note(context.io, `Forwarding ${address}:${listenOn} to port ${target} of ${reference}. Press Ctrl-C to stop.`);
       if (!context.io.signal.aborted) await once(context.io.signal, 'abort');
       server.close();
     });

@@ -47,9 +47,9 @@ test('templates print what Go prints', () => {
 test('a broken template is refused with the place', () => {
   const cases = {
     '{{.Name': /'\{\{' is never closed/,
-    '{{if .Name}}x': /\{\{if …\}\} is never ended/,
-    '{{end}}': /\{\{end\}\} without a beginning/,
-    '{{nonsense .}}': /no function nonsense/,
+    '{{if .Name}}x': /\{\{if …\}\} has no matching/,
+    '{{end}}': /unexpected \{\{end\}\}/,
+    '{{nonsense .}}': /unknown function nonsense/,
     '{{.Name &}}': /unexpected '&'/,
     '{{.State.Runing}}': /unknown field \.State\.Runing \(available: Running, ExitCode\)/,
     '{{json .Nothing}}': /unknown field \.Nothing/,
@@ -57,7 +57,7 @@ test('a broken template is refused with the place', () => {
     '{{.Name.First}}': /unknown field \.Name\.First/,
     '{{.State.Health.Status}}': /Health is not set/,
     '{{.Name 1}}': /only functions take arguments/,
-    '{{$x}}': /no variable \$x/,
+    '{{$x}}': /undefined variable \$x/,
   };
   for (const [template, message] of Object.entries(cases))
     assert.throws(() => renderTemplate(template, value), { message });

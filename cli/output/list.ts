@@ -23,10 +23,10 @@ export interface ListFlags {
 
 export function withListFlags(command: Command): Command {
   return command
-    .addOption(new Option('-o, --output <form>').choices(['table', 'wide', 'json', 'yaml']))
-    .option('--format <template>', "a Go template, as '{{.Name}}', 'table {{.ID}}\\t{{.Name}}' or 'json'")
-    .option('--no-trunc', 'do not shorten anything')
-    .option('-q, --quiet', 'print only ids');
+    .addOption(new Option('-o, --output <format>', 'output format').choices(['table', 'wide', 'json', 'yaml']))
+    .option('--format <template>', "format each row with a Go template, 'table TEMPLATE' or 'json'")
+    .option('--no-trunc', 'show full IDs and values')
+    .option('-q, --quiet', 'print only IDs');
 }
 
 export async function printList<Row>(

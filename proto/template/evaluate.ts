@@ -86,7 +86,7 @@ function valueOf(expression: Expression, scope: Scope): unknown {
       return expression.value;
     case 'variable':
       if (!scope.variables.has(expression.name))
-        throw new AppError('invalid', `template: no variable $${expression.name}`);
+        throw new AppError('invalid', `template: undefined variable $${expression.name}`);
       return scope.variables.get(expression.name);
     case 'field': {
       const start = expression.of === undefined ? scope.dot : valueOf(expression.of, scope);
@@ -103,7 +103,7 @@ function valueOf(expression: Expression, scope: Scope): unknown {
       }
       const table = [scope.functions ?? {}, functions].find((one) => Object.hasOwn(one, expression.name));
       const called = table?.[expression.name];
-      if (called === undefined) throw new AppError('invalid', `template: no function ${expression.name}`);
+      if (called === undefined) throw new AppError('invalid', `template: unknown function ${expression.name}`);
       return called(...expression.args.map((arg) => valueOf(arg, scope)));
     }
   }

@@ -75,7 +75,7 @@ function formatted(form: string, args: readonly unknown[]): string {
   let next = 0;
   return form.replace(/%(-?)(\d*)(?:\.(\d+))?([%a-z])/g, (whole, left: string, width: string, digits, verb: string) => {
     if (verb === '%') return '%';
-    if (!'sdvqtf'.includes(verb)) throw new AppError('invalid', `template: printf knows no ${whole}`);
+    if (!'sdvqtf'.includes(verb)) throw new AppError('invalid', `template: printf does not support ${whole}`);
     const value = args[next];
     next += 1;
     const text =

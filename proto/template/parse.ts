@@ -28,7 +28,7 @@ export type Part =
 export function parseTemplate(source: string): readonly Part[] {
   const parser = new Parser(source);
   const parts = parser.parts();
-  if (parser.ended !== undefined) throw new AppError('invalid', `template: {{${parser.ended}}} without a beginning`);
+  if (parser.ended !== undefined) throw new AppError('invalid', `template: unexpected {{${parser.ended}}}`);
   return parts;
 }
 
@@ -88,7 +88,7 @@ class Parser {
   }
 
   #stopOf(kind: string): string {
-    if (this.ended === undefined) throw new AppError('invalid', `template: {{${kind} …}} is never ended by {{end}}`);
+    if (this.ended === undefined) throw new AppError('invalid', `template: {{${kind} …}} has no matching {{end}}`);
     return this.ended;
   }
 }

@@ -32,8 +32,8 @@ test('a trace follows a connection from host to host, and names the place where 
     /^1: .*nothing listens on port 82 in way_server.1; listening ports: 80/s,
   );
   assert.match(await ask('trace', 'way_client', 'shy:81'), /^1: .*way_shy.1 listens on port 81 on loopback only/s);
-  assert.match(await ask('trace', 'way_client', 'nobody'), /^\d+: .*way_client.1 does not find the name "nobody"/s);
-  assert.match(await ask('check'), /^0: all answer: \d+ ways/);
+  assert.match(await ask('trace', 'way_client', 'nobody'), /^\d+: .*way_client.1 cannot resolve the name "nobody"/s);
+  assert.match(await ask('check'), /^0: all answer: \d+ paths/);
 
   const closed = ['INPUT', '-p', 'udp', '--dport', '4789', '-j', 'DROP'];
   await onHost(cluster, 'h1', ['iptables', '-I', ...closed]);

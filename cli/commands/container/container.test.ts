@@ -159,7 +159,7 @@ describe('tsctl on one host', () => {
   it('says that the agent does not answer', async () => {
     const { code, err } = await runTsctl('ps', { env: { ...engine.env, TALLSHIP_AGENT_SOCKET: '/nowhere.sock' } });
     assert.equal(code, 4);
-    assert.match(err, /the agent of this host does not answer/);
+    assert.match(err, /cannot connect to the agent on this host/);
   });
 
   it('keeps logins in the file that Docker reads', async () => {

@@ -10,8 +10,8 @@ import { observe } from './observe.ts';
 
 export function checkCommand(context: Context): Command {
   return new Command('check')
-    .description('Ask every container on the overlay networks for an answer, once from each other host')
-    .addOption(new Option('-o, --output <form>').choices(['table', 'json']).default('table'))
+    .description('Test connectivity to every container on overlay networks from each other host')
+    .addOption(new Option('-o, --output <format>', 'output format').choices(['table', 'json']).default('table'))
     .action(async ({ output }: { output: string }) => {
       const { io } = context;
       const topology = await observe(context);
@@ -21,7 +21,7 @@ export function checkCommand(context: Context): Command {
       if (output === 'json') print(io, JSON.stringify(results, undefined, 2));
       else for (const line of describe(results, lost, painterOf(io))) print(io, line);
       const silent = topology.hosts.filter((host) => observationOf(host) === undefined).map(({ name }) => name);
-      if (silent.length > 0) note(io, `not asked, because their agents do not answer: ${silent.join(', ')}`);
+      if (silent.length > 0) note(io, `skipped because their agents are unreachable: ${silent.join(', ')}`);
       context.exitCode = lost.length + silent.length === 0 ? 0 : 1;
     });
 }
@@ -55,8 +55,8 @@ function withTime(pair: Pair, outcome: ProbeResult | undefined): Result {
 function describe(results: readonly Result[], lost: readonly Result[], paint: ReturnType<typeof painterOf>): string[] {
   if (results.length === 0) return ['no overlay network has containers on more than one host'];
   const networks = new Set(results.map(({ network }) => network)).size;
-  const ways = `${results.length} ways between containers of different hosts, on ${networks} ${networks === 1 ? 'network' : 'networks'}`;
-  if (lost.length === 0) return [paint('green', `all answer: ${ways}`)];
+  const paths = `${results.length} paths between containers on different hosts, on ${networks} ${networks === 1 ? 'network' : 'networks'}`;
+  if (lost.length === 0) return [paint('green', `all answer: ${paths}`)];
   const [first] = lost;
   return [
     ...renderTable(
@@ -69,9 +69,9 @@ function describe(results: readonly Result[], lost: readonly Result[], paint: Re
       ]),
     ),
     '',
-    paint('red', `${lost.length} without an answer, of ${ways}`),
+    paint('red', `${lost.length} unreachable out of ${paths}`),
     ...(first === undefined
       ? []
-      : [`see where it is lost: tsctl network trace ${shortName(first.from.container)} ${first.address}`]),
+      : [`to locate the packet loss, run: tsctl network trace ${shortName(first.from.container)} ${first.address}`]),
   ];
 }

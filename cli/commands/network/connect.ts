@@ -19,15 +19,15 @@ interface ConnectFlags {
 /** Joins a running container to a network, of its host or an attachable one of the cluster. */
 export function connectCommand(context: Context): Command {
   return withUnsupported(new Command('connect'), ['--link-local-ip <address>', 'use --ip or --ip6'])
-    .description('Join a container to a network')
+    .description('Connect a container to a network')
     .argument('<network>')
     .argument('<container>')
-    .addOption(repeated('--alias <name>', 'further name in the network'))
+    .addOption(repeated('--alias <name>', 'add a DNS alias on the network'))
     .addOption(repeated('--link <container:alias>', 'resolve another container under an alias'))
     .option('--gw-priority <number>', 'the network with the highest priority provides the default route')
     .option('--ip <address>', 'IPv4 address')
     .option('--ip6 <address>', 'IPv6 address')
-    .addOption(repeated('--driver-opt <key=value>', 'option of the driver'))
+    .addOption(repeated('--driver-opt <key=value>', 'set a driver option'))
     .action(
       async (network: string, container: string, { alias, ip, ip6, driverOpt, link, gwPriority }: ConnectFlags) => {
         const settings: EndpointBody = {
@@ -50,10 +50,10 @@ export function connectCommand(context: Context): Command {
 
 export function disconnectCommand(context: Context): Command {
   return new Command('disconnect')
-    .description('Take a container out of a network')
+    .description('Disconnect a container from a network')
     .argument('<network>')
     .argument('<container>')
-    .option('-f, --force', 'also when it is not well')
+    .option('-f, --force', 'force the disconnection')
     .action(async (network: string, container: string, { force = false }: { force?: boolean }) => {
       const body = { Container: container, Force: force };
       await (await context.engine()).json('POST', `/networks/${network}/disconnect`, { body });

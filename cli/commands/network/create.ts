@@ -28,16 +28,19 @@ const noConfigNetworks = 'configuration-only networks do not exist; pass the set
 
 export function createCommand(context: Context): Command {
   const command = new Command('create')
-    .description('Make a network')
+    .description('Create a network')
     .argument('<name>')
-    .option('-d, --driver <driver>', 'overlay (over all hosts), bridge or macvlan')
-    .addOption(repeated('--subnet <cidr>', 'as 10.1.0.0/24; one per family'))
-    .addOption(repeated('--gateway <address>', 'the first address of the subnet when absent'))
-    .addOption(repeated('--ip-range <cidr>', 'give out addresses only of this part'))
-    .addOption(repeated('-o, --opt <key=value>', 'option of the driver'))
-    .addOption(repeated('--label <key=value>', 'label'))
-    .option('--internal', 'no way out')
-    .option('--attachable', 'containers outside of services may join')
+    .option(
+      '-d, --driver <driver>',
+      'overlay, bridge or macvlan (default: overlay for cluster networks, bridge for local ones)',
+    )
+    .addOption(repeated('--subnet <cidr>', 'subnet, such as 10.1.0.0/24; one per address family'))
+    .addOption(repeated('--gateway <address>', "gateway (default: the subnet's first address)"))
+    .addOption(repeated('--ip-range <cidr>', 'allocate container addresses from this part of the subnet'))
+    .addOption(repeated('-o, --opt <key=value>', 'set a driver option'))
+    .addOption(repeated('--label <key=value>', 'add a label'))
+    .option('--internal', 'block traffic to and from external networks')
+    .option('--attachable', 'allow standalone containers to connect')
     .option('--ipv4', 'assign IPv4 addresses (always enabled)')
     .option('--ipv6', 'assign IPv6 addresses')
     .addOption(repeated('--aux-address <name=address>', 'reserve an address in a local network'))

@@ -18,7 +18,7 @@ import { findNetwork, isCluster, withScope, type HostNetwork, type ScopeFlags } 
 
 export function networkCommand(context: Context): Command {
   return new Command('network')
-    .description('Manage the networks of the cluster and of its hosts')
+    .description('Manage and diagnose cluster and host networks')
     .addCommand(createCommand(context))
     .addCommand(listCommand(context))
     .addCommand(inspectCommand(context))

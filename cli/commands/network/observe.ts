@@ -29,7 +29,7 @@ function present(nodes: readonly Node[]): Node[] {
 
 async function observeNode(context: Context, { id, description, status }: Node): Promise<Host> {
   const { hostname: name } = description;
-  if (status.state === 'DOWN') return { name, address: status.address, seen: { error: 'no manager hears from it' } };
+  if (status.state === 'DOWN') return { name, address: status.address, seen: { error: 'the node is down' } };
   return observeHost(context, name, status.address, id);
 }
 

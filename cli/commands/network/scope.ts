@@ -14,7 +14,7 @@ export function isCluster(context: Context, { local = false }: ScopeFlags): bool
 }
 
 export function withScope(command: Command): Command {
-  return command.option('--local', 'networks of one host, not of the cluster');
+  return command.option('--local', "use the host's networks instead of the cluster's");
 }
 
 export interface HostNetwork {

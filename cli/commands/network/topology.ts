@@ -10,10 +10,12 @@ import { observe } from './observe.ts';
 
 export function topologyCommand(context: Context): Command {
   return new Command('topology')
-    .description(
-      'Draw hosts, networks and containers as the kernels of all nodes have them, and what differs from what should be',
+    .description('Show hosts, networks and containers from kernel state, and any drift from the desired state')
+    .addOption(
+      new Option('-o, --output <format>', 'output format')
+        .choices(['picture', 'json', 'yaml', 'dot'])
+        .default('picture'),
     )
-    .addOption(new Option('-o, --output <form>').choices(['picture', 'json', 'yaml', 'dot']).default('picture'))
     .action(async ({ output }: { output: string }) => {
       const topology = await observe(context);
       const { io } = context;

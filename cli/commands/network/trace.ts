@@ -23,12 +23,10 @@ import { observe } from './observe.ts';
 
 export function traceCommand(context: Context): Command {
   return new Command('trace')
-    .description(
-      'Try a connection between containers, follow its packets from host to host, and say where they are lost',
-    )
+    .description('Trace a connection between containers and report where packets are dropped')
     .argument('<from>', 'a container, a task (shop_web.1) or a service (shop_web)')
-    .argument('<to>', 'a name or an address as the container would use it, with a TCP port or without: api:8080')
-    .addOption(new Option('-o, --output <form>').choices(['picture', 'json']).default('picture'))
+    .argument('<to>', 'destination name or address with an optional TCP port, such as api:8080')
+    .addOption(new Option('-o, --output <format>', 'output format').choices(['picture', 'json']).default('picture'))
     .action(async (from: string, to: string, { output }: { output: string }) => {
       const topology = await observe(context);
       const [sender] = findContainers(topology, from);
@@ -49,7 +47,7 @@ export function traceCommand(context: Context): Command {
 function unknownContainer(topology: Topology, name: string): string {
   const silent = topology.hosts.filter((host) => observationOf(host) === undefined).map((host) => host.name);
   const unseen = silent.length === 0 ? '' : ` (${silent.join(', ')} did not answer)`;
-  return `no container "${name}" with a network of its own was found${unseen}; tsctl network topology shows all`;
+  return `no container "${name}" with its own network namespace was found${unseen}; see \`tsctl network topology\``;
 }
 
 /** As the container itself would find them; a task's own name is known to people, not to its neighbours. */
@@ -64,10 +62,10 @@ async function addressesOf(context: Context, topology: Topology, from: Spot, nam
   const ipv4 = all.filter((address) => isIP(address) === 4);
   if (all.length > 0) return ipv4.length > 0 ? ipv4 : all;
   const reason =
-    other === undefined ? `does not find the name "${name}"` : `shares no network with ${shortName(other.container)}`;
+    other === undefined ? `cannot resolve the name "${name}"` : `shares no network with ${shortName(other.container)}`;
   throw new AppError(
     'notFound',
-    `${shortName(from.container)} ${reason}; tsctl network topology shows who is on which network`,
+    `${shortName(from.container)} ${reason}; \`tsctl network topology\` lists each network's containers`,
   );
 }
 
@@ -90,7 +88,7 @@ async function follow(context: Context, topology: Topology, way: Way, port: numb
   const engine = await engineOf(context, topology, from.host);
   const body = { container: from.containerId, targets: [{ address, port }] };
   const [result] = await engine.json<ProbeResult[]>('POST', '/tallship/network/probe', { body });
-  if (result === undefined) throw new AppError('internal', `${from.host} did not try the connection`);
+  if (result === undefined) throw new AppError('internal', `${from.host} returned no probe result`);
   const seen = await Promise.all(watches.map(async ({ host, end }) => [host, await end(result.localPort)] as const));
   const stations = stationsOf(way, new Map(seen));
   const listeners = result.outcome === 'refused' && to !== undefined ? await listenersOf(context, topology, to) : [];

@@ -25,7 +25,7 @@ export interface AuthFlags {
 
 /** Lets the nodes pull with the login that this user has at the image's registry. */
 export function withAuthFlag(command: Command): Command {
-  return command.option('--with-registry-auth', 'give the nodes your login to the registry of the image');
+  return command.option('--with-registry-auth', 'send your registry credentials to the nodes');
 }
 
 export function addRegistryAuth({ io }: Context, spec: ServiceSpec, { withRegistryAuth = false }: AuthFlags): void {
@@ -41,9 +41,9 @@ export function addRegistryAuth({ io }: Context, spec: ServiceSpec, { withRegist
 
 export function withWaitFlags(command: Command): Command {
   return command
-    .option('-d, --detach', 'do not wait until the tasks run')
-    .option('-q, --quiet', 'no progress')
-    .option('--timeout <duration>', 'give up waiting after this time', '10m');
+    .option('-d, --detach', 'return without waiting for the tasks to converge')
+    .option('-q, --quiet', 'do not print progress')
+    .option('--timeout <duration>', 'maximum time to wait for the tasks', '10m');
 }
 
 /** Waits for services unless the user does not want to. */
@@ -69,12 +69,12 @@ interface CreateFlags extends WaitFlags, AuthFlags, PinFlags {
 
 export function createCommand(context: Context): Command {
   const command = new Command('create')
-    .description('Run an image as a service')
-    .argument('<image>', 'what to run')
-    .argument('[command...]', "replaces the image's command")
-    .option('--name <name>', 'name of the service; the image gives it when absent')
+    .description('Create a service')
+    .argument('<image>', 'image to run')
+    .argument('[command...]', "overrides the image's default command")
+    .option('--name <name>', "service name (default: the image's name)")
     .addOption(
-      new Option('--mode <mode>', 'global: one task on every node; the tasks of a job are to end, once')
+      new Option('--mode <mode>', 'global modes run one task per node; jobs run to completion')
         .choices(Object.keys(serviceModes))
         .default('replicated'),
     )
@@ -113,7 +113,7 @@ async function createService(control: Control, spec: ServiceSpec): Promise<Servi
   });
   const [created] = objects;
   const service = created === undefined ? stored : objectOfKind('SERVICE', created);
-  if (service === undefined) throw new AppError('internal', `the manager did not say what became of ${spec.name}`);
+  if (service === undefined) throw new AppError('internal', `the manager did not return the new service ${spec.name}`);
   return service;
 }
 

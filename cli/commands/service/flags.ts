@@ -65,26 +65,36 @@ function policyFlags(prefix: 'update' | 'rollback', policyOf: (spec: ServiceSpec
     ...(prefix === 'update' ? { rollback: 'FAILURE_ROLLBACK' } : {}),
   };
   return [
-    parsed(`--${prefix}-parallelism <count>`, 'tasks replaced at once; 0: all', parseCount, (spec, value) => {
+    parsed(`--${prefix}-parallelism <count>`, 'tasks to replace at a time; 0 means all', parseCount, (spec, value) => {
       policyOf(spec).parallelism = value;
     }),
-    parsed(`--${prefix}-delay <duration>`, 'pause between tasks', parseDuration, (spec, value) => {
+    parsed(`--${prefix}-delay <duration>`, 'delay between batches of tasks', parseDuration, (spec, value) => {
       policyOf(spec).delayMs = value;
     }),
-    parsed(`--${prefix}-monitor <duration>`, 'how long a new task is watched', parseDuration, (spec, value) => {
-      policyOf(spec).monitorMs = value;
-    }),
+    parsed(
+      `--${prefix}-monitor <duration>`,
+      'how long to monitor each new task for failure',
+      parseDuration,
+      (spec, value) => {
+        policyOf(spec).monitorMs = value;
+      },
+    ),
     parsed(
       `--${prefix}-max-failure-ratio <ratio>`,
-      'failed tasks that are tolerated, 0 to 1',
+      'fraction of tasks that may fail, from 0 to 1',
       parseRatio,
       (spec, value) => {
         policyOf(spec).maxFailureRatio = value;
       },
     ),
-    choice(`--${prefix}-failure-action <action>`, 'what to do when it fails', failures, (spec, value) => {
-      policyOf(spec).failureAction = value;
-    }),
+    choice(
+      `--${prefix}-failure-action <action>`,
+      `action to take when the ${prefix} fails`,
+      failures,
+      (spec, value) => {
+        policyOf(spec).failureAction = value;
+      },
+    ),
     choice(
       `--${prefix}-order <order>`,
       'whether the new task starts before the old one stops',
@@ -129,24 +139,24 @@ function logDriverOf({ task }: ServiceSpec): LogDriver {
 }
 
 const healthFlags: readonly ServiceFlag[] = [
-  plain('--health-cmd <command>', 'checks whether a task is well', (spec, value) => {
+  plain('--health-cmd <command>', 'health check command, run by the shell', (spec, value) => {
     healthOf(spec).test = ['CMD-SHELL', value];
   }),
-  plain('--no-healthcheck', "do not run the image's health check", (spec) => {
+  plain('--no-healthcheck', "disable the image's health check", (spec) => {
     healthOf(spec).test = ['NONE'];
   }),
-  parsed('--health-interval <duration>', 'time between checks', parseDuration, (spec, value) => {
+  parsed('--health-interval <duration>', 'interval between health checks', parseDuration, (spec, value) => {
     healthOf(spec).intervalMs = value;
   }),
-  parsed('--health-timeout <duration>', 'a check that takes longer has failed', parseDuration, (spec, value) => {
+  parsed('--health-timeout <duration>', 'time limit for one health check', parseDuration, (spec, value) => {
     healthOf(spec).timeoutMs = value;
   }),
-  parsed('--health-retries <count>', 'failures in a row until a task is unwell', parseCount, (spec, value) => {
+  parsed('--health-retries <count>', 'consecutive failures that mark a task unhealthy', parseCount, (spec, value) => {
     healthOf(spec).retries = value;
   }),
   parsed(
     '--health-start-period <duration>',
-    'failures do not count so long after the start',
+    'startup time during which failed checks do not count',
     parseDuration,
     (spec, value) => {
       healthOf(spec).startPeriodMs = value;
@@ -154,7 +164,7 @@ const healthFlags: readonly ServiceFlag[] = [
   ),
   parsed(
     '--health-start-interval <duration>',
-    'time between checks in the start period',
+    'interval between health checks during the start period',
     parseDuration,
     (spec, value) => {
       healthOf(spec).startIntervalMs = value;
@@ -163,19 +173,19 @@ const healthFlags: readonly ServiceFlag[] = [
 ];
 
 const resourceFlags: readonly ServiceFlag[] = [
-  parsed('--limit-cpu <cores>', 'cores that a task may use', parseCpus, (spec, value) => {
+  parsed('--limit-cpu <cores>', 'CPU limit per task', parseCpus, (spec, value) => {
     spec.task.limits.nanoCpus = value;
   }),
-  parsed('--limit-memory <size>', 'memory that a task may use', parseSize, (spec, value) => {
+  parsed('--limit-memory <size>', 'memory limit per task', parseSize, (spec, value) => {
     spec.task.limits.memoryBytes = value;
   }),
-  parsed('--limit-pids <count>', 'processes that a task may have', parseCount, (spec, value) => {
+  parsed('--limit-pids <count>', 'process limit per task', parseCount, (spec, value) => {
     spec.task.limits.pids = value;
   }),
-  parsed('--reserve-cpu <cores>', 'cores set aside on the node', parseCpus, (spec, value) => {
+  parsed('--reserve-cpu <cores>', 'CPUs to reserve per task', parseCpus, (spec, value) => {
     spec.task.reservations.nanoCpus = value;
   }),
-  parsed('--reserve-memory <size>', 'memory set aside on the node', parseSize, (spec, value) => {
+  parsed('--reserve-memory <size>', 'memory to reserve per task', parseSize, (spec, value) => {
     spec.task.reservations.memoryBytes = value;
   }),
 ];
@@ -183,68 +193,78 @@ const resourceFlags: readonly ServiceFlag[] = [
 const restartFlags: readonly ServiceFlag[] = [
   choice(
     '--restart-condition <when>',
-    'when a finished task is replaced',
+    'when to restart a task that exits',
     { any: 'RESTART_ANY', 'on-failure': 'RESTART_ON_FAILURE', none: 'RESTART_NONE' } as const,
     (spec, value) => {
       spec.task.restart.condition = value;
     },
   ),
-  parsed('--restart-delay <duration>', 'pause before it is replaced', parseDuration, (spec, value) => {
+  parsed('--restart-delay <duration>', 'delay before a restart', parseDuration, (spec, value) => {
     spec.task.restart.delayMs = value;
   }),
-  parsed('--restart-max-attempts <count>', 'give up after so many', parseCount, (spec, value) => {
-    spec.task.restart.maxAttempts = value;
-  }),
-  parsed('--restart-window <duration>', 'attempts are counted within this time', parseDuration, (spec, value) => {
+  parsed(
+    '--restart-max-attempts <count>',
+    'maximum number of restarts; 0 means unlimited',
+    parseCount,
+    (spec, value) => {
+      spec.task.restart.maxAttempts = value;
+    },
+  ),
+  parsed('--restart-window <duration>', 'period over which restarts are counted', parseDuration, (spec, value) => {
     spec.task.restart.windowMs = value;
   }),
 ];
 
 const processFlags: readonly ServiceFlag[] = [
-  plain('--entrypoint <command>', "replaces the image's entrypoint", (spec, value) => {
+  plain('--entrypoint <command>', "override the image's entrypoint", (spec, value) => {
     const words = splitWords(value);
-    if (words === undefined) throw new AppError('invalid', `--entrypoint: a quote is not closed in ${value}`);
+    if (words === undefined) throw new AppError('invalid', `--entrypoint: unterminated quote in ${value}`);
     spec.task.container.command = words;
   }),
-  plain('-u, --user <user>', 'name or uid[:gid]', (spec, value) => {
+  plain('-u, --user <user>', 'user to run as: name or UID, with an optional :group', (spec, value) => {
     spec.task.container.user = value;
   }),
   plain('-w, --workdir <path>', 'working directory', (spec, value) => {
     spec.task.container.workingDir = value;
   }),
-  plain('--hostname <name>', "the containers' host name", (spec, value) => {
+  plain('--hostname <name>', 'container hostname', (spec, value) => {
     spec.task.container.hostname = value;
   }),
-  plain('--stop-signal <signal>', 'signal that asks a container to end', (spec, value) => {
+  plain('--stop-signal <signal>', 'signal that stops the container', (spec, value) => {
     spec.task.container.stopSignal = value;
   }),
-  parsed('--stop-grace-period <duration>', 'time to end by itself', parseDuration, (spec, value) => {
-    spec.task.container.stopGraceMs = value;
-  }),
+  parsed(
+    '--stop-grace-period <duration>',
+    'time to wait after the stop signal before SIGKILL',
+    parseDuration,
+    (spec, value) => {
+      spec.task.container.stopGraceMs = value;
+    },
+  ),
   parsed(
     '--oom-score-adj <number>',
-    'from -1000 to 1000',
+    'OOM killer score adjustment, from -1000 to 1000',
     (text) => parseCount(text, { min: -1000, max: 1000 }),
     (spec, value) => {
       spec.task.container.oomScoreAdj = value;
     },
   ),
-  ...toggle('init', 'run an init process that reaps', (spec, value) => {
+  ...toggle('init', 'run an init process that forwards signals and reaps zombies', (spec, value) => {
     spec.task.container.init = value;
   }),
-  ...toggle('read-only', 'the root file system cannot be written', (spec, value) => {
+  ...toggle('read-only', 'make the root file system read-only', (spec, value) => {
     spec.task.container.readOnly = value;
   }),
   ...toggle(
     'tty',
-    'give the process a terminal',
+    'allocate a terminal',
     (spec, value) => {
       spec.task.container.tty = value;
     },
     '-t',
   ),
-  capability('--cap-add', 'Linux capability to have, as NET_ADMIN', 'capDrop', 'capAdd'),
-  capability('--cap-drop', 'Linux capability to lack', 'capAdd', 'capDrop'),
+  capability('--cap-add', 'add a Linux capability, such as NET_ADMIN', 'capDrop', 'capAdd'),
+  capability('--cap-drop', 'drop a Linux capability', 'capAdd', 'capDrop'),
 ];
 
 /** A capability is added or dropped, never both: the last word counts. */
@@ -271,18 +291,18 @@ const serviceFlags: readonly ServiceFlag[] = [
     if (isGlobal(spec.mode)) throw new AppError('invalid', '--replicas: a global service has one task on every node');
     spec.replicas = value;
   }),
-  parsed('--max-concurrent <count>', 'tasks of a job that run at once; 0: all', parseCount, (spec, value) => {
+  parsed('--max-concurrent <count>', 'maximum job tasks that run at once; 0 means all', parseCount, (spec, value) => {
     spec.maxConcurrent = value;
   }),
-  plain('--schedule <times>', 'when a job runs, as in crontab, UTC: "0 3 * * *"', (spec, value) => {
+  plain('--schedule <times>', 'cron schedule of a job in UTC, such as "0 3 * * *"', (spec, value) => {
     spec.labels[scheduleLabel] = value;
   }),
-  parsed('--replicas-max-per-node <count>', 'limit on one node; 0: none', parseCount, (spec, value) => {
+  parsed('--replicas-max-per-node <count>', 'maximum tasks per node; 0 means unlimited', parseCount, (spec, value) => {
     spec.task.placement.maxReplicasPerNode = value;
   }),
   choice(
     '--endpoint-mode <mode>',
-    'one address for all tasks, or DNS with each',
+    'service discovery by virtual IP or DNS round robin',
     { vip: 'VIP', dnsrr: 'DNSRR' } as const,
     (spec, value) => {
       spec.endpointMode = value;
@@ -294,12 +314,12 @@ const serviceFlags: readonly ServiceFlag[] = [
   ...healthFlags,
   ...policyFlags('update', (spec) => spec.update),
   ...policyFlags('rollback', rollbackOf),
-  plain('--log-driver <driver>', 'where the logs go', (spec, value) => {
+  plain('--log-driver <driver>', 'logging driver', (spec, value) => {
     logDriverOf(spec).name = value;
   }),
   {
     flags: '--log-opt <key=value>',
-    description: 'option of the log driver',
+    description: 'set a logging driver option',
     on: 'both',
     many: true,
     apply: (spec, value) => void Object.assign(logDriverOf(spec).options, pairOf(value)),
@@ -307,7 +327,7 @@ const serviceFlags: readonly ServiceFlag[] = [
   ...listFlags,
   plain(
     '--image <image>',
-    'image of the tasks',
+    'new image',
     (spec, value) => {
       spec.task.container.image = value;
     },
@@ -315,7 +335,7 @@ const serviceFlags: readonly ServiceFlag[] = [
   ),
   plain(
     '--args <command>',
-    "replaces the image's command",
+    "override the image's default command",
     (spec, value) => {
       spec.task.container.args = splitWords(value) ?? [value];
     },
@@ -323,7 +343,7 @@ const serviceFlags: readonly ServiceFlag[] = [
   ),
   plain(
     '--force',
-    'replace all tasks though nothing else changes',
+    'replace all tasks even if nothing changed',
     (spec) => {
       spec.task.forceUpdate += 1;
     },

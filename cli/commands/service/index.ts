@@ -17,7 +17,7 @@ export function serviceCommand(context: Context): Command {
     pretty: async (service) => prettyService(await context.control(), service),
   });
   return new Command('service')
-    .description('Run images on the cluster')
+    .description('Manage services')
     .enablePositionalOptions()
     .addCommand(createCommand(context))
     .addCommand(listCommand(context))

@@ -22,24 +22,26 @@ interface ListFlag {
   readonly name: string;
   readonly short?: string;
   readonly value: string;
+  /** What `--x-rm` takes, if not a whole value. */
+  readonly key?: string;
   readonly description: string;
   readonly add: (spec: ServiceSpec, value: string) => void;
   readonly remove: (spec: ServiceSpec, value: string) => void;
 }
 
 /** Lists have `--x` on create, `--x-rm` and `--x-add` on update. */
-function listFlag({ name, short, value, description, add, remove }: ListFlag): ServiceFlag[] {
+function listFlag({ name, short, value, key = value, description, add, remove }: ListFlag): ServiceFlag[] {
   const front = short === undefined ? '' : `-${short}, `;
   return [
-    { flags: `${front}--${name} <${value}>`, description, on: 'create', many: true, apply: add },
+    { flags: `${front}--${name} <${value}>`, description: `add ${description}`, on: 'create', many: true, apply: add },
     {
-      flags: `--${name}-rm <${value}>`,
-      description: `take away: ${description}`,
+      flags: `--${name}-rm <${key}>`,
+      description: `remove ${description.replace(/, such as .*/, '')}`,
       on: 'update',
       many: true,
       apply: remove,
     },
-    { flags: `--${name}-add <${value}>`, description: `add: ${description}`, on: 'update', many: true, apply: add },
+    { flags: `--${name}-add <${value}>`, description: `add ${description}`, on: 'update', many: true, apply: add },
   ];
 }
 
@@ -75,6 +77,7 @@ function pairList(
     name,
     ...(short === undefined ? {} : { short }),
     value: 'key=value',
+    key: 'key',
     description,
     add: (spec, value) => void Object.assign(tableOf(spec), pairOf(value)),
     remove: (spec, key) => {
@@ -168,7 +171,8 @@ function addNetwork(spec: ServiceSpec, value: string): void {
     else if (key === 'ip') wish.ipv4 = text;
     else if (key === 'ip6') wish.ipv6 = text;
     else if (key === 'driver-opt') Object.assign(wish.driverOptions, pairOf(text));
-    else throw new AppError('invalid', `--network ${value}: no field ${key}; use name, alias, ip, ip6 or driver-opt`);
+    else
+      throw new AppError('invalid', `--network ${value}: unknown field ${key}; use name, alias, ip, ip6 or driver-opt`);
   }
   spec.task.networks.push(wish);
 }
@@ -188,7 +192,8 @@ export const listFlags: readonly ServiceFlag[] = [
     name: 'env',
     short: 'e',
     value: 'NAME=value',
-    description: 'environment variable',
+    key: 'NAME',
+    description: 'an environment variable',
     add: (spec, value) => setEnv(container(spec), value),
     remove: (spec, name) => removeWhere(container(spec).env, (line) => line.startsWith(`${name}=`)),
   }),
@@ -196,42 +201,44 @@ export const listFlags: readonly ServiceFlag[] = [
     name: 'publish',
     short: 'p',
     value: 'port',
-    description: 'port that the nodes answer on, as 8080:80 or published=8080,target=80,mode=host',
+    description: 'a published port, such as 8080:80 or published=8080,target=80,mode=host',
     add: (spec, value) => addPort(spec.ports, value),
     remove: (spec, value) => removePort(spec.ports, value),
   }),
   ...listFlag({
     name: 'mount',
     value: 'mount',
-    description: 'volume, folder of the host or tmpfs, as type=volume,source=data,target=/data',
+    key: 'target',
+    description: 'a volume, bind or tmpfs mount, such as type=volume,source=data,target=/data',
     add: (spec, value) => addMount(container(spec), value),
     remove: (spec, target) => removeWhere(container(spec).mounts, (mount) => mount.target === target),
   }),
   ...listFlag({
     name: 'network',
     value: 'network',
-    description: 'network to join, as front or name=front,alias=web',
+    description: 'a network, such as front or name=front,alias=web',
     add: addNetwork,
     remove: (spec, name) => removeWhere(spec.task.networks, ({ network }) => network === name),
   }),
   ...listFlag({
     name: 'secret',
     value: 'secret',
-    description: 'secret as a file of the container, as key or source=key,target=/run/key,mode=0400',
+    description: 'a secret, such as key or source=key,target=/run/key,mode=0400',
     add: (spec, value) => addFile(container(spec).secrets, 'secret', value),
     remove: (spec, name) => removeWhere(container(spec).secrets, ({ source }) => source === name),
   }),
   ...listFlag({
     name: 'config',
     value: 'config',
-    description: 'config as a file of the container, as site or source=site,target=/etc/site',
+    description: 'a config, such as site or source=site,target=/etc/site',
     add: (spec, value) => addFile(container(spec).configs, 'config', value),
     remove: (spec, name) => removeWhere(container(spec).configs, ({ source }) => source === name),
   }),
   ...listFlag({
     name: 'ulimit',
     value: 'name=soft:hard',
-    description: 'resource limit of the processes',
+    key: 'name',
+    description: 'a ulimit',
     add: (spec, value) => {
       const limit = take('--ulimit', parseUlimit(value));
       removeWhere(container(spec).ulimits, ({ name }) => name === limit.name);
@@ -242,14 +249,14 @@ export const listFlags: readonly ServiceFlag[] = [
   ...listFlag({
     name: 'placement-pref',
     value: 'spread=label',
-    description: 'label over whose values tasks are spread',
+    description: 'a placement preference, such as spread=node.labels.zone',
     add: (spec, value) => void spec.task.placement.spread.push(value.replace(/^spread=/, '')),
     remove: (spec, value) =>
       removeWhere(spec.task.placement.spread, (label) => label === value.replace(/^spread=/, '')),
   }),
   ...textList(
     'constraint',
-    'which nodes may run it, as node.labels.zone==a',
+    'a placement constraint, such as node.labels.zone==a',
     (spec) => spec.task.placement.constraints,
   ),
   ...listFlag({
@@ -262,13 +269,13 @@ export const listFlags: readonly ServiceFlag[] = [
     remove: (spec, value) =>
       removeWhere(container(spec).extraHosts, (entry) => entry === value || entry.split(':')[0] === value),
   }),
-  ...textList('dns', 'name server', (spec) => container(spec).dns.servers),
-  ...textList('dns-search', 'domain that is tried after short names', (spec) => container(spec).dns.search),
-  ...textList('dns-option', 'option of the resolver', (spec) => container(spec).dns.options),
-  ...textList('group', 'additional group of the user', (spec) => container(spec).groups),
-  ...textList('device', 'device of the host, as /dev/x:/dev/y:rw', (spec) => container(spec).devices),
-  ...textList('security-opt', 'as no-new-privileges or seccomp=unconfined', (spec) => container(spec).securityOpt),
-  ...pairList('label', 'label of the service', (spec) => spec.labels, 'l'),
-  ...pairList('container-label', 'label of its containers', (spec) => container(spec).labels),
-  ...pairList('sysctl', 'kernel setting of the container', (spec) => container(spec).sysctls),
+  ...textList('dns', 'a DNS server', (spec) => container(spec).dns.servers),
+  ...textList('dns-search', 'a DNS search domain', (spec) => container(spec).dns.search),
+  ...textList('dns-option', 'a DNS resolver option', (spec) => container(spec).dns.options),
+  ...textList('group', 'a supplementary group', (spec) => container(spec).groups),
+  ...textList('device', 'a host device, such as /dev/x:/dev/y:rw', (spec) => container(spec).devices),
+  ...textList('security-opt', 'a security option, such as no-new-privileges', (spec) => container(spec).securityOpt),
+  ...pairList('label', 'a service label', (spec) => spec.labels, 'l'),
+  ...pairList('container-label', 'a container label', (spec) => container(spec).labels),
+  ...pairList('sysctl', 'a sysctl', (spec) => container(spec).sysctls),
 ];

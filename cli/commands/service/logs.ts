@@ -26,14 +26,14 @@ interface LogsFlags {
 
 export function logsCommand(context: Context): Command {
   return new Command('logs')
-    .description('Show what the containers of a service or task wrote, also of finished ones')
+    .description('Show the logs of a service or task, including finished tasks')
     .argument('<service or task>')
-    .option('-f, --follow', 'go on with new lines')
-    .option('-n, --tail <lines>', 'lines per task from the end', 'all')
-    .option('--since <time>', 'as 10m or 2026-01-02T10:00:00Z')
-    .option('--until <time>', 'as 10m or 2026-01-02T10:00:00Z')
-    .option('-t, --timestamps', 'begin each line with its time')
-    .option('--raw', 'the lines alone, without the name of their task')
+    .option('-f, --follow', 'stream new lines')
+    .option('-n, --tail <lines>', 'number of most recent lines per task', 'all')
+    .option('--since <time>', 'show logs since a timestamp (2026-01-02T10:00:00Z) or a relative time (10m)')
+    .option('--until <time>', 'show logs before a timestamp or a relative time')
+    .option('-t, --timestamps', 'prefix each line with its timestamp')
+    .option('--raw', 'omit the task prefix')
     .option('--details', "show the service's labels and variables that its log options select")
     .option('--no-trunc', 'include the full task ID in the prefix')
     .option('--no-task-ids', 'leave the task ID out of the prefix, even with --no-trunc')
@@ -71,7 +71,7 @@ async function narrow(control: Control, reference: string): Promise<{ serviceIds
       if (!(error instanceof AppError) || error.code !== 'notFound') throw error;
     }
   }
-  throw new AppError('notFound', `there is no service or task ${reference}`);
+  throw new AppError('notFound', `no such service or task: ${reference}`);
 }
 
 function prefixOf(task: Task, host: string, { raw, details, trunc, resolve, taskIds }: LogsFlags): string {

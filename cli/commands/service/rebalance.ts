@@ -10,11 +10,9 @@ interface RebalanceFlags extends WaitFlags {
 
 export function rebalanceCommand(context: Context): Command {
   const command = new Command('rebalance')
-    .description(
-      'Spread running tasks anew, as after nodes have joined or come back; each service moves one task at a time',
-    )
-    .argument('[service...]', 'all services when absent')
-    .option('--dry-run', 'only print what would move');
+    .description('Redistribute tasks after nodes join or return, one task per service at a time')
+    .argument('[service...]', 'services to rebalance (default: all)')
+    .option('--dry-run', 'print the moves without making them');
   return withWaitFlags(command).action(async (services: string[], flags: RebalanceFlags) => {
     const control = await context.control();
     const { io } = context;
@@ -23,7 +21,7 @@ export function rebalanceCommand(context: Context): Command {
     const nodes = new Map((await control.list('NODE')).map(({ id, description }) => [id, description.hostname]));
     const nameOf = (id: string): string => nodes.get(id) ?? id;
     const [staying, leaving] = [moves.filter(({ stays }) => stays !== ''), moves.filter(({ stays }) => stays === '')];
-    if (leaving.length === 0) print(io, 'nothing to move: all services are spread as well as their specs allow');
+    if (leaving.length === 0) print(io, 'nothing to move: all services are balanced within their constraints');
     else {
       const rows = leaving.map((move) => [
         `${move.serviceName}.${move.slot}`,

@@ -20,13 +20,11 @@ interface UpdateFlags extends WaitFlags, AuthFlags, PinFlags {
 }
 
 export function updateCommand(context: Context): Command {
-  const command = new Command('update')
-    .description('Change a service; its tasks are replaced step by step')
-    .argument('<service>');
+  const command = new Command('update').description('Change a service with a rolling update').argument('<service>');
   addFlags(withPinFlag(withAuthFlag(withWaitFlags(command))), flagsOn('update'));
   withUnsupported(command, ...windowsFlags);
   return command
-    .option('--rollback', 'go back to the spec before the last update')
+    .option('--rollback', 'restore the spec from before the last update')
     .action(async (reference: string, flags: UpdateFlags, self: Command) => {
       if (flags.rollback) refuseEdits(self);
       const control = await context.control();
@@ -52,7 +50,7 @@ function refuseEdits(command: Command): void {
 
 export function rollbackCommand(context: Context): Command {
   const command = new Command('rollback')
-    .description('Go back to the spec before the last update')
+    .description("Restore a service's spec from before the last update")
     .argument('<service>');
   return withWaitFlags(command).action(async (reference: string, flags: WaitFlags) => {
     const service = await rollBack(await context.control(), reference);
@@ -62,7 +60,9 @@ export function rollbackCommand(context: Context): Command {
 }
 
 export function scaleCommand(context: Context): Command {
-  const command = new Command('scale').description('Set the number of tasks').argument('<service=count...>');
+  const command = new Command('scale')
+    .description('Set the number of tasks of replicated services')
+    .argument('<service=count...>');
   return withWaitFlags(command).action(async (wishes: string[], flags: WaitFlags) => {
     const counts = wishes.map(parseWish);
     const control = await context.control();
@@ -79,7 +79,7 @@ export function scaleCommand(context: Context): Command {
 
 function parseWish(text: string): { reference: string; count: number } {
   const [reference = '', count] = text.split('=');
-  if (count === undefined) throw new AppError('invalid', `'${text}': write it as ${reference}=3`);
+  if (count === undefined) throw new AppError('invalid', `'${text}': expected SERVICE=COUNT, such as ${reference}=3`);
   return { reference, count: take(reference, parseCount(count)) };
 }
 

@@ -32,7 +32,7 @@ const stackListing: Listing<StackRow> = {
 
 export function stackCommand(context: Context): Command {
   const command = new Command('stack')
-    .description('Run what Compose files say on the cluster')
+    .description('Deploy and manage Compose stacks')
     .addCommand(deployCommand(context))
     .addCommand(listCommand(context))
     .addCommand(tasksCommand(context))

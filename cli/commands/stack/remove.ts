@@ -36,20 +36,20 @@ export async function waitUntilGone(context: Context, serviceIds: readonly strin
     stop.abort();
     return;
   }
-  if (late.aborted) throw new AppError('timeout', 'some tasks do not end; see `tsctl task ls`');
-  throw new AppError('cancelled', 'interrupted; the cluster goes on to stop the tasks by itself');
+  if (late.aborted) throw new AppError('timeout', 'timed out waiting for tasks to stop; see `tsctl task ls`');
+  throw new AppError('cancelled', 'interrupted; the cluster continues to stop the tasks');
 }
 
 export function noStack(name: string): AppError {
-  return new AppError('notFound', `there is no stack ${name}; see \`tsctl stack ls\``);
+  return new AppError('notFound', `no such stack: ${name}; see \`tsctl stack ls\``);
 }
 
 export function removeCommand(context: Context): Command {
   return new Command('rm')
     .aliases(['down', 'remove'])
-    .description('Remove stacks: services first, then their networks, secrets and configs')
+    .description('Remove stacks with their services, networks, secrets and configs; volumes are kept')
     .argument('<stack...>')
-    .option('-d, --detach', 'do not wait for the tasks; networks that are still in use stay')
+    .option('-d, --detach', 'remove only the services and return at once; run again to remove the rest')
     .action(async (stacks: string[], { detach = false }: { detach?: boolean }) => {
       const control = await context.control();
       await forEachArgument(context.io, stacks, async (stack) => {
