@@ -1,6 +1,7 @@
 import process from 'node:process';
 import { setProcessName } from '../proto/base/process-name.ts';
 import { settingsOf } from './client/settings.ts';
+import { terminationSignals } from './interruptible.ts';
 import type { Io } from './io.ts';
 
 setProcessName('tsctl');
@@ -8,7 +9,7 @@ setProcessName('tsctl');
 const interrupted = new AbortController();
 const giveUp = (): void => interrupted.abort();
 let onSignal: (signal: NodeJS.Signals) => void = giveUp;
-for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const) process.on(signal, () => onSignal(signal));
+for (const signal of terminationSignals) process.on(signal, () => onSignal(signal));
 
 // A reader that has seen enough (`| head`) is no error.
 process.stdout.on('error', () => process.exit(0));
@@ -42,8 +43,9 @@ if (args.length === 1 && args[0] === 'version') {
 } else {
   const { run } = await import('./run.ts');
   const code = await run(args, io);
-  // What a slow reader has not taken yet would be lost with the process.
+  // Flush buffered output before exiting. Ctrl-C still ends the wait for a reader that has stalled.
+  onSignal = () => process.exit(130);
   await Promise.all([process.stdout, process.stderr].map((stream) => new Promise((taken) => stream.write('', taken))));
-  // Not by running dry: a connection that somebody forgot must not keep the user waiting.
+  // Exit explicitly: a leaked connection must not keep the user waiting.
   process.exit(code);
 }

@@ -1,9 +1,29 @@
 import { schemaKeys, validate, type SchemaError } from '../schema/validate.ts';
-import { dataOf, withoutResets, type Place, type Report, type Tree } from './tree.ts';
+import { limits } from './limits.ts';
+import { sections } from './normalize.ts';
+import { dataOf, type Place, type Report, type Table, type Tree } from './tree.ts';
 
-/** Reports everything in a file that the schema of the Compose Specification does not allow, each where it stands. */
-export function checkSchema(file: Tree, report: Report): void {
-  const errors = validate(dataOf(withoutResets(file))).filter(({ keyword }) => keyword !== 'anyOf');
+/** Reports what the Compose Specification's schema does not allow. Returns whether the file is valid. */
+export function checkSchema(file: Table, report: Report): boolean {
+  let isValid = true;
+  for (const part of partsOf(file)) {
+    const errors = validate(part).filter(({ keyword }) => keyword !== 'anyOf');
+    isValid &&= errors.length === 0;
+    reportErrors(file, errors.slice(0, limits.problems * 10), report);
+  }
+  return isValid;
+}
+
+/** One definition at a time: the validator's time is quadratic in the number of errors it collects. */
+function* partsOf(file: Table): Generator<unknown> {
+  for (const [key, { value }] of file.entries) {
+    if (key.startsWith('x-')) continue;
+    if (value.kind !== 'table' || !sections.includes(key)) yield { [key]: dataOf(value) };
+    else for (const [name, entry] of value.entries) yield { [key]: { [name]: dataOf(entry.value) } };
+  }
+}
+
+function reportErrors(file: Table, errors: readonly SchemaError[], report: Report): void {
   const seen = new Set<string>();
   for (const group of groupsOf(errors)) {
     const [first] = group;
@@ -11,7 +31,7 @@ export function checkSchema(file: Tree, report: Report): void {
     const path = pathOf(first.instancePath);
     const message = messageOf(group, path);
     const at = placeOf(file, first.keyword === 'additionalProperties' ? [...path, unknownKey(first)] : path);
-    const key = `${at.line}:${at.column}`;
+    const key = `${at.file}:${at.line}:${at.column}`;
     if (!seen.has(key)) report(at, path.length === 0 ? message : `${path.join('.')}: ${message}`);
     seen.add(key);
   }
@@ -74,8 +94,6 @@ function messageOf(group: readonly SchemaError[], path: readonly string[]): stri
       return `'${String(params['missingProperty'])}' is missing`;
     case 'enum':
       return `this must be one of ${(params['allowedValues'] as unknown[]).join(', ')}`;
-    case 'uniqueItems':
-      return `items ${Number(params['j']) + 1} and ${Number(params['i']) + 1} are the same; take one out`;
     case 'minimum':
     case 'maximum':
       return `this must be ${keyword === 'minimum' ? 'at least' : 'at most'} ${String(params['limit'])}`;
@@ -89,9 +107,9 @@ function messageOf(group: readonly SchemaError[], path: readonly string[]): stri
 function unknownKeyMessage(key: string, path: readonly string[]): string {
   const siblings = siblingsOf(path);
   const ranked = siblings
-    .map((sibling) => ({ sibling, edits: distance(sibling, key) }))
+    .map((sibling) => ({ sibling, edits: distance(sibling, key.slice(0, 100)) }))
     .toSorted((a, b) => a.edits - b.edits);
-  const [close] = ranked.filter(({ edits }) => edits <= Math.ceil(key.length / 3));
+  const [close] = ranked.filter(({ edits }) => edits <= Math.min(10, Math.ceil(key.length / 3)));
   if (close !== undefined) return `there is no key '${key}'; is '${close.sibling}' meant?`;
   const [section] = path;
   if (siblings.length === 0 && section !== undefined) return `'${key}' has characters that a name must not have`;

@@ -1,74 +1,119 @@
-import { interpolate, type InterpolationReports, type Variables } from './interpolate.ts';
-import type { Place } from './tree.ts';
+import type { LoadContext } from './context.ts';
+import { interpolate, type Lookup } from './interpolate.ts';
+import { FatalProblem, textScalar, type Place, type Scalar } from './tree.ts';
+import { placesIn } from './yaml-syntax.ts';
 
-export interface DotenvOptions extends InterpolationReports {
-  /** What `${NAME}` finds besides the names of the file itself; it wins over them. */
-  readonly variables: Variables;
+export interface EnvFile {
+  readonly path: string;
+  /** Where a Compose file refers to it. */
+  readonly from?: Place;
+  readonly required?: boolean;
+  /** The format of `docker run --env-file`: no quotes, inline comments or interpolation. */
+  readonly raw?: boolean;
 }
 
-/**
- * Reads a `.env` file: `NAME=value` lines, comments, quotes (single ones keep everything as it is, both may hold several lines),
- * `export`, variables in values. A name without `=` takes its value from `variables`.
- */
-export function parseDotenv(file: string, source: string, options: DotenvOptions): Record<string, string> {
-  const lines = source.split(/\r?\n/);
-  const found: Record<string, string> = {};
-  for (let index = 0; index < lines.length; index += 1) {
-    const at: Place = { file, line: index + 1, column: 1 };
-    const text = lines[index]?.trim() ?? '';
-    if (text === '' || text.startsWith('#')) continue;
-    const [, name, value] = /^(?:export\s+)?([\w.-]+)\s*(?:=\s*(.*))?$/.exec(text) ?? [];
-    if (name === undefined) {
-      options.problem(at, 'this is no variable: write NAME=value');
-    } else if (value === undefined) {
-      const inherited = options.variables[name];
-      if (inherited !== undefined) found[name] = inherited;
-    } else {
-      const { quote, inner, linesMore } = readValue(value, lines.slice(index + 1));
-      if (inner === undefined) options.problem(at, `the quote in the value of ${name} is never closed`);
-      const filled = quote === "'" ? inner : fill(inner ?? '', at, found, options);
-      found[name] = filled ?? '';
-      index += linesMore;
+interface Assignment {
+  readonly name: string;
+  readonly offset: number;
+  /** Absent for a bare name, which inherits its value. */
+  readonly value?: string;
+  readonly isLiteral?: boolean;
+}
+
+type Fail = (offset: number, message: string) => FatalProblem;
+
+/** Reads env files in order; later assignments win. In `${NAME}`, `outer` takes precedence over earlier assignments. */
+export function readEnvFiles(files: readonly EnvFile[], outer: Lookup, context: LoadContext): Map<string, Scalar> {
+  const found = new Map<string, Scalar>();
+  const lookup: Lookup = (name) => outer(name) ?? found.get(name)?.text;
+  for (const { path, from, required, raw } of files) {
+    const text = context.text(path, from, required);
+    const placeAt = placesIn(text, path, '');
+    context.budget.spend(from ?? placeAt(0), 0, text.length);
+    // Messages never quote the line: it may hold a password.
+    const fail: Fail = (offset, message) => new FatalProblem(placeAt(offset), message);
+    for (const { name, offset, value, isLiteral } of (raw ? rawAssignments : assignments)(text, fail)) {
+      const at = placeAt(offset);
+      context.budget.spend(at, 1, 0);
+      const source = value ?? outer(name);
+      if (name === '') context.warning(at, 'a value without a variable name is ignored');
+      if (source === undefined || name === '') continue;
+      const scalar = textScalar(source, at);
+      found.set(name, isLiteral || value === undefined ? scalar : interpolate(scalar, lookup, context));
     }
   }
   return found;
 }
 
-function fill(text: string, at: Place, found: Variables, options: DotenvOptions): string {
-  return interpolate({ kind: 'scalar', at, value: text, text }, { ...found, ...options.variables }, options).text;
+function* rawAssignments(text: string, fail: Fail): Generator<Assignment> {
+  for (const { 0: line, index: offset } of text.matchAll(/\S[^\n]*/g)) {
+    if (line.startsWith('#')) continue;
+    const [, name = '', value] = /^([^=]*)(?:=(.*))?$/s.exec(line.replace(/\r$/, '')) ?? [];
+    if (!/^[^ \t]+$/.test(name)) throw fail(offset, 'a variable name cannot be empty or contain whitespace');
+    yield value === undefined ? { name, offset } : { name, offset, value, isLiteral: true };
+  }
+}
+
+function* assignments(text: string, fail: Fail): Generator<Assignment> {
+  const statement = /#[^\n]*|(?=\S)(?:export[ \t]+)?([^=:\n]*)([=:][^\S\n]*)?/g;
+  for (let match = statement.exec(text); match !== null; match = statement.exec(text)) {
+    const name = match[1]?.trimEnd();
+    if (name === undefined) continue;
+    const invalid = /[^\p{L}\p{N}_.[\]-]/u.exec(name)?.[0];
+    if (invalid !== undefined) {
+      throw fail(match.index, `a variable name cannot contain ${JSON.stringify(invalid)}; write NAME=value`);
+    }
+    const offset = statement.lastIndex;
+    if (match[2] === undefined) {
+      yield { name, offset };
+      continue;
+    }
+    const read = /["']/.test(text.charAt(offset)) ? quotedValue(text, offset) : unquotedValue(text, offset);
+    if (read === undefined) throw fail(offset, `the value of ${name} has no closing quote`);
+    yield { name, offset, value: read.value, isLiteral: text[offset] === "'" };
+    statement.lastIndex = read.end;
+  }
 }
 
 interface Value {
-  readonly quote: string;
-  /** Undefined: the quote is not closed. */
-  readonly inner: string | undefined;
-  /** Lines after the first that belong to it. */
-  readonly linesMore: number;
+  readonly value: string;
+  readonly end: number;
 }
 
-function readValue(first: string, following: readonly string[]): Value {
-  const quote = first.charAt(0);
-  if (quote !== '"' && quote !== "'") {
-    return { quote: '', inner: first.replace(/(^|\s+)#.*$/, ''), linesMore: 0 };
-  }
-  const text = [first, ...following].join('\n');
-  const end = closingQuote(text, quote);
-  if (end === undefined) return { quote, inner: undefined, linesMore: 0 };
-  const inner = text.slice(1, end);
-  return { quote, inner: quote === '"' ? unescapeDouble(inner) : inner, linesMore: inner.split('\n').length - 1 };
+function unquotedValue(text: string, start: number): Value {
+  const lineEnd = text.indexOf('\n', start);
+  const end = lineEnd < 0 ? text.length : lineEnd;
+  const [value = ''] = text.slice(start, end).split(' #', 1);
+  return { value: value.trimEnd(), end };
 }
 
-function closingQuote(text: string, quote: string): number | undefined {
-  for (let index = 1; index < text.length; index += 1) {
-    if (text.charAt(index) === '\\' && quote === '"') index += 1;
-    else if (text.charAt(index) === quote) return index;
-  }
-  return undefined;
+function quotedValue(text: string, start: number): Value | undefined {
+  const quote = text.charAt(start);
+  let index = start + 1;
+  while (index < text.length && text[index] !== quote) index += text[index] === '\\' ? 2 : 1;
+  if (index >= text.length) return undefined;
+  const value = text.slice(start + 1, index).replace(/\\(0\d{0,3}|.)/gs, (sequence, code: string) => {
+    if (code === quote) return quote;
+    return quote === '"' ? unescaped(code) : sequence;
+  });
+  return { value, end: index + 1 };
 }
 
-/** `\$` becomes `$$`: the dollar sign that begins no variable. */
-const escapes: Readonly<Record<string, string>> = { n: '\n', r: '\r', t: '\t', '"': '"', '\\': '\\', $: '$$' };
+/** `\$` becomes `$$`, which interpolation then turns into a dollar sign. */
+const escapes: Readonly<Record<string, string>> = {
+  a: '\u0007',
+  b: '\b',
+  f: '\f',
+  n: '\n',
+  r: '\r',
+  t: '\t',
+  v: '\v',
+  '\\': '\\',
+  $: '$$',
+};
 
-function unescapeDouble(text: string): string {
-  return text.replace(/\\([\s\S])/g, (whole, char: string) => escapes[char] ?? whole);
+function unescaped(code: string): string {
+  if (/^0[0-3][0-7]{2}$/.test(code)) return String.fromCharCode(Number.parseInt(code, 8));
+  // Docker Compose drops the zero of an incomplete octal escape.
+  return escapes[code] ?? `\\${code.replace(/^0/, '')}`;
 }

@@ -1,113 +1,102 @@
-import type { Place, Report, Scalar } from './tree.ts';
+import type { LoadContext } from './context.ts';
+import { checkDepth } from './limits.ts';
+import type { Place, Scalar } from './tree.ts';
 
-/** Variables for `${NAME}`; what is not set is undefined. */
+/** Variables for `${NAME}`; an unset one is undefined. */
 export type Variables = Readonly<Record<string, string | undefined>>;
 
-export interface InterpolationReports {
-  readonly problem: Report;
-  /** A variable without a value and without a default: the text becomes empty, and the user hears of it. */
-  readonly warning: Report;
+export type Lookup = (name: string) => string | undefined;
+
+export function lookupIn(variables: Variables): Lookup {
+  return (name) => (Object.hasOwn(variables, name) ? variables[name] : undefined);
 }
 
 /**
- * Fills `$NAME`, `${NAME}`, `${NAME:-default}`, `${NAME-default}`, `${NAME:?error}`, `${NAME?error}`, `${NAME:+other}`, `${NAME+other}`
- * into a value; `$$` is a dollar sign. Defaults may hold variables themselves. With a colon an empty variable counts as not set.
+ * Expands `$NAME`, `${NAME}`, `${NAME-default}`, `${NAME?error}` and `${NAME+replacement}`. With a colon before the operator, an empty
+ * variable counts as unset. `$$`, and a `$` that starts none of these, is a dollar sign.
  */
-export function interpolate(scalar: Scalar, variables: Variables, reports: InterpolationReports): Scalar {
+export function interpolate(scalar: Scalar, lookup: Lookup, context: LoadContext): Scalar {
   if (typeof scalar.value !== 'string' || !scalar.value.includes('$')) return scalar;
-  const text = new Filler(scalar, variables, reports).fill(scalar.value, 0);
+  const text = new Expander(scalar, lookup, context).expand(scalar.value, 0, 0);
   return { ...scalar, value: text, text };
 }
 
-const token = /\$(?:(\$)|([A-Za-z_]\w*)|(\{))/y;
-const braces = /^([A-Za-z_]\w*)(?:(:?[-?+])([\s\S]*))?$/;
-
-class Filler {
+class Expander {
   readonly #scalar: Scalar;
-  readonly #variables: Variables;
-  readonly #reports: InterpolationReports;
+  readonly #lookup: Lookup;
+  readonly #context: LoadContext;
+  readonly #isMultiline: boolean;
 
-  constructor(scalar: Scalar, variables: Variables, reports: InterpolationReports) {
+  constructor(scalar: Scalar, lookup: Lookup, context: LoadContext) {
     this.#scalar = scalar;
-    this.#variables = variables;
-    this.#reports = reports;
+    this.#lookup = lookup;
+    this.#context = context;
+    this.#isMultiline = scalar.text.includes('\n');
   }
 
-  fill(text: string, offset: number): string {
+  /** `offset` is where `text` starts in the scalar. */
+  expand(text: string, offset: number, depth: number): string {
+    checkDepth(depth, this.#scalar.at, 'variable');
+    const reference = /\$(?:\$|([A-Za-z_]\w*)|\{(?:([A-Za-z_]\w*)(?:\}|(:?[-?+])))?)/g;
     let result = '';
     let from = 0;
-    for (let at = text.indexOf('$'); at >= 0; at = text.indexOf('$', from)) {
-      result += text.slice(from, at);
-      const { value, end } = this.#variableAt(text, at, offset);
-      result += value;
+    for (let match = reference.exec(text); match !== null; match = reference.exec(text)) {
+      const [token, bare, name = bare, operator] = match;
+      const at = this.#placeOf(offset + match.index);
+      const start = reference.lastIndex;
+      const end = operator === undefined ? start : endOfArgument(text, start);
+      if (token === '${' || end === undefined) {
+        this.#context.problem(at, 'invalid interpolation: write ${NAME}, or $$ for a literal dollar sign');
+        return result;
+      }
+      const argument = (): string => this.expand(text.slice(start, end - 1), offset + start, depth + 1);
+      const value = name === undefined ? '$' : this.#valueOf(name, operator, argument, at);
+      this.#context.budget.spend(at, 1, value.length);
+      result += text.slice(from, match.index) + value;
       from = end;
+      reference.lastIndex = end;
     }
     return result + text.slice(from);
   }
 
-  #variableAt(text: string, at: number, offset: number): { value: string; end: number } {
-    token.lastIndex = at;
-    const [whole = '', dollar, name, brace] = token.exec(text) ?? [];
-    const end = at + whole.length;
-    if (dollar !== undefined) return { value: '$', end };
-    if (name !== undefined) return { value: this.#required(name, offset + at), end };
-    const close = brace === undefined ? undefined : closingBrace(text, end);
-    const inner = close === undefined ? undefined : braces.exec(text.slice(end, close));
-    if (close === undefined || inner === null || inner === undefined) {
-      this.#reports.problem(this.#placeOf(offset + at), 'this is no variable: write ${NAME}, or $$ for a dollar sign');
-      return { value: '', end: text.length };
+  #valueOf(name: string, operator: string | undefined, argument: () => string, at: Place): string {
+    const value = this.#lookup(name);
+    if (operator === undefined) {
+      if (value === undefined) this.#context.warning(at, `the variable ${name} is not set; using an empty string`);
+      return value ?? '';
     }
-    const [, variable = '', operator, argument = ''] = inner;
-    return {
-      value: this.#expand(variable, operator, argument, { at: offset + at, argument: offset + end }),
-      end: close + 1,
-    };
-  }
-
-  #expand(
-    name: string,
-    operator: string | undefined,
-    argument: string,
-    offsets: { at: number; argument: number },
-  ): string {
-    if (operator === undefined) return this.#required(name, offsets.at);
-    const value = this.#variables[name];
     const isSet = value !== undefined && !(operator.startsWith(':') && value === '');
-    const other = (): string => this.fill(argument, offsets.argument + name.length + operator.length);
-    if (operator.endsWith('-')) return isSet ? value : other();
-    if (operator.endsWith('+')) return isSet ? other() : '';
-    if (!isSet) {
-      const reason = other();
-      this.#reports.problem(
-        this.#placeOf(offsets.at),
-        `the variable ${name} must be set${reason === '' ? '' : `: ${reason}`}`,
-      );
-    }
-    return value ?? '';
+    if (operator.endsWith('+')) return isSet ? argument() : '';
+    if (isSet) return value;
+    if (operator.endsWith('-')) return argument();
+    const reason = argument();
+    this.#context.problem(at, `the variable ${name} must be set${reason === '' ? '' : `: ${reason}`}`);
+    return '';
   }
 
-  #required(name: string, offset: number): string {
-    const value = this.#variables[name];
-    if (value === undefined) {
-      this.#reports.warning(this.#placeOf(offset), `the variable ${name} is not set and counts as empty`);
-    }
-    return value ?? '';
-  }
-
-  /** Exact for texts of one line; a block of lines is pointed at by its beginning. */
+  /** Exact for a single line; for a block, its start. */
   #placeOf(offset: number): Place {
-    const { at, text, quoted = false } = this.#scalar;
-    return text.includes('\n') ? at : { ...at, column: at.column + offset + Number(quoted) };
+    const { at, quoted = false } = this.#scalar;
+    return this.#isMultiline ? at : { ...at, column: at.column + offset + Number(quoted) };
   }
 }
 
-/** Index of the brace that closes the one before `from`; defaults may hold variables with braces. */
-function closingBrace(text: string, from: number): number | undefined {
-  let depth = 1;
-  for (let index = from; index < text.length; index += 1) {
-    if (text.startsWith('${', index)) depth += 1;
-    else if (text.charAt(index) === '}') depth -= 1;
-    if (depth === 0) return index;
+/**
+ * The index after the matching `}`, or after the line's last `}` when the braces are unbalanced. Docker Compose does not count
+ * a brace that directly follows `{`, which decides what `${A:-{}}` and `${A:-{{.Name}}}` expand to.
+ */
+function endOfArgument(text: string, start: number): number | undefined {
+  let open = 1;
+  let end: number | undefined;
+  let uncounted = -1;
+  for (let index = start; open > 0 && index < text.length && text[index] !== '\n'; index += 1) {
+    if (text[index] === '}') end = index + 1;
+    if (index === uncounted) continue;
+    if (text[index] === '}') open -= 1;
+    if (text[index] === '{') {
+      open += 1;
+      uncounted = index + 1;
+    }
   }
-  return undefined;
+  return end;
 }

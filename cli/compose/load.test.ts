@@ -37,15 +37,11 @@ function problemsOf(result: ComposeResult): string[] {
 
 describe('malformed Compose files are refused where they are wrong', () => {
   const cases: readonly (readonly [what: string, text: string, ...problems: string[]])[] = [
-    [
-      'broken YAML',
-      'services:\n  web: {image: a\n',
-      'c.yaml:3:1: this is no valid YAML: flow map in block collection must be sufficiently indented and end with a }',
-    ],
+    ['broken YAML', 'services:\n  web: {image: a\n', 'c.yaml:3:1: invalid YAML: flow map must end with a }'],
     [
       'a key written twice',
       'services:\n  web: {image: a}\n  web: {image: b}\n',
-      'c.yaml:3:3: this is no valid YAML: map keys must be unique',
+      "c.yaml:3:3: the key 'web' is already defined on line 2",
     ],
     ['a list in place of a table', 'services:\n  - web\n', 'c.yaml:1:1: services: this must be a table'],
     [
@@ -86,7 +82,7 @@ describe('malformed Compose files are refused where they are wrong', () => {
     [
       'a broken variable',
       'services:\n  web:\n    image: a${b\n',
-      'c.yaml:3:13: this is no variable: write ${NAME}, or $$ for a dollar sign',
+      'c.yaml:3:13: invalid interpolation: write ${NAME}, or $$ for a literal dollar sign',
     ],
     [
       'services that wait for each other',
@@ -96,14 +92,14 @@ describe('malformed Compose files are refused where they are wrong', () => {
     [
       'a service that extends itself',
       'services:\n  a:\n    extends: a\n    image: x\n',
-      'c.yaml:3:5: services.a.extends: these services extend each other in a circle',
+      'c.yaml:3:5: services.a.extends: circular reference',
     ],
     [
       'a duration without a unit',
       'services:\n  web: {image: a, stop_grace_period: "10"}\n',
       "c.yaml:2:38: services.web.stop_grace_period: '10' is no duration: write it as 30s, 1m30s or 500ms",
     ],
-    ['nothing at all', '', 'c.yaml:1:1: a Compose file is a table with the key services'],
+    ['nothing at all', '', 'c.yaml:1:1: the Compose file is empty'],
     [
       'several mistakes at once',
       'services:\n  web:\n    container_name: one\n    privileged: maybe\n',
@@ -180,7 +176,7 @@ secrets: {key: {external: {name: key}}}
     assert.ok(result.ok);
     assert.deepEqual(
       result.warnings.map(({ at, message }) => `${placeText(at)}: ${message}`),
-      ['c.yaml:1:27: the variable TAG is not set and counts as empty'],
+      ['c.yaml:1:27: the variable TAG is not set; using an empty string'],
     );
   });
 

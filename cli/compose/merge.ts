@@ -1,82 +1,139 @@
-import { isEqual } from '../../proto/model/index.ts';
-import { dataOf, type Entry, type Table, type Tree } from './tree.ts';
-import { parsePorts } from './values/port.ts';
+import { childPattern } from './normalize.ts';
+import { normalizePath } from './paths.ts';
+import {
+  childOf,
+  dataOf,
+  entriesOf,
+  isNull,
+  itemsOf,
+  tableOf,
+  textOf,
+  type Entry,
+  type Place,
+  type Table,
+  type Tree,
+} from './tree.ts';
 
 /**
- * Lays one normalized file over another by Compose's rules: tables are joined key by key, lists are appended, what says how to run a
- * program is replaced, and things with an identity (a mount's target, a port) are replaced by it. `!reset` takes away, `!override` replaces.
+ * Merges normalized mappings by Compose's rules; later layers win. `pattern` says where they are in the file. All layers are merged
+ * in one pass, which keeps the work linear. `!reset` and `!override` stay in the result, so that they also apply to a later merge with
+ * an earlier file; `withoutTags` removes them.
  */
-export function mergeTrees(base: Tree, over: Tree, path: readonly string[] = []): Tree {
-  if (over.mergeBy === 'override') return over;
-  if (base.kind === 'table' && over.kind === 'table') return mergeTables(base, over, path);
-  if (base.kind === 'list' && over.kind === 'list' && !isReplaced(path)) {
-    const identity = identities[keyOf(path)] ?? dataOf;
-    const kept = base.items.filter((item) => !over.items.some((other) => isEqual(identity(item), identity(other))));
-    return { ...over, items: [...kept, ...over.items] };
+export function mergeTables(layers: readonly Tree[], at: Place, pattern = ''): Table {
+  const groups = new Map<string, { earlier: Tree[]; last: Entry }>();
+  for (const layer of layers) {
+    for (const [key, entry] of entriesOf(layer)) {
+      const group = groups.get(key);
+      group?.earlier.push(group.last.value);
+      groups.set(key, { earlier: group?.earlier ?? [], last: entry });
+    }
   }
-  return over;
+  const entries = [...groups].map(([key, { earlier, last }]): [string, Entry] => [
+    key,
+    { at: last.at, value: mergeTrees(earlier, last.value, childPattern(pattern, key)) },
+  ]);
+  return tableOf(entries, at);
 }
 
-function mergeTables(base: Table, over: Table, path: readonly string[]): Table {
-  // Options of one log driver mean nothing to another.
-  if (path.at(-1) === 'logging' && driverOf(base) !== driverOf(over)) return over;
-  const entries = new Map<string, Entry>(base.entries);
-  for (const [key, entry] of over.entries) {
-    const before = entries.get(key);
-    if (entry.value.mergeBy === 'reset') entries.delete(key);
-    else if (before === undefined) entries.set(key, entry);
-    else entries.set(key, { at: entry.at, value: mergeTrees(before.value, entry.value, [...path, key]) });
+const replaced =
+  /^services\.\*\.(?:command|entrypoint|healthcheck\.test|ulimits\.\*)$|\.(?:environment|labels|annotations|args|sysctls)\./;
+
+export function mergeTrees(earlier: readonly Tree[], last: Tree, pattern: string): Tree {
+  if (last.mergeBy === 'reset' || (last.kind === 'scalar' && earlier.length === 0)) return last;
+  const all = [...earlier, last];
+  const tagged = all.findLastIndex(({ mergeBy }) => mergeBy !== undefined);
+  // An empty value overrides nothing, except where values are replaced whole.
+  const values = replaced.test(pattern) ? [last] : all.slice(Math.max(tagged, 0)).filter((tree) => !isNull(tree));
+  const top = values.at(-1) ?? last;
+  const layers = values.slice(values.findLastIndex(({ kind }) => kind !== top.kind) + 1);
+  let merged = top;
+  if (top.kind === 'list') merged = { ...top, items: mergeLists(layers, pattern) };
+  if (top.kind === 'table')
+    merged = mergeTables(pattern === 'services.*.logging' ? sinceDriverChange(layers) : layers, top.at, pattern);
+  return tagged < 0 ? merged : { ...merged, mergeBy: 'override' };
+}
+
+/** The options of one log driver mean nothing to another. */
+function sinceDriverChange(layers: readonly Tree[]): readonly Tree[] {
+  const drivers = layers.map((layer) => field(layer, 'driver'));
+  const final = drivers.findLast((driver) => driver !== undefined);
+  const other = drivers.findLastIndex((driver) => driver !== undefined && driver !== final);
+  return other < 0 ? layers : layers.slice(drivers.indexOf(final, other));
+}
+
+function mergeLists(layers: readonly Tree[], pattern: string): readonly Tree[] {
+  if (pattern === 'networks.*.ipam.config') return mergePools(layers);
+  const key = pattern.replace(/^services\.\*\./, '');
+  const identity = identities.get(key);
+  const items = layers.flatMap(itemsOf);
+  if (identity === undefined && layers.length === 1) return items;
+  const unique = new Map<string, Tree>();
+  for (const item of items) {
+    const id = (identity ?? contentOf)(item);
+    if (unordered.has(key)) unique.delete(id);
+    unique.set(id, item);
   }
-  return { ...over, entries };
+  return [...unique.values()];
 }
 
-function driverOf({ entries }: Table): unknown {
-  const driver = entries.get('driver')?.value;
-  return driver?.kind === 'scalar' ? driver.value : undefined;
+/** The last file decides which subnets there are; each keeps its settings from earlier files. */
+function mergePools(layers: readonly Tree[]): readonly Tree[] {
+  const earlier = Map.groupBy(layers.slice(0, -1).flatMap(itemsOf), (pool) => field(pool, 'subnet'));
+  return itemsOf(layers.at(-1)).map((pool) => mergeTrees(earlier.get(field(pool, 'subnet')) ?? [], pool, 'pool'));
 }
 
-/** `services.web.ports` -> `ports`: the key below a service. */
-function keyOf(path: readonly string[]): string {
-  return path[0] === 'services' ? path.slice(2).join('.') : '';
+/** Here order has no meaning, and a replaced item moves to the end. Changing that would update deployed services for nothing. */
+const unordered = new Set(['volumes', 'devices', 'secrets', 'configs', 'ports', 'cap_add', 'cap_drop']);
+
+const sets = [
+  'cap_add',
+  'cap_drop',
+  'dns',
+  'dns_opt',
+  'dns_search',
+  'expose',
+  'links',
+  'profiles',
+  'build.tags',
+  'networks.*.aliases',
+];
+
+/** What makes two items of a service's list the same, within a file or across files. */
+const identities = new Map<string, (item: Tree) => string>([
+  ...sets.map((key) => [key, contentOf] as const),
+  ['volumes', mountTarget],
+  ['devices', mountTarget],
+  ['tmpfs', (item) => contentOf(item).replace(/:.*/, '')],
+  ['secrets', (item) => fileTarget(item, '/run/secrets')],
+  ['configs', (item) => fileTarget(item, '')],
+  ['env_file', (item) => `${item.at.directory}/${field(item, 'path') ?? contentOf(item)}`],
+  ['ports', portOf],
+]);
+
+function contentOf(item: Tree): string {
+  return textOf(item) ?? JSON.stringify(dataOf(item));
 }
 
-function isReplaced(path: readonly string[]): boolean {
-  return ['command', 'entrypoint', 'healthcheck.test'].includes(keyOf(path));
+function field(item: Tree, name: string): string | undefined {
+  return textOf(childOf(item, name));
 }
 
-/** What makes two items of a list the same thing. */
-const identities: Readonly<Record<string, (item: Tree) => unknown>> = {
-  volumes: (item) => fieldOf(item, 'target') ?? targetOfVolume(textOf(item)),
-  devices: (item) => fieldOf(item, 'target') ?? fieldOf(item, 'source') ?? textOf(item).split(':')[1] ?? textOf(item),
-  secrets: (item) => fieldOf(item, 'target') ?? fieldOf(item, 'source') ?? textOf(item),
-  configs: (item) => fieldOf(item, 'target') ?? fieldOf(item, 'source') ?? textOf(item),
-  ports: portOf,
-};
-
-function textOf(item: Tree): string {
-  return item.kind === 'scalar' ? item.text : '';
+function mountTarget(item: Tree): string {
+  const [source = '', target = ''] = (textOf(item) ?? '').split(':');
+  const short = /^(?:|ro|rw|rwm|z|Z)$/.test(target) ? source : target;
+  return normalizePath(field(item, 'target') ?? field(item, 'source') ?? short);
 }
 
-function fieldOf(item: Tree, name: string): string | undefined {
-  const value = item.kind === 'table' ? item.entries.get(name)?.value : undefined;
-  return value === undefined ? undefined : textOf(value);
+function fileTarget(item: Tree, directory: string): string {
+  const target = field(item, 'target') ?? field(item, 'source') ?? contentOf(item);
+  return target.startsWith('/') ? target : `${directory}/${target}`;
 }
 
-function targetOfVolume(text: string): string {
-  const [first = '', second] = text.split(':');
-  return second ?? first;
-}
-
-/** Host address, published port, target and protocol; both forms give the same. */
-function portOf(item: Tree): unknown {
-  if (item.kind === 'table') {
-    const [ip, published, target, protocol] = ['host_ip', 'published', 'target', 'protocol'].map((name) =>
-      fieldOf(item, name),
-    );
-    return [ip ?? '', published ?? '0', target, protocol ?? 'tcp'];
-  }
-  const parsed = parsePorts(textOf(item));
-  const [port] = parsed.ok ? parsed.value : [];
-  if (port === undefined || !parsed.ok || parsed.value.length > 1) return textOf(item);
-  return [port.hostIp, String(port.published), String(port.target), port.protocol];
+/** The shortest spelling of a port mapping, from either syntax. */
+function portOf(item: Tree): string {
+  const [ip = '', published = '', target = '', protocol = 'tcp'] = ['host_ip', 'published', 'target', 'protocol'].map(
+    (name) => field(item, name),
+  );
+  const text = textOf(item) ?? `${ip}:${published}:${target}/${protocol}`;
+  return text.toLowerCase().replace(/^(?:0\.0\.0\.0)?:+|[[\]]|\/tcp$/g, '');
 }

@@ -1,83 +1,131 @@
-import { mapEntries, tableOf, textScalar, type Entry, type Scalar, type Table, type Tree } from './tree.ts';
+import { canonicalText } from './scalars.ts';
+import {
+  isNull,
+  mapEntries,
+  nullScalar,
+  tableOf,
+  textOf,
+  textScalar,
+  type Entry,
+  type Report,
+  type Scalar,
+  type Table,
+  type Tree,
+} from './tree.ts';
 
 /**
- * Compose lets people write many things in a short and a long form. Before files are laid over each other both become one form,
- * so that `environment: [A=1]` and `environment: {A: 2}` meet.
+ * Expands short syntax, so that `environment: [A=1]` merges with `environment: {A: 2}`. Invalid values pass through unchanged for
+ * the schema check to report.
  */
-export function normalizeFile(file: Table): Table {
-  return mapEntries(file, (section, value) => {
-    if (value.kind !== 'table') return value;
-    if (section === 'services') return mapEntries(value, (_name, service) => normalizeService(service));
-    if (!resourceSections.has(section)) return value;
-    return mapEntries(value, (_name, resource) => changeKeys(resource, { labels: pairs }));
-  });
+export function normalizeFile(file: Table, warn: Report): Table {
+  const visit = (tree: Tree, pattern: string): Tree => {
+    const long = longForms.get(pattern)?.(tree) ?? tree;
+    const tagged = tree.mergeBy === undefined ? long : { ...long, mergeBy: tree.mergeBy };
+    if (tagged.kind === 'table') return mapEntries(tagged, (key, value) => visit(value, childPattern(pattern, key)));
+    if (tagged.kind === 'list' || typeof tagged.value === 'string') return tagged;
+    const text = canonicalText(tagged);
+    if (text !== tagged.text && typeof tagged.value === 'number' && stringValues.test(pattern)) {
+      warn(tagged.at, `${tagged.text} is a YAML number and becomes ${text}; quote it to keep it as written`);
+    }
+    return { ...tagged, text };
+  };
+  return mapEntries(file, (key, value) => (sections.includes(key) ? visit(value, key) : value));
 }
 
-const resourceSections = new Set(['networks', 'volumes', 'secrets', 'configs']);
+/** The top-level keys that hold named definitions. */
+export const sections: readonly string[] = ['services', 'networks', 'volumes', 'secrets', 'configs', 'models'];
 
-type Change = (tree: Tree) => Tree;
+const namedChildren = new Set([...sections, 'services.*.networks', 'services.*.ulimits']);
+const stringValues = /\.(?:environment|labels|annotations|args|sysctls|options|driver_opts)\./;
 
-const pairs: Change = (tree) => tableFromList(tree, '=');
-const listOfOne: Change = (tree) =>
-  tree.kind === 'scalar' && tree.value !== null ? { kind: 'list', at: tree.at, items: [tree] } : tree;
+/** The path of a key, with `*` for names that users choose: `services.*.ports`. */
+export function childPattern(parent: string, key: string): string {
+  return parent === '' ? key : `${parent}.${namedChildren.has(parent) ? '*' : key}`;
+}
 
-const serviceChanges: Readonly<Record<string, Change>> = {
+type Expand = (tree: Tree) => Tree;
+
+const pairs: Expand = (tree) => fromList(tree, (item) => splitItem(item, '='));
+const names: Expand = (tree) => fromList(tree, ({ text, at }) => [text, nullScalar(at)]);
+const list: Expand = (tree) => (isString(tree) ? { kind: 'list', at: tree.at, items: [tree] } : tree);
+
+const serviceForms: Readonly<Record<string, Expand>> = {
   environment: pairs,
   labels: pairs,
   annotations: pairs,
   sysctls: pairs,
-  extra_hosts: (tree) => tableFromList(tree, /[=:]/),
-  networks: (tree) => tableFromNames(tree, nothing),
-  depends_on: (tree) => tableFromNames(tree, startedCondition),
-  dns: listOfOne,
-  dns_search: listOfOne,
-  tmpfs: listOfOne,
-  env_file: listOfOne,
-  label_file: listOfOne,
-  build: (tree) => changeKeys(contextTable(tree), { args: pairs, labels: pairs }),
-  deploy: (tree) => changeKeys(tree, { labels: pairs }),
+  extra_hosts: hosts,
+  networks: names,
+  models: names,
+  depends_on: (tree) => fromList(tree, (item) => [item.text, defaultDependency(item)]),
+  dns: (tree) => withoutEmpty(list(tree)),
+  dns_search: list,
+  tmpfs: list,
+  env_file: list,
+  label_file: list,
+  build: (tree) =>
+    isString(tree) ? tableOf([['context', { at: tree.at, value: textScalar(tree.text, tree.at) }]], tree.at) : tree,
+  'build.args': pairs,
+  'build.labels': pairs,
+  'build.additional_contexts': pairs,
+  'build.ssh': pairs,
+  'build.extra_hosts': hosts,
+  'deploy.labels': pairs,
 };
 
-function normalizeService(service: Tree): Tree {
-  return changeKeys(service, serviceChanges);
+const longForms = new Map<string, Expand>([
+  ...Object.entries(serviceForms).map(([key, expand]) => [`services.*.${key}`, expand] as const),
+  ...sections.map((section) => [`${section}.*.labels`, pairs] as const),
+]);
+
+function isString(tree: Tree): tree is Scalar & { readonly value: string } {
+  return tree.kind === 'scalar' && typeof tree.value === 'string';
 }
 
-function changeKeys(tree: Tree, changes: Readonly<Record<string, Change>>): Tree {
-  if (tree.kind !== 'table') return tree;
-  return mapEntries(tree, (key, value) => changes[key]?.(value) ?? value);
+function stringItems(tree: Tree): readonly Scalar[] | undefined {
+  const items = tree.kind === 'list' ? tree.items.filter(({ mergeBy }) => mergeBy !== 'reset') : undefined;
+  // `- ${DEBUG:+VERBOSE=1}` leaves an empty item.
+  return items?.every(isString) ? items.filter(({ text }) => text !== '') : undefined;
 }
 
-function tableFromList(tree: Tree, separator: string | RegExp): Tree {
-  if (tree.kind !== 'list') return tree;
-  const entries = tree.items.flatMap((item): (readonly [string, Entry])[] => {
-    if (item.kind !== 'scalar') return [];
-    const at = item.text.search(separator);
-    // `NAME` alone takes its value from the environment.
-    const value: Scalar = at < 0 ? nothing(item) : textScalar(item.text.slice(at + 1), item.at);
-    return [[at < 0 ? item.text : item.text.slice(0, at), { at: item.at, value }]];
+function fromList(tree: Tree, entryOf: (item: Scalar) => readonly [string, Tree]): Tree {
+  const entries = stringItems(tree)
+    ?.map(entryOf)
+    .map(([key, value]) => [key, { at: value.at, value }] as const);
+  return entries === undefined ? tree : tableOf(entries, tree.at);
+}
+
+function splitItem({ text, at }: Scalar, separator: string): readonly [string, Scalar] {
+  const index = text.indexOf(separator);
+  return index < 0 ? [text, nullScalar(at)] : [text.slice(0, index), textScalar(text.slice(index + 1), at)];
+}
+
+function withoutEmpty(tree: Tree): Tree {
+  return tree.kind === 'list' ? { ...tree, items: tree.items.filter((item) => textOf(item) !== '') } : tree;
+}
+
+/** A mapping from each host name to the list of its addresses. */
+function hosts(tree: Tree): Tree {
+  if (tree.kind === 'table') return mapEntries(tree, (_name, value) => (value.mergeBy ? value : list(value)));
+  const split = stringItems(tree)?.map((item) => splitItem(item, item.text.includes('=') ? '=' : ':'));
+  if (split === undefined) return tree;
+  const entries = [...Map.groupBy(split, ([name]) => name)].map(([name, group]): [string, Entry] => {
+    const items = group.flatMap(([, value]) =>
+      isNull(value) ? [value] : value.text.split(',').map((address) => textScalar(address, value.at)),
+    );
+    const { at } = items[0] ?? tree;
+    return [name, { at, value: { kind: 'list', at, items } }];
   });
-  return withTag(tree, tableOf(entries, tree.at));
+  return tableOf(entries, tree.at);
 }
 
-function tableFromNames(tree: Tree, valueOf: (name: Scalar) => Tree): Tree {
-  if (tree.kind !== 'list') return tree;
-  const names = tree.items.filter((item) => item.kind === 'scalar');
-  const entries = names.map((name) => [name.text, { at: name.at, value: valueOf(name) }] as const);
-  return withTag(tree, tableOf(entries, tree.at));
-}
-
-function withTag(from: Tree, to: Table): Table {
-  return from.mergeBy === undefined ? to : { ...to, mergeBy: from.mergeBy };
-}
-
-function nothing({ at }: Scalar): Scalar {
-  return { kind: 'scalar', at, value: null, text: '' };
-}
-
-function startedCondition({ at }: Scalar): Tree {
-  return tableOf([['condition', { at, value: textScalar('service_started', at) }]], at);
-}
-
-function contextTable(tree: Tree): Tree {
-  return tree.kind === 'scalar' ? tableOf([['context', { at: tree.at, value: tree }]], tree.at) : tree;
+function defaultDependency({ at }: Scalar): Tree {
+  const required: Scalar = { kind: 'scalar', at, value: true, text: 'true' };
+  return tableOf(
+    [
+      ['condition', { at, value: textScalar('service_started', at) }],
+      ['required', { at, value: required }],
+    ],
+    at,
+  );
 }

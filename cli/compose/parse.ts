@@ -1,130 +1,121 @@
+import { isAlias, isMap, isScalar, type ParsedNode, type Scalar as YamlScalar, type YAMLMap } from 'yaml';
+import type { LoadContext } from './context.ts';
+import { checkDepth } from './limits.ts';
+import { plainValue } from './scalars.ts';
 import {
-  isAlias,
-  isMap,
-  isScalar,
-  isSeq,
-  LineCounter,
-  parseDocument,
-  type Document,
-  type Node,
-  type YAMLMap,
-} from 'yaml';
-import type { Entry, MergeTag, Place, Report, Tree } from './tree.ts';
+  FatalProblem,
+  isNull,
+  nullScalar,
+  type Entry,
+  type Place,
+  type Scalar,
+  type Table,
+  type Tree,
+} from './tree.ts';
+import { placesIn, yamlDocuments, type PlaceAt } from './yaml-syntax.ts';
 
-/** Aliases may repeat a branch; so many nodes are no Compose file but an attack on our memory. */
-const nodesMax = 200_000;
-
-const mergeTags: Readonly<Record<string, MergeTag>> = { '!reset': 'reset', '!override': 'override' };
-
-/** The document as a tree; undefined after a syntax error, which is reported. */
-export function parseYaml(file: string, text: string, report: Report): Tree | undefined {
-  const lines = new LineCounter();
-  const document = parseDocument(text, { lineCounter: lines, logLevel: 'silent', keepSourceTokens: false, customTags });
-  const placeAt = (offset: number): Place => {
-    const { line, col } = lines.linePos(offset);
-    return { file, line, column: col };
-  };
-  for (const { message, pos } of document.errors) {
-    report(
-      placeAt(pos[0]),
-      `this is no valid YAML: ${(message.split(' at line ')[0] ?? message).replace(/^(.)/, lower)}`,
-    );
+/** The non-empty documents of a Compose file, with aliases and merge keys resolved. Paths in it are relative to `directory`. */
+export function parseFile(file: string, directory: string, context: LoadContext, from?: Place): Table[] {
+  const text = context.text(file, from).replace(/\r\n?/g, '\n');
+  const placeAt = placesIn(text, file, directory);
+  context.budget.spend(from ?? placeAt(0), 0, text.length);
+  const reader = new Reader(text, placeAt, context);
+  const documents: Table[] = [];
+  for (const root of yamlDocuments(text, placeAt)) {
+    const tree = reader.read(root, placeAt(0), 0);
+    context.budget.document(from ?? tree.at);
+    if (tree.kind === 'table') documents.push(tree);
+    else if (!isNull(tree)) throw new FatalProblem(tree.at, 'the top level of a Compose file must be a mapping');
   }
-  if (document.errors.length > 0) return undefined;
-  return new Reader(document, placeAt, report).read(document.contents, 0);
+  return documents;
 }
 
-/** Without these the parser would only warn, and drop the tags. */
-const customTags = Object.keys(mergeTags).flatMap((tag) => [
-  { tag, collection: 'map' as const },
-  { tag, collection: 'seq' as const },
-  { tag, resolve: (value: string) => value },
-]);
-
-function lower(char: string): string {
-  return char.toLowerCase();
-}
-
+/** Visits each node once. An alias shares the tree of its anchor, so errors point at the anchor, where the value can be fixed. */
 class Reader {
-  readonly #document: Document;
-  readonly #placeAt: (offset: number) => Place;
-  readonly #report: Report;
-  #nodes = 0;
+  readonly #text: string;
+  readonly #placeAt: PlaceAt;
+  readonly #context: LoadContext;
+  readonly #anchors = new Map<string, Tree | 'open'>();
 
-  constructor(document: Document, placeAt: (offset: number) => Place, report: Report) {
-    this.#document = document;
+  constructor(text: string, placeAt: PlaceAt, context: LoadContext) {
+    this.#text = text;
     this.#placeAt = placeAt;
-    this.#report = report;
+    this.#context = context;
   }
 
-  read(node: unknown, fallbackOffset: number): Tree {
-    const offset = offsetOf(node) ?? fallbackOffset;
-    const at = this.#placeAt(offset);
-    this.#nodes += 1;
-    if (this.#nodes > nodesMax) {
-      if (this.#nodes === nodesMax + 1) this.#report(at, 'the file has too many values: its aliases repeat each other');
-      return emptyAt(at);
+  read(node: ParsedNode | null, parent: Place, depth: number): Tree {
+    if (node === null) return nullScalar(parent);
+    const at = node.range ? this.#placeAt(node.range[0]) : parent;
+    if (isAlias(node)) return this.#alias(node.source, at, depth);
+    checkDepth(depth, at, 'YAML');
+    this.#context.budget.spend(at, 1, 0);
+    if (node.anchor) this.#anchors.set(node.anchor, 'open');
+    let tree: Tree;
+    if (isScalar(node)) tree = this.#scalar(node, at);
+    else if (isMap(node)) tree = { kind: 'table', at, entries: this.#entries(node, at, depth + 1) };
+    else tree = { kind: 'list', at, items: node.items.map((item) => this.read(item, at, depth + 1)) };
+    if (node.tag === '!reset') tree = { ...nullScalar(at), mergeBy: 'reset' };
+    else if (node.tag === '!override') tree = { ...tree, mergeBy: 'override' };
+    else if (node.tag?.startsWith('!')) this.#context.warning(at, `the unknown YAML tag ${node.tag} is ignored`);
+    if (node.anchor) this.#anchors.set(node.anchor, tree);
+    return tree;
+  }
+
+  #scalar({ source, type, tag, range }: YamlScalar.Parsed, at: Place): Scalar {
+    let text = tag?.endsWith(':binary') ? decodeBinary(source, at) : source;
+    // The library adds a line break to a block scalar at the end of a file that has none.
+    const endsFile = type?.startsWith('BLOCK') && range[1] === this.#text.length;
+    if (endsFile && this.#text.slice(this.#text.lastIndexOf('\n')).trim() !== '') text = text.replace(/\n$/, '');
+    const isTyped = tag === undefined ? type === 'PLAIN' : /:(?:int|float|bool|null)$/.test(tag);
+    const value = isTyped ? plainValue(text) : text;
+    return { kind: 'scalar', at, value, text: value === null ? '' : text, quoted: type?.startsWith('QUOTE') ?? false };
+  }
+
+  #alias(name: string, at: Place, depth: number): Tree {
+    const target = this.#anchors.get(name);
+    if (target === undefined) throw new FatalProblem(at, `the anchor &${name} is not defined before this alias`);
+    if (target === 'open') throw new FatalProblem(at, `the anchor &${name} contains itself`);
+    this.#context.budget.copy(at, target, depth);
+    return target;
+  }
+
+  #entries(map: YAMLMap.Parsed, parent: Place, depth: number): Map<string, Entry> {
+    const own = new Map<string, Entry>();
+    for (const item of map.items) {
+      const key = this.read(item.key, parent, depth);
+      const { at } = key;
+      if (key.kind !== 'scalar') throw new FatalProblem(at, 'a key must be a string; quote values that start with {{');
+      const name = isScalar(item.key) ? item.key.source : key.text;
+      const first = own.get(name);
+      if (first !== undefined)
+        this.#context.problem(at, `the key '${name}' is already defined on line ${first.at.line}`);
+      own.set(name, { at, value: this.read(item.value, at, depth) });
     }
-    if (isAlias(node)) return this.#readAlias(node.resolve(this.#document), node.source, at);
-    if (isMap(node)) return { kind: 'table', at, entries: this.#entriesOf(node, offset), ...mergeByOf(node) };
-    if (isSeq(node))
-      return { kind: 'list', at, items: node.items.map((item) => this.read(item, offset)), ...mergeByOf(node) };
-    if (!isScalar(node)) return emptyAt(at);
-    const { value, source } = node;
-    const plain = typeof value === 'string' || typeof value === 'number' || typeof value === 'boolean' ? value : null;
-    const text = typeof plain === 'string' ? plain : (source ?? String(plain ?? ''));
-    const quoted = node.type?.startsWith('QUOTE') ?? false;
-    return { kind: 'scalar', at, value: plain, text, quoted, ...mergeByOf(node) };
-  }
-
-  /** The place stays that of the anchor: it is there that a wrong value must be put right. */
-  #readAlias(target: Node | undefined, name: string, at: Place): Tree {
-    if (target !== undefined) return this.read(target, 0);
-    this.#report(at, `there is no anchor &${name} before this`);
-    return emptyAt(at);
-  }
-
-  #entriesOf(map: YAMLMap, offset: number): Map<string, Entry> {
-    const own: [string, Entry][] = [];
-    const inherited = new Map<string, Entry>();
-    for (const { key, value } of map.items) {
-      const at = this.#placeAt(offsetOf(key) ?? offset);
-      const name = nameOf(key);
-      const tree = this.read(value, offsetOf(key) ?? offset);
-      if (name === undefined) this.#report(at, 'a key must be plain text');
-      else if (name === '<<') this.#inherit(inherited, tree);
-      else own.push([name, { at, value: tree }]);
-    }
-    // What is written here wins.
-    return new Map([...inherited, ...own]);
-  }
-
-  /** YAML's merge key: the first source that has a key gives it. */
-  #inherit(entries: Map<string, Entry>, source: Tree): void {
-    if (source.kind === 'list') {
-      for (const item of source.items) this.#inherit(entries, item);
-    } else if (source.kind === 'table') {
-      for (const [key, entry] of source.entries) if (!entries.has(key)) entries.set(key, entry);
-    } else {
-      this.#report(source.at, 'what follows << must be an anchored table');
-    }
+    const sources = own.get('<<')?.value;
+    own.delete('<<');
+    return sources === undefined ? own : withInherited(own, sources);
   }
 }
 
-function nameOf(key: unknown): string | undefined {
-  if (!isScalar(key)) return undefined;
-  return typeof key.value === 'string' ? key.value : (key.source ?? String(key.value));
+/** YAML's merge key: the mapping's own keys win, then those of the first source that has them. */
+function withInherited(own: ReadonlyMap<string, Entry>, sources: Tree): Map<string, Entry> {
+  const entries = new Map<string, Entry>();
+  for (const source of sources.kind === 'list' ? sources.items : [sources]) {
+    if (source.kind !== 'table') throw new FatalProblem(source.at, '<< needs a mapping or a list of mappings');
+    for (const [key, entry] of source.entries) if (!entries.has(key)) entries.set(key, entry);
+  }
+  for (const [key, entry] of own) {
+    // `!reset` discards the values of earlier files, but not one that comes from an anchor.
+    const kept = entry.value.mergeBy === 'reset' ? entries.get(key) : undefined;
+    entries.set(key, kept === undefined ? entry : { ...kept, value: { mergeBy: 'override', ...kept.value } });
+  }
+  return entries;
 }
 
-function offsetOf(node: unknown): number | undefined {
-  return isScalar(node) || isMap(node) || isSeq(node) || isAlias(node) ? node.range?.[0] : undefined;
-}
-
-function mergeByOf(node: { tag?: string }): { mergeBy?: MergeTag } {
-  const mergeBy = mergeTags[node.tag ?? ''];
-  return mergeBy === undefined ? {} : { mergeBy };
-}
-
-function emptyAt(at: Place): Tree {
-  return { kind: 'scalar', at, value: null, text: '' };
+function decodeBinary(text: string, at: Place): string {
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(Uint8Array.from(atob(text), (char) => char.charCodeAt(0)));
+  } catch {
+    throw new FatalProblem(at, 'a !!binary value must be base64-encoded UTF-8 text');
+  }
 }

@@ -1,17 +1,19 @@
-/** A YAML document as data that remembers where everything was written, so that every complaint can point at it. */
+/** A YAML document as data with source positions, so that every error can name its line. */
 
 /** Line and column count from 1; line 0 means the file as a whole. */
 export interface Place {
   readonly file: string;
   readonly line: number;
   readonly column: number;
+  /** The directory that a path written here is relative to. */
+  readonly directory?: string;
 }
 
 export interface Scalar {
   readonly kind: 'scalar';
   readonly at: Place;
   readonly value: string | number | boolean | null;
-  /** As the user wrote it: `1.10` and `0440` keep their form. */
+  /** The value as a string. Numbers inside lists keep their spelling, so a file mode stays `0440`. */
   readonly text: string;
   /** Written in quotes: the text begins one column later. */
   readonly quoted?: boolean;
@@ -37,18 +39,28 @@ export interface Table {
   readonly mergeBy?: MergeTag;
 }
 
-/** Compose's tags `!reset` and `!override` for files that are laid over others. */
+/** Compose's tags `!reset` and `!override`, which control merging. */
 export type MergeTag = 'reset' | 'override';
 
 export type Tree = (Scalar & { readonly mergeBy?: MergeTag }) | List | Table;
 
 export interface Problem {
   readonly at: Place;
-  /** One sentence: what is wrong, and the way out. */
+  /** One sentence: what is wrong, and how to fix it. */
   readonly message: string;
 }
 
-/** Takes note of a problem; the caller goes on, so that the user sees all of them at once. */
+/** A problem that stops loading. `LoadContext.run` turns it into a result. */
+export class FatalProblem extends Error implements Problem {
+  readonly at: Place;
+
+  constructor(at: Place, message: string) {
+    super(message);
+    this.at = at;
+  }
+}
+
+/** Records a problem; the caller continues, so that the user sees all of them at once. */
 export type Report = (at: Place, message: string) => void;
 
 /** `compose.yaml:3:5` */
@@ -90,16 +102,72 @@ export function mapScalars(tree: Tree, change: (scalar: Scalar) => Scalar): Tree
 
 /** The same table with each value replaced. */
 export function mapEntries<T extends Table>(table: T, change: (key: string, value: Tree) => Tree): T {
-  const entries = [...table.entries].map(
-    ([key, entry]) => [key, { ...entry, value: change(key, entry.value) }] as const,
-  );
-  return { ...table, entries: new Map(entries) };
+  const entries = new Map<string, Entry>();
+  for (const [key, entry] of table.entries) {
+    const value = change(key, entry.value);
+    entries.set(key, value === entry.value ? entry : { at: entry.at, value });
+  }
+  return { ...table, entries };
 }
 
-/** Without the keys that are only there to take something away from another file. */
-export function withoutResets(tree: Tree): Tree {
-  if (tree.kind === 'list') return { ...tree, items: tree.items.map(withoutResets) };
-  if (tree.kind === 'scalar') return tree;
-  const kept = [...tree.entries].filter(([, { value }]) => value.mergeBy !== 'reset');
-  return mapEntries({ ...tree, entries: new Map(kept) }, (_key, value) => withoutResets(value));
+/** Drops the values tagged `!reset`, and all tags. */
+export function withoutTags(tree: Table): Table;
+export function withoutTags(tree: Tree): Tree;
+export function withoutTags(tree: Tree): Tree {
+  const { at } = tree;
+  if (tree.kind === 'scalar')
+    return tree.mergeBy === undefined ? tree : { ...textScalar(tree.text, at), value: tree.value };
+  if (tree.kind === 'list')
+    return {
+      kind: 'list',
+      at,
+      items: tree.items.filter(({ mergeBy }) => mergeBy !== 'reset').map((item) => withoutTags(item)),
+    };
+  const entries = new Map<string, Entry>();
+  for (const [key, entry] of tree.entries) {
+    if (entry.value.mergeBy !== 'reset') entries.set(key, { at: entry.at, value: withoutTags(entry.value) });
+  }
+  return { kind: 'table', at, entries };
+}
+
+export function nullScalar(at: Place): Scalar {
+  return { kind: 'scalar', at, value: null, text: '' };
+}
+
+export function isNull(tree: Tree): boolean {
+  return tree.kind === 'scalar' && tree.value === null;
+}
+
+export function childOf(tree: Tree | undefined, key: string): Tree | undefined {
+  return tree?.kind === 'table' ? tree.entries.get(key)?.value : undefined;
+}
+
+export function entriesOf(tree: Tree | undefined): ReadonlyMap<string, Entry> {
+  return tree?.kind === 'table' ? tree.entries : new Map();
+}
+
+/** The items of a list; a single value counts as a list of one. */
+export function itemsOf(tree: Tree | undefined): readonly Tree[] {
+  if (tree === undefined || isNull(tree)) return [];
+  return tree.kind === 'list' ? tree.items : [tree];
+}
+
+export function textOf(tree: Tree | undefined): string | undefined {
+  return tree?.kind === 'scalar' && tree.value !== null ? tree.text : undefined;
+}
+
+/** A copy with one key set, or removed when `value` is undefined. */
+export function withChild(table: Table, key: string, value: Tree | undefined): Table {
+  const entries = new Map(table.entries);
+  if (value === undefined) entries.delete(key);
+  else entries.set(key, { at: entries.get(key)?.at ?? value.at, value });
+  return { ...table, entries };
+}
+
+/** A copy of a Compose document with each service replaced. */
+export function mapServices(file: Table, change: (service: Table, name: string) => Tree): Table {
+  const services = childOf(file, 'services');
+  if (services?.kind !== 'table') return file;
+  const changed = mapEntries(services, (name, service) => (service.kind === 'table' ? change(service, name) : service));
+  return withChild(file, 'services', changed);
 }

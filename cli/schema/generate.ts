@@ -10,14 +10,15 @@ import { buildSync } from 'esbuild';
 
 type Json = null | boolean | number | string | Json[] | { [key: string]: Json };
 
-const notes = new Set(['description', 'title', 'deprecated', 'default', '$id']);
+/** Annotations, and `uniqueItems`: its check is quadratic, and merging removes the duplicates that matter. */
+const omitted = new Set(['uniqueItems', 'description', 'title', 'deprecated', 'default', '$id']);
 
 /** Without texts, and with `anyOf` for `oneOf`: the choices exclude each other by type anyway, and the code becomes shorter. */
 function simplified(schema: Json, isProperties = false): Json {
   if (Array.isArray(schema)) return schema.map((item) => simplified(item));
   if (typeof schema !== 'object' || schema === null) return schema;
   const entries = Object.entries(schema)
-    .filter(([key]) => isProperties || !notes.has(key))
+    .filter(([key]) => isProperties || !omitted.has(key))
     .map(([key, value]): [string, Json] => {
       const name = key === 'oneOf' && !isProperties ? 'anyOf' : key;
       return [name, simplified(value, !isProperties && ['properties', 'patternProperties', '$defs'].includes(key))];

@@ -1,8 +1,7 @@
 import { Command } from 'commander';
 import { stackLabel } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
-import { print } from '../../io.ts';
-import { yamlOf, type Listing } from '../../output/list.ts';
+import type { Listing } from '../../output/list.ts';
 import {
   loadServices,
   serviceListing,
@@ -12,8 +11,8 @@ import {
   type TaskFlags,
 } from '../service/show.ts';
 import { showList, withShowFlags, type ShowFlags } from '../show-list.ts';
+import { configCommand } from './config.ts';
 import { deployCommand } from './deploy.ts';
-import { readCompose, withComposeFlags, type ComposeFlags } from './read.ts';
 import { noStack, removeCommand } from './remove.ts';
 import { withUnsupported } from '../unsupported.ts';
 
@@ -73,14 +72,5 @@ function servicesCommand(context: Context): Command {
   return withShowFlags(command).action(async (stack: string, flags: ShowFlags) => {
     const load = (): Promise<ServiceRow[]> => servicesOf(context, stack);
     await showList(context, { listing: serviceListing, load, from: 'cluster' }, flags);
-  });
-}
-
-function configCommand(context: Context): Command {
-  const command = new Command('config').description(
-    'Check Compose files and print them as one, with variables filled in',
-  );
-  return withComposeFlags(command).action(async (flags: ComposeFlags) => {
-    print(context.io, await yamlOf((await readCompose(context.io, flags)).file));
   });
 }

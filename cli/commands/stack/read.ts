@@ -1,18 +1,18 @@
 import { createHash, scryptSync } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { dirname, join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 import type { Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { textOf } from '../../client/engine.ts';
-import { parseDotenv } from '../../compose/dotenv.ts';
-import { loadCompose, type LoadedCompose } from '../../compose/load.ts';
+import { LoadContext, type LoadResult, type ReadFile } from '../../compose/context.ts';
+import { loadCompose, type ComposeRequest, type LoadedCompose } from '../../compose/load.ts';
+import { findProject, type Invocation } from '../../compose/settings.ts';
 import { placeText, type Problem } from '../../compose/tree.ts';
-import { good } from '../../compose/values/parsed.ts';
+import { interruptible } from '../../interruptible.ts';
 import { note, type Io } from '../../io.ts';
 import { readBytes } from '../../read-file.ts';
-import { Readable } from 'node:stream';
 import { repeated } from '../repeated.ts';
+import { readInput, sourceReader } from './sources.ts';
 
 export interface ComposeFlags {
   readonly composeFile?: string[];
@@ -33,63 +33,54 @@ export function withComposeFlags(command: Command): Command {
     .option('--project-directory <folder>', 'folder to which paths are relative; that of the first file when absent');
 }
 
-/** The files that Compose looks for, and the one that it lays over each when it is there. */
-const usualNames = ['compose.yaml', 'compose.yml', 'docker-compose.yaml', 'docker-compose.yml'];
+export type FileRequest = ComposeRequest & { readonly readSource: ReadFile };
 
-/** Reads the stack's files; problems are printed with their places, and end the command. */
+/** Loads a stack's files. Prints warnings, and throws `invalid` with every error found. */
 export async function readCompose(io: Io, flags: ComposeFlags, stack?: string): Promise<LoadedCompose> {
-  const given = [...(flags.composeFile ?? []), ...(flags.file ?? [])];
-  const paths = given.length > 0 ? given : usualFiles(io.cwd);
-  const input = paths.includes('-') ? await textOf(Readable.from(io.stdin)) : '';
-  const [first = '-'] = paths;
-  const folder = resolve(io.cwd, flags.projectDirectory ?? (first === '-' ? '.' : dirname(first)));
-  const result = loadCompose({
-    paths,
-    folder,
-    ...(stack === undefined ? {} : { stack }),
-    profiles: flags.profile ?? (io.env['COMPOSE_PROFILES'] ?? '').split(',').filter((name) => name !== ''),
-    variables: { ...variablesOf(io, folder, flags.envFile), ...io.env },
-    read: (path) => (path === '-' ? good(Buffer.from(input)) : readBytes(resolve(io.cwd, path))),
-    digest: digestOf,
+  const request = await composeRequest(io, flags, stack);
+  return interruptible(io, () => reported(io, loadCompose(request)));
+}
+
+/** Works out which files to load, and with which settings. */
+export async function composeRequest(io: Io, flags: ComposeFlags, stack?: string): Promise<FileRequest> {
+  const invocation: Invocation = {
+    files: [...(flags.composeFile ?? []).flatMap((value) => splitFiles(io.cwd, value)), ...(flags.file ?? [])],
+    envFiles: flags.envFile ?? [],
+    profiles: flags.profile ?? [],
+    projectDirectory: flags.projectDirectory,
+    stack,
+    env: io.env,
+    cwd: io.cwd,
     home: io.env['HOME'] ?? homedir(),
-  });
+    exists: existsSync,
+  };
+  const context = new LoadContext(sourceReader(io.cwd));
+  const found = await interruptible(io, () => context.run(() => ({ settings: findProject(invocation, context) })));
+  const { settings } = reported(io, found);
+  return {
+    ...settings,
+    readSource: sourceReader(io.cwd, settings.paths.includes('-') ? await readInput(io) : undefined),
+    read: (path) => readBytes(resolve(io.cwd, path)),
+    digest: digestOf,
+  };
+}
+
+/** `docker stack deploy` accepts `-c a.yaml,b.yaml`. */
+function splitFiles(cwd: string, value: string): string[] {
+  return existsSync(resolve(cwd, value)) ? [value] : value.split(',');
+}
+
+/** Prints a result's warnings, or throws its errors. */
+export function reported<T>(io: Io, result: LoadResult<T>): T {
   if (!result.ok) throw problemsError(result.problems);
   for (const { at, message } of result.warnings) note(io, `${placeText(at)}: warning: ${message}`);
   return result;
-}
-
-function usualFiles(folder: string): string[] {
-  const name = usualNames.find((one) => existsSync(join(folder, one)));
-  if (name === undefined) {
-    throw new AppError('invalid', `no ${usualNames[0]} in ${folder}: name the file with -c`);
-  }
-  const override = name.replace(/\.(ya?ml)$/, '.override.$1');
-  return existsSync(join(folder, override)) ? [name, override] : [name];
 }
 
 /** All problems at once, each on a line of its own that editors understand. */
 function problemsError(problems: readonly Problem[]): AppError {
   const lines = problems.map(({ at, message }) => `${placeText(at)}: ${message}`);
   return new AppError('invalid', lines.length === 1 ? lines.join('') : `${lines.length} problems\n${lines.join('\n')}`);
-}
-
-function variablesOf(io: Io, folder: string, files: readonly string[] | undefined): Record<string, string> {
-  const problems: Problem[] = [];
-  const variables: Record<string, string> = {};
-  for (const path of files ?? [join(folder, '.env')]) {
-    const source = readBytes(resolve(io.cwd, path));
-    if (!source.ok && files !== undefined)
-      throw new AppError('invalid', `--env-file: cannot read ${path}: ${source.reason}`);
-    if (!source.ok) continue;
-    const found = parseDotenv(path, new TextDecoder().decode(source.value), {
-      variables: { ...variables, ...io.env },
-      problem: (at, message) => void problems.push({ at, message }),
-      warning: (at, message) => note(io, `${placeText(at)}: warning: ${message}`),
-    });
-    Object.assign(variables, found);
-  }
-  if (problems.length > 0) throw problemsError(problems);
-  return variables;
 }
 
 const digestLength = 10;

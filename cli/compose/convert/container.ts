@@ -1,11 +1,8 @@
 import type { ContainerSpecInput } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
 import type { HealthCheckInput } from '../../../proto/gen/tallship/v1/HealthCheck.ts';
 import type { Ulimit } from '../../../proto/gen/tallship/v1/Ulimit.ts';
-import { parseDotenv } from '../dotenv.ts';
 import type { Fields } from '../fields.ts';
-import { resolvePath } from '../paths.ts';
 import { stackLabel, type Conversion } from '../project.ts';
-import type { Place, Tree } from '../tree.ts';
 import { bad, good, type Parsed } from '../values/parsed.ts';
 import { parseCount, parseDuration, parseFlag, parseSize } from '../values/quantity.ts';
 import { splitWords } from '../values/words.ts';
@@ -20,12 +17,12 @@ export function convertContainer(service: Fields, conversion: Conversion): Conta
     image: service.text('image') ?? '',
     command: words(service, 'entrypoint'),
     args: words(service, 'command'),
-    env: environmentOf(service, conversion),
+    env: environmentOf(service),
     workingDir: service.text('working_dir') ?? '',
     user: service.text('user') ?? '',
     groups: service.texts('group_add'),
     hostname: service.text('hostname') ?? '',
-    labels: { ...labelsOfFiles(service, conversion), ...service.pairs('labels'), [stackLabel]: conversion.stack },
+    labels: { ...service.pairs('labels'), [stackLabel]: conversion.stack },
     stopSignal: service.text('stop_signal') ?? '',
     ...(stopGraceMs === undefined ? {} : { stopGraceMs }),
     tty: service.parsed('tty', parseFlag) ?? false,
@@ -69,51 +66,11 @@ function sharedOrPrivate(text: string): Parsed<string> {
   );
 }
 
-/** Files first, in their order; what stands in the Compose file itself wins. */
-function environmentOf(service: Fields, conversion: Conversion): string[] {
-  const found: Record<string, string> = {};
-  for (const item of service.list('env_file')) Object.assign(found, variablesOfFile(item, service, conversion));
-  for (const [name, text] of Object.entries(service.pairsOrVariables('environment', conversion.variables))) {
-    if (text === undefined) delete found[name];
-    else found[name] = text;
-  }
-  return Object.entries(found).map(([name, value]) => `${name}=${value}`);
-}
-
-function variablesOfFile(item: Tree, service: Fields, conversion: Conversion): Record<string, string> {
-  const fields = item.kind === 'table' ? service.tableOf(item, 'env_file') : undefined;
-  const path = fields?.text('path') ?? (item.kind === 'scalar' ? item.text : '');
-  const required = fields?.parsed('required', parseFlag) ?? true;
-  const isRaw = fields?.choice('format', { raw: true }) ?? false;
-  fields?.finish();
-  const text = readText(path, item.at, conversion, required);
-  if (text === undefined) return {};
-  if (isRaw) return rawVariables(text);
-  return parseDotenv(path, text, {
-    variables: conversion.variables,
-    problem: conversion.report,
-    warning: conversion.warn,
-  });
-}
-
-function rawVariables(text: string): Record<string, string> {
-  const lines = text.split(/\r?\n/).filter((line) => /^\s*[^#\s][^=]*=/.test(line));
-  return Object.fromEntries(
-    lines.map((line) => [line.slice(0, line.indexOf('=')).trim(), line.slice(line.indexOf('=') + 1)]),
-  );
-}
-
-function labelsOfFiles(service: Fields, conversion: Conversion): Record<string, string> {
-  const tables = service.list('label_file').map((item) => variablesOfFile(item, service, conversion));
-  return Object.assign({}, ...tables) as Record<string, string>;
-}
-
-function readText(path: string, at: Place, conversion: Conversion, required = true): string | undefined {
-  const full = resolvePath(conversion.folderOf(at), path, conversion.home);
-  const file = conversion.read(full);
-  if (file.ok) return new TextDecoder().decode(file.value);
-  if (required) conversion.report(at, `cannot read ${full}: ${file.reason}`);
-  return undefined;
+/** The loader has resolved env files and inherited variables; a name that still has no value stays unset. */
+function environmentOf(service: Fields): string[] {
+  return service
+    .entries('environment')
+    .flatMap(([name, { value }]) => (value.kind === 'scalar' && value.value !== null ? [`${name}=${value.text}`] : []));
 }
 
 function convertHealthCheck(fields: Fields | undefined): HealthCheckInput | undefined {

@@ -1,0 +1,58 @@
+import { closeSync, openSync, readSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { addAbortSignal, PassThrough } from 'node:stream';
+import { fileNotFound, type ReadFile } from '../../compose/context.ts';
+import { limits } from '../../compose/limits.ts';
+import { isRemote, remoteUnsupported } from '../../compose/paths.ts';
+import { bad, good } from '../../compose/values/parsed.ts';
+import type { Io } from '../../io.ts';
+
+const reasons: Readonly<Record<string, string>> = {
+  ENOENT: fileNotFound,
+  ENOTDIR: fileNotFound,
+  // Python projects often have a virtual environment called .env.
+  EISDIR: `${fileNotFound} (it is a directory)`,
+  EACCES: 'permission denied',
+};
+
+/** Reads Compose and env files, stopping just past the size limit: a pipe may never end. `-` is `input`. */
+export function sourceReader(cwd: string, input?: Uint8Array): ReadFile {
+  const buffer = Buffer.allocUnsafe(limits.fileBytes + 1);
+  return (path) => {
+    if (path === '-' && input !== undefined) return good(input);
+    if (isRemote(path)) return bad(remoteUnsupported);
+    try {
+      return good(Buffer.from(buffer.subarray(0, readInto(buffer, resolve(cwd, path)))));
+    } catch (error) {
+      return bad(reasons[(error as NodeJS.ErrnoException).code ?? ''] ?? String(error));
+    }
+  };
+}
+
+function readInto(buffer: Buffer, path: string): number {
+  const descriptor = openSync(path, 'r');
+  try {
+    for (let length = 0; ;) {
+      const count = readSync(descriptor, buffer, length, buffer.length - length, null);
+      if (count === 0) return length;
+      length += count;
+    }
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/** Standard input, up to just past the size limit. Rejects on Ctrl-C. */
+export async function readInput({ stdin, signal }: Io): Promise<Uint8Array> {
+  const chunks: Buffer[] = [];
+  let length = 0;
+  const stream = addAbortSignal(signal, new PassThrough());
+  const source: NodeJS.ReadableStream = stdin;
+  source.on('error', (error: Error) => stream.destroy(error)).pipe(stream);
+  for await (const chunk of stream as AsyncIterable<Buffer>) {
+    chunks.push(chunk);
+    length += chunk.length;
+    if (length > limits.fileBytes) break;
+  }
+  return Buffer.concat(chunks);
+}

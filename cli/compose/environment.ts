@@ -1,0 +1,61 @@
+import type { LoadContext } from './context.ts';
+import { readEnvFiles, type EnvFile } from './dotenv.ts';
+import type { Lookup } from './interpolate.ts';
+import { localPath } from './paths.ts';
+import {
+  childOf,
+  entriesOf,
+  isNull,
+  itemsOf,
+  mapEntries,
+  tableOf,
+  textOf,
+  textScalar,
+  withChild,
+  type Table,
+  type Tree,
+} from './tree.ts';
+import { parseFlag } from './values/quantity.ts';
+
+/** Gives the names without a value in a service's `environment` the value of the variable, where it is set. */
+export function inheritVariables(service: Table, lookup: Lookup, context: LoadContext): Table {
+  const environment = childOf(service, 'environment');
+  if (environment?.kind !== 'table') return service;
+  const inherit = (name: string, value: Tree): Tree => {
+    const text = isNull(value) ? lookup(name) : undefined;
+    context.budget.spend(value.at, 0, text?.length ?? 0);
+    return text === undefined ? value : textScalar(text, value.at);
+  };
+  return withChild(service, 'environment', mapEntries(environment, inherit));
+}
+
+/** Folds `env_file` into `environment` and `label_file` into `labels`. Values in the Compose file win. */
+export function resolveEnvironment(service: Table, lookup: Lookup, home: string, context: LoadContext): Table {
+  const fold = (table: Table, filesKey: string, key: string, outer: Lookup): Table => {
+    const list = childOf(table, filesKey);
+    if (list === undefined) return table;
+    const files = itemsOf(list).map((item) => envFileOf(item, home, context));
+    const read = [...readEnvFiles(files, outer, context)].map(
+      ([name, value]) => [name, { at: value.at, value }] as const,
+    );
+    const values = tableOf([...read, ...entriesOf(childOf(table, key))], list.at);
+    return withChild(withChild(table, filesKey, undefined), key, values);
+  };
+  const inherited = inheritVariables(service, lookup, context);
+  const own = childOf(inherited, 'environment');
+  for (const [name, { at }] of entriesOf(own)) {
+    if (/\s$/.test(name)) context.warning(at, `the name of the environment variable '${name}' ends with a space`);
+  }
+  const resolved = fold(inherited, 'env_file', 'environment', (name) => lookup(name) ?? textOf(childOf(own, name)));
+  return fold(resolved, 'label_file', 'labels', () => undefined);
+}
+
+function envFileOf(item: Tree, home: string, { problem }: LoadContext): EnvFile {
+  const required = parseFlag(textOf(childOf(item, 'required')) ?? 'true');
+  if (!required.ok) problem(item.at, `env_file.required: ${required.reason}`);
+  const format = textOf(childOf(item, 'format')) ?? '';
+  if (!['', '.env', 'raw'].includes(format))
+    problem(item.at, `env_file.format: unknown format '${format}'; use raw or remove the key`);
+  const path = localPath(childOf(item, 'path') ?? item, home);
+  return { path, from: item.at, required: required.ok && required.value, raw: format === 'raw' };
+}

@@ -1,0 +1,75 @@
+import { checkSchema } from './check-schema.ts';
+import type { LoadContext } from './context.ts';
+import { resolveEnvironment } from './environment.ts';
+import { FileLoader } from './files.ts';
+import { interpolate, lookupIn, type Variables } from './interpolate.ts';
+import { parseFile } from './parse.ts';
+import { selectProfiles } from './profiles.ts';
+import { childOf, FatalProblem, mapServices, textOf, type Table } from './tree.ts';
+
+/** Which files make up a project, and the settings to read them with. */
+export interface ProjectSettings {
+  /** Absolute, or as the user wrote them. Later files override earlier ones. */
+  readonly paths: readonly string[];
+  /** The project directory, which paths in the files are relative to. */
+  readonly folder: string;
+  /** Takes precedence over the files' `name` and the name of the project directory. */
+  readonly stack?: string;
+  readonly profiles: readonly string[];
+  readonly variables: Variables;
+  readonly home: string;
+}
+
+export interface ResolvedProject {
+  readonly stack: string;
+  /** One valid document without `include`, `extends`, `env_file` or `label_file`. */
+  readonly file: Table;
+  readonly variables: Variables;
+  /** Full names of the services that are in the files, but whose profiles are off. */
+  readonly inactiveServices: readonly string[];
+}
+
+/** Does what `docker compose config` does. Returns undefined after reporting a problem. */
+export function resolveProject(settings: ProjectSettings, context: LoadContext): ResolvedProject | undefined {
+  const { stack, file: merged, variables } = mergeProject(settings, context, true);
+  if (!checkSchema(merged, context.problem) || context.failed) return undefined;
+  const { file: selected, inactive } = selectProfiles(merged, settings.profiles);
+  const file = mapServices(selected, (service) =>
+    resolveEnvironment(service, lookupIn(variables), settings.home, context),
+  );
+  return { stack, file, variables, inactiveServices: inactive.map((name) => `${stack}_${name}`) };
+}
+
+/** Merges the files without validating them or selecting profiles. */
+export function mergeProject(
+  settings: ProjectSettings,
+  context: LoadContext,
+  interpolates: boolean,
+): Omit<ResolvedProject, 'inactiveServices'> {
+  const { paths, folder, home } = settings;
+  const documents = paths.flatMap((path) => parseFile(path, folder, context));
+  const [first] = documents;
+  if (first === undefined)
+    throw new FatalProblem({ file: paths[0] ?? '', line: 1, column: 1 }, 'the Compose file is empty');
+  const stack = settings.stack ?? nameOf(interpolates ? documents : [], settings, context);
+  const variables = { ...settings.variables, COMPOSE_PROJECT_NAME: stack };
+  const includedVariables = new Map<string, string>();
+  const loader = new FileLoader({ context, home, interpolates, includedVariables }, lookupIn(variables));
+  const file = loader.load(documents, first.at);
+  return { stack, file, variables: { ...Object.fromEntries(includedVariables), ...variables } };
+}
+
+function nameOf(documents: readonly Table[], { folder, variables }: ProjectSettings, context: LoadContext): string {
+  const name = documents.map((document) => childOf(document, 'name')).findLast((value) => textOf(value));
+  if (name?.kind !== 'scalar') return normalizeName(folder.split('/').at(-1) ?? '') || 'stack';
+  const normalized = normalizeName(interpolate(name, lookupIn(variables), context).text);
+  if (normalized === '') context.problem(name.at, 'name: the project name must contain a letter or a digit');
+  return normalized;
+}
+
+export function normalizeName(text: string): string {
+  return text
+    .toLowerCase()
+    .replace(/[^a-z0-9_-]/g, '')
+    .replace(/^[_-]+/, '');
+}
