@@ -8,10 +8,13 @@ import { routerName } from './plan.ts';
 /** Where hosts of the lab find its image registry. */
 export const registryAddress = 'registry:5000';
 
-/** Settings of a host's agent: the lab's registry speaks plain HTTP. What is there already is left as it is. */
+/**
+ * Writes a host's agent.yaml unless it exists. Docker Hub is mapped to the lab's registry, so `nginx` pulls
+ * `registry:5000/library/nginx`. The lab has no uplink, so a host with another configuration cannot reach Docker Hub either.
+ */
 export async function configureAgent(lab: Lab, host: string): Promise<void> {
   const file = join(hostFolder(lab, host), 'etc/agent.yaml');
-  const settings = { registries: { [registryAddress]: { insecure: true } } };
+  const settings = { registries: { [registryAddress]: { insecure: true }, 'docker.io': { url: `http://${registryAddress}` } } };
   if (!existsSync(file)) await writeFile(file, JSON.stringify(settings, undefined, 2));
 }
 
