@@ -1,6 +1,5 @@
 import { AppError } from '../../proto/rpc/error.ts';
-import type { ApiContext } from './context.ts';
-import type { ApiEvent } from './event-hub.ts';
+import type { ApiEvent, EventHub } from './event-hub.ts';
 import type { Exchange } from './exchange.ts';
 import type { Filters } from './filters.ts';
 import type { Route } from './router.ts';
@@ -27,12 +26,17 @@ const allowed = [
 
 const actorTypes = ['container', 'volume', 'network', 'service', 'node', 'secret', 'config'];
 
-export function eventRoutes(context: ApiContext): Route<Handler>[] {
+interface EventContext {
+  readonly events: Pick<EventHub, 'past' | 'subscribe'>;
+  readonly now: () => number;
+}
+
+export function eventRoutes(context: EventContext): Route<Handler>[] {
   return [{ method: 'GET', pattern: '/events', handler: (exchange) => stream(context, exchange) }];
 }
 
 /** What happened since a moment, then what happens, until a moment or until the client has gone. */
-async function stream(context: ApiContext, exchange: Exchange): Promise<void> {
+async function stream(context: EventContext, exchange: Exchange): Promise<void> {
   const filters = exchange.filters(allowed);
   // Zero is a moment here, before all others.
   const since = exchange.text('since') === '0' ? zeroTime : parseMoment(exchange.text('since'), context.now());

@@ -25,6 +25,8 @@ export interface EngineApiOptions extends Omit<ApiContext, 'events' | 'now'> {
   /** Further addresses; those of TCP need `tls`. */
   readonly hosts?: readonly string[];
   readonly tls?: TlsIdentity;
+  /** The socket that tasks mount. Its routes take precedence over the host's. */
+  readonly taskSocket?: { readonly path: string; readonly routes: (own: OwnApi) => readonly Route<Handler>[] };
   /** Endpoints of the cluster, which know more than this host. They come before the API's own answers to the same paths. */
   readonly clusterRoutes?: (own: OwnApi) => readonly Route<Handler>[];
 }
@@ -48,9 +50,14 @@ export async function openEngineApi(options: EngineApiOptions): Promise<EngineAp
   const closing = new AbortController();
   const routes = engineRoutes({ ...options, events, now: Date.now });
   const own = { router: new Router(routes), events, signal: closing.signal };
-  const router = new Router([...(options.clusterRoutes?.(own) ?? []), ...routes]);
+  const hostRoutes = [...(options.clusterRoutes?.(own) ?? []), ...routes];
+  const router = new Router(hostRoutes);
   const addresses = [`unix://${options.socketPath}`, ...(options.hosts ?? [])].map(parseAddress);
   const closers = await Promise.all(addresses.map((address) => openServer(router, address, options)));
+  if (options.taskSocket !== undefined) {
+    const taskRouter = new Router([...options.taskSocket.routes(own), ...hostRoutes]);
+    closers.push(await openServer(taskRouter, { kind: 'unix', path: options.taskSocket.path }, options));
+  }
   return {
     async close() {
       closing.abort();

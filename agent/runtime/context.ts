@@ -55,6 +55,7 @@ export interface Context {
   readonly defaults: HostDefaults;
   /** For containers that do not ask for the host's. */
   readonly userNamespace?: IdMap;
+  readonly bindSource?: BindSourceResolver;
   readonly now: () => number;
 }
 
@@ -62,3 +63,6 @@ export interface Context {
 export function timestamp(ms: number): string {
   return new Date(ms).toISOString().replace('Z', '000000Z');
 }
+
+/** Maps a bind mount's source to the host path that is really mounted, given the container's labels. */
+export type BindSourceResolver = (source: string, labels: Readonly<Record<string, string>> | undefined) => string;

@@ -22,7 +22,7 @@ export async function settleMounts(
   const names = [...anonymous];
   for (const [index, mount] of (config.mounts ?? []).entries()) {
     checkTarget(mount);
-    if (mount.type === 'bind') points.push(bindPoint(mount));
+    if (mount.type === 'bind') points.push(bindPoint(mount, hostPathOf(context, config, mount)));
     else if (mount.type === 'tmpfs') points.push(tmpfsPoint(mount));
     else if (mount.type === 'image') points.push(await imagePoint(context, mountedRoot(id, index), mount, config));
     else {
@@ -53,14 +53,18 @@ function checkTarget({ type, target, source = '' }: MountSpec & { readonly sourc
   }
 }
 
-function bindPoint(mount: BindMount): MountPoint {
+function hostPathOf({ bindSource }: Context, { labels }: ContainerConfig, { source }: BindMount): string {
+  return bindSource?.(source, labels) ?? source;
+}
+
+function bindPoint(mount: BindMount, hostPath: string): MountPoint {
   if (!mount.source.startsWith('/')) {
     throw new AppError(
       'invalid',
       `invalid mount config for type "bind": invalid mount path: '${mount.source}' mount path must be absolute`,
     );
   }
-  if (!existsSync(mount.source)) {
+  if (!existsSync(hostPath)) {
     if (mount.createSource !== true) {
       throw new AppError(
         'invalid',
@@ -161,7 +165,7 @@ export async function openMounts(context: Context, unit: Unit): Promise<OciMount
       const point = mounts[index];
       if (point === undefined) throw new AppError('internal', `no mount point for ${mount.target}`);
       if (mount.type === 'tmpfs') return tmpfsMount(mount, point.destination);
-      if (mount.type === 'bind') return bindMount(mount, point, mount.source);
+      if (mount.type === 'bind') return bindMount(mount, point, hostPathOf(context, config, mount));
       const path = await sourceOf(context, unit.id, index, point);
       const source = mount.subpath === undefined ? path : holdSubpath(context, unit.id, index, path, mount.subpath);
       return bindMount(mount, point, source);

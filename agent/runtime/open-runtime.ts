@@ -7,7 +7,14 @@ import { hostFacts } from '../host/index.ts';
 import type { IdMap } from '../host/index.ts';
 import type { ContainerLogs } from '../logs/types.ts';
 import type { ContainerNetwork } from '../network/types.ts';
-import type { ArchiveReader, Context, RuntimeImages, RuntimeLog, RuntimeVolumes } from './context.ts';
+import type {
+  ArchiveReader,
+  BindSourceResolver,
+  Context,
+  RuntimeImages,
+  RuntimeLog,
+  RuntimeVolumes,
+} from './context.ts';
 import { Events } from './events.ts';
 import type { HostDefaults } from './host-defaults.ts';
 import { Paths } from './paths.ts';
@@ -36,6 +43,7 @@ export interface RuntimeOptions {
   /** Parent of all containers' control groups; `/tallship` when absent. */
   readonly cgroupParent?: string;
   readonly defaults?: HostDefaults;
+  readonly bindSource?: BindSourceResolver;
   /** Ids of containers that do not ask for the host's; all have the host's when absent. */
   readonly userNamespace?: IdMap;
 }
