@@ -152,5 +152,11 @@ function registrySettings(config: AgentConfig): RegistrySettings {
     const caCertificates = caFile === undefined ? undefined : readFileSync(caFile, 'utf8');
     return [name, { ...setting, caCertificates }] as const;
   });
-  return { defaultRegistry, defaultNamespace, credentialsFile, registries: Object.fromEntries(entries) };
+  return {
+    useDockerHub: true,
+    defaultRegistry,
+    defaultNamespace,
+    credentialsFile,
+    registries: Object.fromEntries(entries),
+  };
 }

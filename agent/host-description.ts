@@ -1,6 +1,7 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { newId, version } from '../proto/base/index.ts';
+import { canonicalRegistry, dockerHub } from '../proto/model/registry.ts';
 import type { AgentConfig } from './config.ts';
 import type { HostDescription } from './engine-api/index.ts';
 import { hostFacts, writeFileAtomic } from './host/index.ts';
@@ -20,6 +21,9 @@ export async function describeHost(config: AgentConfig): Promise<HostDescription
     labels: Object.entries(labels).map(([name, value]) => `${name}=${value}`),
     runtime,
     cgroupVersion: hostFacts().cgroupMode === 'v2' ? '2' : '1',
+    ...(canonicalRegistry(config.defaultRegistry ?? dockerHub.name) === dockerHub.name
+      ? { indexServer: dockerHub.credentialsKey }
+      : {}),
     insecureRegistries: entries.flatMap(([name, { insecure }]) => (insecure === true ? [name] : [])),
     mirrors: entries.flatMap(([, { mirrors = [] }]) => mirrors),
   };

@@ -26,6 +26,8 @@ export interface HostDescription {
   /** `crun`. */
   readonly runtime: string;
   readonly cgroupVersion: '1' | '2';
+  /** Docker Hub's credentials key; absent when another registry is the default. */
+  readonly indexServer?: string;
   readonly insecureRegistries: readonly string[];
   readonly mirrors: readonly string[];
 }

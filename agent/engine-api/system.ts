@@ -119,7 +119,7 @@ function showInfo({ runtime, images, host, now }: ApiContext, version: string): 
     OSVersion: kernelVersion(),
     OSType: 'linux',
     Architecture: machine(),
-    IndexServerAddress: '',
+    IndexServerAddress: host.indexServer ?? '',
     RegistryConfig: {
       InsecureRegistryCIDRs: ['::1/128', '127.0.0.0/8'],
       IndexConfigs: Object.fromEntries(

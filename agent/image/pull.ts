@@ -3,7 +3,7 @@ import { chainIds, digestOf, shortDigest } from './digest.ts';
 import type { Digest } from './digest.ts';
 import { choosePlatform, hostPlatform, parseConfig, parseManifest, platformText } from './manifest.ts';
 import type { Descriptor, Manifest } from './manifest.ts';
-import { defaultTag, locate, nameOf, normalize, parseReference, taggedName } from './reference.ts';
+import { defaultTag, locate, nameOf, parseReference, taggedName } from './reference.ts';
 import type { Location, Reference } from './reference.ts';
 import { accessTo } from './registry/access.ts';
 import { RegistryClient } from './registry/client.ts';
@@ -14,6 +14,7 @@ import { ensureLayer } from './store/ensure-layer.ts';
 import type { LayerRecord } from './store/layers.ts';
 import { about } from './store/parts.ts';
 import type { Parts, Pin } from './store/parts.ts';
+import { localReference } from './store/resolve.ts';
 import type { Image, ImageConfig, Progress, PullOptions } from './types.ts';
 
 /** Real configurations have some kilobytes. */
@@ -33,7 +34,7 @@ interface Pull {
 
 /** Fetches an image with everything that this host lacks of it, and names it. */
 export async function pullImage(parts: Parts, text: string, options: PullOptions): Promise<Image> {
-  const reference = normalize(parseReference(text), parts.registries);
+  const reference = localReference(parts, parseReference(text));
   const location = locate(reference, parts.registries);
   const access = await accessTo(parts.registries, location.registry, options.auth);
   const client = new RegistryClient(access);

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import { AppError } from '../../proto/rpc/error.ts';
 import { shortDigest } from './digest.ts';
 import type { Descriptor } from './manifest.ts';
-import { defaultTag, locate, nameOf, normalize, parseReference, taggedName } from './reference.ts';
+import { defaultRegistryOf, defaultTag, locate, nameOf, parseReference, taggedName } from './reference.ts';
 import type { Location, Reference } from './reference.ts';
 import { accessTo } from './registry/access.ts';
 import { RegistryClient } from './registry/client.ts';
@@ -11,6 +11,7 @@ import { withRetry } from './registry/retry.ts';
 import { compressLayers, shipmentOf } from './shipment.ts';
 import { about } from './store/parts.ts';
 import type { Parts, Pin } from './store/parts.ts';
+import { localReference } from './store/resolve.ts';
 import type { Image, Progress, TransferOptions } from './types.ts';
 import { chunkBytes } from './work/compression.ts';
 
@@ -30,7 +31,7 @@ export async function pushImage(
   text: string,
   options: TransferOptions,
 ): Promise<{ digest: string; size: number }> {
-  const reference = normalize(parseReference(text), parts.registries);
+  const reference = localReference(parts, parseReference(text));
   const name = taggedName(reference);
   const image = parts.catalog.byTag(name);
   if (image === undefined) throw new AppError('notFound', `An image does not exist locally with the tag: ${name}`);
@@ -88,7 +89,7 @@ function sourceOf({ parts, location }: Push, image: Image, layer: Descriptor): s
   const holders = parts.catalog.all().filter((other) => other.layers.some(({ chainId }) => chainIds.has(chainId)));
   for (const name of [image, ...holders].flatMap(({ repoDigests }) => repoDigests)) {
     const other = parseReference(name);
-    if (other.domain === '' && parts.registries.defaultRegistry === undefined) continue;
+    if (other.domain === '' && defaultRegistryOf(parts.registries) === '') continue;
     const candidate = locate(other, parts.registries);
     if (candidate.registry === location.registry && candidate.repository !== location.repository)
       return candidate.repository;

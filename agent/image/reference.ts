@@ -1,3 +1,4 @@
+import { canonicalRegistry, dockerHub, isRegistryHost } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { RegistrySettings } from './types.ts';
 
@@ -28,14 +29,10 @@ function refuse(text: string, reason: string): AppError {
   return new AppError('invalid', `invalid reference format: "${text.slice(0, 300)}" ${reason}`);
 }
 
-/** Whether the first component of a name is a registry's address rather than a part of the path. */
-function isDomain(first: string): boolean {
-  return /[.:[]/.test(first) || first === 'localhost' || first !== first.toLowerCase();
-}
-
 function splitName(name: string): { domain: string; path: string } {
   const slash = name.indexOf('/');
-  if (slash > 0 && isDomain(name.slice(0, slash))) return { domain: name.slice(0, slash), path: name.slice(slash + 1) };
+  if (slash > 0 && isRegistryHost(name.slice(0, slash)))
+    return { domain: name.slice(0, slash), path: name.slice(slash + 1) };
   return { domain: '', path: name };
 }
 
@@ -62,19 +59,36 @@ export function parseReference(text: string): Reference {
   return { domain, path, tag, digest };
 }
 
+/** The registry of short names; empty when there is none. */
+export function defaultRegistryOf({ defaultRegistry, useDockerHub }: RegistrySettings): string {
+  return canonicalRegistry(defaultRegistry ?? (useDockerHub === true ? dockerHub.name : ''));
+}
+
+function defaultNamespaceOf(settings: RegistrySettings): string {
+  const standard = defaultRegistryOf(settings) === dockerHub.name ? dockerHub.namespace : '';
+  return settings.defaultRegistry === undefined ? standard : (settings.defaultNamespace ?? standard);
+}
+
+function expandDockerHub(reference: Reference): Reference {
+  if (canonicalRegistry(reference.domain) !== dockerHub.name) return reference;
+  const { path } = reference;
+  return { ...reference, domain: dockerHub.name, path: path.includes('/') ? path : `${dockerHub.namespace}/${path}` };
+}
+
 /**
- * The one form under which a reference is stored and shown. What lies on the default registry is written without its address,
- * as Docker does, so that `web` and `<default registry>/web` are the same image.
+ * The form in which a reference is stored and shown. As in Docker, the default registry and namespace are omitted, so `nginx`,
+ * `library/nginx` and `docker.io/library/nginx` are the same image.
  */
-export function normalize(reference: Reference, settings: RegistrySettings): Reference {
-  if (reference.domain === '' || reference.domain !== settings.defaultRegistry) return reference;
-  const namespace = settings.defaultNamespace ?? '';
+export function normalize(written: Reference, settings: RegistrySettings): Reference {
+  const reference = expandDockerHub(written);
+  if (reference.domain !== '' && reference.domain !== defaultRegistryOf(settings)) return reference;
+  const namespace = defaultNamespaceOf(settings);
   const prefix = `${namespace}/`;
   const inNamespace = namespace !== '' && reference.path.startsWith(prefix);
   const rest = inNamespace ? reference.path.slice(prefix.length) : reference.path;
   const path = inNamespace && !rest.includes('/') ? rest : reference.path;
   // A short path that looks like `host.name/x` would be read as another registry: such names keep their address.
-  if (path.includes('/') && isDomain(path.slice(0, path.indexOf('/')))) return reference;
+  if (path.includes('/') && isRegistryHost(path.slice(0, path.indexOf('/')))) return reference;
   return { ...reference, domain: '', path };
 }
 
@@ -88,6 +102,11 @@ export function taggedName(reference: Reference): string {
   return `${nameOf(reference)}:${reference.tag === '' ? defaultTag : reference.tag}`;
 }
 
+/** The catalog key of a reference: `name@digest` if it has a digest, otherwise `name:tag`. */
+export function storedName(reference: Reference): string {
+  return reference.digest === '' ? taggedName(reference) : `${nameOf(reference)}@${reference.digest}`;
+}
+
 /** Where a reference is found: the registry's `host[:port]` and the repository's path on it. */
 export interface Location {
   readonly registry: string;
@@ -95,9 +114,10 @@ export interface Location {
 }
 
 /** Throws `failedPrecondition` that says which setting to write when the reference has no registry and none is the default. */
-export function locate(reference: Reference, settings: RegistrySettings): Location {
+export function locate(written: Reference, settings: RegistrySettings): Location {
+  const reference = expandDockerHub(written);
   if (reference.domain !== '') return { registry: reference.domain, repository: reference.path };
-  const registry = settings.defaultRegistry ?? '';
+  const registry = defaultRegistryOf(settings);
   if (registry === '') {
     throw new AppError(
       'failedPrecondition',
@@ -105,7 +125,7 @@ export function locate(reference: Reference, settings: RegistrySettings): Locati
         'or set defaultRegistry in agent.yaml',
     );
   }
-  const namespace = settings.defaultNamespace ?? '';
+  const namespace = defaultNamespaceOf(settings);
   const path = namespace === '' || reference.path.includes('/') ? reference.path : `${namespace}/${reference.path}`;
   return { registry, repository: path };
 }

@@ -1,9 +1,9 @@
+import { canonicalRegistry, dockerHub, findByRegistry } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { parseManifest } from './manifest.ts';
-import { defaultTag, locate, normalize, parseReference } from './reference.ts';
+import { defaultRegistryOf, defaultTag, locate, normalize, parseReference } from './reference.ts';
 import { accessTo } from './registry/access.ts';
 import { RegistryClient } from './registry/client.ts';
-import { hostOf } from './registry/credentials.ts';
 import { withRetry } from './registry/retry.ts';
 import { readBody } from './registry/transport.ts';
 import { about } from './store/parts.ts';
@@ -14,26 +14,26 @@ import type { Platform, RegistryAuth, RegistrySettings, RemoteImage, TransferOpt
 async function withClient<T>(
   settings: RegistrySettings,
   registry: string,
-  auth: RegistryAuth | undefined,
+  { auth, signal }: TransferOptions,
   work: (client: RegistryClient) => Promise<T>,
 ): Promise<T> {
   const client = new RegistryClient(await accessTo(settings, registry, auth));
   try {
-    return await work(client);
+    return await withRetry({ attempts: 3, signal }, () => work(client));
   } finally {
     client.close();
   }
 }
 
 function chosenRegistry(settings: RegistrySettings, registry: string): string {
-  const host = hostOf(registry) || (settings.defaultRegistry ?? '');
+  const host = canonicalRegistry(registry) || defaultRegistryOf(settings);
   if (host !== '') return host;
   throw new AppError('failedPrecondition', 'name a registry, or set defaultRegistry in agent.yaml');
 }
 
 /** Throws `unauthenticated` when the registry refuses the user. */
 export async function checkLogin(settings: RegistrySettings, registry: string, auth: RegistryAuth): Promise<void> {
-  await withClient(settings, chosenRegistry(settings, registry), auth, (client) => client.checkLogin());
+  await withClient(settings, chosenRegistry(settings, registry), { auth }, (client) => client.checkLogin());
 }
 
 /** Repositories of a registry's catalogue whose name holds the term. */
@@ -45,9 +45,15 @@ export async function searchRepositories(
   const slash = term.indexOf('/');
   const named = slash > 0 && /[.:]/.test(term.slice(0, slash));
   const registry = chosenRegistry(settings, named ? term.slice(0, slash) : '');
+  if (registry === dockerHub.name && findByRegistry(settings.registries, registry)?.url === undefined) {
+    throw new AppError(
+      'unsupported',
+      'searching Docker Hub is not supported: use its website, or search REGISTRY/TERM',
+    );
+  }
   const wanted = named ? term.slice(slash + 1) : term;
-  const names = await withClient(settings, registry, options.auth, (client) => client.catalog(options.signal));
-  const prefix = registry === settings.defaultRegistry ? '' : `${registry}/`;
+  const names = await withClient(settings, registry, options, (client) => client.catalog(options.signal));
+  const prefix = registry === defaultRegistryOf(settings) ? '' : `${registry}/`;
   return names.filter((name) => name.includes(wanted)).map((name) => `${prefix}${name}`);
 }
 
@@ -59,9 +65,7 @@ export async function listVersions(
 ): Promise<string[]> {
   const { registry, repository } = locate(normalize(parseReference(text), settings), settings);
   return await about(`cannot list the tags of "${text}":`, async () => {
-    const tags = await withClient(settings, registry, options.auth, (client) =>
-      client.tags(repository, options.signal),
-    );
+    const tags = await withClient(settings, registry, options, (client) => client.tags(repository, options.signal));
     return tags.map((tag) => `${text}:${tag}`);
   });
 }
@@ -75,11 +79,9 @@ export async function describeRemote(
   const reference = normalize(parseReference(text), settings);
   const { registry, repository } = locate(reference, settings);
   return await about(`cannot look up "${text}":`, () =>
-    withClient(settings, registry, options.auth, async (client) => {
+    withClient(settings, registry, options, async (client) => {
       const wanted = reference.digest || reference.tag || defaultTag;
-      const { body, digest, mediaType } = await withRetry({ attempts: 3 }, () =>
-        client.fetchManifest(repository, wanted, options.signal),
-      );
+      const { body, digest, mediaType } = await client.fetchManifest(repository, wanted, options.signal);
       const manifest = parseManifest(body, 'its manifest');
       const platforms =
         'manifests' in manifest

@@ -1,9 +1,9 @@
 import { AppError } from '../../proto/rpc/error.ts';
 import { shortDigest } from './digest.ts';
 import type { Digest } from './digest.ts';
-import { normalize, parseReference, taggedName, nameOf } from './reference.ts';
+import { parseReference, taggedName, nameOf } from './reference.ts';
 import type { Parts } from './store/parts.ts';
-import { requireImage } from './store/resolve.ts';
+import { localReference, requireImage } from './store/resolve.ts';
 import { repositoryOf } from './tag.ts';
 import type { Image, PruneOptions, Removed, RemoveOptions } from './types.ts';
 
@@ -66,7 +66,7 @@ function hasOneName(image: Image): boolean {
 
 /** The name itself, and with a repository's last tag also its digests. */
 function namesGoingWith(parts: Parts, image: Image, text: string): string[] {
-  const reference = normalize(parseReference(text), parts.registries);
+  const reference = localReference(parts, parseReference(text));
   if (reference.digest !== '') return [`${nameOf(reference)}@${reference.digest}`];
   const tag = taggedName(reference);
   const sameRepository = (name: string): boolean => repositoryOf(name) === nameOf(reference);

@@ -14,6 +14,7 @@ import { overlayDriver } from './drivers/overlay.ts';
 import { vfsDriver } from './drivers/vfs.ts';
 import { historyOf } from './history.ts';
 import { pushImage } from './push.ts';
+import { normalize, parseReference, storedName } from './reference.ts';
 import { checkLogin, describeRemote, listVersions, searchRepositories } from './remote.ts';
 import { pruneImages, removeImage } from './remove.ts';
 import { squashImage, squashPrefix } from './squash.ts';
@@ -105,6 +106,7 @@ async function restore(parts: Parts): Promise<void> {
   if (damagedSince !== undefined) await repairAfterPowerCut(parts, damagedSince);
   durability.takeOver();
   catalog.open(log);
+  catalog.normalizeNames((name) => storedName(normalize(parseReference(name), parts.registries)));
   await roots.open();
   // What an interrupted merge of layers left.
   const rubbish = roots.all().filter(({ containerId }) => containerId.startsWith(squashPrefix));

@@ -1,7 +1,7 @@
 import { AppError } from '../../proto/rpc/error.ts';
-import { nameOf, normalize, parseReference, taggedName } from './reference.ts';
+import { nameOf, parseReference, taggedName } from './reference.ts';
 import type { Parts } from './store/parts.ts';
-import { requireImage } from './store/resolve.ts';
+import { localReference, requireImage } from './store/resolve.ts';
 
 /** Gives an image one more name, taking it from another image if need be. */
 export async function tagImage(parts: Parts, source: string, target: string): Promise<void> {
@@ -11,7 +11,7 @@ export async function tagImage(parts: Parts, source: string, target: string): Pr
 
 /** Names an image `name:tag`, with `latest` where the target has no tag. */
 export async function nameImage(parts: Parts, id: string, target: string): Promise<void> {
-  const reference = normalize(parseReference(target), parts.registries);
+  const reference = localReference(parts, parseReference(target));
   if (reference.digest !== '')
     throw new AppError('invalid', `refusing to create a tag with a digest reference: "${target}"`);
   // `sha256:…` is how images are named by their id.

@@ -98,6 +98,8 @@ export interface RegistryAuth {
   readonly password?: string;
   readonly token?: string;
   readonly bearer?: string;
+  /** The registry that the client stored this login for, if it said so. */
+  readonly server?: string;
 }
 
 /** One line of progress; `id` is a short layer id, or empty for a line about the whole image. */
@@ -136,7 +138,9 @@ export interface RegistrySetting {
 }
 
 export interface RegistrySettings {
-  /** `host[:port]` used for names without one. Without this setting such names are only looked up locally. */
+  /** Makes Docker Hub the default when `defaultRegistry` is unset. Only the agent sets it, so a store in a test stays offline. */
+  readonly useDockerHub?: boolean;
+  /** The `host[:port]` of short names. Without a default registry they are only looked up locally. */
   readonly defaultRegistry?: string | undefined;
   /** Path put before names of one component on the default registry, e.g. `library`. */
   readonly defaultNamespace?: string | undefined;

@@ -1,41 +1,116 @@
 import { untilAborted } from '../../proto/base/index.ts';
-import type { ImageStore, RegistryAuth } from '../image/index.ts';
+import { isLocallyNamed } from '../../proto/model/registry.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { parsePlatform } from '../build/index.ts';
+import type { Image, ImageStore, PullOptions, RegistryAuth } from '../image/index.ts';
 
 export type TaskImages = Pick<ImageStore, 'pull' | 'resolve'>;
 
-/** Tasks that start within this time share one look at the registry. */
+/** The fields of a container spec that control pulling. */
+export interface FetchPolicy {
+  readonly pullPolicy?: string;
+  readonly pullRefreshMs?: number;
+  readonly platform?: string;
+}
+
+/** Tasks that start within this time share one registry lookup. */
 const freshMs = 10_000;
 
+/** Some registries answer 404 to hide a repository from a rejected login. */
+const rejectedLoginCodes: ReadonlySet<string> = new Set(['unauthenticated', 'forbidden', 'notFound']);
+
 /**
- * Brings images for tasks. A tag may have moved since the last pull, so the registry is asked each time; when it does not answer, what
- * is there already must do. A digest that is here needs no question.
+ * Pulls the images of tasks. By default a tag is checked at every task start, because it may have moved, and the stored image is used
+ * if the registry fails. A stored digest is never pulled again.
  */
 export class ImageFetcher {
   readonly #images: TaskImages;
-  readonly #running = new Map<string, Promise<void>>();
+  readonly #pulls = new Map<string, Promise<void>>();
 
   constructor(images: TaskImages) {
     this.#images = images;
   }
 
-  /** Rejects with the registry's reason when the image is neither there nor to be had. */
-  fetch(reference: string, auth: RegistryAuth | undefined, signal: AbortSignal): Promise<void> {
-    if (reference.includes('@sha256:') && this.#images.resolve(reference) !== undefined) return Promise.resolve();
-    const known = this.#running.get(reference);
-    if (known !== undefined) return untilAborted(known, signal);
-    const pull = this.#pull(reference, auth);
-    this.#running.set(reference, pull);
-    const forget = (): boolean => this.#running.delete(reference);
-    pull.then(() => setTimeout(forget, freshMs).unref(), forget);
-    return untilAborted(pull, signal);
+  /** Rejects with the registry's error when no usable image is available. */
+  async fetch(
+    reference: string,
+    auth: RegistryAuth | undefined,
+    signal: AbortSignal,
+    policy: FetchPolicy = {},
+  ): Promise<void> {
+    const options: PullOptions = { auth, ...(policy.platform ? { platform: parsePlatform(policy.platform) } : {}) };
+    const stored = this.#stored(reference, options);
+    if (stored !== undefined && !needsPull(reference, stored, policy)) return;
+    if (policy.pullPolicy === 'never') {
+      const image = policy.platform ? `${reference} (${policy.platform})` : reference;
+      throw new AppError(
+        'notFound',
+        `image ${image} is not on this node and pull_policy is "never": load it here, or change the policy`,
+      );
+    }
+    try {
+      await untilAborted(this.#sharedPull(reference, options, policy.pullPolicy === 'always' ? 0 : freshMs), signal);
+    } catch (error) {
+      if (signal.aborted || policy.pullPolicy === 'always' || this.#stored(reference, options) === undefined)
+        throw error;
+    }
   }
 
-  async #pull(reference: string, auth: RegistryAuth | undefined): Promise<void> {
+  #stored(reference: string, { platform }: PullOptions): Image | undefined {
+    const image = this.#images.resolve(reference);
+    if (image === undefined || platform === undefined) return image;
+    const { os, architecture, variant = platform.variant } = image.config;
+    const matches =
+      os === platform.os && architecture === platform.architecture && variant === (platform.variant ?? variant);
+    return matches ? image : undefined;
+  }
+
+  /** Takes no signal: stopping one task must not cancel the pull for the others. */
+  #sharedPull(reference: string, options: PullOptions, reuseMs: number): Promise<void> {
+    const key = JSON.stringify([reference, options, reuseMs]);
+    const known = this.#pulls.get(key);
+    if (known !== undefined) return known;
+    const pull = this.#pull(reference, options).finally(() => {
+      if (reuseMs === 0 || this.#stored(reference, options) === undefined) this.#pulls.delete(key);
+      else setTimeout(() => this.#pulls.delete(key), reuseMs).unref();
+    });
+    pull.catch(() => undefined);
+    this.#pulls.set(key, pull);
+    return pull;
+  }
+
+  /** The login stored with a service may have expired. The second attempt uses the node's own login, or none. */
+  async #pull(reference: string, options: PullOptions): Promise<void> {
     try {
-      // Shared by several tasks: the end of one must not stop it.
-      await this.#images.pull(reference, { auth });
+      await this.#images.pull(reference, options);
     } catch (error) {
-      if (this.#images.resolve(reference) === undefined) throw error;
+      if (options.auth === undefined || !isRejectedLogin(error)) throw error;
+      await this.#images.pull(reference, { ...options, auth: undefined }).catch((second: unknown) => {
+        if (!isRejectedLogin(second)) throw second;
+        if (error.code === 'notFound') throw error;
+        const hint =
+          "the service's login may have expired: run `tsctl login`, then deploy or update with --with-registry-auth";
+        throw new AppError(error.code, `${error.message}; ${hint}`, second);
+      });
     }
+  }
+}
+
+function isRejectedLogin(error: unknown): error is AppError {
+  return error instanceof AppError && rejectedLoginCodes.has(error.code);
+}
+
+function needsPull(reference: string, stored: Image, { pullPolicy = '', pullRefreshMs = 0 }: FetchPolicy): boolean {
+  if (reference.includes('@sha256:')) return false;
+  switch (pullPolicy) {
+    case 'always':
+      return true;
+    case 'never':
+    case 'missing':
+      return false;
+    case 'refresh':
+      return Date.now() - stored.lastTaggedMs >= pullRefreshMs;
+    default:
+      return !isLocallyNamed(reference, stored.repoDigests);
   }
 }

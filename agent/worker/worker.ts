@@ -131,7 +131,7 @@ export class Worker {
     const { image, registryAuth } = task.spec.container;
     const networkIds = task.spec.networks.map(({ network }) => network);
     await Promise.all([
-      this.#images.fetch(image, parseRegistryAuth(registryAuth), signal),
+      this.#images.fetch(image, parseRegistryAuth(registryAuth), signal, task.spec.container),
       this.#options.networks.ready(networkIds, signal),
     ]);
     const config = containerConfigOf(task, {

@@ -14,7 +14,9 @@ export const registryAddress = 'registry:5000';
  */
 export async function configureAgent(lab: Lab, host: string): Promise<void> {
   const file = join(hostFolder(lab, host), 'etc/agent.yaml');
-  const settings = { registries: { [registryAddress]: { insecure: true }, 'docker.io': { url: `http://${registryAddress}` } } };
+  const settings = {
+    registries: { [registryAddress]: { insecure: true }, 'docker.io': { url: `http://${registryAddress}` } },
+  };
   if (!existsSync(file)) await writeFile(file, JSON.stringify(settings, undefined, 2));
 }
 

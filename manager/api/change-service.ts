@@ -1,6 +1,7 @@
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { isEqual, problemsOfService, type Network, type Service } from '../../proto/model/index.ts';
+import { dockerHub, registryOf } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { problemsOfSchedule, scheduleOf } from '../orchestrator/index.ts';
 import type { Transaction } from '../store/index.ts';
@@ -113,9 +114,9 @@ function replaceSpec(tx: Transaction, service: Service, spec: ServiceSpec, updat
 
 /** Credentials are never given back, so a spec that was read and edited comes without them. They go to the same registry only. */
 function keepCredentials(spec: ServiceSpec, before: ServiceSpec): ServiceSpec {
-  const registryOf = (image: string): string => (image.includes('/') ? (image.split('/')[0] ?? '') : '');
+  const hostOf = (image: string): string => registryOf(image) || dockerHub.name;
   const { image, registryAuth } = spec.task.container;
   const old = before.task.container;
-  if (registryAuth !== '' || registryOf(image) !== registryOf(old.image)) return spec;
+  if (registryAuth !== '' || hostOf(image) !== hostOf(old.image)) return spec;
   return { ...spec, task: { ...spec.task, container: { ...spec.task.container, registryAuth: old.registryAuth } } };
 }

@@ -61,8 +61,7 @@ export async function exportImage(
 
 async function push({ images }: ApiContext, names: readonly string[], { session, signal }: Place): Promise<void> {
   for (const name of names) {
-    const registry = registryOf(name);
-    const auth = registry === '' ? undefined : await (await session()).login(registry, signal);
+    const auth = await (await session()).login(registryOf(name), signal);
     await images.push(name, defined({ auth, signal }));
   }
 }

@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import type { Duplex } from 'node:stream';
 import { join } from 'node:path';
+import { dockerHub } from '../../../proto/model/registry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { BringRequest, RemoteFolder } from '../../build/types.ts';
 import type { RegistryAuth } from '../../image/index.ts';
@@ -73,13 +74,16 @@ export class ClientSession {
   }
 
   /** The client's login to a registry (`host[:port]`); undefined for nobody. */
-  async login(host: string, signal: AbortSignal): Promise<RegistryAuth | undefined> {
+  async login(registry: string, signal: AbortSignal): Promise<RegistryAuth | undefined> {
+    // BuildKit clients know Docker Hub by its API host. Short names have no registry.
+    const host = registry === '' || registry === dockerHub.name ? dockerHub.apiHost : registry;
     const path = '/moby.filesync.v1.Auth/Credentials';
     const types = ['CredentialsRequest', 'Credentials'] as const;
     const answer = await unlessMissing(this.#connection.ask(path, types, { host }, signal));
     if (answer === undefined || answer.secret === '') return undefined;
     // Without a name the secret is an identity token.
-    return answer.username === '' ? { token: answer.secret } : { username: answer.username, password: answer.secret };
+    const { username, secret } = answer;
+    return { server: host, ...(username === '' ? { token: secret } : { username, password: secret }) };
   }
 
   async hasSshAgent(id: string, signal: AbortSignal): Promise<boolean> {

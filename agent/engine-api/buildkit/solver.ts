@@ -35,9 +35,6 @@ function lentBy(session: ClientSession): Pick<BuildRequest, 'secret' | 'sshAgent
   return {
     secret: (id, signal) => session.secret(id, signal),
     sshAgent: (id, path, signal) => serveSshAgent(session, id, path, signal),
-    registryAuth: async (reference, signal) => {
-      const registry = registryOf(reference);
-      return registry === '' ? undefined : await session.login(registry, signal);
-    },
+    registryAuth: (reference, signal) => session.login(registryOf(reference), signal),
   };
 }

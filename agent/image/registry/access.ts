@@ -1,17 +1,27 @@
+import { canonicalRegistry, defaultRegistryKey, dockerHub, findByRegistry } from '../../../proto/model/registry.ts';
+import { defaultRegistryOf } from '../reference.ts';
 import type { RegistryAuth, RegistrySettings } from '../types.ts';
 import type { RegistryAccess } from './client.ts';
 import { storedCredentials } from './credentials.ts';
 
-/** How to reach a registry and who to be there: what the caller says, else what the credentials file knows. */
+/** How to reach a registry, with the caller's login or else the one in the node's credentials file. */
 export async function accessTo(
   settings: RegistrySettings,
   registry: string,
-  auth: RegistryAuth | undefined,
+  given: RegistryAuth | undefined,
 ): Promise<RegistryAccess> {
   const { registries, credentialsFile } = settings;
-  const stored =
-    auth === undefined && credentialsFile !== undefined
-      ? await storedCredentials(credentialsFile, registry)
-      : undefined;
-  return { registry, setting: registries?.[registry] ?? {}, auth: auth ?? stored ?? {} };
+  let auth = given !== undefined && belongsTo(given, registry, settings) ? given : undefined;
+  if (credentialsFile !== undefined) auth ??= await storedCredentials(credentialsFile, registry);
+  const setting = findByRegistry(registries, registry) ?? {};
+  const url = setting.url ?? (registry === dockerHub.name ? `https://${dockerHub.apiHost}` : undefined);
+  return { registry, setting: { ...setting, url }, auth: auth ?? {} };
+}
+
+/** Clients pick the login for a short name without knowing this node's default registry. A wrong pick must not leak a password. */
+function belongsTo({ server = '' }: RegistryAuth, registry: string, settings: RegistrySettings): boolean {
+  if (server === '') return true;
+  if (server === defaultRegistryKey)
+    return settings.defaultRegistry !== undefined && registry === defaultRegistryOf(settings);
+  return (canonicalRegistry(server) === dockerHub.name) === (registry === dockerHub.name);
 }

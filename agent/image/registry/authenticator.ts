@@ -1,7 +1,9 @@
+import { untilAborted } from '../../../proto/base/abort.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { RegistryAuth } from '../types.ts';
 import { parseChallenge } from './challenge.ts';
 import type { Challenge } from './challenge.ts';
+import { isTransientStatus, TransientError } from './retry.ts';
 import { readBody } from './transport.ts';
 import type { Transport } from './transport.ts';
 
@@ -12,6 +14,7 @@ export class Authenticator {
   readonly #transport: Transport;
   readonly #auth: RegistryAuth;
   readonly #values = new Map<string, string>();
+  readonly #tokenRequests = new Map<string, Promise<string>>();
 
   constructor(transport: Transport, auth: RegistryAuth) {
     this.#transport = transport;
@@ -23,14 +26,32 @@ export class Authenticator {
     return this.#auth.bearer === undefined ? this.#values.get(scope) : `Bearer ${this.#auth.bearer}`;
   }
 
-  /** Gets a new value for the scope; false when there is nothing (more) to try. */
-  async answer(header: string | undefined, scope: string, signal?: AbortSignal): Promise<boolean> {
+  /**
+   * Answers a challenge to a request that was sent with `rejected`. False when there is nothing else to try. Requests run in parallel,
+   * so another one may have answered the same challenge already.
+   */
+  async answer(
+    header: string | undefined,
+    scope: string,
+    rejected: string | undefined,
+    signal?: AbortSignal,
+  ): Promise<boolean> {
     const challenge = parseChallenge(header);
     if (challenge === undefined || this.#auth.bearer !== undefined) return false;
-    const value = challenge.scheme === 'basic' ? this.#basic() : await this.#token(challenge, scope, signal);
-    if (value === undefined || value === this.#values.get(scope)) return false;
+    if (this.#values.get(scope) !== rejected) return true;
+    const value = challenge.scheme === 'basic' ? this.#basic() : await this.#sharedToken(challenge, scope, signal);
+    if (value === undefined || value === rejected) return false;
     this.#values.set(scope, value);
     return true;
+  }
+
+  /** One token request per scope at a time. It outlives a cancelled caller and ends when the transport closes. */
+  #sharedToken(challenge: Challenge, scope: string, signal: AbortSignal | undefined): Promise<string> {
+    const token =
+      this.#tokenRequests.get(scope) ?? this.#token(challenge, scope).finally(() => this.#tokenRequests.delete(scope));
+    this.#tokenRequests.set(scope, token);
+    token.catch(() => undefined);
+    return signal === undefined ? token : untilAborted(token, signal);
   }
 
   #basic(): string | undefined {
@@ -39,18 +60,23 @@ export class Authenticator {
     return `Basic ${Buffer.from(`${username}:${password ?? ''}`).toString('base64')}`;
   }
 
-  async #token({ parameters }: Challenge, scope: string, signal?: AbortSignal): Promise<string> {
+  async #token({ parameters }: Challenge, scope: string): Promise<string> {
     const realm = URL.parse(parameters['realm'] ?? '');
     if (realm === null)
       throw new AppError('unavailable', 'the registry asks for a token but names no place to get one');
     const query = new URLSearchParams();
     if (parameters['service'] !== undefined) query.set('service', parameters['service']);
-    for (const part of scope.split(' ')) query.append('scope', part);
-    const response = await this.#transport.send({
-      ...(this.#auth.token === undefined ? this.#simpleRequest(realm, query) : this.#refresh(realm, query)),
-      signal,
-    });
+    for (const part of scope.split(' ').filter(Boolean)) query.append('scope', part);
+    const response = await this.#transport.send(
+      this.#auth.token === undefined ? this.#simpleRequest(realm, query) : this.#refresh(realm, query),
+    );
     const body = await readBody(response.body, answerBytesMax);
+    if (isTransientStatus(response.status)) {
+      throw new TransientError(
+        `token server ${realm.host} returned HTTP ${response.status}`,
+        response.headers['retry-after'],
+      );
+    }
     if (response.status !== 200) {
       throw new AppError(
         'unauthenticated',

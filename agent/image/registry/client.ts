@@ -4,7 +4,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import type { RegistryAuth, RegistrySetting } from '../types.ts';
 import { Endpoint } from './endpoint.ts';
 import type { EndpointRequest } from './endpoint.ts';
-import { isPassing } from './retry.ts';
+import { isPassing, isTransientStatus, TransientError } from './retry.ts';
 import { readBody } from './transport.ts';
 import type { HttpResponse } from './transport.ts';
 
@@ -85,6 +85,7 @@ export class RegistryClient {
   async hasBlob(repository: string, digest: string, signal?: AbortSignal): Promise<boolean> {
     const request = { method: 'HEAD', path: `/v2/${repository}/blobs/${digest}`, scope: pushScope(repository) };
     const response = await this.#send(this.#main, request, signal);
+    if (isTransientStatus(response.status)) throw await this.#refusal(response, repository);
     response.body.resume();
     return response.status === 200;
   }
@@ -250,11 +251,10 @@ export class RegistryClient {
       case 404:
         return new AppError('notFound', `${name} not found: ${text}`);
       default: {
-        const passing = response.status >= 500 || response.status === 429 || response.status === 408;
-        return new AppError(
-          passing ? 'unavailable' : 'invalid',
-          `registry ${this.#registry} answers HTTP ${response.status}: ${text}`,
-        );
+        const message = `registry ${this.#registry} returned HTTP ${response.status}: ${text}`;
+        return isTransientStatus(response.status)
+          ? new TransientError(message, response.headers['retry-after'])
+          : new AppError('invalid', message);
       }
     }
   }

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import * as z from 'zod';
+import { credentialsKey, findByRegistry } from '../../../proto/model/registry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { run } from '../../host/index.ts';
 import type { RegistryAuth } from '../types.ts';
@@ -23,9 +24,9 @@ const helperMsMax = 30_000;
  */
 export async function storedCredentials(path: string, registry: string): Promise<RegistryAuth | undefined> {
   const file = readFile(path);
-  const helper = file.credHelpers?.[registry] ?? file.credsStore;
-  if (helper !== undefined && helper !== '') return await askHelper(helper, registry);
-  const entry = Object.entries(file.auths ?? {}).find(([name]) => hostOf(name) === registry)?.[1];
+  const helper = findByRegistry(file.credHelpers, registry) ?? file.credsStore;
+  if (helper !== undefined && helper !== '') return await askHelper(helper, credentialsKey(registry));
+  const entry = findByRegistry(file.auths, registry);
   if (entry === undefined) return undefined;
   const [username = '', ...password] = Buffer.from(entry.auth ?? '', 'base64')
     .toString('utf8')
@@ -41,11 +42,6 @@ function readFile(path: string): z.infer<typeof fileSchema> {
     if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return {};
     throw new AppError('failedPrecondition', `cannot read registry credentials from ${path}`, error);
   }
-}
-
-/** Older files name registries by a URL, e.g. `https://hub.example/v1/`. */
-export function hostOf(name: string): string {
-  return name.replace(/^https?:\/\//, '').replace(/\/.*$/, '');
 }
 
 /** The protocol of `docker-credential-*` programs: the registry's name on standard input, JSON on standard output. */

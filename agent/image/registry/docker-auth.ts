@@ -1,3 +1,4 @@
+import { defaultRegistryKey, dockerHub, findByRegistry } from '../../../proto/model/registry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { RegistryAuth } from '../types.ts';
 
@@ -7,6 +8,7 @@ interface DockerAuth {
   readonly password?: string;
   readonly identitytoken?: string;
   readonly registrytoken?: string;
+  readonly serveraddress?: string;
 }
 
 /** The login of an `X-Registry-Auth` header, which also travels with tasks; undefined for nobody. Throws `invalid`. */
@@ -17,9 +19,12 @@ export function parseRegistryAuth(text: string): RegistryAuth | undefined {
 /** The logins of an `X-Registry-Config` header: what a build may say to each registry. Throws `invalid`. */
 export function parseRegistryAuths(text: string): (registry: string) => RegistryAuth | undefined {
   const all = text === '' ? {} : decode(text);
-  const auths = new Map<string, unknown>(Object.entries(typeof all === 'object' && all !== null ? all : {}));
-  return (registry) =>
-    toAuth(auths.get(registry) ?? auths.get(`https://${registry}`) ?? auths.get(`https://${registry}/v1/`));
+  const auths: Record<string, unknown> = Object(all);
+  const find = (server: string): RegistryAuth | undefined => {
+    const auth = toAuth(findByRegistry(auths, server));
+    return auth === undefined ? undefined : { ...auth, server };
+  };
+  return (registry) => (registry === '' ? (find(defaultRegistryKey) ?? find(dockerHub.name)) : find(registry));
 }
 
 function decode(text: string): unknown {
@@ -32,12 +37,13 @@ function decode(text: string): unknown {
 
 function toAuth(value: unknown): RegistryAuth | undefined {
   if (typeof value !== 'object' || value === null) return undefined;
-  const { username, password, identitytoken, registrytoken }: DockerAuth = value;
+  const { username, password, identitytoken, registrytoken, serveraddress }: DockerAuth = value;
   const auth = {
     ...(username ? { username } : {}),
     ...(password ? { password } : {}),
     ...(identitytoken ? { token: identitytoken } : {}),
     ...(registrytoken ? { bearer: registrytoken } : {}),
   };
-  return Object.keys(auth).length === 0 ? undefined : auth;
+  if (Object.keys(auth).length === 0) return undefined;
+  return typeof serveraddress === 'string' ? { ...auth, server: serveraddress } : auth;
 }

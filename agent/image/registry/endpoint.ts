@@ -41,10 +41,18 @@ export class Endpoint {
   async send(request: EndpointRequest): Promise<HttpResponse> {
     const attemptsMax = request.body === undefined || request.body instanceof Uint8Array ? 3 : 1;
     for (let attempt = 1; ; attempt++) {
-      const response = await this.#sendOnce(request);
+      const authorization = this.#authenticator.authorization(request.scope);
+      const response = await this.#sendOnce(request, authorization);
       if (response.status !== 401 || attempt === attemptsMax) return response;
       const challenge = response.headers['www-authenticate'];
-      if (!(await this.#authenticator.answer(challenge, request.scope, request.signal))) return response;
+      const retry = await this.#authenticator
+        .answer(challenge, request.scope, authorization, request.signal)
+        .catch((error: unknown) => {
+          // An unread response would occupy one of the few pooled connections.
+          response.body.resume();
+          throw error;
+        });
+      if (!retry) return response;
       response.body.resume();
     }
   }
@@ -53,12 +61,14 @@ export class Endpoint {
     this.#transport.close();
   }
 
-  async #sendOnce({ path, scope, headers, ...rest }: EndpointRequest): Promise<HttpResponse> {
+  async #sendOnce(
+    { path, headers, ...rest }: EndpointRequest,
+    authorization: string | undefined,
+  ): Promise<HttpResponse> {
     const base = await this.#findBase();
     const url = /^https?:\/\//.test(path) ? new URL(path) : new URL(base + path);
     // Some registries have uploads sent to another server, which must not see the credentials.
-    const authorization = url.host === new URL(base).host ? this.#authenticator.authorization(scope) : undefined;
-    const credentials = authorization === undefined ? {} : { authorization };
+    const credentials = authorization !== undefined && url.host === new URL(base).host ? { authorization } : {};
     return await this.#transport.send({ ...rest, url, headers: { ...headers, ...credentials } });
   }
 

@@ -10,28 +10,48 @@ export interface RetryOptions {
 
 const firstDelayMs = 200;
 const delayMsMax = 5_000;
+/** A server that asks for a longer wait is not retried: the user is better served by the error. */
+const retryAfterMsMax = 60_000;
 
-/**
- * Tries again what may work the next time: refusals (`AppError`s other than `unavailable` and `timeout`) are final, faults of
- * network and server are not. Waits double, up to 5 s.
- */
+export function isTransientStatus(status: number): boolean {
+  return status >= 500 || status === 429 || status === 408;
+}
+
+/** A response that is worth retrying, with the delay of its `Retry-After` header (RFC 9110, section 10.2.3). */
+export class TransientError extends AppError {
+  readonly retryAfterMs: number;
+
+  constructor(message: string, retryAfter = '') {
+    const ms = /^\d+$/.test(retryAfter) ? Number(retryAfter) * 1000 : Date.parse(retryAfter) - Date.now();
+    super('unavailable', ms > 0 ? `${message} (retry after ${Math.ceil(ms / 1000)} s)` : message);
+    this.retryAfterMs = ms > 0 ? ms : 0;
+  }
+}
+
+/** Exponential backoff after a failed attempt (counted from 1), or the server's `Retry-After` if that is longer. */
+export function retryDelayMs(error: unknown, attempt: number): number {
+  const backoffMs = Math.min(delayMsMax, firstDelayMs * 2 ** (attempt - 1));
+  return Math.max(backoffMs, error instanceof TransientError ? error.retryAfterMs : 0);
+}
+
+/** Retries network and server failures. Other errors are final. */
 export async function withRetry<T>(options: RetryOptions, work: () => Promise<T>): Promise<T> {
   for (let attempt = 1; ; attempt++) {
     try {
       return await work();
     } catch (error) {
       options.signal?.throwIfAborted();
-      // Who has waited for a connection in vain has waited enough.
+      // A connection timeout has already taken long enough.
       const isSilent = error instanceof AppError && error.code === 'timeout';
       if (attempt >= options.attempts || isSilent || !isPassing(error)) throw error;
       options.onRetry?.(error, attempt);
-      const wait = Math.min(delayMsMax, firstDelayMs * 2 ** (attempt - 1));
-      await delay(wait, undefined, { signal: options.signal });
+      await delay(retryDelayMs(error, attempt), undefined, { signal: options.signal });
     }
   }
 }
 
 export function isPassing(error: unknown): boolean {
+  if (error instanceof TransientError) return error.retryAfterMs <= retryAfterMsMax;
   if (error instanceof AppError) return error.code === 'unavailable' || error.code === 'timeout';
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   // A full disk or a missing folder on this side does not heal by asking the registry again.

@@ -1,6 +1,7 @@
 import type { IncomingHttpHeaders, IncomingMessage, RequestOptions } from 'node:http';
 import type { Agent as HttpsAgent } from 'node:https';
 import type { Readable } from 'node:stream';
+import type { SecureContext } from 'node:tls';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { RegistrySetting } from '../types.ts';
 
@@ -97,25 +98,34 @@ export class Transport {
     });
   }
 
-  /** Made on first use, and with the list of public authorities only when it is needed: both take long. */
+  /** Created on first use, because loading TLS is slow. */
   #secureAgent(): HttpsAgent {
-    const { caCertificates, clientCertificate, clientKey } = this.#setting;
-    const authorities =
-      caCertificates === undefined
-        ? undefined
-        : [...process.getBuiltinModule('node:tls').rootCertificates, caCertificates];
     const { Agent } = process.getBuiltinModule('node:https');
     this.#https ??= new Agent({
       keepAlive: true,
       maxSockets: connectionsMax,
       proxyEnv: process.env,
       rejectUnauthorized: this.#verify,
-      ca: authorities,
-      cert: clientCertificate,
-      key: clientKey,
+      secureContext: secureContextOf(this.#setting),
     });
     return this.#https;
   }
+}
+
+/** Parsing the trust store blocks the thread, so each configured set of certificates is parsed once. */
+const secureContexts = new Map<string, SecureContext>();
+
+/** Trusts Node's built-in CAs, the host's trust store and the registry's own CA. */
+function secureContextOf({ caCertificates, clientCertificate: cert, clientKey: key }: RegistrySetting): SecureContext {
+  const id = JSON.stringify([caCertificates, cert, key]);
+  const known = secureContexts.get(id);
+  if (known !== undefined) return known;
+  const tls = process.getBuiltinModule('node:tls');
+  const ca = new Set([...tls.getCACertificates('default'), ...tls.getCACertificates('system')]);
+  if (caCertificates !== undefined) ca.add(caCertificates);
+  const context = tls.createSecureContext({ ca: [...ca], cert, key });
+  secureContexts.set(id, context);
+  return context;
 }
 
 function withoutCredentials(headers: Readonly<Record<string, string>>): Record<string, string> {

@@ -76,6 +76,26 @@ export class Catalog {
     }
   }
 
+  /**
+   * Converts names that were stored under other naming rules, such as `docker.io/library/nginx:1` before Docker Hub was the default.
+   * A name stays as it is when another image already has its normal form.
+   */
+  normalizeNames(normalize: (name: string) => string): void {
+    for (const table of [this.#names.tags, this.#names.digests]) {
+      for (const [name, id] of Object.entries(table)) {
+        const normal = normalize(name);
+        if (normal === name || (table[normal] ?? id) !== id) continue;
+        table[normal] = id;
+        delete table[name];
+      }
+    }
+    this.#images = undefined;
+  }
+
+  hasName(name: string): boolean {
+    return Object.hasOwn(this.#table(name), name);
+  }
+
   get(id: Digest): Image | undefined {
     return this.#view().get(id);
   }

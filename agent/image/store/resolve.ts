@@ -1,6 +1,6 @@
 import { AppError } from '../../../proto/rpc/error.ts';
 import { digestPattern } from '../digest.ts';
-import { nameOf, normalize, parseReference, taggedName } from '../reference.ts';
+import { nameOf, normalize, parseReference, storedName, taggedName } from '../reference.ts';
 import type { Reference } from '../reference.ts';
 import type { Image } from '../types.ts';
 import type { Parts } from './parts.ts';
@@ -14,10 +14,15 @@ export function resolveImage(parts: Parts, text: string): Image | undefined {
   return whole ?? byName(parts, text) ?? byIdStart(parts, text);
 }
 
+/** The normal form of a reference, unless the catalog kept this spelling for another image (see `Catalog.normalizeNames`). */
+export function localReference({ catalog, registries }: Parts, reference: Reference): Reference {
+  return catalog.hasName(storedName(reference)) ? reference : normalize(reference, registries);
+}
+
 function byName(parts: Parts, text: string): Image | undefined {
   const reference = tryParse(text);
   if (reference === undefined) return undefined;
-  const normal = normalize(reference, parts.registries);
+  const normal = localReference(parts, reference);
   if (normal.digest === '') return parts.catalog.byTag(taggedName(normal));
   const named = parts.catalog.byDigest(`${nameOf(normal)}@${normal.digest}`);
   // `name@<image id>` is what `docker images --no-trunc` invites people to write.

@@ -1,6 +1,14 @@
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import {
+  canonicalRegistry,
+  credentialsKey,
+  defaultRegistryKey,
+  dockerHub,
+  findByRegistry,
+  registryOf,
+} from '../../../proto/model/registry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Io } from '../../io.ts';
 
@@ -14,10 +22,9 @@ interface ConfigFile {
 export interface Credentials {
   readonly username: string;
   readonly password: string;
+  /** An OAuth2 refresh token, which registries such as Azure's use instead of a password. */
+  readonly identitytoken?: string;
 }
-
-/** Stands for the registry of names without one; which that is, each agent's own settings say. */
-export const defaultRegistry = 'default';
 
 function pathOf({ env }: Io): string {
   return join(env['DOCKER_CONFIG'] ?? join(env['HOME'] ?? '/root', '.docker'), 'config.json');
@@ -33,7 +40,7 @@ function readConfig(io: Io): ConfigFile {
   try {
     return JSON.parse(text) as ConfigFile;
   } catch (error) {
-    throw new AppError('invalid', `${pathOf(io)} is no valid JSON: put it right or remove it`, error);
+    throw new AppError('invalid', `${pathOf(io)} is not valid JSON: fix or remove it`, error);
   }
 }
 
@@ -45,15 +52,8 @@ function writeConfig(io: Io, config: ConfigFile): void {
   renameSync(`${path}.new`, path);
 }
 
-/** `registry.example/team/web:1` -> `registry.example`; names without a host belong to the default registry. */
-export function registryOf(reference: string): string {
-  const [first = '', ...rest] = reference.split('/');
-  const isHost = rest.length > 0 && (first.includes('.') || first.includes(':') || first === 'localhost');
-  return isHost ? first : defaultRegistry;
-}
-
-function keysOf(registry: string): string[] {
-  return [registry, `https://${registry}`, `https://${registry}/v1/`, `https://${registry}/v2/`];
+function helperOf(config: ConfigFile, registry: string): string | undefined {
+  return (findByRegistry(config.credHelpers, registry) ?? config.credsStore) || undefined;
 }
 
 function helper(name: string, action: 'get' | 'store' | 'erase', input: string): string | undefined {
@@ -63,55 +63,64 @@ function helper(name: string, action: 'get' | 'store' | 'erase', input: string):
   return status === 0 ? stdout : undefined;
 }
 
-export function findCredentials(io: Io, registry: string): Credentials | undefined {
+function findCredentials(io: Io, registry: string): Credentials | undefined {
   const config = readConfig(io);
-  const name = config.credHelpers?.[registry] ?? config.credsStore;
+  const name = helperOf(config, registry);
   if (name !== undefined) {
-    const answer = helper(name, 'get', registry);
+    const answer = helper(name, 'get', credentialsKey(registry));
     if (answer === undefined) return undefined;
     const { Username: username, Secret: password } = JSON.parse(answer) as { Username: string; Secret: string };
-    return { username, password };
+    return username === '<token>' ? { username: '', password: '', identitytoken: password } : { username, password };
   }
-  const auth = keysOf(registry)
-    .map((key) => config.auths?.[key]?.auth)
-    .find((found) => found !== undefined);
-  if (auth === undefined) return undefined;
+  const { auth = '', identitytoken = '' } = findByRegistry(config.auths, registry) ?? {};
+  if (auth === '' && identitytoken === '') return undefined;
   const [username = '', ...password] = Buffer.from(auth, 'base64').toString().split(':');
-  return { username, password: password.join(':') };
+  return { username, password: password.join(':'), ...(identitytoken === '' ? {} : { identitytoken }) };
 }
 
 export function storeCredentials(io: Io, registry: string, { username, password }: Credentials): void {
   const config = readConfig(io);
-  const name = config.credHelpers?.[registry] ?? config.credsStore;
+  const name = helperOf(config, registry);
   if (name !== undefined) {
-    helper(name, 'store', JSON.stringify({ ServerURL: registry, Username: username, Secret: password }));
+    const login = JSON.stringify({ ServerURL: credentialsKey(registry), Username: username, Secret: password });
+    if (helper(name, 'store', login) === undefined)
+      throw new AppError('failedPrecondition', `docker-credential-${name} could not store the login`);
     return;
   }
   const auth = Buffer.from(`${username}:${password}`).toString('base64');
-  writeConfig(io, { ...config, auths: { ...config.auths, [registry]: { auth } } });
+  writeConfig(io, { ...config, auths: { ...config.auths, [credentialsKey(registry)]: { auth } } });
 }
 
 /** False when there was nothing to forget. */
 export function eraseCredentials(io: Io, registry: string): boolean {
   const config = readConfig(io);
-  const name = config.credHelpers?.[registry] ?? config.credsStore;
-  if (name !== undefined) return helper(name, 'erase', registry) !== undefined;
+  const name = helperOf(config, registry);
+  if (name !== undefined) return helper(name, 'erase', credentialsKey(registry)) !== undefined;
   const auths = Object.entries(config.auths ?? {});
-  const kept = auths.filter(([key]) => !keysOf(registry).includes(key));
+  const kept = auths.filter(([key]) => canonicalRegistry(key) !== canonicalRegistry(registry));
   writeConfig(io, { ...config, auths: Object.fromEntries(kept) });
   return kept.length < auths.length;
 }
 
-/** The API's form of a login. */
-export function encodeAuth(registry: string, { username, password }: Credentials): string {
-  return Buffer.from(JSON.stringify({ username, password, serveraddress: registry })).toString('base64url');
+/** Encodes a login as the value of `X-Registry-Auth`. */
+export function encodeAuth(registry: string, credentials: Credentials): string {
+  return Buffer.from(JSON.stringify({ ...credentials, serveraddress: credentialsKey(registry) })).toString('base64url');
 }
 
-/** `X-Registry-Auth` for the registry of an image; nothing where nobody has logged in. */
+/** The user's encoded login for an image's registry; empty if there is none. */
+export function registryAuthOf(io: Io, image: string): string {
+  const named = registryOf(image);
+  // The agent discards a login that is not for its own default registry.
+  for (const registry of named === '' ? [defaultRegistryKey, dockerHub.name] : [named]) {
+    const credentials = findCredentials(io, registry);
+    if (credentials !== undefined) return encodeAuth(registry, credentials);
+  }
+  return '';
+}
+
 export function authHeader(io: Io, image: string): Record<string, string> {
-  const registry = registryOf(image);
-  const credentials = findCredentials(io, registry);
-  return credentials === undefined ? {} : { 'x-registry-auth': encodeAuth(registry, credentials) };
+  const auth = registryAuthOf(io, image);
+  return auth === '' ? {} : { 'x-registry-auth': auth };
 }
 
 /** `X-Registry-Config` for builds, which may pull from any registry. */

@@ -3,13 +3,14 @@ import { resolve } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import { Readable } from 'node:stream';
 import { Command } from 'commander';
+import { canonicalRegistry, defaultRegistryKey, dockerHub } from '../../../proto/model/registry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { textOf } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { isTerminal, note, print, type Io } from '../../io.ts';
 import { writeArchive } from '../container/copy.ts';
 import { repeated } from '../repeated.ts';
-import { authHeader, defaultRegistry, encodeAuth, eraseCredentials, storeCredentials } from './credentials.ts';
+import { authHeader, encodeAuth, eraseCredentials, storeCredentials } from './credentials.ts';
 import { splitTag, withTag } from './names.ts';
 import { showProgress, type ProgressLine } from './pull.ts';
 
@@ -135,22 +136,30 @@ interface LoginFlags {
 export function loginCommand(context: Context): Command {
   return new Command('login')
     .description('Log in to a registry; Docker shares the login')
-    .argument('[registry]')
+    .argument('[registry]', "registry address (default: Docker Hub, or the agent's defaultRegistry)")
     .option('-u, --username <name>')
     .option('-p, --password <password>', 'others on this host can read it: better use --password-stdin')
     .option('--password-stdin', 'read the password from standard input')
     .action(async (registry: string | undefined, flags: LoginFlags) => {
       const { io } = context;
-      const name = registry === undefined ? defaultRegistry : registry.replace(/^https?:\/\//, '').replace(/\/$/, '');
+      const name = registry === undefined ? await defaultLoginKey(context) : canonicalRegistry(registry);
       const username = flags.username ?? (await ask(io, 'Username: ', false));
       const password = flags.passwordStdin
         ? (await textOf(Readable.from(io.stdin))).replace(/\r?\n$/, '')
         : (flags.password ?? (await ask(io, 'Password: ', true)));
-      const body = { username, password, serveraddress: name === defaultRegistry ? '' : name };
+      const body = { username, password, serveraddress: name === defaultRegistryKey ? '' : name };
       const { Status: status } = await (await context.engine()).json<{ Status: string }>('POST', '/auth', { body });
       storeCredentials(io, name, { username, password });
+      // A login for an earlier default registry would take precedence over this one.
+      if (registry === undefined && name !== defaultRegistryKey) eraseCredentials(io, defaultRegistryKey);
       print(io, status);
     });
+}
+
+/** Docker Hub, unless the agent has another default registry. */
+async function defaultLoginKey(context: Context): Promise<string> {
+  const info = await (await context.engine()).json<{ IndexServerAddress?: string }>('GET', '/info');
+  return canonicalRegistry(info.IndexServerAddress ?? '') || defaultRegistryKey;
 }
 
 async function ask(io: Io, question: string, isSecret: boolean): Promise<string> {
@@ -168,9 +177,13 @@ async function ask(io: Io, question: string, isSecret: boolean): Promise<string>
 export function logoutCommand(context: Context): Command {
   return new Command('logout')
     .description('Forget the login to a registry')
-    .argument('[registry]')
-    .action((registry: string = defaultRegistry) => {
-      const wasKnown = eraseCredentials(context.io, registry);
-      print(context.io, wasKnown ? `Removed the login to ${registry}` : `There was no login to ${registry}`);
+    .argument('[registry]', "registry address (default: Docker Hub, or the agent's defaultRegistry)")
+    .action((registry: string | undefined) => {
+      const candidates = registry === undefined ? [defaultRegistryKey, dockerHub.name] : [registry];
+      const removed = candidates.find((name) => eraseCredentials(context.io, name));
+      print(
+        context.io,
+        removed === undefined ? `Not logged in to ${registry ?? dockerHub.name}` : `Removed the login for ${removed}`,
+      );
     });
 }

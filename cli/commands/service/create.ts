@@ -8,9 +8,9 @@ import type { Context } from '../../context.ts';
 import { defaultWait, waitForServices } from '../../converge/wait.ts';
 import { print } from '../../io.ts';
 import { addFlags, applyFlags, take } from '../flags.ts';
-import { encodeAuth, findCredentials, registryOf } from '../image/credentials.ts';
+import { registryAuthOf } from '../image/credentials.ts';
 import { emptyPolicy, flagsOn, windowsFlags } from './flags.ts';
-import { pinImage, withPinFlag, type PinFlags } from './pin-image.ts';
+import { pinTask, withPinFlag, type PinFlags } from './pin-image.ts';
 import { withUnsupported } from '../unsupported.ts';
 
 export interface WaitFlags {
@@ -31,12 +31,7 @@ export function withAuthFlag(command: Command): Command {
 export function addRegistryAuth({ io }: Context, spec: ServiceSpec, { withRegistryAuth = false }: AuthFlags): void {
   if (!withRegistryAuth) return;
   const { container } = spec.task;
-  const registry = registryOf(container.image);
-  const credentials = findCredentials(io, registry);
-  if (credentials === undefined) {
-    throw new AppError('notFound', `--with-registry-auth: no login to ${registry}: log in first with \`tsctl login\``);
-  }
-  container.registryAuth = encodeAuth(registry, credentials);
+  container.registryAuth = registryAuthOf(io, container.image);
 }
 
 export function withWaitFlags(command: Command): Command {
@@ -85,7 +80,8 @@ export function createCommand(context: Context): Command {
     const spec = emptySpec(flags.name ?? nameOfImage(image), serviceModes[flags.mode]);
     spec.task.container.args = args;
     applyFlags(spec, flagsOn('create'), self);
-    spec.task.container.image = await pinImage(context, image, flags);
+    spec.task.container.image = image;
+    await pinTask(context, spec.task, flags);
     addRegistryAuth(context, spec, flags);
     const service = await createService(await context.control(), spec);
     print(context.io, service.id);

@@ -1,4 +1,7 @@
 import type { Command } from 'commander';
+import type { Platform } from '../../../proto/gen/tallship/v1/Platform.ts';
+import type { TaskSpec } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
+import { isLocallyNamed, registryOf } from '../../../proto/model/registry.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { note } from '../../io.ts';
@@ -9,24 +12,82 @@ export interface PinFlags {
 }
 
 export function withPinFlag(command: Command): Command {
-  return command.option('--no-resolve-image', 'let each node ask the registry what the tag means');
+  return command.option('--no-resolve-image', 'do not query the registry for the image digest and platforms');
+}
+
+export interface ResolvedImage {
+  /** The reference, with its digest if the registry gave one. */
+  readonly image: string;
+  /** Empty when unknown. */
+  readonly platforms: Platform[];
+}
+
+interface DistributionInspect {
+  readonly Descriptor: { readonly digest: string };
+  readonly Platforms?: readonly Platform[];
 }
 
 /**
- * Adds to an image's name the digest that its tag has now. So all nodes run the same image, also the one that starts a task next month, and
- * a tag that was pushed anew is a change of the service. Where no registry answers, the name stays as it is, with a warning.
+ * Looks up the digest that a tag has now, so that all nodes run the same image and a pushed tag counts as a change to the service.
+ * If the lookup fails, it warns and leaves the reference as it is.
  */
-export async function pinImage(context: Context, image: string, { resolveImage }: PinFlags): Promise<string> {
-  if (!resolveImage || image === '' || image.includes('@')) return image;
+export async function resolveImage(context: Context, image: string, flags: PinFlags): Promise<ResolvedImage> {
+  const unresolved: ResolvedImage = { image, platforms: [] };
+  if (!flags.resolveImage || image === '') return unresolved;
+  if (!(await isLocalImage(context, image))) return await queryRegistry(context, image);
+  note(context.io, `warning: image ${image} was built, loaded or tagged on this node; other nodes need their own copy`);
+  return unresolved;
+}
+
+async function queryRegistry(context: Context, image: string): Promise<ResolvedImage> {
   const headers = authHeader(context.io, image);
+  const isPinned = image.includes('@');
   try {
     const engine = await context.engine();
-    const path = `/distribution/${image}/json`;
-    const { Descriptor: found } = await engine.json<{ Descriptor: { digest: string } }>('GET', path, { headers });
-    return `${image}@${found.digest}`;
+    const found = await engine.json<DistributionInspect>('GET', `/distribution/${image}/json`, { headers });
+    return {
+      image: isPinned ? image : `${image}@${found.Descriptor.digest}`,
+      platforms: nodePlatforms(found.Platforms ?? []),
+    };
   } catch (error) {
     if (context.io.signal.aborted) throw error;
-    note(context.io, `warning: ${toAppError(error).message}; each node runs what it has or finds under that name`);
-    return image;
+    if (!isPinned) note(context.io, `warning: ${toAppError(error).message}; each node resolves the tag itself`);
+    return { image, platforms: [] };
   }
+}
+
+async function isLocalImage(context: Context, image: string): Promise<boolean> {
+  if (registryOf(image) !== '' || image.includes('@')) return false;
+  try {
+    const stored = await (await context.engine()).json<{ RepoDigests: string[] }>('GET', `/images/${image}/json`);
+    return isLocallyNamed(image, stored.RepoDigests);
+  } catch {
+    return false;
+  }
+}
+
+/** Nodes report no CPU variant, so the variants of an architecture collapse into one entry. */
+function nodePlatforms(platforms: readonly Platform[]): Platform[] {
+  const unique = new Map(platforms.map(({ os, architecture }) => [`${os}/${architecture}`, { os, architecture }]));
+  // An amd64 kernel also runs 32-bit images.
+  if (unique.size === 1 && unique.has('linux/386')) return [...unique.values(), { os: 'linux', architecture: 'amd64' }];
+  return [...unique.values()];
+}
+
+/** Sets a task's image and restricts it to the image's platforms, unless it names a platform itself. */
+export function applyResolvedImage({ container, placement }: TaskSpec, { image, platforms }: ResolvedImage): void {
+  container.image = image;
+  if (container.platform === '') placement.platforms = platforms;
+}
+
+/** Resolves a task's image in place, as far as its pull policy allows. */
+export async function pinTask(context: Context, task: TaskSpec, flags: PinFlags): Promise<void> {
+  const { image, pullPolicy } = task.container;
+  if (!flags.resolveImage || pullPolicy === 'never' || pullPolicy === 'build') return;
+  const resolved = await (pullPolicy === 'always'
+    ? queryRegistry(context, image)
+    : resolveImage(context, image, flags));
+  // With these policies each node decides when to follow the tag, which a digest would prevent.
+  const keepsTag = pullPolicy === 'missing' || pullPolicy === 'refresh';
+  applyResolvedImage(task, keepsTag ? { ...resolved, image } : resolved);
 }

@@ -11,7 +11,7 @@ import { print } from '../../io.ts';
 import { addRegistryAuth, follow, withAuthFlag, withWaitFlags, type AuthFlags, type WaitFlags } from './create.ts';
 import { addFlags, applyFlags, take } from '../flags.ts';
 import { flagsOn, windowsFlags } from './flags.ts';
-import { pinImage, withPinFlag, type PinFlags } from './pin-image.ts';
+import { applyResolvedImage, resolveImage, withPinFlag, type PinFlags } from './pin-image.ts';
 import { withUnsupported } from '../unsupported.ts';
 
 interface UpdateFlags extends WaitFlags, AuthFlags, PinFlags {
@@ -28,12 +28,12 @@ export function updateCommand(context: Context): Command {
     .action(async (reference: string, flags: UpdateFlags, self: Command) => {
       if (flags.rollback) refuseEdits(self);
       const control = await context.control();
-      const image = flags.image === undefined ? undefined : await pinImage(context, flags.image, flags);
+      const image = flags.image === undefined ? undefined : await resolveImage(context, flags.image, flags);
       const service = flags.rollback
         ? await rollBack(control, reference)
         : await editService(control, reference, (spec) => {
             applyFlags(spec, flagsOn('update'), self);
-            if (image !== undefined) spec.task.container.image = image;
+            if (image !== undefined) applyResolvedImage(spec.task, image);
             addRegistryAuth(context, spec, flags);
           });
       print(context.io, service.spec.name);

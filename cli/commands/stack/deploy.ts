@@ -13,7 +13,7 @@ import { note, print } from '../../io.ts';
 import { buildImage } from '../image/build-image.ts';
 import { withTag } from '../image/names.ts';
 import { pushImage } from '../image/ship.ts';
-import { pinImage, withPinFlag, type PinFlags } from '../service/pin-image.ts';
+import { pinTask, withPinFlag, type PinFlags } from '../service/pin-image.ts';
 import { addRegistryAuth, withAuthFlag, withWaitFlags, type AuthFlags, type WaitFlags } from '../service/create.ts';
 import { take } from '../flags.ts';
 import { changesOf, loadStack, planLines, specsOf } from './changes.ts';
@@ -99,9 +99,10 @@ async function pinImages(
   local: ReadonlyMap<string, string>,
   flags: PinFlags,
 ): Promise<void> {
-  const pin = async ({ task: { container } }: ServiceSpec): Promise<void> => {
+  const pin = async ({ task }: ServiceSpec): Promise<void> => {
+    const { container } = task;
     const id = local.get(container.image);
-    if (id === undefined) container.image = await pinImage(context, container.image, flags);
+    if (id === undefined) await pinTask(context, task, flags);
     else container.labels[imageLabel] = id;
   };
   await Promise.all(services.map(pin));
