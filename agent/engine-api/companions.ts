@@ -1,6 +1,11 @@
-import type { NetworkInfo } from '../network/index.ts';
+import type { HostNetwork, NetworkInfo } from '../network/index.ts';
 import type { Container, MountPoint } from '../runtime/index.ts';
-import type { ApiContext } from './context.ts';
+import type { VolumeStore } from '../volume/index.ts';
+
+export interface CompanionSources {
+  readonly networks: Pick<HostNetwork, 'inspectNetwork'>;
+  readonly volumes: VolumeStore;
+}
 
 /** An event of something that a container uses. */
 export interface CompanionEvent {
@@ -15,10 +20,10 @@ export interface CompanionEvent {
  * start and go after its end.
  */
 export class Companions {
-  readonly #context: Pick<ApiContext, 'networks' | 'volumes'>;
+  readonly #context: CompanionSources;
   readonly #volumes: Set<string>;
 
-  constructor(context: Pick<ApiContext, 'networks' | 'volumes'>) {
+  constructor(context: CompanionSources) {
     this.#context = context;
     this.#volumes = new Set(context.volumes.list().map(({ name }) => name));
   }

@@ -1,7 +1,6 @@
 import { attributesOf } from '../runtime/index.ts';
-import type { Container, RuntimeEvent } from '../runtime/index.ts';
-import { Companions } from './companions.ts';
-import type { ApiContext } from './context.ts';
+import type { Container, Runtime, RuntimeEvent } from '../runtime/index.ts';
+import { Companions, type CompanionSources } from './companions.ts';
 
 /** One line of `docker events`. */
 export interface ApiEvent {
@@ -24,7 +23,7 @@ export class EventHub {
   readonly #companions: Companions;
   readonly #unsubscribe: () => void;
 
-  constructor(parts: Pick<ApiContext, 'runtime' | 'networks' | 'volumes'>, now: () => number) {
+  constructor(parts: CompanionSources & { readonly runtime: Runtime }, now: () => number) {
     this.#now = now;
     this.#companions = new Companions(parts);
     this.#unsubscribe = parts.runtime.subscribe((event) => this.#tellRuntime(event));
