@@ -107,7 +107,7 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
 
 /** Takes the host into clusters and out of them; while it is in one, a `ClusterNode` does what that asks for. */
 async function openMembership(
-  { stateDirectory, runDirectory, labels }: AgentConfig,
+  { stateDirectory, runDirectory, labels, genericResources }: AgentConfig,
   socket: string,
   parts: Pick<AgentParts, 'images' | 'network' | 'runtime'>,
   log: Log,
@@ -121,7 +121,7 @@ async function openMembership(
     await (member?.nodeId === before?.nodeId ? before?.stop() : before?.leave());
     if (member === undefined) return;
     const options = { ...parts, membership: () => membership, stateDirectory, socket, labels, capabilities, log };
-    node = new ClusterNode(member, options);
+    node = new ClusterNode(member, { ...options, genericResources });
     await node.start();
   };
   const membership = new Membership({

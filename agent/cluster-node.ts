@@ -17,6 +17,7 @@ export interface ClusterNodeOptions {
   /** The agent's own API, at which tunnels end. */
   readonly socket: string;
   readonly labels: Readonly<Record<string, string>>;
+  readonly genericResources: readonly string[];
   /** See `probeCapabilities`. */
   readonly capabilities: readonly string[];
   readonly membership: () => Membership;
@@ -115,8 +116,7 @@ export class ClusterNode {
 
   #hello() {
     const { advertiseAddress, vtepAddress } = this.#member;
-    const { labels, capabilities } = this.#options;
-    return { description: describeNode(labels, capabilities, vtepAddress), address: advertiseAddress, vtepAddress };
+    return { description: describeNode(this.#options, vtepAddress), address: advertiseAddress, vtepAddress };
   }
 
   #hear(message: ManagerMessage, client: DispatcherClient): void {

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import type { ClusterSpecInput } from '../proto/gen/tallship/v1/ClusterSpec.ts';
+import { defaultDataPathPort } from '../proto/model/address-plan.ts';
 import { defaultIpv4Pool, isEqual, problemsOfCluster } from '../proto/model/index.ts';
 import { AppError, decode, encode } from '../proto/rpc/index.ts';
 import type { AgentParts } from './agent.ts';
@@ -30,11 +31,11 @@ const addresses = {
   ListenAddr: text,
   AdvertiseAddr: text,
   DataPathAddr: text,
-  DataPathPort: integer,
   Availability: text,
 };
 const initRequest = z.object({
   ...addresses,
+  DataPathPort: integer,
   DefaultAddrPool: texts,
   SubnetSize: integer,
   ForceNewCluster: flag,
@@ -52,7 +53,6 @@ const refusedInitKeys = {
   ...Object.fromEntries(Object.entries(refusedSwarmKeys).map(([key, way]) => [`Spec.${key}`, way])),
 };
 
-const tunnelPort = 4789;
 const defaultSubnetSize = 24;
 
 type Parts = Pick<AgentParts, 'membership' | 'network'>;
@@ -154,9 +154,6 @@ function refuseLeaving(exchange: Exchange, { member }: Parts['membership']): voi
 type Addresses = { readonly [Key in keyof typeof addresses]?: z.infer<(typeof addresses)[Key]> };
 
 function addressesOf(request: Addresses): { advertiseAddress: string; listenAddress: string; dataPathAddress: string } {
-  const port = request.DataPathPort ?? 0;
-  if (port !== 0 && port !== tunnelPort)
-    throw new AppError('unsupported', `tunnels use UDP port ${tunnelPort}; another cannot be set`);
   return {
     advertiseAddress: request.AdvertiseAddr ?? '',
     listenAddress: request.ListenAddr ?? '',
@@ -169,7 +166,8 @@ function refuseSettings(request: z.infer<typeof initRequest>): void {
   const asked = {
     Availability: availabilityOf(request.Availability ?? '') !== 'ACTIVE',
     SubnetSize: ![0, defaultSubnetSize].includes(request.SubnetSize ?? 0),
-    'DefaultAddrPool or Spec': !isEqual(specOf(request), specOf({})),
+    DataPathPort: ![0, defaultDataPathPort].includes(request.DataPathPort ?? 0),
+    'DefaultAddrPool or Spec': !isEqual(specOf({ ...request, DataPathPort: 0 }), specOf({})),
     SnapshotFile: request.SnapshotFile !== undefined,
   };
   const names = Object.entries(asked).flatMap(([name, isAsked]) => (isAsked ? [name] : []));
@@ -187,7 +185,10 @@ function specOf(request: Partial<z.infer<typeof initRequest>>): ClusterSpecInput
   // A size alone is about the pool that there is anyway.
   const cidrs = asked.length === 0 && subnetPrefix !== defaultSubnetSize ? [defaultIpv4Pool.cidr] : asked;
   const addressPools = cidrs.map((cidr) => ({ cidr, subnetPrefix }));
-  const base = decode('ClusterSpec', encode('ClusterSpec', { name: 'default', addressPools }));
+  const base = decode(
+    'ClusterSpec',
+    encode('ClusterSpec', { name: 'default', addressPools, dataPathPort: request.DataPathPort ?? 0 }),
+  );
   const spec = toClusterSpec(request.Spec ?? {}, base);
   const problems = problemsOfCluster(spec);
   if (problems.length > 0) throw new AppError('invalid', problems.join('; '));

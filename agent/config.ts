@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { parseDocument } from 'yaml';
 import * as z from 'zod';
+import { parseNodeResources } from '../proto/model/generic-resources.ts';
 import { AppError } from '../proto/rpc/error.ts';
 
 const registry = z
@@ -61,6 +62,13 @@ export const schema = z.strictObject({
     .default({ ulimits: {} }),
   /** `engine.labels.X` in placement constraints. */
   labels: z.record(z.string(), z.string()).default({}),
+  /** Resources that services can reserve: `kind=count`, or `kind=name` once for each unit. */
+  genericResources: z
+    .array(z.string())
+    .superRefine((entries, context) =>
+      parseNodeResources(entries).problems.forEach((problem) => context.addIssue(problem)),
+    )
+    .default([]),
   /** Pools from which bridge networks take their subnets, with the prefix length of each. */
   addressPools: z.array(z.strictObject({ base: z.string(), size: z.int() })).default([]),
   /** Name servers for containers that set none; the host's when empty. */

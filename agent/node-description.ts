@@ -1,22 +1,32 @@
 import { arch, availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os';
 import type { NodeDescriptionInput } from '../proto/gen/tallship/v1/NodeDescription.ts';
 import { version } from '../proto/base/version.ts';
+import { parseNodeResources } from '../proto/model/generic-resources.ts';
 import { createLink, hostFacts, linkDump, Netlink, parseLink, removeLink, type LinkKind } from './host/index.ts';
 
 /** OCI's names for what Node calls otherwise. */
 const architectures: Readonly<Record<string, string>> = { x64: 'amd64', ia32: '386' };
 
+interface NodeSettings {
+  readonly labels: Readonly<Record<string, string>>;
+  readonly capabilities: readonly string[];
+  readonly genericResources: readonly string[];
+}
+
 /** What the scheduler needs to know of this host. */
 export function describeNode(
-  labels: Readonly<Record<string, string>>,
-  capabilities: readonly string[],
+  { labels, capabilities, genericResources }: NodeSettings,
   vtepAddress: string,
 ): NodeDescriptionInput {
   const facts = hostFacts();
   return {
     hostname: hostname(),
     platform: { os: 'linux', architecture: architectures[arch()] ?? arch() },
-    resources: { nanoCpus: availableParallelism() * 1e9, memoryBytes: totalmem() },
+    resources: {
+      nanoCpus: availableParallelism() * 1e9,
+      memoryBytes: totalmem(),
+      generic: parseNodeResources(genericResources).resources,
+    },
     version,
     kernel: facts.kernelRelease,
     labels,

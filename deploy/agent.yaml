@@ -52,6 +52,9 @@
 # For placement: --constraint engine.labels.disk==ssd
 #labels: { disk: ssd }
 
+# Resources that services reserve with --generic-resource: kind=count, or kind=name once for each unit.
+#genericResources: [licence=3, gpu=GPU-45cbf7b3, gpu=GPU-9a1d02c4]
+
 # debug, info, warn or error; see journalctl -u tsagent
 #logLevel: info
 #stateDirectory: /var/lib/tallship

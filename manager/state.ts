@@ -50,6 +50,7 @@ export async function openState(options: StateOptions): Promise<State> {
     stateMachine: {
       apply: (entries) => store.apply(entries),
       capture: () => store.capture(),
+      snapshotSettings: () => store.view().cluster()?.spec,
       // Raft has checked these bytes itself, and earlier versions of Tallship wrote no end.
       restore: (chunks) => store.restore(chunks, { mayLackEnd: true }),
     },

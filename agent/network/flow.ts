@@ -1,7 +1,6 @@
 import type { Sighting } from '../../proto/model/index.ts';
 import { addressBytes } from '../host/index.ts';
 import type { PacketCondition } from '../host/index.ts';
-import { vxlanPort } from './host-plan.ts';
 import { familyOf } from './ip.ts';
 
 /** PURE. Packets between two addresses, on their own or inside a tunnel's packets. */
@@ -34,13 +33,12 @@ const places = [
     before: [
       { at: 0, size: 1, mask: 0xf0, value: outer.version },
       { at: outer.protocol, size: 1, value: udp },
-      { at: outer.bytes + 2, size: 2, value: vxlanPort },
     ] as const,
   })),
 ];
 
 /** For the kernel to choose the flow's packets by; a short packet fails before anything behind its end is looked at. */
-export function patternsOf({ from, to }: Flow): PacketCondition[][] {
+export function patternsOf({ from, to }: Flow, vxlanPort: number): PacketCondition[][] {
   const header = headers[familyOf(to)];
   const holds = (at: number, address: string): PacketCondition[] => {
     const bytes = bytesOf(address);
@@ -56,6 +54,7 @@ export function patternsOf({ from, to }: Flow): PacketCondition[][] {
       [to, from],
     ].map(([source = '', destination = '']) => [
       ...before,
+      ...(start === 0 ? [] : [{ at: start - tunnelBytes + 2, size: 2, value: vxlanPort } as const]),
       { at: start, size: 1, mask: 0xf0, value: header.version } as const,
       ...holds(start + header.source, source),
       ...holds(start + header.destination, destination),

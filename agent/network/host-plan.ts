@@ -2,6 +2,7 @@ import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { NodeNetwork } from '../../proto/gen/tallship/v1/NodeNetwork.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
+import { defaultDataPathPort } from '../../proto/model/address-plan.ts';
 import type { BridgeRules, FirewallState, PortRule, ServiceRule } from './firewall-plan.ts';
 import { ingressMark, ingressMask } from './firewall-plan.ts';
 import { isAddress, parseSubnet } from './ip.ts';
@@ -31,7 +32,7 @@ export interface HostModel {
 export const ingressDevice = 'ts-ingress';
 /** The highest VXLAN id: the allocator counts from below. */
 const ingressVni = 0xffffff;
-export const vxlanPort = 4789;
+export const vxlanPortOf = (self: NodeAddress | undefined): number => self?.network.vtepPort || defaultDataPathPort;
 const defaultMtu = 1500;
 
 /**
@@ -105,7 +106,7 @@ function ingressState({ self, peers, underlayMtu }: Cluster): NamespaceState {
   );
   const owned = ingressAddresses(own);
   const inFamilies = owned.map((address) => familyParts(address).family);
-  const vxlan = { vni: ingressVni, local: own.vtepAddress, port: vxlanPort, proxy: false };
+  const vxlan = { vni: ingressVni, local: own.vtepAddress, port: vxlanPortOf(self), proxy: false };
   const mtu = tunnelMtu(underlayMtu, own.vtepAddress);
   return {
     links: [{ name: device, kind: 'vxlan', mtu, up: true, master: '', mac: own.ingressMac, vxlan }],
@@ -152,7 +153,7 @@ export function firewallState(model: HostModel): FirewallState {
       : {
           ingress: {
             device: ingressDevice,
-            tunnelPort: vxlanPort,
+            tunnelPort: vxlanPortOf(self),
             peers: peers.map(({ network, addresses }) => ({
               number: network.number,
               mac: network.ingressMac,

@@ -27,6 +27,7 @@ const nodes = [1, 2, 3].map((number) => ({
     vtepAddress: `10.77.${number}.2`,
     ingressIpv4: `10.255.0.${number}`,
     ingressIpv6: `fd99::${number}`,
+    vtepPort: 0,
     ingressMac: `02:99:00:00:00:0${number}`,
   },
 }));

@@ -1,5 +1,5 @@
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
-import { endpointsOf, tunnelMtu, vxlanPort } from './host-plan.ts';
+import { endpointsOf, tunnelMtu, vxlanPortOf } from './host-plan.ts';
 import type { Cluster } from './host-plan.ts';
 import { emptyNamespace } from './plan.ts';
 import type { NamespaceState } from './plan.ts';
@@ -28,7 +28,7 @@ export function overlayState(
   const ports = endpointsOf(network.id, sandboxes).map(
     ({ port }) => ({ ...common, name: port, kind: 'port', master: overlayBridge }) as const,
   );
-  const vxlan = { vni: network.vni, local, port: vxlanPort, proxy: true };
+  const vxlan = { vni: network.vni, local, port: vxlanPortOf(cluster.self), proxy: true };
   const tunnel = { ...common, name: tunnelDevice, kind: 'vxlan', master: overlayBridge, vxlan } as const;
   return {
     ...emptyNamespace,

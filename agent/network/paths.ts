@@ -1,7 +1,7 @@
 import type { PoorPath } from '../../proto/model/index.ts';
 import { PathProbe, answersEcho, notePathMtu, pathMtu } from '../host/index.ts';
 import { Alarm } from './alarm.ts';
-import { vxlanPort } from './host-plan.ts';
+import { vxlanPortOf } from './host-plan.ts';
 import type { NetworkModel } from './model.ts';
 
 /** The kernel forgets after ten minutes what a path carries. */
@@ -27,7 +27,8 @@ export class Paths implements Disposable {
   }
 
   measure(): void {
-    for (const vtep of this.#others()) this.#probe.send(vtep, vxlanPort, this.#model.underlayMtu);
+    const port = vxlanPortOf(this.#model.cluster().self);
+    for (const vtep of this.#others()) this.#probe.send(vtep, port, this.#model.underlayMtu);
     this.#alarm.within(periodMs);
     // Without a free socket it waits for the next time.
     this.#search().catch(() => undefined);

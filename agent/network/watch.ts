@@ -4,6 +4,7 @@ import { Netlink, PacketTap } from '../host/index.ts';
 import type { Context } from './context.ts';
 import { patternsOf, readPacket } from './flow.ts';
 import type { Flow } from './flow.ts';
+import { vxlanPortOf } from './host-plan.ts';
 import { familyOf, isAddress } from './ip.ts';
 import { readLinks } from './kernel.ts';
 
@@ -40,7 +41,7 @@ export class Watch implements Disposable {
       { place: 'host', id: '', namespace: '' } as const,
     ];
     try {
-      const patterns = patternsOf(flow);
+      const patterns = patternsOf(flow, vxlanPortOf(context.model.cluster().self));
       for (const place of places) this.#posts.push({ ...place, tap: new PacketTap(place.namespace, patterns) });
     } catch (error) {
       this[Symbol.dispose]();

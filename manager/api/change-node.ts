@@ -82,5 +82,10 @@ function formerSelves(tx: Transaction, { id, description }: Node): string {
 
 export function updateCluster(tx: Transaction, cluster: Cluster, { object }: Wish<'CLUSTER'>): void {
   refuse(problemsOfCluster(object.spec));
-  if (!isEqual(object.spec, cluster.spec)) tx.patch('CLUSTER', cluster.id, { spec: object.spec });
+  const { dataPathPort } = cluster.spec;
+  // Older clients do not know the field and send 0.
+  if (![0, dataPathPort].includes(object.spec.dataPathPort))
+    refuse(['the data path port is fixed when the cluster is created']);
+  const spec = { ...object.spec, dataPathPort };
+  if (!isEqual(spec, cluster.spec)) tx.patch('CLUSTER', cluster.id, { spec });
 }

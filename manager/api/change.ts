@@ -6,6 +6,7 @@ import { createData, removeData, updateData } from './change-data.ts';
 import { createNetwork, removeNetwork, updateNetwork } from './change-network.ts';
 import { removeNode, updateCluster, updateNode } from './change-node.ts';
 import { createService, rollBackService, updateService } from './change-service.ts';
+import { refuseDataPathPort } from './data-path-port.ts';
 import { find, References } from './resolve.ts';
 import type { AnyWish, Wish } from './wish.ts';
 
@@ -62,6 +63,7 @@ function plan(tx: Transaction, wish: AnyWish, references: References, raft: Raft
 }
 
 const planService: Planner<'SERVICE'> = (tx, wish, references) => {
+  refuseDataPathPort(tx, wish.object.spec);
   if (wish.action === 'CREATE') return createService(tx, wish, references);
   const service = stored(tx, wish);
   if (wish.action === 'UPDATE') updateService(tx, service, wish, references);

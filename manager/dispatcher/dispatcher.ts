@@ -251,7 +251,7 @@ export class Dispatcher implements Running {
       const next: Partial<Node> = {
         description,
         status: { state: 'READY', message: '', address },
-        network: { ...node.network, vtepAddress },
+        network: { ...node.network, vtepAddress, vtepPort: tx.view.cluster()?.spec.dataPathPort ?? 0 },
       };
       if (!isEqual({ ...node, ...next }, node)) tx.patch('NODE', nodeId, next);
     });

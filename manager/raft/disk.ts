@@ -7,6 +7,7 @@ import { openLog, type OpenedLog } from './log/open-log.ts';
 import type { LogFile } from './log/log-file.ts';
 import type { LogContents, LogRecord, Position } from './log/record.ts';
 import type { LogKept, MemberDisk } from './ports.ts';
+import { retainSnapshot } from './old-snapshots.ts';
 import type { Roster } from './roster.ts';
 import { adoptSnapshot, findSnapshot, readWholeState, writeSnapshot, type SnapshotFile } from './snapshot-file.ts';
 
@@ -101,6 +102,7 @@ export class Disk implements MemberDisk {
     state: AsyncIterable<Uint8Array>,
     kept: LogKept,
   ): Promise<void> {
+    if (this.#latest !== undefined) await retainSnapshot(this.#latest.path, kept.snapshots ?? 0);
     const taken = await writeSnapshot(this.#directory, metadata, roster, state);
     // A leader's snapshot may have overtaken this one.
     if (metadata.index <= (this.#latest?.snapshot.metadata.index ?? 0)) {

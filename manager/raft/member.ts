@@ -280,7 +280,7 @@ export class Member implements RaftNode {
     for (const entry of entries) this.#membership.noteApplied(entry);
     this.#deliver(responses);
     this.#reads.release();
-    this.#snapshotter.noteApplied(entryDataBytes(entries));
+    this.#snapshotter.noteApplied(entryDataBytes(entries), entries.length);
   }
 
   /** Writes are durable. A snapshot comes alone, and first becomes the state of this member. */

@@ -10,6 +10,8 @@ import type { RaftPeer } from './types.ts';
 
 /** What stays of the log behind a snapshot, for members that lag a little: at most this much. */
 export interface LogKept {
+  /** Superseded snapshot files to keep; none when absent. */
+  readonly snapshots?: number;
   readonly entries: number;
   readonly bytes: number;
 }

@@ -23,14 +23,17 @@ export class Snapshotter {
   readonly #options: SnapshotterOptions;
   #running: Promise<void> | undefined;
   #bytesSince = 0;
+  #entriesSince = 0;
 
   constructor(options: SnapshotterOptions) {
     this.#options = options;
   }
 
-  noteApplied(bytes: number): void {
+  noteApplied(bytes: number, entries: number): void {
+    const interval = this.#options.stateMachine.snapshotSettings?.()?.snapshotInterval || Infinity;
+    this.#entriesSince += entries;
     this.#bytesSince += bytes;
-    if (this.#bytesSince >= this.#options.logBytes) this.request();
+    if (this.#bytesSince >= this.#options.logBytes || this.#entriesSince >= interval) this.request();
   }
 
   /** A snapshot is wanted soon; failures are logged, and whoever wants it asks again. */
@@ -57,10 +60,14 @@ export class Snapshotter {
   }
 
   async #take(): Promise<void> {
-    const { disk, stateMachine, kept, metrics, describe } = this.#options;
+    const { disk, stateMachine, metrics, describe } = this.#options;
+    const settings = stateMachine.snapshotSettings?.();
+    const entries = settings?.logEntriesForSlowFollowers || this.#options.kept.entries;
+    const kept = { ...this.#options.kept, entries, snapshots: settings?.keepOldSnapshots ?? 0 };
     const { metadata, roster } = describe();
     if (metadata.index <= (disk.latest?.snapshot.metadata.index ?? 0)) return;
     this.#bytesSince = 0;
+    this.#entriesSince = 0;
     // In the same turn as `describe`: state and description must be of one moment.
     await disk.takeSnapshot(metadata, roster, begin(stateMachine.capture()), kept);
     metrics.snapshots.inc({ event: 'taken' });

@@ -36,6 +36,10 @@ export interface StateMachine {
    * waits for it.
    */
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
+  /** Snapshot settings that are part of the replicated state, as in `ClusterSpec`. 0 leaves a setting to the member's tuning. */
+  snapshotSettings?():
+    | Readonly<Record<'snapshotInterval' | 'keepOldSnapshots' | 'logEntriesForSlowFollowers', number>>
+    | undefined;
 }
 
 /**

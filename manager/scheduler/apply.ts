@@ -20,6 +20,7 @@ export function applyDecision(tx: Transaction, decision: Decision, nowMs: number
   }
   tx.patch('TASK', task.id, {
     nodeId,
+    genericResources: decision.task.genericResources,
     status: { ...task.status, state: 'ASSIGNED', atMs: nowMs, message: 'assigned' },
   });
   // Whoever sees the task on its node sees its addresses there, too.

@@ -63,6 +63,8 @@ export function lackingNow(load: NodeLoad, node: Node, { task, placement }: Need
     const need = `CPU: need ${reservations.nanoCpus / 1e9} cores`;
     return { one: `lacks ${need}`, many: `lack ${need}` };
   }
+  const short = load.generic.shortage(node, task);
+  if (short !== undefined) return { one: `lacks ${short}`, many: `lack ${short}` };
   const taken = task.hostPorts.find((port) => load.ports.has(portKey(port)));
   if (taken !== undefined) {
     return { one: `has port ${portKey(taken)} in use`, many: `have port ${portKey(taken)} in use` };

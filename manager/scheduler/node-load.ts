@@ -1,5 +1,6 @@
 import type { PublishedPort } from '../../proto/gen/tallship/v1/PublishedPort.ts';
 import { compareTaskStates, type Node, type Task } from '../../proto/model/index.ts';
+import { GenericLoad } from './generic-load.ts';
 
 export function portKey(port: Pick<PublishedPort, 'protocol' | 'publishedPort'>): string {
   return `${port.publishedPort}/${port.protocol.toLowerCase()}`;
@@ -16,6 +17,7 @@ export class NodeLoad {
   node: Node | undefined;
   nanoCpus = 0;
   memoryBytes = 0;
+  readonly generic = new GenericLoad();
   taskCount = 0;
   /** Wanted tasks by service. */
   readonly services = new Map<string, number>();
@@ -34,6 +36,7 @@ export class NodeLoad {
   }
 
   #change(task: Task, by: 1 | -1): void {
+    this.generic.change(task, by);
     this.nanoCpus += by * task.spec.reservations.nanoCpus;
     this.memoryBytes += by * task.spec.reservations.memoryBytes;
     for (const port of task.hostPorts) if (port.publishedPort !== 0) count(this.ports, portKey(port), by);

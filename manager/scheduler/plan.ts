@@ -49,8 +49,9 @@ function placeGroup(group: Group, model: SchedulerModel, view: View, nowMs: numb
       const message = candidates.reasons.describe();
       if (message !== task.status.message) decisions.push({ type: 'explain', task, message });
     } else {
-      model.place(task, load.node.id);
-      decisions.push({ type: 'assign', task, nodeId: load.node.id });
+      const placed = load.generic.assign(load.node, task);
+      model.place(placed, load.node.id);
+      decisions.push({ type: 'assign', task: placed, nodeId: load.node.id });
     }
   }
   return decisions;

@@ -12,6 +12,7 @@ import type { DeviceRateInput as _tallship_v1_DeviceRateInput, DeviceRate as _ta
 import type { DeviceWeightInput as _tallship_v1_DeviceWeightInput, DeviceWeight as _tallship_v1_DeviceWeight } from './tallship/v1/DeviceWeight.ts';
 import type { DnsConfigInput as _tallship_v1_DnsConfigInput, DnsConfig as _tallship_v1_DnsConfig } from './tallship/v1/DnsConfig.ts';
 import type { FileReferenceInput as _tallship_v1_FileReferenceInput, FileReference as _tallship_v1_FileReference } from './tallship/v1/FileReference.ts';
+import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from './tallship/v1/GenericResource.ts';
 import type { GetRootRequestInput as _tallship_v1_GetRootRequestInput, GetRootRequest as _tallship_v1_GetRootRequest } from './tallship/v1/GetRootRequest.ts';
 import type { HealthCheckInput as _tallship_v1_HealthCheckInput, HealthCheck as _tallship_v1_HealthCheck } from './tallship/v1/HealthCheck.ts';
 import type { HookInput as _tallship_v1_HookInput, Hook as _tallship_v1_Hook } from './tallship/v1/Hook.ts';
@@ -58,6 +59,7 @@ export interface ProtoGrpcType {
       EndpointMode: EnumTypeDefinition
       FailureAction: EnumTypeDefinition
       FileReference: MessageTypeDefinition<_tallship_v1_FileReferenceInput, _tallship_v1_FileReference>
+      GenericResource: MessageTypeDefinition<_tallship_v1_GenericResourceInput, _tallship_v1_GenericResource>
       GetRootRequest: MessageTypeDefinition<_tallship_v1_GetRootRequestInput, _tallship_v1_GetRootRequest>
       HealthCheck: MessageTypeDefinition<_tallship_v1_HealthCheckInput, _tallship_v1_HealthCheck>
       Hook: MessageTypeDefinition<_tallship_v1_HookInput, _tallship_v1_Hook>

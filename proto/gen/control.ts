@@ -17,6 +17,7 @@ import type { DeviceWeightInput as _tallship_v1_DeviceWeightInput, DeviceWeight 
 import type { DnsConfigInput as _tallship_v1_DnsConfigInput, DnsConfig as _tallship_v1_DnsConfig } from './tallship/v1/DnsConfig.ts';
 import type { EndpointInput as _tallship_v1_EndpointInput, Endpoint as _tallship_v1_Endpoint } from './tallship/v1/Endpoint.ts';
 import type { FileReferenceInput as _tallship_v1_FileReferenceInput, FileReference as _tallship_v1_FileReference } from './tallship/v1/FileReference.ts';
+import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from './tallship/v1/GenericResource.ts';
 import type { GetRequestInput as _tallship_v1_GetRequestInput, GetRequest as _tallship_v1_GetRequest } from './tallship/v1/GetRequest.ts';
 import type { HealthCheckInput as _tallship_v1_HealthCheckInput, HealthCheck as _tallship_v1_HealthCheck } from './tallship/v1/HealthCheck.ts';
 import type { HookInput as _tallship_v1_HookInput, Hook as _tallship_v1_Hook } from './tallship/v1/Hook.ts';
@@ -97,6 +98,7 @@ export interface ProtoGrpcType {
       EndpointMode: EnumTypeDefinition
       FailureAction: EnumTypeDefinition
       FileReference: MessageTypeDefinition<_tallship_v1_FileReferenceInput, _tallship_v1_FileReference>
+      GenericResource: MessageTypeDefinition<_tallship_v1_GenericResourceInput, _tallship_v1_GenericResource>
       GetRequest: MessageTypeDefinition<_tallship_v1_GetRequestInput, _tallship_v1_GetRequest>
       HealthCheck: MessageTypeDefinition<_tallship_v1_HealthCheckInput, _tallship_v1_HealthCheck>
       Hook: MessageTypeDefinition<_tallship_v1_HookInput, _tallship_v1_Hook>

@@ -20,6 +20,7 @@ import type { DnsConfigInput as _tallship_v1_DnsConfigInput, DnsConfig as _talls
 import type { EndpointInput as _tallship_v1_EndpointInput, Endpoint as _tallship_v1_Endpoint } from './tallship/v1/Endpoint.ts';
 import type { FetchContentRequestInput as _tallship_v1_FetchContentRequestInput, FetchContentRequest as _tallship_v1_FetchContentRequest } from './tallship/v1/FetchContentRequest.ts';
 import type { FileReferenceInput as _tallship_v1_FileReferenceInput, FileReference as _tallship_v1_FileReference } from './tallship/v1/FileReference.ts';
+import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from './tallship/v1/GenericResource.ts';
 import type { HealthCheckInput as _tallship_v1_HealthCheckInput, HealthCheck as _tallship_v1_HealthCheck } from './tallship/v1/HealthCheck.ts';
 import type { HeartbeatInput as _tallship_v1_HeartbeatInput, Heartbeat as _tallship_v1_Heartbeat } from './tallship/v1/Heartbeat.ts';
 import type { HeartbeatAnswerInput as _tallship_v1_HeartbeatAnswerInput, HeartbeatAnswer as _tallship_v1_HeartbeatAnswer } from './tallship/v1/HeartbeatAnswer.ts';
@@ -105,6 +106,7 @@ export interface ProtoGrpcType {
       FailureAction: EnumTypeDefinition
       FetchContentRequest: MessageTypeDefinition<_tallship_v1_FetchContentRequestInput, _tallship_v1_FetchContentRequest>
       FileReference: MessageTypeDefinition<_tallship_v1_FileReferenceInput, _tallship_v1_FileReference>
+      GenericResource: MessageTypeDefinition<_tallship_v1_GenericResourceInput, _tallship_v1_GenericResource>
       HealthCheck: MessageTypeDefinition<_tallship_v1_HealthCheckInput, _tallship_v1_HealthCheck>
       Heartbeat: MessageTypeDefinition<_tallship_v1_HeartbeatInput, _tallship_v1_Heartbeat>
       HeartbeatAnswer: MessageTypeDefinition<_tallship_v1_HeartbeatAnswerInput, _tallship_v1_HeartbeatAnswer>

@@ -8,6 +8,9 @@ import { formatCidr, parseCidr, type Cidr } from './cidr.ts';
 export const defaultIpv4Pool: AddressPool = { cidr: '10.0.0.0/8', subnetPrefix: 24 };
 const ipv6SubnetPrefix = 64;
 
+/** UDP port for VXLAN where ClusterSpec sets none (RFC 7348). */
+export const defaultDataPathPort = 4789;
+
 /** Stands in acknowledgements for the published ports, which all nodes answer on. */
 export const meshNetworkId = 'mesh';
 

@@ -17,6 +17,9 @@ export function problemsOfData(kind: 'secret' | 'config', spec: DataSpec): strin
   return [
     ...problemsOfName(kind, spec.name),
     ...problemsOfLabels(spec.labels),
+    ...(['', 'golang'].includes(spec.templateDriver)
+      ? []
+      : [`unknown template driver "${spec.templateDriver}"; use golang`]),
     ...(bytes > limit ? [`${kind} ${spec.name} has ${bytes} bytes; ${limit} are allowed`] : []),
     ...(bytes === 0 ? [`${kind} ${spec.name} is empty`] : []),
   ];
@@ -31,6 +34,9 @@ export function problemsOfCluster(spec: ClusterSpec): string[] {
   const { heartbeatPeriodMs: period, certificateLifetimeMs: lifetime, addressPools } = spec;
   if (period !== undefined && (period < heartbeatMs.min || period > heartbeatMs.max)) {
     problems.push(`the heartbeat period of ${period} ms is not between ${heartbeatMs.min} and ${heartbeatMs.max}`);
+  }
+  if (spec.dataPathPort !== 0 && (spec.dataPathPort < 1024 || spec.dataPathPort > 49_151)) {
+    problems.push(`data path port ${spec.dataPathPort} is not between 1024 and 49151`);
   }
   if (lifetime !== undefined && lifetime < certificateLifetimeMsMin) {
     problems.push(`certificates must live for at least ${certificateLifetimeMsMin} ms`);

@@ -3,6 +3,7 @@ import type { TaskSpec } from '../gen/tallship/v1/TaskSpec.ts';
 import type { UpdatePolicy } from '../gen/tallship/v1/UpdatePolicy.ts';
 import { parseConstraint } from './constraint.ts';
 import { parseAddress } from './cidr.ts';
+import { problemsOfGenericResources } from './generic-resources.ts';
 import { isGlobal } from './service-mode.ts';
 import { problemsOfContainer } from './validate-container.ts';
 import { problemsOfLabels, problemsOfName, repeated } from './validate-name.ts';
@@ -22,6 +23,7 @@ export function problemsOfService(spec: ServiceSpec): string[] {
     ...problemsOfPorts(spec),
     ...(spec.replicas > replicasMax ? [`${spec.replicas} replicas are too many; ${replicasMax} are allowed`] : []),
     ...problemsOfResources(spec.task),
+    ...problemsOfGenericResources(spec.task),
     ...problemsOfPlacement(spec),
     ...repeated(spec.task.networks.map((wish) => wish.network)).map((name) => `network ${name} is named twice`),
     ...problemsOfAddresses(spec),

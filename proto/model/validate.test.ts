@@ -61,7 +61,10 @@ describe('rules for specs', () => {
   });
 
   it('bound the size of secrets and the pools of the cluster', () => {
-    assert.match(problemsOfData('secret', { name: 's', labels: {}, data: Buffer.alloc(600_000) }).join(), /512000/);
+    assert.match(
+      problemsOfData('secret', { name: 's', labels: {}, templateDriver: '', data: Buffer.alloc(600_000) }).join(),
+      /512000/,
+    );
     const pools = decode(
       'ClusterSpec',
       encode('ClusterSpec', { addressPools: [{ cidr: '10.0.0.0/16', subnetPrefix: 8 }] }),

@@ -22,6 +22,22 @@ export interface ClusterSpecInput {
    * Pools from which overlay networks take their subnets, with the size of each: 10.0.0.0/8 by /24 when empty.
    */
   'addressPools'?: (_tallship_v1_AddressPoolInput)[];
+  /**
+   * UDP port for VXLAN; 0: 4789. Fixed when the cluster is created.
+   */
+  'dataPathPort'?: (number);
+  /**
+   * Raft entries between snapshots; 0: only the size of the log triggers one.
+   */
+  'snapshotInterval'?: (number | string | Long);
+  /**
+   * Raft snapshots that each manager keeps besides the current one.
+   */
+  'keepOldSnapshots'?: (number);
+  /**
+   * Raft entries kept behind a snapshot for followers that lag; 0: 10000.
+   */
+  'logEntriesForSlowFollowers'?: (number | string | Long);
 }
 
 export interface ClusterSpec {
@@ -42,4 +58,20 @@ export interface ClusterSpec {
    * Pools from which overlay networks take their subnets, with the size of each: 10.0.0.0/8 by /24 when empty.
    */
   'addressPools': (_tallship_v1_AddressPool)[];
+  /**
+   * UDP port for VXLAN; 0: 4789. Fixed when the cluster is created.
+   */
+  'dataPathPort': (number);
+  /**
+   * Raft entries between snapshots; 0: only the size of the log triggers one.
+   */
+  'snapshotInterval': (number);
+  /**
+   * Raft snapshots that each manager keeps besides the current one.
+   */
+  'keepOldSnapshots': (number);
+  /**
+   * Raft entries kept behind a snapshot for followers that lag; 0: 10000.
+   */
+  'logEntriesForSlowFollowers': (number);
 }

@@ -20,6 +20,10 @@ export interface NodeNetworkInput {
   'ingressIpv4'?: (string);
   'ingressIpv6'?: (string);
   'ingressMac'?: (string);
+  /**
+   * ClusterSpec.data_path_port, written by the dispatcher together with `vtep_address`.
+   */
+  'vtepPort'?: (number);
 }
 
 /**
@@ -40,4 +44,8 @@ export interface NodeNetwork {
   'ingressIpv4': (string);
   'ingressIpv6': (string);
   'ingressMac': (string);
+  /**
+   * ClusterSpec.data_path_port, written by the dispatcher together with `vtep_address`.
+   */
+  'vtepPort': (number);
 }

@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: specs.proto
 
+import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from '../../tallship/v1/GenericResource.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface ResourcesInput {
@@ -10,6 +11,10 @@ export interface ResourcesInput {
    * Only as a limit; 0: none.
    */
   'pids'?: (number);
+  /**
+   * What a node offers or a task reserves. Not valid as a limit.
+   */
+  'generic'?: (_tallship_v1_GenericResourceInput)[];
 }
 
 export interface Resources {
@@ -19,4 +24,8 @@ export interface Resources {
    * Only as a limit; 0: none.
    */
   'pids': (number);
+  /**
+   * What a node offers or a task reserves. Not valid as a limit.
+   */
+  'generic': (_tallship_v1_GenericResource)[];
 }

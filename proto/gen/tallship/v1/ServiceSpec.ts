@@ -24,14 +24,17 @@ export interface ServiceSpecInput {
   'endpointMode'?: (_tallship_v1_EndpointModeInput);
   'ports'?: (_tallship_v1_PublishedPortInput)[];
   /**
-   * The JSON that a client of the Docker Engine API wrote, so that it reads the same again, to the nanosecond. It counts only for as
-   * long as it says the same as the other fields; empty: written by somebody else.
+   * Deprecated: a fragment of Docker's JSON stored by earlier versions. It is still read, but new specs leave it empty.
    */
   'engineJson'?: (string);
   /**
    * Only for REPLICATED_JOB: tasks that run at once; 0: all.
    */
   'maxConcurrent'?: (number);
+  /**
+   * Durations that a Docker client set to a fraction of a millisecond, by Docker's key. The `_ms` field has the value rounded up.
+   */
+  'exactDurationsNs'?: ({[key: string]: number | string});
 }
 
 export interface ServiceSpec {
@@ -51,12 +54,15 @@ export interface ServiceSpec {
   'endpointMode': (_tallship_v1_EndpointMode);
   'ports': (_tallship_v1_PublishedPort)[];
   /**
-   * The JSON that a client of the Docker Engine API wrote, so that it reads the same again, to the nanosecond. It counts only for as
-   * long as it says the same as the other fields; empty: written by somebody else.
+   * Deprecated: a fragment of Docker's JSON stored by earlier versions. It is still read, but new specs leave it empty.
    */
   'engineJson': (string);
   /**
    * Only for REPLICATED_JOB: tasks that run at once; 0: all.
    */
   'maxConcurrent': (number);
+  /**
+   * Durations that a Docker client set to a fraction of a millisecond, by Docker's key. The `_ms` field has the value rounded up.
+   */
+  'exactDurationsNs': ({[key: string]: number});
 }

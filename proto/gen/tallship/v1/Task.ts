@@ -5,6 +5,7 @@ import type { TaskSpecInput as _tallship_v1_TaskSpecInput, TaskSpec as _tallship
 import type { TaskStateInput as _tallship_v1_TaskStateInput, TaskState as _tallship_v1_TaskState } from '../../tallship/v1/TaskState.ts';
 import type { TaskStatusInput as _tallship_v1_TaskStatusInput, TaskStatus as _tallship_v1_TaskStatus } from '../../tallship/v1/TaskStatus.ts';
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from '../../tallship/v1/PublishedPort.ts';
+import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from '../../tallship/v1/GenericResource.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface TaskInput {
@@ -53,6 +54,10 @@ export interface TaskInput {
    * When the attempts before it in its slot ended that count against the restart policy's `max_attempts`, oldest first.
    */
   'attemptsAtMs'?: (number | string | Long)[];
+  /**
+   * The node's generic resources that the scheduler assigned to this task.
+   */
+  'genericResources'?: (_tallship_v1_GenericResourceInput)[];
 }
 
 export interface Task {
@@ -101,4 +106,8 @@ export interface Task {
    * When the attempts before it in its slot ended that count against the restart policy's `max_attempts`, oldest first.
    */
   'attemptsAtMs': (number)[];
+  /**
+   * The node's generic resources that the scheduler assigned to this task.
+   */
+  'genericResources': (_tallship_v1_GenericResource)[];
 }

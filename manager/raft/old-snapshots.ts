@@ -1,0 +1,15 @@
+import { link, readdir, rm } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
+
+/** Keeps a snapshot that is about to be superseded as `old-snapshot-*`, and removes all but the newest `count` such files. */
+export async function retainSnapshot(path: string, count: number): Promise<void> {
+  const directory = dirname(path);
+  const names = new Set((await readdir(directory)).filter((name) => name.startsWith('old-snapshot-')));
+  const name = `old-${basename(path)}`;
+  if (count > 0 && !names.has(name)) {
+    await link(path, join(directory, name));
+    names.add(name);
+  }
+  const expired = [...names].toSorted().toReversed().slice(count);
+  await Promise.all(expired.map((old) => rm(join(directory, old), { force: true })));
+}
