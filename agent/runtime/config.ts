@@ -1,46 +1,42 @@
+import type { ContainerSpec } from '../../proto/gen/tallship/v1/ContainerSpec.ts';
 import type { IdMap } from '../host/index.ts';
 import type { AttachmentRequest, PortBinding } from '../network/types.ts';
 
+/** Spec fields that the worker acts on itself or resolves into a field below. Every other field reaches the runtime unchanged. */
+export const resolvedSpecFields = [
+  ...(['command', 'args', 'clearEntrypoint', 'clearCommand', 'stopGraceMs', 'healthCheck'] as const),
+  ...(['mounts', 'volumesFrom', 'secrets', 'configs', 'devices', 'readOnly'] as const),
+  ...(['privileged', 'capAdd', 'capDrop', 'ulimits', 'cgroupLimits'] as const),
+  ...(['networkMode', 'exposedPorts', 'extraHosts', 'dns', 'pidMode', 'ipcMode', 'utsMode', 'cgroupnsMode'] as const),
+  ...(['registryAuth', 'pullPolicy', 'pullRefreshMs', 'imageContent', 'postStart', 'preStop'] as const),
+];
+
+type SpecFields = {
+  readonly [Key in Exclude<keyof ContainerSpec, (typeof resolvedSpecFields)[number]>]?: Readonly<
+    Required<ContainerSpec>[Key]
+  >;
+};
+
 /**
- * Everything that can be asked of one container. The Engine API and the cluster's tasks are both translated into this one shape;
- * what is absent takes the image's value where images have one, else the default that the field names. Times are in
- * milliseconds, sizes in bytes.
+ * A `ContainerSpec` resolved for one host, plus the options that only standalone containers have. An absent field takes the image's
+ * value if there is one, or else its default. This shape is stored on disk. Times are in milliseconds, sizes in bytes.
  */
-export interface ContainerConfig {
+export interface ContainerConfig extends SpecFields {
   /** Without a leading slash, unique on the host. Empty: the runtime makes one up. */
   readonly name: string;
   /** Reference or id, as the user wrote it; it must be present on the host already. */
   readonly image: string;
-  /** `os/arch[/variant]`; the host's own when absent. */
-  readonly platform?: string;
   /** An empty list removes the image's entrypoint. Setting it also drops the image's command. */
   readonly entrypoint?: readonly string[];
   readonly command?: readonly string[];
-  /** `NAME=value`, or `NAME` alone to remove the image's variable. Laid over the image's. */
-  readonly env?: readonly string[];
-  /** `user[:group]`, names or numbers; names are looked up in the image's own files. */
-  readonly user?: string;
-  /** Extra groups, names or numbers. */
-  readonly groups?: readonly string[];
-  readonly workingDir?: string;
-  /** Default: the first 12 digits of the id; the host's name with `uts: 'host'` or host networking. */
-  readonly hostname?: string;
-  readonly domainname?: string;
-  readonly tty?: boolean;
   /** The terminal's size when the process starts. */
   readonly terminalSize?: { readonly columns: number; readonly rows: number };
-  /** Keeps stdin open for attached clients; without it the process reads end-of-file at once. */
-  readonly openStdin?: boolean;
   /** Closes stdin for good when the first attached client goes. */
   readonly stdinOnce?: boolean;
   /** What a plain `docker attach`/`run` would connect; kept for inspection. */
   readonly attachStdin?: boolean;
   readonly attachStdout?: boolean;
   readonly attachStderr?: boolean;
-  readonly labels?: Readonly<Record<string, string>>;
-  readonly annotations?: Readonly<Record<string, string>>;
-  /** Name or number; default the image's, else SIGTERM. */
-  readonly stopSignal?: string;
   /** Grace between the stop signal and SIGKILL; default 10 s. -1 waits for ever. */
   readonly stopTimeoutMs?: number;
   readonly healthcheck?: HealthCheck;
@@ -52,28 +48,13 @@ export interface ContainerConfig {
   readonly limits?: Limits;
   readonly security?: Security;
   readonly readonlyRootfs?: boolean;
-  readonly sysctls?: Readonly<Record<string, string>>;
-  /** Size of /dev/shm; default 64 MiB. */
-  readonly shmSizeBytes?: number;
-  /** Runs a tiny init as process 1 that reaps children and passes signals on. */
-  readonly init?: boolean;
   readonly devices?: readonly DeviceSpec[];
-  /** CDI names such as `vendor.com/gpu=0` or `vendor.com/gpu=all`. */
-  readonly cdiDevices?: readonly string[];
-  /** `c 1:3 rwm`: what the container may open beyond its devices. */
-  readonly deviceCgroupRules?: readonly string[];
   readonly namespaces?: Namespaces;
-  /** -1000 to 1000; default 0. */
-  readonly oomScoreAdj?: number;
   readonly restart?: RestartPolicy;
   /** Removes the container and its anonymous volumes when it has exited. */
   readonly autoRemove?: boolean;
   readonly log?: LogConfig;
   readonly network?: NetworkWish;
-  /** `size`: most that the container may write, e.g. `10G`. Refused where the storage driver has no limits. */
-  readonly storageOptions?: Readonly<Record<string, string>>;
-  /** Parent of the container's cgroup, e.g. `/tenant-a`; default the runtime's own. */
-  readonly cgroupParent?: string;
   /** The wish in the words of whoever made it, to be shown to them again; means nothing to the runtime. */
   readonly request?: Readonly<Record<string, unknown>>;
 }
@@ -89,7 +70,8 @@ export interface HealthCheck {
   readonly retries?: number;
 }
 
-export type Propagation = 'private' | 'rprivate' | 'shared' | 'rshared' | 'slave' | 'rslave';
+export const propagations = ['private', 'rprivate', 'shared', 'rshared', 'slave', 'rslave'] as const;
+export type Propagation = (typeof propagations)[number];
 
 export interface BindMount {
   readonly type: 'bind';
@@ -251,6 +233,8 @@ export interface NetworkWish {
     readonly search?: readonly string[];
     readonly options?: readonly string[];
   };
+  /** `name:address` entries for legacy links. */
+  readonly linkHosts?: readonly string[];
   /** `name:address`; the address `host-gateway` stands for the host. */
   readonly extraHosts?: readonly string[];
 }

@@ -103,7 +103,7 @@ export function sandboxRequest(context: Context, unit: Unit): SandboxRequest {
       search: network.dns?.search ?? [],
       options: network.dns?.options ?? [],
     },
-    extraHosts: network.extraHosts ?? [],
+    extraHosts: [...(network.extraHosts ?? []), ...(network.linkHosts ?? [])],
     sysctls: Object.fromEntries(own),
     idMap: idMapOf(unit.container.config),
     ...(capabilityNames(security, [netAdmin]).includes(netAdmin) ? { ownMaster: true } : {}),

@@ -40,11 +40,27 @@ describe('containerConfigOf', () => {
     assert.equal(config.entrypoint, undefined);
   });
 
-  it('fills in placeholders and refuses unknown ones', () => {
+  it('expands cluster placeholders and leaves other braces as written', () => {
     const env = ['NODE={{.Node.Hostname}}', 'SLOT={{ .Task.Slot }}', 'PLAIN=a{b}c'];
     assert.deepEqual(containerConfigOf(task({ env }), surroundings).env, ['NODE=host1', 'SLOT=2', 'PLAIN=a{b}c']);
-    assert.throws(() => containerConfigOf(task({ env: ['A={{.Node.Password}}'] }), surroundings), { code: 'invalid' });
-    assert.throws(() => containerConfigOf(task({ env: ['A={{.constructor}}'] }), surroundings), { code: 'invalid' });
+    const literal = ['A=Hello {{name}}', 'B={{.Node.Address}}', 'C={{.Task.constructor}}', 'D={{ if .X }}', 'E={{'];
+    assert.deepEqual(containerConfigOf(task({ env: literal }), surroundings).env, literal);
+    const mixed = task(
+      { env: ['A={{ x {{.Task.Slot}}} {{index .Service.Labels "a.b"}}'] },
+      { labels: { 'a.b': '$&' } },
+    );
+    assert.deepEqual(containerConfigOf(mixed, surroundings).env, ['A={{ x 2} $&']);
+    assert.throws(() => containerConfigOf(task({ hostname: '{{.Node.Name}}' }), surroundings), /unknown placeholder/);
+  });
+
+  it('passes options to the runtime, but never registry credentials', () => {
+    const cgroupLimits = { cpuShares: 512, memorySwappiness: 0 };
+    const spec = { domainname: 'lan', clearEntrypoint: true, utsMode: 'host', cgroupLimits, registryAuth: 'c2VjcmV0' };
+    const config = containerConfigOf(task(spec), surroundings);
+    assert.deepEqual([config.domainname, config.entrypoint, config.namespaces], ['lan', [], { uts: 'host' }]);
+    assert.partialDeepStrictEqual(config.limits, cgroupLimits);
+    assert.equal(config.limits?.memorySwapBytes, undefined);
+    assert.doesNotMatch(JSON.stringify(config), /c2VjcmV0/);
   });
 
   it('gives secrets as files, and says which one is missing', () => {
@@ -73,7 +89,10 @@ describe('containerConfigOf', () => {
   });
 
   it('refuses options that it could only ignore', () => {
-    assert.throws(() => containerConfigOf(task({ securityOpt: ['label=disable'] }), surroundings), /label=disable/);
+    assert.throws(
+      () => containerConfigOf(task({ securityOpt: ['credentialspec=x'] }), surroundings),
+      /credentialspec=x/,
+    );
     assert.throws(() => containerConfigOf(task({ pidMode: 'container:x' }), surroundings), { code: 'unsupported' });
   });
 });

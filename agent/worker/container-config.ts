@@ -2,10 +2,13 @@ import type { ContainerSpec } from '../../proto/gen/tallship/v1/ContainerSpec.ts
 import type { FileReference } from '../../proto/gen/tallship/v1/FileReference.ts';
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { Config, Endpoint, Network, Secret, Task } from '../../proto/model/index.ts';
+import { genericResourceEnv } from '../../proto/model/generic-resources.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { gatewayNetworkName, type AttachmentRequest, type PortBinding } from '../network/index.ts';
-import type { ContainerConfig, DeviceSpec, FileSpec, MountSpec, Propagation, Security } from '../runtime/config.ts';
-import { expandTemplate, type TemplateValues } from './template.ts';
+import { propagations, resolvedSpecFields } from '../runtime/config.ts';
+import type { ContainerConfig, DeviceSpec, FileSpec, Limits, MountSpec, Namespaces } from '../runtime/config.ts';
+import { parseSecurityOptions } from '../runtime/security-options.ts';
+import { expandName, expandText, templateValues } from './template.ts';
 
 /** What a task's container needs beside the task itself. */
 export interface TaskSurroundings {
@@ -28,22 +31,18 @@ export function containerNameOf(task: Task): string {
 /** The container that a task asks for. Throws `invalid` for what cannot be expressed, naming the key. */
 export function containerConfigOf(task: Task, surroundings: TaskSurroundings): ContainerConfig {
   const spec = task.spec.container;
-  const values = templateValues(task, surroundings);
-  const expand = (text: string): string => expandTemplate(text, values);
+  const name = containerNameOf(task);
+  const values = templateValues(task, name, surroundings.hostname);
+  const expand = (text: string): string => expandName(text, values);
+  const { privileged, capAdd, capDrop } = spec;
   return {
-    name: containerNameOf(task),
+    ...setFields({ ...spec, hostname: expand(spec.hostname) }, resolvedSpecFields),
+    name,
     image: spec.image,
-    ...(spec.command.length > 0 ? { entrypoint: spec.command } : {}),
-    ...(spec.args.length > 0 ? { command: spec.args } : {}),
-    env: spec.env.map(expand),
-    ...optional('user', spec.user),
-    groups: spec.groups,
-    ...optional('workingDir', spec.workingDir),
-    ...optional('hostname', expand(spec.hostname)),
-    tty: spec.tty,
-    openStdin: spec.openStdin,
-    labels: { ...spec.labels, ...clusterLabels(task) },
-    ...optional('stopSignal', spec.stopSignal),
+    ...(spec.command.length > 0 || spec.clearEntrypoint ? { entrypoint: spec.command } : {}),
+    ...(spec.args.length > 0 || spec.clearCommand ? { command: spec.args } : {}),
+    env: [...spec.env.map((entry) => expandText(entry, values)), ...genericResourceEnv(task.genericResources)],
+    labels: { ...composeLabels(task), ...spec.labels, ...clusterLabels(task) },
     ...(spec.stopGraceMs === undefined ? {} : { stopTimeoutMs: spec.stopGraceMs }),
     ...(spec.healthCheck === undefined ? {} : { healthcheck: spec.healthCheck }),
     mounts: spec.mounts.map((mount) => mountOf(mount, expand)),
@@ -51,21 +50,11 @@ export function containerConfigOf(task: Task, surroundings: TaskSurroundings): C
       ...spec.secrets.map((reference) => fileOf(reference, surroundings.secrets, '/run/secrets')),
       ...spec.configs.map((reference) => fileOf(reference, surroundings.configs, '/')),
     ],
-    limits: {
-      ...positive('memoryBytes', task.spec.limits.memoryBytes),
-      ...positive('nanoCpus', task.spec.limits.nanoCpus),
-      ...positive('pids', task.spec.limits.pids),
-      ...positive('memoryReservationBytes', task.spec.reservations.memoryBytes),
-      ulimits: spec.ulimits,
-    },
-    security: securityOf(spec),
+    limits: limitsOf(task.spec),
+    security: { privileged, capAdd, capDrop, ...parseSecurityOptions(spec.securityOpt) },
     readonlyRootfs: spec.readOnly,
-    sysctls: spec.sysctls,
-    ...positive('shmSizeBytes', spec.shmSizeBytes),
-    ...(spec.init === undefined ? {} : { init: spec.init }),
     devices: spec.devices.map(deviceOf),
-    namespaces: { ...optional('pid', hostOr(spec.pidMode, 'pid')), ...optional('ipc', hostOr(spec.ipcMode, 'ipc')) },
-    ...(spec.oomScoreAdj === undefined ? {} : { oomScoreAdj: spec.oomScoreAdj }),
+    namespaces: namespacesOf(spec),
     // A task is one attempt: the orchestrator decides about the next.
     restart: { name: 'no' },
     ...(task.spec.logDriver === undefined
@@ -73,7 +62,8 @@ export function containerConfigOf(task: Task, surroundings: TaskSurroundings): C
       : { log: { driver: task.spec.logDriver.name, options: task.spec.logDriver.options } }),
     network: {
       mode: task.spec.networks.some((wish) => driverOf(wish, surroundings) === 'host') ? 'host' : 'networks',
-      attachments: attachmentsOf(task, surroundings),
+      attachments: spec.networkMode === 'none' ? [] : attachmentsOf(task, surroundings),
+      exposedPorts: spec.exposedPorts,
       ports: task.hostPorts.map(bindingOf),
       dns: spec.dns,
       extraHosts: spec.extraHosts,
@@ -88,7 +78,7 @@ function driverOf({ network }: Wish, { networks }: TaskSurroundings): string {
   return networks.get(network)?.spec.driver ?? '';
 }
 
-/** A task without a network of its own still gets a way out, and a way in for its published ports. */
+/** A task without a network of its own still needs outbound access and a route for its published ports. */
 function attachmentsOf(task: Task, surroundings: TaskSurroundings): readonly AttachmentRequest[] {
   if (task.spec.networks.length === 0) return [{ network: gatewayNetworkName, aliases: [] }];
   return task.spec.networks.flatMap((wish) => attachmentOf(task, wish, surroundings));
@@ -99,20 +89,11 @@ function attachmentOf(task: Task, wish: Wish, surroundings: TaskSurroundings): r
   const endpoint = task.endpointIds
     .map((id) => surroundings.endpoints.get(id))
     .find((found) => found?.networkId === wish.network);
-  const { network, aliases, driverOptions } = wish;
-  const common = { network, aliases, driverOptions, ...optional('ipv4', wish.ipv4), ...optional('ipv6', wish.ipv6) };
-  // Networks that exist per host give out their own addresses.
-  if (endpoint === undefined) return [common];
-  const { ipv4, ipv6, mac } = endpoint;
-  return [
-    {
-      ...common,
-      endpointId: endpoint.id,
-      ...optional('ipv4', ipv4),
-      ...optional('ipv6', ipv6),
-      ...optional('mac', mac),
-    },
-  ];
+  const request = { ...setFields(wish), network: wish.network, aliases: wish.aliases };
+  // Node-local networks assign their own addresses.
+  if (endpoint === undefined) return [request];
+  const { id: endpointId, ipv4, ipv6, mac } = endpoint;
+  return [{ ...request, ...setFields({ endpointId, ipv4, ipv6, mac }) }];
 }
 
 function bindingOf(port: Task['hostPorts'][number]): PortBinding {
@@ -131,56 +112,77 @@ function clusterLabels(task: Task): Record<string, string> {
   };
 }
 
-function templateValues(task: Task, { nodeId, hostname }: TaskSurroundings): TemplateValues {
+/** Tools that group containers by Compose project read these. */
+function composeLabels({ spec, serviceName, slot }: Task): Record<string, string> {
+  const stack = spec.container.labels['com.docker.stack.namespace'];
+  if (stack === undefined || !serviceName.startsWith(`${stack}_`)) return {};
   return {
-    'Service.ID': task.serviceId,
-    'Service.Name': task.serviceName,
-    'Service.Labels': task.labels,
-    'Node.ID': nodeId,
-    'Node.Hostname': hostname,
-    'Task.ID': task.id,
-    'Task.Name': containerNameOf(task),
-    'Task.Slot': task.slot === 0 ? nodeId : String(task.slot),
+    'com.docker.compose.project': stack,
+    'com.docker.compose.service': serviceName.slice(stack.length + 1),
+    'com.docker.compose.container-number': String(slot || 1),
+    'com.docker.compose.oneoff': 'False',
+  };
+}
+
+function limitsOf({ container: { cgroupLimits, ulimits }, limits, reservations }: Task['spec']): Limits {
+  const memorySwappiness = cgroupLimits?.memorySwappiness;
+  return {
+    ...setFields({ ...cgroupLimits, ...limits, memoryReservationBytes: reservations.memoryBytes, ulimits }, [
+      'generic',
+    ]),
+    // 0 is a value here.
+    ...(memorySwappiness === undefined ? {} : { memorySwappiness }),
+  };
+}
+
+function namespacesOf(spec: ContainerSpec): Namespaces {
+  // `service:` modes are resolved later, once the other task's container is known.
+  const own = (mode: string): string => (mode.startsWith('service:') ? '' : mode);
+  return {
+    ...oneOf('pid', own(spec.pidMode), ['private', 'host']),
+    ...oneOf('ipc', own(spec.ipcMode), ['private', 'shareable', 'none', 'host']),
+    ...oneOf('uts', spec.utsMode, ['private', 'host']),
+    ...oneOf('cgroup', spec.cgroupnsMode, ['private', 'host']),
+    ...oneOf('user', spec.usernsMode, ['host']),
   };
 }
 
 function mountOf(mount: Mount, expand: (text: string) => string): MountSpec {
-  const { target, readOnly } = mount;
+  const { target, readOnly, subpath, noCopy, nonRecursive } = mount;
   const source = expand(mount.source);
-  if (mount.type === 'TMPFS') {
-    return {
-      type: 'tmpfs',
-      target,
-      readOnly,
-      ...positive('sizeBytes', mount.tmpfsSizeBytes),
-      ...positive('mode', mount.tmpfsMode),
-    };
+  switch (mount.type) {
+    case 'TMPFS': {
+      const { tmpfsSizeBytes: sizeBytes, tmpfsMode: mode, tmpfsOptions: options } = mount;
+      return { type: 'tmpfs', target, readOnly, ...setFields({ sizeBytes, mode, options }) };
+    }
+    case 'BIND': {
+      const propagation = oneOf('propagation', mount.propagation, propagations);
+      return {
+        type: 'bind',
+        source,
+        target,
+        readOnly,
+        createSource: mount.createHostPath,
+        nonRecursive,
+        ...propagation,
+      };
+    }
+    case 'IMAGE':
+      return { type: 'image', source, target, ...setFields({ subpath }) };
+    case 'VOLUME': {
+      const { volumeDriver: driver, volumeOptions: driverOptions, volumeLabels: labels } = mount;
+      return {
+        type: 'volume',
+        source,
+        target,
+        readOnly,
+        noCopy,
+        driverOptions,
+        labels,
+        ...setFields({ subpath, driver }),
+      };
+    }
   }
-  if (mount.type === 'BIND') {
-    const propagation = mount.propagation === '' ? {} : { propagation: propagationOf(mount.propagation) };
-    return { type: 'bind', source, target, readOnly, createSource: mount.createHostPath, ...propagation };
-  }
-  if (mount.type === 'IMAGE') return { type: 'image', source, target, ...optional('subpath', mount.subpath) };
-  return {
-    type: 'volume',
-    source,
-    target,
-    readOnly,
-    noCopy: mount.noCopy,
-    ...optional('subpath', mount.subpath),
-    ...optional('driver', mount.volumeDriver),
-    driverOptions: mount.volumeOptions,
-    labels: mount.volumeLabels,
-  };
-}
-
-const propagations: readonly Propagation[] = ['private', 'rprivate', 'shared', 'rshared', 'slave', 'rslave'];
-
-function propagationOf(name: string): Propagation {
-  const known = propagations.find((propagation) => propagation === name);
-  if (known === undefined)
-    throw new AppError('invalid', `bind propagation "${name}" is not one of ${propagations.join(', ')}`);
-  return known;
 }
 
 function fileOf(reference: FileReference, sources: ReadonlyMap<string, Secret | Config>, folder: string): FileSpec {
@@ -193,26 +195,6 @@ function fileOf(reference: FileReference, sources: ReadonlyMap<string, Secret | 
   return { path, content: source.spec.data, uid, gid, mode: mode === 0 ? 0o444 : mode };
 }
 
-function securityOf(spec: ContainerSpec): Security {
-  const security: { -readonly [Key in keyof Security]: Security[Key] } = {
-    privileged: spec.privileged,
-    capAdd: spec.capAdd,
-    capDrop: spec.capDrop,
-  };
-  for (const option of spec.securityOpt) {
-    const [name = '', value = 'true'] = option.split(/[=:](.*)/s);
-    if (name === 'no-new-privileges') security.noNewPrivileges = value === 'true';
-    else if (name === 'seccomp') security.seccomp = value;
-    else if (name === 'apparmor') security.apparmor = value;
-    else
-      throw new AppError(
-        'unsupported',
-        `security option "${option}" is not supported; use no-new-privileges, seccomp or apparmor`,
-      );
-  }
-  return security;
-}
-
 function deviceOf(text: string): DeviceSpec {
   const [hostPath = '', second, third] = text.split(':');
   const isPermissions = second !== undefined && /^[rwm]+$/.test(second);
@@ -223,17 +205,28 @@ function deviceOf(text: string): DeviceSpec {
   };
 }
 
-function hostOr(mode: string, name: string): 'host' | '' {
-  if (mode === '' || mode === 'private') return '';
-  if (mode === 'host') return 'host';
-  throw new AppError('unsupported', `${name} mode "${mode}" is not possible for services; use host or leave it out`);
+/** `{ [name]: value }`, or nothing for the empty string. Throws `unsupported` for an unknown value. */
+function oneOf<Name extends string, const Value extends string>(
+  name: Name,
+  value: string,
+  known: readonly Value[],
+): { [Key in Name]?: Value } {
+  if (value !== '' && !known.some((each) => each === value)) {
+    throw new AppError(
+      'unsupported',
+      `${name} mode "${value}" is not supported for services; use one of ${known.join(', ')}`,
+    );
+  }
+  return setFields({ [name]: value }) as { [Key in Name]?: Value };
 }
 
-/** `{ [name]: value }`, or nothing when the value is the proto's empty string. */
-function optional<Name extends string, Value extends string>(name: Name, value: Value | ''): { [Key in Name]?: Value } {
-  return (value === '' ? {} : { [name]: value }) as { [Key in Name]?: Value };
-}
-
-function positive<Name extends string>(name: Name, value: number): { [Key in Name]?: number } {
-  return (value > 0 ? { [name]: value } : {}) as { [Key in Name]?: number };
+/** Protobuf writes '' and 0 for unset fields, where the runtime expects none. */
+function setFields<T extends object, Key extends keyof T = never>(
+  message: T,
+  except: readonly Key[] = [],
+): Partial<Omit<T, Key>> {
+  const entries = Object.entries(message).filter(
+    ([name, value]) => value !== '' && value !== 0 && !except.some((key) => key === name),
+  );
+  return Object.fromEntries(entries) as Partial<Omit<T, Key>>;
 }

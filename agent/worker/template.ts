@@ -1,32 +1,41 @@
+import { machine } from 'node:os';
+import type { Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 
-/** Fields that `{{.Name}}` may name; a record is read by `{{index .Service.Labels "key"}}`. */
-export type TemplateValues = Readonly<Record<string, string | Readonly<Record<string, string>>>>;
+/** What Swarm's placeholders can refer to. */
+export type TemplateValues = Readonly<Record<'Service' | 'Node' | 'Task', object>>;
 
-const expression = /\{\{-?\s*(.*?)\s*-?\}\}/gs;
+export function templateValues(task: Task, taskName: string, hostname: string): TemplateValues {
+  return {
+    Service: { ID: task.serviceId, Name: task.serviceName, Labels: task.labels },
+    Node: { ID: task.nodeId, Hostname: hostname, Platform: { OS: 'linux', Architecture: machine() } },
+    Task: { ID: task.id, Name: taskName, Slot: task.slot === 0 ? task.nodeId : String(task.slot) },
+  };
+}
 
-/** Fills in the placeholders that Swarm knows for host names, environment and mounts. Throws `invalid` for any other. */
-export function expandTemplate(text: string, values: TemplateValues): string {
-  if (!text.includes('{{')) return text;
-  return text.replace(expression, (_, inner: string) => {
-    const value = valueOf(inner, values);
-    if (value === undefined) {
-      throw new AppError(
-        'invalid',
-        `"{{${inner}}}" is not a known placeholder; there are ${Object.keys(values).join(', ')}`,
-      );
-    }
-    return value;
+const placeholder = /\{\{-?\s*(?:\.((?:Service|Node|Task)[.\w]*)|index\s+\.Service\.Labels\s+"([^"]*)")\s*-?\}\}/g;
+
+/** Expands cluster placeholders. Other text in double braces is left as written: many programs take templates of their own. */
+export function expandText(
+  text: string,
+  values: TemplateValues,
+  onUnknown = (written: string): string => written,
+): string {
+  return text.replace(placeholder, (written, path?: string, label?: string) => {
+    const keys = path?.split('.') ?? ['Service', 'Labels', label ?? ''];
+    const value = keys.reduce<unknown>(
+      (parent, key) => Object.getOwnPropertyDescriptor(parent ?? {}, key)?.value,
+      values,
+    );
+    if (typeof value === 'string') return value;
+    return label === undefined ? onUnknown(written) : '';
   });
 }
 
-function valueOf(inner: string, values: TemplateValues): string | undefined {
-  const indexed = /^index \.(\S+) "([^"]*)"$/.exec(inner);
-  if (indexed !== null) {
-    const record = Object.hasOwn(values, indexed[1] ?? '') ? values[indexed[1] ?? ''] : undefined;
-    return typeof record === 'object' ? (record[indexed[2] ?? ''] ?? '') : undefined;
-  }
-  const name = inner.replace(/^\./, '');
-  const value = inner.startsWith('.') && Object.hasOwn(values, name) ? values[name] : undefined;
-  return typeof value === 'string' ? value : undefined;
+/** For hostnames and mount sources. Throws `invalid` for a misspelled placeholder, which would give all tasks the same name. */
+export function expandName(text: string, values: TemplateValues): string {
+  return expandText(text, values, (written) => {
+    const known = '.Service.ID, .Service.Name, .Node.ID, .Node.Hostname, .Task.ID, .Task.Name or .Task.Slot';
+    throw new AppError('invalid', `unknown placeholder ${written} in "${text}"; use ${known}`);
+  });
 }

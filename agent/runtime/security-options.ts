@@ -1,0 +1,33 @@
+import { AppError } from '../../proto/rpc/error.ts';
+import type { Security } from './config.ts';
+
+/** `name=value`, the older `name:value`, or a name alone. */
+export function splitSecurityOption(option: string): [name: string, value: string] {
+  const [name = '', value = ''] = option.split(/[=:](.*)/s);
+  return [name, value];
+}
+
+/** The settings that `--security-opt` values select. Throws `invalid` with Docker's message for an unknown option. */
+export function parseSecurityOptions(options: readonly string[]): Security {
+  return options.reduce((security: Security, option) => ({ ...security, ...parseOption(option) }), {});
+}
+
+function parseOption(option: string): Security {
+  const [name, value] = splitSecurityOption(option);
+  switch (name) {
+    case 'no-new-privileges':
+      return { noNewPrivileges: !/^(false|f|0)$/i.test(value) };
+    case 'seccomp':
+      return value === '' ? {} : { seccomp: value };
+    case 'apparmor':
+      return value === '' || value === 'default' ? {} : { apparmor: value };
+    case 'systempaths':
+      return value === 'unconfined' ? { maskedPaths: [], readonlyPaths: [] } : {};
+    // Accepted without effect: containers get no SELinux label, and only privileged ones can write to their cgroup.
+    case 'label':
+    case 'writable-cgroups':
+      return {};
+    default:
+      throw new AppError('invalid', `invalid --security-opt 2: "${option}"`);
+  }
+}
