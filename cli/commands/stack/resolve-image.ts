@@ -1,0 +1,38 @@
+import { Option, type Command } from 'commander';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { Service } from '../../../proto/model/index.ts';
+import { withPinFlag } from '../service/pin-image.ts';
+
+export interface ResolveFlags {
+  readonly resolvePolicy?: 'always' | 'changed' | 'never';
+}
+
+/** `--resolve-image` and `--no-resolve-image`. Both `never` and the latter set `resolveImage` to false. */
+export function withResolveFlags(command: Command): Command {
+  const description = 'when to ask the registry for the digest of a tag; otherwise the deployed digest is kept';
+  const option = new Option('--resolve-image <when>', description)
+    .choices(['always', 'changed', 'never'])
+    .default('always');
+  // Commander would otherwise store both flags in one value.
+  option.name = () => 'resolve-policy';
+  return withPinFlag(command)
+    .addOption(option)
+    .hook('preAction', () => {
+      if (command.opts<ResolveFlags>().resolvePolicy === 'never') command.setOptionValue('resolveImage', false);
+    });
+}
+
+/** Gives a service the digest that it is deployed with, if the policy allows and its image name is unchanged. Returns whether it did. */
+export function keepDeployedImage(
+  { name, task }: ServiceSpec,
+  deployed: readonly Service[],
+  { resolvePolicy = 'always' }: ResolveFlags,
+): boolean {
+  if (resolvePolicy === 'always') return false;
+  const current = deployed.find(({ spec }) => spec.name === name)?.spec.task;
+  if (current?.container.image.split('@')[0] !== task.container.image) return false;
+  if (current.container.platform !== task.container.platform) return false;
+  task.container.image = current.container.image;
+  if (task.placement.platforms.length === 0) task.placement.platforms = current.placement.platforms;
+  return true;
+}
