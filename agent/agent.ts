@@ -14,6 +14,7 @@ import { Membership, type Member } from './membership/index.ts';
 import { openNetwork, type HostNetwork } from './network/index.ts';
 import { probeCapabilities } from './node-description.ts';
 import { openRuntime, type Runtime } from './runtime/index.ts';
+import { resolveBindSource } from './socket-mounts.ts';
 import { openVolumeStore, type VolumeStore } from './volume/index.ts';
 
 /** The parts of this host that its API shows. */
@@ -71,6 +72,7 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
     logs: openLogs({ defaults: config.log, log }),
     log,
     runtimePath: config.runtime,
+    bindSource: (source, labels) => resolveBindSource(config, source, labels),
     defaults: {
       ...config.containers,
       ulimits: Object.entries(config.containers.ulimits).map(([name, limit]) => ({ name, ...limit })),

@@ -30,6 +30,7 @@ export const schema = z.strictObject({
   hosts: z.array(z.string()).default([]),
   /** For `tcp://`: PEM files. Nobody is let in without a certificate that the authority has signed. */
   tls: z.strictObject({ caFile: z.string(), certificateFile: z.string(), keyFile: z.string() }).optional(),
+  dockerSocketMounts: z.enum(['agent', 'host']).default('agent'),
   storageDriver: z.enum(['overlay', 'btrfs', 'vfs']).default('overlay'),
   /** `crun` or `runc`, by name or path. */
   runtime: z.string().default('crun'),

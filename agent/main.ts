@@ -1,15 +1,16 @@
 import { readFileSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { parseArgs } from 'node:util';
-import { join } from 'node:path';
 import { createLog, version } from '../proto/base/index.ts';
 import { setProcessName } from '../proto/base/process-name.ts';
 import { openAgent } from './agent.ts';
 import { clusterRoutes } from './cluster-routes.ts';
 import { loadConfig, type AgentConfig } from './config.ts';
 import { openEngineApi, type TlsIdentity } from './engine-api/index.ts';
+import { taskSocketRoutes } from './engine-api/task-socket/routes.ts';
 import { describeHost } from './host-description.ts';
 import { returnFreeMemory } from './host/index.ts';
+import { repairSocketMounts, socketPaths } from './socket-mounts.ts';
 
 /** `tsagent [--config FILE]`: runs this host's containers. SIGTERM ends the agent, not the containers. */
 
@@ -30,7 +31,7 @@ const config = loadConfig(values.config);
 const log = createLog({ component: 'agent', level: config.logLevel });
 
 function fail(error: unknown): never {
-  log.fatal({ err: error }, 'tsagent ends; containers run on');
+  log.fatal({ err: error }, 'tsagent is exiting; containers keep running');
   process.exit(1);
 }
 
@@ -43,8 +44,9 @@ function readIdentity({ caFile, certificateFile, keyFile }: NonNullable<AgentCon
 
 // Before anything asks for something from outside; programs that the agent starts inherit it.
 for (const [name, value] of Object.entries(config.proxies)) process.env[`${name.toUpperCase()}_PROXY`] = value;
-const socketPath = join(config.runDirectory, 'agent.sock');
+const { agent: socketPath, tasks: taskSocketPath } = socketPaths(config);
 const agent = await openAgent(config, socketPath, log).catch(fail);
+const cluster = { member: () => agent.membership.member, managerSocket: agent.membership.managerSocket };
 const api = await openEngineApi({
   ...agent,
   networks: agent.network,
@@ -54,8 +56,10 @@ const api = await openEngineApi({
   hosts: config.hosts,
   ...(config.tls === undefined ? {} : { tls: readIdentity(config.tls) }),
   clusterRoutes: clusterRoutes(agent),
+  taskSocket: { path: taskSocketPath, routes: (own) => taskSocketRoutes(cluster, own, log) },
   log,
 }).catch(fail);
+await repairSocketMounts(config, agent, log);
 await agent.resume().catch(fail);
 log.info({ version, socketPath }, 'tsagent is ready');
 // Node keeps compiled code only when a process ends by itself: after a power cut the next start would take twice as long.

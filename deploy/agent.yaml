@@ -12,6 +12,8 @@
 #  certificateFile: /etc/tallship/server.pem
 #  keyFile: /etc/tallship/server-key.pem
 
+#dockerSocketMounts: agent
+
 # Images whose names begin with no registry come from here; one-word names get the namespace in front.
 #defaultRegistry: registry.example.org:5000
 #defaultNamespace: library

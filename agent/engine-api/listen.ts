@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { chmodSync, chownSync, readFileSync, rmSync } from 'node:fs';
+import { chmodSync, chownSync, lstatSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { connect } from 'node:net';
 import { AppError } from '../../proto/rpc/error.ts';
@@ -38,13 +38,19 @@ export async function listen(server: Server, address: Address, group: string | u
   const { path } = address;
   const owner = group === undefined ? 0 : groupId(group);
   if (await isServed(path))
-    throw new AppError('conflict', `another program listens on ${path}: end it, or name another`);
-  // An agent that was killed has left its socket behind.
-  rmSync(path, { force: true });
+    throw new AppError('conflict', `another program listens on ${path}: stop it, or change hosts in agent.yaml`);
+  removeLeftover(path);
   server.listen(path);
   await once(server, 'listening');
   chownSync(path, 0, owner);
   chmodSync(path, group === undefined ? 0o600 : 0o660);
+}
+
+/** A killed agent leaves its socket behind, and a bind mount of a missing socket leaves an empty directory. */
+function removeLeftover(path: string): void {
+  if (lstatSync(path, { throwIfNoEntry: false })?.isDirectory() !== true) rmSync(path, { force: true });
+  else if (readdirSync(path).length === 0) rmdirSync(path);
+  else throw new AppError('conflict', `cannot listen on ${path}: it is a directory that is not empty`);
 }
 
 function isServed(path: string): Promise<boolean> {
@@ -63,7 +69,7 @@ function groupId(name: string): number {
     .find((one) => one.startsWith(`${name}:`));
   const id = Number(line?.split(':')[2]);
   if (line === undefined || Number.isNaN(id)) {
-    throw new AppError('notFound', `no group ${name} on this host: create it, or leave socketGroup out`);
+    throw new AppError('notFound', `no group ${name} on this host: create it, or remove socketGroup from agent.yaml`);
   }
   return id;
 }

@@ -1,11 +1,7 @@
-import { Duplex } from 'node:stream';
-import type { TunnelFrame } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
-import { AppError } from '../../proto/rpc/index.ts';
+import type { Duplex } from 'node:stream';
+import { openTunnelStream } from '../../proto/rpc/tunnel.ts';
 import type { Control } from './control.ts';
 import type { Dialer } from './engine.ts';
-
-/** Frames above this size would only make others on the connection wait. */
-const frameBytesMax = 256 * 1024;
 
 /** Reaches another node's Engine API through a manager; nodes need no open port for it. */
 export function tunnelDialer(control: Control, node: string): Dialer {
@@ -14,61 +10,5 @@ export function tunnelDialer(control: Control, node: string): Dialer {
 
 /** A byte stream to a node: its Engine API, or with `address` what TunnelTarget says. */
 export function openTunnel(control: Control, target: { node: string; address?: string }): Duplex {
-  const ended = new AbortController();
-  const stream = control.api.tunnel({ signal: ended.signal });
-  const opened = stream.write({ target });
-  const nextBytes = frameReader(stream[Symbol.asyncIterator]());
-  // Reported by the first write or read.
-  opened.catch(() => undefined);
-
-  const duplex = new Duplex({
-    allowHalfOpen: true,
-    write(chunk: Buffer, _encoding, done) {
-      opened.then(() => writeInFrames(stream, chunk)).then(() => done(), done);
-    },
-    final(done) {
-      opened
-        .then(() => stream.write({ end: true }))
-        .then(() => {
-          stream.end();
-          done();
-        }, done);
-    },
-    read() {
-      nextBytes().then(
-        (data) => duplex.push(data),
-        (error: Error) => duplex.destroy(error),
-      );
-    },
-    destroy(error, done) {
-      ended.abort();
-      done(error);
-    },
-  });
-  return duplex;
-}
-
-async function writeInFrames(stream: { write(frame: { data: Buffer }): Promise<void> }, chunk: Buffer): Promise<void> {
-  for (let offset = 0; offset < chunk.length; offset += frameBytesMax) {
-    await stream.write({ data: chunk.subarray(offset, offset + frameBytesMax) });
-  }
-}
-
-/**
- * The next bytes, null at the end. The frames are read one by one and never given up early: that would cancel the half that still
- * writes.
- */
-function frameReader(frames: AsyncIterator<TunnelFrame>): () => Promise<Buffer | null> {
-  let ended = false;
-  return async () => {
-    while (!ended) {
-      const next = await frames.next();
-      if (next.done === true) return null;
-      const { error, data, end } = next.value;
-      if (error !== '') throw new AppError('unavailable', error);
-      ended = end;
-      if (data.length > 0) return Buffer.from(data);
-    }
-    return null;
-  };
+  return openTunnelStream(control.api, target);
 }

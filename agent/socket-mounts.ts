@@ -1,0 +1,109 @@
+import { closeSync, existsSync, fstatSync, lstatSync, realpathSync, rmdirSync, writeFileSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import type { Log } from '../proto/base/index.ts';
+import { isDockerSocket } from '../proto/model/docker-socket.ts';
+import type { AgentConfig } from './config.ts';
+import { findInside, makeNode, openFlags } from './host/index.ts';
+import { replaceMount } from './host/replace-mount.ts';
+import type { ImageStore } from './image/index.ts';
+import type { Container, Runtime } from './runtime/index.ts';
+import { taskIdLabel } from './worker/container-config.ts';
+
+/*
+ * Bind mounts of the agent's API sockets. A bind mount refers to an inode, and every agent process creates new sockets, so a starting
+ * agent mounts its sockets into the running containers again.
+ */
+
+type SocketConfig = Pick<AgentConfig, 'runDirectory' | 'hosts' | 'dockerSocketMounts'>;
+type Labels = Readonly<Record<string, string>> | undefined;
+
+export function socketPaths({ runDirectory }: SocketConfig): { readonly agent: string; readonly tasks: string } {
+  return { agent: join(runDirectory, 'agent.sock'), tasks: join(runDirectory, 'tasks.sock') };
+}
+
+/** The agent's socket that a bind source stands for; undefined for any other source. */
+function socketOf(config: SocketConfig, source: string, labels: Labels): string | undefined {
+  const { agent, tasks } = socketPaths(config);
+  if (config.dockerSocketMounts === 'agent' && isDockerSocket(source))
+    return labels?.[taskIdLabel] === undefined ? agent : tasks;
+  const sockets = [agent, tasks, ...config.hosts.flatMap((host) => /^unix:\/\/(.+)$/.exec(host)?.[1] ?? [])];
+  if (sockets.includes(source)) return source;
+  // Resolving every source could block on an unreachable network file system.
+  return source.endsWith('.sock') ? sockets.find((socket) => resolveLinks(socket) === resolveLinks(source)) : undefined;
+}
+
+function resolveLinks(path: string): string {
+  return existsSync(path) ? realpathSync(path) : join(resolveLinks(dirname(path)), basename(path));
+}
+
+/** The host path to mount for a bind source. */
+export function resolveBindSource(config: SocketConfig, source: string, labels: Labels): string {
+  const socket = socketOf(config, source, labels);
+  if (socket === undefined) return source;
+  // After a reboot, restart policies start containers before the API listens. They get a placeholder until it does.
+  if (!existsSync(socket)) makeNode(socket, { type: 'socket', mode: 0o600 });
+  return socket;
+}
+
+interface Parts {
+  readonly runtime: Pick<Runtime, 'list' | 'subscribe'>;
+  readonly images: Pick<ImageStore, 'visitRoot'>;
+}
+
+/** Replaces stale socket mounts. Call it once the API listens. A container that cannot be repaired is logged and left running. */
+export async function repairSocketMounts(config: SocketConfig, { runtime, images }: Parts, log: Log): Promise<void> {
+  const repair = async (container: Container, isAdopted: boolean): Promise<void> => {
+    for (const { type, source, destination: target, readOnly } of container.mounts) {
+      try {
+        const socket = type === 'bind' ? socketOf(config, source, container.config.labels) : undefined;
+        if (socket === undefined) continue;
+        if (isAdopted) await replaceDirectory(images, container.id, target);
+        if (container.pid !== 0 && isStale(container.pid, target))
+          replaceMount(container.pid, { source: socket, target, readOnly });
+      } catch (error) {
+        log.warn(
+          { err: error, container: container.name, target },
+          'cannot remount the API socket; recreate the container',
+        );
+      }
+    }
+  };
+  // A container that is starting right now may have mounted the previous socket.
+  runtime.subscribe(({ action, container }) => {
+    if (action === 'start') void repair(container, false);
+  });
+  await Promise.all(runtime.list().map((container) => repair(container, true)));
+}
+
+/** A socket that still exists on the host is current, or belongs to a real Docker daemon, and is left alone. */
+function isStale(pid: number, target: string): boolean {
+  const descriptor = findInside(`/proc/${pid}/root`, target, openFlags.path);
+  if (descriptor === undefined) return false;
+  try {
+    const stats = fstatSync(descriptor);
+    // An empty file is the bare mount point.
+    return stats.isSocket() ? stats.nlink === 0 : stats.isFile() && stats.size === 0;
+  } finally {
+    closeSync(descriptor);
+  }
+}
+
+/**
+ * Earlier versions mounted an empty directory where the socket was missing, and a socket cannot be mounted on that mount point.
+ * Removing it from the host's side also detaches the mount in a running container.
+ */
+async function replaceDirectory(images: Parts['images'], containerId: string, target: string): Promise<void> {
+  const { path, leave } = await images.visitRoot(containerId);
+  let parent: number | undefined;
+  try {
+    parent = findInside(path, dirname(target), openFlags.directory);
+    if (parent === undefined) return;
+    const mountPoint = `/proc/self/fd/${parent}/${basename(target)}`;
+    if (lstatSync(mountPoint, { throwIfNoEntry: false })?.isDirectory() !== true) return;
+    rmdirSync(mountPoint);
+    writeFileSync(mountPoint, '', { flag: 'wx' });
+  } finally {
+    if (parent !== undefined) closeSync(parent);
+    await leave();
+  }
+}
