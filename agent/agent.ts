@@ -6,6 +6,7 @@ import type { Log } from '../proto/base/index.ts';
 import { openBuilder, type Builder } from './build/index.ts';
 import { ClusterNode } from './cluster-node.ts';
 import type { AgentConfig } from './config.ts';
+import { Content } from './content/index.ts';
 import { createNameServers } from './dns/index.ts';
 import { openImageStore, TarReader, type ImageStore, type RegistrySettings } from './image/index.ts';
 import { subordinateIds } from './host/index.ts';
@@ -24,6 +25,8 @@ export interface AgentParts {
   readonly network: HostNetwork;
   readonly runtime: Runtime;
   readonly builder: Builder;
+  readonly content: Content;
+  readonly hasDefaultRegistry: boolean;
   readonly membership: Membership;
 }
 
@@ -89,17 +92,22 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
     log,
   });
 
-  const place = await openMembership(config, socket, { images, network, runtime }, log);
+  const containerGid = userNamespace.userNamespace?.gids[0]?.hostId;
+  const content = await Content.open({ stateDirectory, images, containerGid, log });
+  const place = await openMembership(config, socket, { content, images, network, runtime }, log);
   return {
     images,
     volumes,
     network,
     runtime,
     builder,
+    content,
+    hasDefaultRegistry: config.defaultRegistry !== undefined,
     membership: place.membership,
     resume: () => place.membership.resume(),
     async stop() {
       await place.stop();
+      content.close();
       await runtime.close();
       network.stop();
       await images.close();
@@ -111,7 +119,7 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
 async function openMembership(
   { stateDirectory, runDirectory, labels, genericResources }: AgentConfig,
   socket: string,
-  parts: Pick<AgentParts, 'images' | 'network' | 'runtime'>,
+  parts: Pick<AgentParts, 'content' | 'images' | 'network' | 'runtime'>,
   log: Log,
 ): Promise<{ readonly membership: Membership; readonly stop: () => Promise<void> }> {
   let node: ClusterNode | undefined;

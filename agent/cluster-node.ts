@@ -3,13 +3,23 @@ import { join } from 'node:path';
 import type { Socket } from 'node:net';
 import type { Log } from '../proto/base/index.ts';
 import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts';
+import { contentTunnelPrefix } from '../proto/model/content.ts';
 import { AppError } from '../proto/rpc/index.ts';
+import type { Content } from './content/index.ts';
 import type { ImageStore } from './image/index.ts';
 import type { Member, Membership } from './membership/index.ts';
 import type { HostNetwork } from './network/index.ts';
 import { describeNode } from './node-description.ts';
 import type { Runtime } from './runtime/index.ts';
-import { dial, openBus, serveTunnel, Session, type Bus, type DispatcherClient } from './session/index.ts';
+import {
+  dial,
+  openBus,
+  serveContentTunnel,
+  serveTunnel,
+  Session,
+  type Bus,
+  type DispatcherClient,
+} from './session/index.ts';
 import { dialTask, NetworkSync, Worker } from './worker/index.ts';
 
 export interface ClusterNodeOptions {
@@ -23,6 +33,7 @@ export interface ClusterNodeOptions {
   readonly membership: () => Membership;
   readonly runtime: Runtime;
   readonly images: ImageStore;
+  readonly content: Content;
   readonly network: HostNetwork;
   readonly log: Log;
 }
@@ -65,8 +76,10 @@ export class ClusterNode {
       onMessage: (message, client) => this.#hear(message, client),
       onConnected: (client) => {
         this.#client = client;
+        options.content.setSession({ client, report: (content) => this.#session.send({ content }) });
         for (const task of this.#worker.tasks()) this.#session.report(task.id, task.status);
       },
+      onDisconnected: () => options.content.setSession(undefined),
       onRefused: (error) =>
         log.error({ err: error }, 'the cluster does not know this node any more; `tsctl cluster leave` forgets it'),
       log,
@@ -120,7 +133,7 @@ export class ClusterNode {
   }
 
   #hear(message: ManagerMessage, client: DispatcherClient): void {
-    const { log } = this.#options;
+    const { log, content } = this.#options;
     const membership = this.#options.membership();
     if (message.managers.length > 0) {
       membership
@@ -135,10 +148,12 @@ export class ClusterNode {
     }
     if (message.heartbeat !== undefined) this.#networks.observe(message.heartbeat.networks);
     if (message.node !== undefined) membership.observe(message.node);
+    if (message.content !== undefined) content.apply(message.content);
     if (message.tunnel !== undefined) {
-      serveTunnel(client, message.tunnel, (address) => this.#openTunnel(address)).catch((error: unknown) =>
-        log.debug({ err: error }, 'a tunnel broke'),
-      );
+      const serving = message.tunnel.address.startsWith(contentTunnelPrefix)
+        ? serveContentTunnel(client, message.tunnel, (digest, blobs) => content.store.read(digest, blobs))
+        : serveTunnel(client, message.tunnel, (address) => this.#openTunnel(address));
+      serving.catch((error: unknown) => log.debug({ err: error }, 'tunnel failed'));
     }
   }
 

@@ -4,6 +4,7 @@ import { defaultDataPathPort } from '../proto/model/address-plan.ts';
 import { defaultIpv4Pool, isEqual, problemsOfCluster } from '../proto/model/index.ts';
 import { AppError, decode, encode } from '../proto/rpc/index.ts';
 import type { AgentParts } from './agent.ts';
+import { contentRoutes } from './content-routes.ts';
 import {
   flag,
   integer,
@@ -55,11 +56,12 @@ const refusedInitKeys = {
 
 const defaultSubnetSize = 24;
 
-type Parts = Pick<AgentParts, 'membership' | 'network'>;
+type Parts = Pick<AgentParts, 'membership' | 'network' | 'content' | 'hasDefaultRegistry'>;
 
 export function clusterRoutes(parts: Parts): (own: OwnApi) => Route<Handler>[] {
   return (own) => [
     ...membershipRoutes(parts),
+    ...contentRoutes(parts),
     ...networkRoutes(parts.network),
     ...openSwarmApi(clusterOptions(parts.membership), own),
   ];

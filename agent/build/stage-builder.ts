@@ -115,7 +115,8 @@ export class StageBuilder {
       local !== undefined &&
       (platform === undefined ||
         (local.config.os === platform.os && local.config.architecture === platform.architecture));
-    if (fits && request.pull !== true) return local;
+    // An image id means nothing to a registry.
+    if (local?.id === name || (fits && request.pull !== true)) return local;
     const auth = await request.registryAuth?.(name, signal);
     return await images.pull(name, {
       signal,

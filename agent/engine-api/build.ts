@@ -1,5 +1,6 @@
 import type { BuildProgress } from '../build/types.ts';
 import { parseRegistryAuths } from '../image/index.ts';
+import { BuildExtras } from './build-extras.ts';
 import {
   attributesOf,
   limitsOf,
@@ -20,17 +21,19 @@ import type { Handler } from './server.ts';
 /** `docker build` in its classic way and in those of BuildKit, all with the same builder. */
 export function buildRoutes(context: ApiContext): Route<Handler>[] {
   const buildKit = openBuildKit(context);
+  const extras = new BuildExtras();
   const build: Handler = (exchange) =>
-    exchange.text('version') === '2' ? buildKit.build(exchange) : buildClassic(context, exchange);
+    exchange.text('version') === '2' ? buildKit.build(exchange) : buildClassic(context, extras, exchange);
   return [
     { method: 'POST', pattern: '/build', handler: build },
     { method: 'POST', pattern: '/build/prune', handler: (exchange) => prune(context, exchange) },
+    extras.sshRoute,
     ...buildKit.routes,
   ];
 }
 
 /** The context comes as an archive, what happens goes back as lines. */
-async function buildClassic(context: ApiContext, exchange: Exchange): Promise<void> {
+async function buildClassic(context: ApiContext, extras: BuildExtras, exchange: Exchange): Promise<void> {
   const quiet = exchange.flag('q');
   const remote = exchange.text('remote');
   const auths = parseRegistryAuths(exchange.header('x-registry-config'));
@@ -40,6 +43,7 @@ async function buildClassic(context: ApiContext, exchange: Exchange): Promise<vo
     const id = await context.builder.buildImage({
       ...wish,
       context: remote === '' ? exchange.body : remoteContext(remote),
+      ...(await extras.read(exchange, write)),
       tags,
       squash: exchange.flag('squash'),
       surroundings: { ...wish.surroundings, limits: limitsOf(exchange) },

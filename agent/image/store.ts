@@ -8,6 +8,7 @@ import { receiveArchive } from './archive/incoming.ts';
 import { loadImages } from './archive/load.ts';
 import { saveImages } from './archive/save.ts';
 import { sendArchive } from './archive/stream.ts';
+import { blobTransfers } from './blob-transfer.ts';
 import { commitContainer, containerChanges, requireRoot } from './commit.ts';
 import { btrfsDriver } from './drivers/btrfs.ts';
 import { overlayDriver } from './drivers/overlay.ts';
@@ -185,6 +186,7 @@ function makeStore(parts: Parts, lock: number): ImageStore {
       closeSync(lock);
     },
     ...transfers(parts),
+    ...blobTransfers(parts),
     ...containerRoots(parts),
     ...buildTools(parts),
   };

@@ -3,6 +3,7 @@
  * Docker's extensions to it), because the same object is hashed, stored and shown to users.
  */
 
+import type { ImageManifest } from '../../proto/model/content.ts';
 import type { IdMap } from '../host/index.ts';
 
 /** Health check as images carry it; durations in nanoseconds, 0 or absent for the default. */
@@ -345,6 +346,15 @@ export interface ImageStore {
   load(input: NodeJS.ReadableStream, options?: { readonly platform?: Platform }): Promise<readonly string[]>;
   /** Makes an image of one layer from a root file system's archive. */
   import(input: NodeJS.ReadableStream, options?: ImportOptions): Promise<Image>;
+  /** The path of a stored blob, if there is one. */
+  findBlob(digest: string): string | undefined;
+  /** Lends the files of an image's configuration and layers until `use` settles. */
+  exportBlobs<T>(
+    reference: string,
+    use: (manifest: ImageManifest, pathOf: (digest: string) => string) => Promise<T>,
+  ): Promise<T>;
+  /** Makes an image from such files. `reference` must have a digest. */
+  importBlobs(reference: string, manifest: ImageManifest, pathOf: (digest: string) => string): Promise<void>;
 
   /**
    * Makes the container's writable layer on top of the image, mounts it and gives its path. Idempotent: a second call, also

@@ -28,6 +28,7 @@ export interface SessionPorts {
   readonly onMessage: (message: ManagerMessage, client: DispatcherClient) => void;
   /** The leader accepted this node: all statuses have to be told again. */
   readonly onConnected: (client: DispatcherClient) => void;
+  readonly onDisconnected?: () => void;
   /** No manager wants this node any more: its certificate is not known or its node was removed. */
   readonly onRefused: (error: AppError) => void;
   readonly log: Log;
@@ -72,6 +73,11 @@ export class Session {
   report(taskId: string, status: TaskStatusInput): void {
     this.#reports.set(taskId, status);
     void this.#flush();
+  }
+
+  /** Sends a message if connected. For state that `onConnected` reports in full. */
+  send(message: AgentMessageInput): void {
+    this.#stream?.write(message).catch(() => undefined);
   }
 
   /** Tells at once which network versions this host has: stopping a task elsewhere may wait for it. */
@@ -136,6 +142,7 @@ export class Session {
       throw new AppError('unavailable', `manager ${address} ended the session`);
     } finally {
       this.#stream = undefined;
+      this.#ports.onDisconnected?.();
       clearInterval(heartbeat);
       silence.cancel();
       stream.cancel();

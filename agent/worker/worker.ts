@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { Log } from '../../proto/base/index.ts';
 import type { Assignments } from '../../proto/gen/tallship/v1/Assignments.ts';
 import type { Config, Endpoint, Network, Secret, Task } from '../../proto/model/index.ts';
+import type { Content } from '../content/index.ts';
 import { parseRegistryAuth } from '../image/index.ts';
 import { processEnd } from '../host/index.ts';
 import type { ContainerConfig, Runtime } from '../runtime/index.ts';
@@ -18,6 +19,7 @@ export interface WorkerOptions {
   readonly node: { readonly nodeId: string; readonly hostname: string };
   readonly runtime: Runtime;
   readonly images: TaskImages;
+  readonly content: Pick<Content, 'localize'>;
   readonly networks: NetworkSync;
   /** Lets a container take connections to its service's published ports, or (undefined) no more. */
   readonly serve: (containerId: string, serviceId: string | undefined) => Promise<void>;
@@ -127,7 +129,8 @@ export class Worker {
     return runner;
   }
 
-  async #prepare(task: Task, signal: AbortSignal): Promise<ContainerConfig> {
+  async #prepare(assigned: Task, signal: AbortSignal): Promise<ContainerConfig> {
+    const task = await this.#options.content.localize(assigned, signal);
     const { image, registryAuth } = task.spec.container;
     const networkIds = task.spec.networks.map(({ network }) => network);
     await Promise.all([

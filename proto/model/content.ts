@@ -84,3 +84,14 @@ export interface SyncPreview {
   /** Paths that changed both in the project and on the node. */
   readonly conflicts: readonly string[];
 }
+
+/** Where a node keeps the writable copy of a project source. No key leads out of `projectsDirectory`. */
+export function managedPathOf(projectsDirectory: string, key: string): string {
+  const names = key.split('/').map((name) => (name === '..' ? '_parent' : name));
+  return [projectsDirectory, ...names].join('/');
+}
+
+/** Whether a normalized path is `directory` itself or lies below it. */
+export function isWithin(path: string, directory: string): boolean {
+  return directory !== '' && (path === directory || path.startsWith(`${directory}/`));
+}

@@ -1,0 +1,71 @@
+import { readFile, stat } from 'node:fs/promises';
+import * as z from 'zod';
+import { ByteReader } from '../proto/base/byte-reader.ts';
+import { blobsOf, manifestBytesMax, type ContentHost } from '../proto/model/content.ts';
+import { AppError } from '../proto/rpc/error.ts';
+import type { AgentParts } from './agent.ts';
+import { parseManifest, requireTree, type Content } from './content/index.ts';
+import type { Exchange, Handler, Route } from './engine-api/index.ts';
+
+type Parts = Pick<AgentParts, 'content' | 'membership' | 'hasDefaultRegistry'>;
+
+/** The endpoints through which `stack deploy` hands built images and project files to the cluster. Docker has none of them. */
+export function contentRoutes(parts: Parts): Route<Handler>[] {
+  const { content } = parts;
+  return [
+    route('GET', 'host', (exchange) => describeHost(parts, exchange.text('path'))),
+    route('POST', 'images', (exchange) => content.addImage(exchange.text('image'))),
+    route('POST', 'missing', async ({ body }) => {
+      await using ingest = content.store.ingest(await new ByteReader(body).read(manifestBytesMax));
+      return ingest.missing().map(({ digest }) => digest);
+    }),
+    route('POST', 'upload', (exchange) => upload(content, exchange)),
+    route('POST', 'origin', (exchange) => content.files.recordOrigin(exchange.text('key'), exchange.text('digest'))),
+    route('POST', 'replicate', async (exchange) => {
+      const { digests } = await exchange.json(z.object({ digests: z.array(z.string()) }));
+      return content.replicate(digests);
+    }),
+    route('POST', 'preview', async (exchange) => {
+      const { entries } = requireTree(parseManifest(await new ByteReader(exchange.body).read(manifestBytesMax)));
+      return content.files.preview(exchange.text('path'), entries);
+    }),
+  ];
+}
+
+function route(method: string, name: string, respond: (exchange: Exchange) => Promise<unknown>): Route<Handler> {
+  return {
+    method,
+    pattern: `/content/${name}`,
+    handler: async (exchange) => exchange.send(200, await respond(exchange)),
+  };
+}
+
+async function describeHost({ content, membership, hasDefaultRegistry }: Parts, path: string): Promise<ContentHost> {
+  return {
+    nodeId: membership.member?.nodeId ?? '',
+    bootId: await readFile('/proc/sys/kernel/random/boot_id', 'utf8'),
+    pathId: await stat(path).then(
+      ({ dev, ino }) => `${dev}:${ino}`,
+      () => '',
+    ),
+    projectsDirectory: content.files.projectsDirectory,
+    hasDefaultRegistry,
+  };
+}
+
+/** The body is the manifest, then one byte for each of its blobs (1 if the blob is included), then the included blobs. */
+async function upload({ store }: Content, exchange: Exchange): Promise<string> {
+  const size = exchange.number('manifestsize') ?? 0;
+  if (size > manifestBytesMax) throw new AppError('invalid', `the manifest exceeds ${manifestBytesMax} bytes`);
+  const reader = new ByteReader(exchange.body);
+  await using ingest = store.ingest(await reader.read(size));
+  const blobs = blobsOf(ingest.manifest);
+  const included = await reader.read(blobs.length);
+  await store.receive(
+    blobs.filter((_, index) => included[index] === 1),
+    reader,
+  );
+  if ((await reader.read(1)).length > 0) throw new AppError('invalid', 'unexpected data after the last blob');
+  await ingest.commit();
+  return ingest.digest;
+}

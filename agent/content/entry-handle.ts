@@ -1,0 +1,138 @@
+import { createHash, randomUUID } from 'node:crypto';
+import {
+  closeSync,
+  constants,
+  createReadStream,
+  lchownSync,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readlinkSync,
+  renameSync,
+  rmdirSync,
+  rmSync,
+  symlinkSync,
+  unlinkSync,
+  type Stats,
+} from 'node:fs';
+import { open, writeFile } from 'node:fs/promises';
+import type { TreeEntry } from '../../proto/model/content.ts';
+
+const { O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK } = constants;
+
+/**
+ * One name in a directory that a container may be changing at the same time. The parent is held by descriptor and no symlink is
+ * followed, so nothing is ever read or written outside the tree.
+ */
+export class EntryHandle implements Disposable {
+  /** The state when the handle was opened; undefined if nothing has the name. */
+  readonly stats: Stats | undefined;
+  readonly #parent: number;
+  readonly #path: string;
+
+  private constructor(parent: number, name: string) {
+    this.#parent = parent;
+    this.#path = pathAt(parent, name);
+    this.stats = lstatSync(this.#path, { throwIfNoEntry: false });
+  }
+
+  /** Opens `path` below the trusted directory `anchor`. `blocked` means that a parent is not a directory. */
+  static open(anchor: string, path: string, createParents: boolean): EntryHandle | 'missing' | 'blocked' {
+    const names = path.split('/');
+    let parent: number | undefined;
+    try {
+      parent = openSync(anchor, O_DIRECTORY);
+      for (const name of names.slice(0, -1)) {
+        const next = pathAt(parent, name);
+        if (createParents && lstatSync(next, { throwIfNoEntry: false }) === undefined) mkdirSync(next, 0o755);
+        const child = openSync(next, O_DIRECTORY | O_NOFOLLOW);
+        closeSync(parent);
+        parent = child;
+      }
+      return new EntryHandle(parent, names.at(-1) ?? '');
+    } catch (error) {
+      if (parent !== undefined) closeSync(parent);
+      if (hasCode(error, 'ENOENT')) return 'missing';
+      if (hasCode(error, 'ENOTDIR', 'ELOOP')) return 'blocked';
+      throw error;
+    }
+  }
+
+  [Symbol.dispose](): void {
+    closeSync(this.#parent);
+  }
+
+  /** Compares type and content, but not mode or owner. */
+  async matches(entry: TreeEntry | undefined): Promise<boolean> {
+    const { stats } = this;
+    if (entry === undefined || stats === undefined) return entry === undefined && stats === undefined;
+    if (entry.type === 'directory') return stats.isDirectory();
+    if (entry.type === 'symlink') return stats.isSymbolicLink() && readlinkSync(this.#path) === entry.target;
+    if (!stats.isFile() || stats.size !== entry.size) return false;
+    await using file = await open(this.#path, O_NOFOLLOW | O_NONBLOCK);
+    const hash = createHash('sha256');
+    for await (const chunk of file.createReadStream({ end: entry.size })) hash.update(chunk as Buffer);
+    return `sha256:${hash.digest('hex')}` === entry.digest;
+  }
+
+  /** False if the entry changed since the handle was opened, or is a directory that is not empty. */
+  remove(): boolean {
+    if (this.stats === undefined) return true;
+    if (!this.#isUnchanged()) return false;
+    try {
+      if (this.stats.isDirectory()) rmdirSync(this.#path);
+      else unlinkSync(this.#path);
+      return true;
+    } catch (error) {
+      if (hasCode(error, 'ENOTEMPTY', 'EBUSY')) return false;
+      throw error;
+    }
+  }
+
+  /** Puts the entry in place, a file atomically. False in the same cases as `remove`. */
+  async replace(entry: TreeEntry, blobPath: (digest: string) => string): Promise<boolean> {
+    if (entry.type === 'file') return this.#replaceFile(entry, blobPath(entry.digest));
+    if (!this.remove()) return false;
+    if (entry.type === 'directory') mkdirSync(this.#path, 0o700);
+    else symlinkSync(entry.target, this.#path);
+    await this.setAttributes(entry);
+    return true;
+  }
+
+  async setAttributes({ type, uid, gid, mode }: TreeEntry): Promise<void> {
+    lchownSync(this.#path, uid, gid);
+    if (type === 'symlink') return;
+    await using file = await open(this.#path, O_NOFOLLOW | O_NONBLOCK);
+    await file.chmod(mode);
+  }
+
+  async #replaceFile({ uid, gid, mode }: TreeEntry, source: string): Promise<boolean> {
+    const temporary = pathAt(this.#parent, `.tallship-${randomUUID()}`);
+    try {
+      await using file = await open(temporary, 'wx', 0o600);
+      await writeFile(file, createReadStream(source));
+      await file.chown(uid, gid);
+      await file.chmod(mode);
+      // A file truncated by a power cut would look like a container's write, and never be repaired.
+      await file.sync();
+      if (!(this.stats?.isDirectory() === true ? this.remove() : this.#isUnchanged())) return false;
+      renameSync(temporary, this.#path);
+      return true;
+    } finally {
+      rmSync(temporary, { force: true });
+    }
+  }
+
+  #isUnchanged(): boolean {
+    const now = lstatSync(this.#path, { throwIfNoEntry: false });
+    return (['ino', 'size', 'ctimeMs'] as const).every((field) => now?.[field] === this.stats?.[field]);
+  }
+}
+
+function pathAt(directory: number, name: string): string {
+  return `/proc/self/fd/${directory}/${name}`;
+}
+
+function hasCode(error: unknown, ...codes: readonly string[]): boolean {
+  return error instanceof Error && 'code' in error && codes.includes(String(error.code));
+}

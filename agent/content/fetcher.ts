@@ -1,0 +1,95 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { ByteReader } from '../../proto/base/byte-reader.ts';
+import type { FetchContentRequest } from '../../proto/gen/tallship/v1/FetchContentRequest.ts';
+import { manifestBytesMax } from '../../proto/model/content.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import { digestOf } from './manifest.ts';
+import type { ContentStore, Ingest } from './store.ts';
+
+export interface FetcherOptions {
+  readonly store: ContentStore;
+  readonly request: (request: FetchContentRequest, signal: AbortSignal) => AsyncIterable<{ readonly data: Uint8Array }>;
+  /** The path of a blob that the node's image store already has. */
+  readonly findLocal: (digest: string) => string | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** Together they outlast an election. */
+const retryDelaysMs = [0, 100, 500, 1000, 2000, 4000, 4000];
+/** A holder that loses power sends no error. */
+const stallMs = 20_000;
+
+/** Brings content from other nodes: only the blobs that are missing, and once for all tasks that wait for it. */
+export class ContentFetcher {
+  readonly #options: FetcherOptions;
+  readonly #running = new Map<string, Promise<void>>();
+
+  constructor(options: FetcherOptions) {
+    this.#options = options;
+  }
+
+  async fetch(digest: string): Promise<void> {
+    if (this.#options.store.has(digest)) return;
+    const running = this.#running.get(digest) ?? this.#fetch(digest).finally(() => this.#running.delete(digest));
+    this.#running.set(digest, running);
+    await running;
+  }
+
+  async #fetch(digest: string): Promise<void> {
+    const { store } = this.#options;
+    const body = await this.#retry((attempt) =>
+      this.#transfer({ digest, blobs: [digest], attempt }, async (reader) => {
+        const data = await reader.read(manifestBytesMax);
+        if (digestOf(data) !== digest) throw new AppError('invalid', `the manifest does not match digest ${digest}`);
+        return data;
+      }),
+    );
+    await using ingest = store.ingest(body);
+    await this.#retry((attempt) => this.#fetchBlobs(ingest, attempt));
+    await ingest.commit();
+  }
+
+  async #fetchBlobs(ingest: Ingest, attempt: number): Promise<void> {
+    const { store, findLocal } = this.#options;
+    for (const blob of ingest.missing()) {
+      const path = findLocal(blob.digest);
+      if (path !== undefined) await store.adopt(blob, path);
+    }
+    const missing = ingest.missing();
+    if (missing.length === 0) return;
+    const request = { digest: ingest.digest, blobs: missing.map(({ digest }) => digest), attempt };
+    await this.#transfer(request, (reader) => store.receive(missing, reader));
+  }
+
+  async #transfer<T>(request: FetchContentRequest, consume: (reader: ByteReader) => Promise<T>): Promise<T> {
+    const done = new AbortController();
+    const frames = this.#options.request(request, AbortSignal.any([done.signal, this.#options.signal]));
+    const stall = setTimeout(() => done.abort(), stallMs);
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      for await (const { data } of frames) {
+        stall.refresh();
+        yield data;
+      }
+    }
+    try {
+      return await consume(new ByteReader(chunks()));
+    } catch (error) {
+      throw done.signal.aborted ? new AppError('timeout', 'the transfer stalled', error) : error;
+    } finally {
+      clearTimeout(stall);
+      done.abort();
+    }
+  }
+
+  async #retry<T>(work: (attempt: number) => Promise<T>): Promise<T> {
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return await work(attempt);
+      } catch (error) {
+        const delayMs = retryDelaysMs[attempt];
+        if (delayMs === undefined) throw new AppError('unavailable', toAppError(error).message, error);
+        await sleep(delayMs, undefined, { signal: this.#options.signal });
+      }
+    }
+  }
+}

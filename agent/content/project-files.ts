@@ -1,0 +1,205 @@
+import { existsSync, opendirSync, realpathSync, statSync } from 'node:fs';
+import { chmod, chown, mkdir, readFile, rename, rm } from 'node:fs/promises';
+import { basename, dirname, join, relative } from 'node:path';
+import type { Log } from '../../proto/base/index.ts';
+import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
+import type { ProjectSource } from '../../proto/gen/tallship/v1/ProjectSource.ts';
+import { isWithin, managedPathOf, type SyncPreview, type TreeEntry } from '../../proto/model/content.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { writeFileAtomic } from '../host/index.ts';
+import { digestOf, fileNameOf, requireTree } from './manifest.ts';
+import { mergeTree, type TreeLocation } from './merge.ts';
+import type { ContentStore } from './store.ts';
+
+export interface ProjectFilesOptions {
+  readonly stateDirectory: string;
+  readonly store: ContentStore;
+  /** The host's group id of root in containers, which must be able to reach mount sources under user namespace remapping. */
+  readonly containerGid?: number | undefined;
+  readonly log: Log;
+}
+
+export interface ResolveContext {
+  readonly nodeId: string;
+  /** Brings the content into the store. */
+  readonly fetch: (digest: string) => Promise<void>;
+}
+
+/** What has been delivered to one writable path. */
+interface SyncState {
+  /** The last snapshot that was applied without conflicts. */
+  readonly digest: string;
+  readonly base: readonly TreeEntry[];
+  /** Set during the first delivery, so that it resumes after a crash. */
+  readonly isSeeding?: boolean;
+}
+
+const noState: SyncState = { digest: '', base: [] };
+
+/** Turns the project sources of mounts into paths on this node. */
+export class ProjectFiles {
+  /** Writable copies. They may hold what containers wrote, so they are never deleted. */
+  readonly projectsDirectory: string;
+  readonly #root: string;
+  readonly #options: ProjectFilesOptions;
+  readonly #lock = new KeyedLock();
+
+  private constructor(options: ProjectFilesOptions) {
+    this.#options = options;
+    this.#root = join(options.stateDirectory, 'content');
+    this.projectsDirectory = join(options.stateDirectory, 'projects');
+  }
+
+  static async open(options: ProjectFilesOptions): Promise<ProjectFiles> {
+    const files = new ProjectFiles(options);
+    await rm(join(files.#root, 'scratch'), { recursive: true, force: true });
+    const own = ['', 'trees', 'scratch', 'sync', 'origins'].map((name) => join(files.#root, name));
+    for (const path of [...own, files.projectsDirectory]) await files.#makePrivate(path);
+    return files;
+  }
+
+  /** Records which snapshot the project's own path on this node was last deployed as. */
+  async recordOrigin(key: string, digest: string): Promise<void> {
+    if ((await this.#read('origins', key)) !== digest) await writeFileAtomic(this.#recordPath('origins', key), digest);
+  }
+
+  /** The path to bind for a mount. */
+  async resolve(mount: Mount, context: ResolveContext): Promise<string> {
+    const { project, source } = mount;
+    if (project === undefined || project.key === '') return source;
+    if (project.digest === '') {
+      if (mount.createHostPath || existsSync(source)) return source;
+      throw new AppError(
+        'notFound',
+        `${source} does not exist on this node and was not sent with the stack; deploy the stack again`,
+      );
+    }
+    const managed = managedPathOf(this.projectsDirectory, project.key);
+    const isOrigin = project.nodeId === context.nodeId && project.dataRoot !== managed && existsSync(source);
+    if (project.dataRoot === '') {
+      // After a rollback the project's own path holds newer files than the task is to see.
+      if (isOrigin && (await this.#read('origins', project.key)) === project.digest) return source;
+      if (mount.readOnly) return this.#unpack(project.digest, context);
+    } else if (isOrigin) {
+      await this.#recordBase(source, project.digest);
+      return source;
+    }
+    const path = project.dataRoot === '' || project.dataRoot === managed ? managed : source;
+    await this.#sync(path, project, context);
+    return path;
+  }
+
+  /** What a merge into `path` would find. Changes nothing. */
+  async preview(path: string, wanted: readonly TreeEntry[]): Promise<SyncPreview> {
+    if (isEmpty(path)) return { isEmpty: true, isModifiedFile: false, conflicts: [] };
+    const { base } = await this.#state(path);
+    const conflictsOf = async (entries: readonly TreeEntry[]): Promise<readonly string[]> =>
+      (await mergeTree({ ...this.#locate(path, path), base, wanted: entries })).conflicts;
+    const isModifiedFile = base[0]?.type === 'file' && (await conflictsOf([])).length > 0;
+    return { isEmpty: false, isModifiedFile, conflicts: await conflictsOf(wanted) };
+  }
+
+  /** Deletes the read-only copy of a snapshot. */
+  async drop(digest: string): Promise<void> {
+    await this.#withTree(digest, async (tree, scratch) => {
+      if (existsSync(tree)) await rename(tree, scratch);
+    });
+  }
+
+  async #unpack(digest: string, { fetch }: ResolveContext): Promise<string> {
+    const { store } = this.#options;
+    await fetch(digest);
+    return this.#withTree(digest, async (tree, scratch) => {
+      if (existsSync(tree)) return tree;
+      const { entries: wanted } = requireTree(store.manifest(digest));
+      await mergeTree({
+        anchor: dirname(scratch),
+        path: basename(scratch),
+        base: [],
+        wanted,
+        blobPath: (blob) => store.blobPath(blob),
+      });
+      await rename(scratch, tree);
+      return tree;
+    });
+  }
+
+  /** Trees are made and deleted under a scratch name, so one under its final name is always complete. */
+  #withTree<T>(digest: string, work: (tree: string, scratch: string) => Promise<T>): Promise<T> {
+    const scratch = join(this.#root, 'scratch', fileNameOf(digest));
+    const cleanUp = (): Promise<void> => rm(scratch, { recursive: true, force: true });
+    return this.#lock.run(digest, () => work(join(this.#root, 'trees', fileNameOf(digest)), scratch).finally(cleanUp));
+  }
+
+  async #sync(path: string, { digest, dataRoot, seedOnly }: ProjectSource, { fetch }: ResolveContext): Promise<void> {
+    const { store, log } = this.#options;
+    const root = isWithin(path, dataRoot) ? dataRoot : path;
+    await this.#lock.run(root, async () => {
+      const state = await this.#state(path);
+      const isSeeding = state.isSeeding === true || isEmpty(path);
+      if (state.digest === digest || (seedOnly && !isSeeding)) return;
+      await fetch(digest);
+      const location = this.#locate(path, root);
+      if (!existsSync(location.anchor)) await this.#makePrivate(location.anchor);
+      if (isSeeding) await this.#save(path, { ...noState, isSeeding });
+      const { entries: wanted } = requireTree(store.manifest(digest));
+      const { base, conflicts } = await mergeTree({
+        ...location,
+        base: isSeeding ? [] : state.base,
+        wanted,
+        blobPath: (blob) => store.blobPath(blob),
+      });
+      await this.#save(path, { digest: conflicts.length === 0 ? digest : '', base });
+      if (conflicts.length > 0) log.warn({ path, conflicts }, 'kept files that changed both here and in the project');
+    });
+  }
+
+  /** Lets a later deploy from another machine tell which files of a live bind are untouched. */
+  async #recordBase(path: string, digest: string): Promise<void> {
+    const { store } = this.#options;
+    if (!store.has(digest) || (await this.#state(path)).digest === digest) return;
+    await this.#save(path, { digest, base: requireTree(store.manifest(digest)).entries });
+  }
+
+  /** Symlinks down to the outermost mount are the administrator's; those below it may be a container's. */
+  #locate(path: string, root: string): TreeLocation {
+    const { projectsDirectory } = this;
+    if (isWithin(path, projectsDirectory))
+      return { anchor: projectsDirectory, path: relative(projectsDirectory, path) };
+    const real = existsSync(root) ? realpathSync(root) : root;
+    return { anchor: dirname(real), path: join(basename(real), relative(root, path)) };
+  }
+
+  async #state(path: string): Promise<SyncState> {
+    const text = existsSync(path) ? await this.#read('sync', path) : undefined;
+    return text === undefined ? noState : (JSON.parse(text) as SyncState);
+  }
+
+  #save(path: string, state: SyncState): Promise<void> {
+    return writeFileAtomic(this.#recordPath('sync', path), JSON.stringify(state));
+  }
+
+  async #read(kind: 'sync' | 'origins', key: string): Promise<string | undefined> {
+    const path = this.#recordPath(kind, key);
+    return existsSync(path) ? readFile(path, 'utf8') : undefined;
+  }
+
+  #recordPath(kind: 'sync' | 'origins', key: string): string {
+    return join(this.#root, kind, fileNameOf(digestOf(key)));
+  }
+
+  async #makePrivate(path: string): Promise<void> {
+    const { containerGid } = this.#options;
+    await mkdir(path, { recursive: true });
+    await chmod(path, containerGid === undefined ? 0o700 : 0o710);
+    if (containerGid !== undefined) await chown(path, 0, containerGid);
+  }
+}
+
+function isEmpty(path: string): boolean {
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (stats?.isDirectory() !== true) return stats === undefined;
+  using directory = opendirSync(path);
+  return directory.readSync() === null;
+}

@@ -1,0 +1,95 @@
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type Socket } from 'node:net';
+import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import * as z from 'zod';
+import { ByteReader } from '../../proto/base/byte-reader.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import type { BuildRequest } from '../build/types.ts';
+import { defined } from './defined.ts';
+import type { Exchange } from './exchange.ts';
+import type { Route } from './router.ts';
+import type { Handler } from './server.ts';
+
+const extrasBytesMax = 16 << 20;
+
+const schema = z.object({
+  dockerfileText: z.string().optional(),
+  /** Base64 by id. */
+  secrets: z.record(z.string(), z.base64()),
+  /** Image references or URLs by name. */
+  contexts: z.record(z.string(), z.string()),
+  noCacheStages: z.array(z.string()),
+  sshIds: z.array(z.string()),
+});
+
+/**
+ * Inputs that Docker's clients provide through a BuildKit session, for `tsctl`, which uses the classic endpoint. With
+ * `POST /build?extras=N` the body starts with N bytes of JSON, so that secrets never appear in a URL.
+ */
+export class BuildExtras {
+  /** Connects the client to a build step's SSH agent socket. The ticket is announced in the build's progress. */
+  readonly sshRoute: Route<Handler> = {
+    method: 'POST',
+    pattern: '/build/ssh/{ticket}',
+    handler: (exchange) => this.#forward(exchange),
+  };
+
+  readonly #waiting = new Map<string, Socket>();
+
+  async read(exchange: Exchange, write: (line: object) => void): Promise<Partial<BuildRequest>> {
+    const size = exchange.number('extras');
+    if (size === undefined) return {};
+    if (size > extrasBytesMax)
+      throw new AppError('invalid', `build secrets and options exceed ${extrasBytesMax} bytes`);
+    const reader = new ByteReader(exchange.body);
+    const extras = parse(await reader.read(size));
+    const secrets = new Map(Object.entries(extras.secrets).map(([id, data]) => [id, Buffer.from(data, 'base64')]));
+    return {
+      ...defined({
+        context: exchange.text('remote') === '' ? Readable.from(reader.take(Infinity)) : undefined,
+        dockerfileText: extras.dockerfileText,
+        noCache: extras.noCacheStages.length === 0 || exchange.flag('nocache') ? undefined : extras.noCacheStages,
+      }),
+      contexts: new Map(Object.entries(extras.contexts)),
+      secret: async (id) => secrets.get(id),
+      sshAgent: async (id, path, signal) => {
+        if (!extras.sshIds.includes(id)) return false;
+        const server = createServer((socket) => write({ ssh: { id, ticket: this.#ticketFor(socket, signal) } }));
+        await once(server.listen({ path, signal }), 'listening');
+        return true;
+      },
+    };
+  }
+
+  #ticketFor(socket: Socket, signal: AbortSignal): string {
+    const ticket = randomUUID();
+    const close = (): void => void socket.destroy();
+    this.#waiting.set(ticket, socket);
+    signal.addEventListener('abort', close);
+    socket.on('error', close).on('close', () => {
+      signal.removeEventListener('abort', close);
+      this.#waiting.delete(ticket);
+    });
+    return ticket;
+  }
+
+  async #forward(exchange: Exchange): Promise<void> {
+    const ticket = exchange.parameter('ticket');
+    const socket = this.#waiting.get(ticket);
+    if (socket === undefined) throw new AppError('notFound', 'no build step is waiting for this SSH agent connection');
+    this.#waiting.delete(ticket);
+    // The SSH client in the build reports a broken connection itself.
+    await pipeline(socket, exchange.hijack('application/octet-stream'), socket).catch(() => undefined);
+  }
+}
+
+function parse(body: Buffer): z.infer<typeof schema> {
+  try {
+    return schema.parse(JSON.parse(body.toString()));
+  } catch {
+    // The parser's message could quote a secret.
+    throw new AppError('invalid', 'the build extras are not JSON of the expected shape');
+  }
+}

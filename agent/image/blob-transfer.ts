@@ -1,0 +1,69 @@
+import { readFile } from 'node:fs/promises';
+import type { ImageManifest } from '../../proto/model/content.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { chainIds, digestOf } from './digest.ts';
+import { parseConfig } from './manifest.ts';
+import { nameOf, normalize, parseReference } from './reference.ts';
+import { ensureLayer } from './store/ensure-layer.ts';
+import type { LayerRecord } from './store/layers.ts';
+import type { Parts } from './store/parts.ts';
+import { requireImage } from './store/resolve.ts';
+import type { ImageStore } from './types.ts';
+
+/** Moves images in and out of the store as separate blob files, which is how nodes exchange them. */
+export function blobTransfers(parts: Parts): Pick<ImageStore, 'findBlob' | 'exportBlobs' | 'importBlobs'> {
+  const { blobs, pins, durability } = parts;
+  return {
+    findBlob: (digest) => (blobs.has(digest) ? blobs.path(digest) : undefined),
+    exportBlobs: (reference, use) =>
+      pins.during((pin) => {
+        const image = requireImage(parts, reference);
+        const config = { digest: image.id, size: blobs.sizeOf(image.id) };
+        const layers = image.layers
+          .flatMap(({ chainId }) => parts.layers.get(chainId)?.blob ?? [])
+          .map(({ digest, size, mediaType }) => ({ digest, size, mediaType }));
+        for (const { digest } of [config, ...layers]) pin(digest);
+        return use({ kind: 'image', config, layers }, (digest) => blobs.path(digest));
+      }),
+    importBlobs: (reference, manifest, pathOf) =>
+      durability.during(() => importBlobs(parts, reference, manifest, pathOf)),
+  };
+}
+
+async function importBlobs(
+  parts: Parts,
+  text: string,
+  manifest: ImageManifest,
+  pathOf: (digest: string) => string,
+): Promise<void> {
+  const reference = normalize(parseReference(text), parts.registries);
+  const id = manifest.config.digest;
+  const config = await readFile(pathOf(id));
+  const diffIds = parseConfig(config, `the configuration of ${text}`).rootfs.diff_ids;
+  if (digestOf(config) !== id || diffIds.length !== manifest.layers.length) {
+    throw new AppError('invalid', `the configuration of ${text} does not match its manifest`);
+  }
+  const chain = chainIds(diffIds);
+  await parts.pins.during(async (pin) => {
+    for (const digest of [id, ...chain]) pin(digest);
+    let below: LayerRecord | undefined;
+    for (const [index, blob] of manifest.layers.entries()) {
+      const source = { kind: 'file', path: pathOf(blob.digest) } as const;
+      below = await ensureLayer(
+        parts,
+        { chainId: chain[index] ?? '', diffId: diffIds[index] ?? '', blob, source, below },
+        {},
+      );
+    }
+    parts.blobs.write(config);
+    parts.catalog.add({
+      id,
+      manifest: '',
+      parent: '',
+      lastTaggedMs: Date.now(),
+      ...parts.catalog.record(id),
+      hidden: false,
+    });
+    await parts.catalog.name(id, [`${nameOf(reference)}@${reference.digest}`]);
+  });
+}
