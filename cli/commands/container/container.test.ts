@@ -19,6 +19,7 @@ const containers = [
     Status: 'Up 3 hours',
     Ports: [{ IP: '0.0.0.0', PrivatePort: 80, PublicPort: 8080, Type: 'tcp' }],
     Labels: { a: 'b' },
+    Mounts: [{ Name: 'data', Source: '/v', Driver: 'local' }, { Source: '/host' }],
   },
 ];
 
@@ -36,6 +37,13 @@ describe('tsctl on one host', () => {
     engine = await FakeEngine.start(
       {
         'GET /containers/json': containers,
+        'GET /containers/web/stats': {
+          id: 'c'.repeat(64),
+          name: '/web',
+          cpu_stats: { cpu_usage: { total_usage: 50 }, system_cpu_usage: 100 },
+          precpu_stats: { cpu_usage: { total_usage: 0 } },
+          memory_stats: { usage: 1024, limit: 4096 },
+        },
         'POST /containers/create': (request: Received, response: ServerResponse) => {
           const { Image: image } = JSON.parse(request.body.toString()) as { Image: string };
           if (image !== 'new' || isPulled) return { Id: 'c1' };
@@ -94,6 +102,14 @@ describe('tsctl on one host', () => {
     );
     assert.equal((await tsctl('ps -q --no-trunc')).out, `${'c'.repeat(64)}\n`);
     assert.equal((await tsctl("ps --format '{{.Names}}: {{.Image}}'")).out, 'web: nginx:1\n');
+  });
+
+  it("accepts Docker's template fields in ps and stats", async () => {
+    const ps = await tsctl(`ps --format '{{.ID}}|{{.CreatedAt}}|{{.LocalVolumes}}|{{.Label "a"}}|{{.RunningFor}}'`);
+    assert.match(ps.out, /^c{12}\|1970-01-01 00:00:00 \+0000 UTC\|1\|b\|\d+ \w+ ago\n$/);
+    const fields = ['ID', 'Container', 'CPUPerc', 'MemUsage', 'MemPerc', 'NetIO', 'BlockIO', 'PIDs'];
+    const stats = await tsctl(`stats web --format '${fields.map((name) => `{{.${name}}}`).join('|')}'`);
+    assert.equal(stats.out, 'cccccccccccc|web|50.00%|1KiB / 4KiB|25.00%|0B / 0B|0B / 0B|0\n', stats.err);
   });
 
   it('runs a container: pulls what is missing, shows both outputs, ends with its exit code', async () => {

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
 import type { Listing } from '../../output/list.ts';
-import { ago, decimalSize, labelText, shortId, shorten } from '../../output/units.ts';
+import { ago, decimalSize, labelText, shortId, shorten, timestamp } from '../../output/units.ts';
 import { withoutDigest } from '../image/names.ts';
 import { filtersOf } from '../filters.ts';
 import { showList, withShowFlags, type ShowFlags } from '../show-list.ts';
@@ -20,7 +20,7 @@ interface ContainerRow {
   readonly Labels: Readonly<Record<string, string>>;
   readonly SizeRw?: number;
   readonly SizeRootFs?: number;
-  readonly Mounts?: readonly { readonly Name?: string; readonly Source: string }[];
+  readonly Mounts?: readonly { readonly Name?: string; readonly Source: string; readonly Driver?: string }[];
   readonly NetworkSettings?: { readonly Networks?: Readonly<Record<string, unknown>> };
 }
 
@@ -41,6 +41,13 @@ function listing(withSize: boolean): Listing<ContainerRow> {
   const wide = withSize ? {} : ({ wide: true } as const);
   return {
     id: ({ Id: id }, full) => shortId(id, full),
+    labels: (row) => row.Labels,
+    fields: {
+      ID: (row, full) => shortId(row.Id, full),
+      CreatedAt: (row) => timestamp(row.Created * 1000),
+      RunningFor: (row) => ago(row.Created * 1000, Date.now()),
+      LocalVolumes: ({ Mounts: mounts = [] }) => String(mounts.filter((mount) => mount.Driver === 'local').length),
+    },
     columns: [
       { title: 'CONTAINER ID', value: ({ Id: id }, full) => shortId(id, full) },
       { title: 'IMAGE', spare: 3, value: ({ Image: image }, full) => (full ? image : withoutDigest(image)) },

@@ -46,21 +46,39 @@ function diskBytes({ blkio_stats: disk }: Stats, wanted: string): number {
   return entries.filter(({ op }) => op.toLowerCase() === wanted).reduce((sum, { value }) => sum + value, 0);
 }
 
-const listing: Listing<Stats> = {
+function cpuText(stats: Stats): string {
+  return `${cpuPercent(stats).toFixed(2)}%`;
+}
+
+function memoryText(stats: Stats): string {
+  return `${binarySize(memoryUsed(stats))} / ${binarySize(stats.memory_stats.limit ?? 0)}`;
+}
+
+function memoryPercentText(stats: Stats): string {
+  return `${((memoryUsed(stats) / (stats.memory_stats.limit || Number.POSITIVE_INFINITY)) * 100).toFixed(2)}%`;
+}
+
+interface Row extends Stats {
+  /** The name or ID given on the command line, if any. */
+  readonly reference: string | undefined;
+}
+
+const listing: Listing<Row> = {
+  raw: (row) => ({ ...row, reference: undefined }),
   id: ({ id }, full) => shortId(id, full),
+  fields: {
+    ID: ({ id }, full) => shortId(id, full),
+    Container: ({ id, reference }, full) => reference ?? shortId(id, full),
+    CPUPerc: cpuText,
+    MemUsage: memoryText,
+    MemPerc: memoryPercentText,
+  },
   columns: [
     { title: 'CONTAINER ID', spare: 1, value: ({ id }, full) => shortId(id, full) },
     { title: 'NAME', value: ({ name }) => name.replace(/^\//, '') },
-    { title: 'CPU %', value: (stats) => `${cpuPercent(stats).toFixed(2)}%` },
-    {
-      title: 'MEM USAGE / LIMIT',
-      value: (stats) => `${binarySize(memoryUsed(stats))} / ${binarySize(stats.memory_stats.limit ?? 0)}`,
-    },
-    {
-      title: 'MEM %',
-      value: (stats) =>
-        `${((memoryUsed(stats) / (stats.memory_stats.limit || Number.POSITIVE_INFINITY)) * 100).toFixed(2)}%`,
-    },
+    { title: 'CPU %', value: cpuText },
+    { title: 'MEM USAGE / LIMIT', value: memoryText },
+    { title: 'MEM %', value: memoryPercentText },
     {
       title: 'NET I/O',
       spare: 3,
@@ -94,7 +112,10 @@ export function statsCommand(context: Context): Command {
         const ids = containers.length > 0 ? containers : await idsOf(engine, flags.all ?? false);
         // Each answer takes the second between its two samples: that is the pace of the loop.
         const rows = await Promise.all(
-          ids.map((id) => engine.json<Stats>('GET', `/containers/${id}/stats`, { query: { stream: false } })),
+          ids.map(async (id, index) => ({
+            ...(await engine.json<Stats>('GET', `/containers/${id}/stats`, { query: { stream: false } })),
+            reference: containers[index],
+          })),
         );
         screen.show(await listLines(listing, rows, flags, columnsOf(context.io.stdout)), goesOn);
       } while (goesOn && !context.io.signal.aborted);
