@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkImports, checkPurity, findCycles } from './rules.ts';
+import { checkImports, checkPurity, findCycles, findFileCycles } from './rules.ts';
 import { findImports } from './sources.ts';
 import type { SourceFile } from './sources.ts';
 
@@ -49,4 +49,15 @@ test('a circle of components is named once', () => {
     file('agent/c/x.ts', "import type { a } from '../a/x.ts';"),
   ];
   assert.deepEqual(findCycles(files), ['agent/a -> agent/b -> agent/a']);
+});
+
+test('a file cycle is found through type imports and re-exports, and a diamond is not a cycle', () => {
+  const files = [
+    file('agent/a/x.ts', "import { y } from './y.ts';\nimport { z } from './z.ts';"),
+    file('agent/a/y.ts', "export * from './z.ts';"),
+  ];
+  assert.deepEqual(findFileCycles([...files, file('agent/a/z.ts', '')]), []);
+  assert.deepEqual(findFileCycles([...files, file('agent/a/z.ts', "import type { X } from './x.ts';")]), [
+    'agent/a/x.ts -> agent/a/y.ts -> agent/a/z.ts -> agent/a/x.ts',
+  ]);
 });

@@ -103,7 +103,9 @@ export function checkPurity(file: SourceFile): string[] {
     ' ',
   );
   const word = impureWords.exec(code)?.[0];
-  return [...modules, ...(word === undefined ? [] : [word])].map((name) => `${file.path}: a pure file names ${name}`);
+  return [...modules, ...(word === undefined ? [] : [word])].map(
+    (name) => `${file.path}: a pure file must not use ${name}`,
+  );
 }
 
 /** Components that reach each other in a circle at run time; types alone do not count. */
@@ -116,6 +118,17 @@ export function findCycles(files: readonly SourceFile[]): string[] {
     for (const target of targets) if (target !== from) known.add(target);
     edges.set(from, known);
   }
+  const done = new Set<string>();
+  return [...edges.keys()].flatMap((start) => walk(start, [], edges, done));
+}
+
+/** Import cycles between production files. Type-only imports count: they tie files together for the reader too. */
+export function findFileCycles(files: readonly SourceFile[]): string[] {
+  const edges = new Map(
+    files
+      .filter((file) => !isTest(file.path))
+      .map((file) => [file.path, new Set(file.imports.filter((one) => one.isLocal).map((one) => one.target))]),
+  );
   const done = new Set<string>();
   return [...edges.keys()].flatMap((start) => walk(start, [], edges, done));
 }

@@ -2,7 +2,16 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { checkImports, checkPurity, findCycles, isPure, isTest, linesMax, unknownComponents } from './rules.ts';
+import {
+  checkImports,
+  checkPurity,
+  findCycles,
+  findFileCycles,
+  isPure,
+  isTest,
+  linesMax,
+  unknownComponents,
+} from './rules.ts';
 import { listFiles, projectFolder, readSources } from './sources.ts';
 
 const sources = readSources();
@@ -22,6 +31,10 @@ test('every component of manager and agent has its place in the layers', () => {
 
 test('no components import each other in a circle', () => {
   expectNone(findCycles(sources));
+});
+
+test('there are no import cycles between files, even through types', () => {
+  expectNone(findFileCycles(sources));
 });
 
 test('pure files name no clock, chance, system or promise', () => {
