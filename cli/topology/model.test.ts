@@ -18,7 +18,7 @@ test('a closed tunnel is a problem of the hosts at its ends, a narrow one is tol
     silent,
   ];
   const [tunnel, ...others] = problemsOf({ hosts, services: {} });
-  assert.match(tunnel?.problem ?? '', /^no reply from b over VXLAN; is udp port 4789 open/);
+  assert.match(tunnel?.problem ?? '', /^no reply from b over VXLAN; is the data path port .*4789.* open/);
   assert.deepEqual(others, [{ host: 'c', problem: 'node c is down' }]);
   assert.deepEqual(narrowPathsOf({ hosts, services: {} }), ['b to a: 1400 bytes']);
 });

@@ -91,7 +91,7 @@ export function problemsOf({ hosts }: Topology): { readonly host: string; readon
       const other = others.get(vtep);
       return mtu > 0 || other === undefined
         ? []
-        : [`no reply from ${other} over VXLAN; is udp port 4789 open between them?`];
+        : [`no reply from ${other} over VXLAN; is the data path port (default 4789/udp) open between them?`];
     });
     return [...paths, ...host.seen.differences].map((problem) => ({ host: host.name, problem }));
   });

@@ -111,11 +111,12 @@ function lossOn(direction: Direction, stations: readonly Station[]): string | un
       ? `no packets leave ${name}: no route to the destination`
       : `${name} receives the packets but does not reply`;
   if (kind === 'tunnel' && before?.kind === 'tunnel')
-    return `packets from ${before.host} do not reach ${host}: is udp port 4789 open between them?`;
+    return `packets from ${before.host} do not reach ${host}: is the data path port (default 4789/udp) open between them?`;
   if (kind === 'tunnel') return `${host} sends no packets to the other host: check its firewall and routes`;
   if (station[direction] === 'stuck')
     return `${kind === 'network' ? `network ${name} on ${host}` : host} does not forward the packets`;
-  if (before?.kind === 'tunnel') return `${host} drops incoming VXLAN packets: does its firewall allow udp port 4789?`;
+  if (before?.kind === 'tunnel')
+    return `${host} drops incoming VXLAN packets: does its firewall allow the data path port (default 4789/udp)?`;
   return `packets are lost on ${host} between ${describe(before)} and ${describe(station)}${kind === 'network' && before === sender ? ': is the interface attached to the bridge?' : ''}`;
 }
 

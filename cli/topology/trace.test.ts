@@ -102,7 +102,7 @@ test('a connection is lost behind the last place that its packets passed', () =>
   assert.match(reasonFor([], []) ?? '', /no packets leave shop_web.1/);
   assert.match(reasonFor(onA, []) ?? '', /^a sends no packets to the other host/);
   const sent = [...onA, sighting('host', '', true)];
-  assert.match(reasonFor(sent, []) ?? '', /^packets from a do not reach b: is udp port 4789 open/);
+  assert.match(reasonFor(sent, []) ?? '', /^packets from a do not reach b: is the data path port .*4789.* open/);
   const came = [sighting('host', '', false)];
   assert.match(reasonFor(sent, came) ?? '', /^b drops incoming VXLAN packets/);
   assert.match(
