@@ -79,7 +79,7 @@ export class TestManager {
     const child = spawn(process.execPath, [program, '--config', file], { stdio: ['ignore', 'pipe', 'inherit'] });
     this.#child = child;
     assert.ok(child.stdout);
-    const ended = once(child, 'exit').then(([code]) => assert.fail(`tsmanager ended with ${String(code)}`));
+    const ended = once(child, 'exit').then(([code]) => assert.fail(`tsmanager exited with ${String(code)}`));
     const [line] = (await Promise.race([once(createInterface({ input: child.stdout }), 'line'), ended])) as [string];
     ended.catch(() => undefined);
     assert.equal(line, 'ready');

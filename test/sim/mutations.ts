@@ -38,7 +38,7 @@ export const mutations: readonly Mutation[] = [
     replace: 'const needed = Math.floor(voters.length / 2);\n  let granted',
   },
   {
-    name: 'those who leave have no vote while others replace them',
+    name: 'a joint election ignores the outgoing voters',
     world: 'core',
     seed: 24,
     file: `${core}/quorum.ts`,
@@ -61,14 +61,14 @@ export const mutations: readonly Mutation[] = [
     replace: 'undefined : { term, vote: 0, commit };',
   },
   {
-    name: 'who has a shorter log may lead',
+    name: 'a candidate with a shorter log can win',
     world: 'core',
     file: `${core}/log.ts`,
     find: 'term > lastTerm || (term === lastTerm && index >= this.lastIndex)',
     replace: 'term >= lastTerm',
   },
   {
-    name: 'nobody is asked before an election',
+    name: 'pre-vote is skipped',
     world: 'raft',
     only: ['isolate', 'pause'],
     file: `${core}/raw-node.ts`,
@@ -76,14 +76,14 @@ export const mutations: readonly Mutation[] = [
     replace: "'real'",
   },
   {
-    name: 'a conflicting end of the log stays',
+    name: 'conflicting entries are not truncated',
     world: 'core',
     file: `${core}/log.ts`,
     find: 'if (!this.matches(entry.index, entry.term)) return position;',
     replace: 'if (entry.index > this.lastIndex) return position;',
   },
   {
-    name: 'what comes before new entries is not compared',
+    name: 'an append does not check the preceding entry',
     world: 'core',
     file: `${core}/follower.ts`,
     find: 'if (!log.matches(message.index, message.logTerm)) {',
@@ -121,7 +121,7 @@ export const mutations: readonly Mutation[] = [
     replace: 'if (raft.term < 0) {',
   },
   {
-    name: 'candidates ask for votes before their disk knows the term',
+    name: 'candidates request votes before persisting the term',
     world: 'core',
     seed: 30,
     file: `${core}/state.ts`,
@@ -129,7 +129,7 @@ export const mutations: readonly Mutation[] = [
     replace: "'appendResponse', 'voteResponse'",
   },
   {
-    name: 'promises leave before the disk is asked',
+    name: 'acknowledgements are sent before the disk write',
     world: 'raft',
     only: ['blackout', 'powerOff', 'dieAtWork'],
     file: 'manager/raft/log/segment.ts',
@@ -137,7 +137,7 @@ export const mutations: readonly Mutation[] = [
     replace: 'constants.O_RDWR',
   },
   {
-    name: 'a new log file’s name is not made safe',
+    name: 'the directory is not synced after creating a log segment',
     world: 'raft',
     only: ['blackout', 'powerOff', 'dieAtWork'],
     seed: 3,
@@ -154,7 +154,7 @@ export const mutations: readonly Mutation[] = [
     replace: 'await writeAll(file, [description, footer], stateBytes);',
   },
   {
-    name: 'damage in the log is taken for a torn write',
+    name: 'log corruption is treated as a torn write',
     world: 'raft',
     only: ['rot'],
     seed: 7,
@@ -171,7 +171,7 @@ export const mutations: readonly Mutation[] = [
     replace: 'this.#roster = applyChange(this.#roster, change, core.applyConfChange(change));',
   },
   {
-    name: 'raft ids are used again',
+    name: 'Raft IDs are reused',
     world: 'raft',
     only: ['loseDisk', 'remove', 'isolate'],
     file: 'manager/raft/membership.ts',
@@ -179,7 +179,7 @@ export const mutations: readonly Mutation[] = [
     replace: 'raftId = Math.max(...roster.members.keys()) + 1;',
   },
   {
-    name: 'the leader answers reads without asking whether it still leads',
+    name: 'the leader serves reads without confirming leadership',
     world: 'core',
     seed: 3,
     file: `${core}/reads.ts`,
@@ -213,7 +213,7 @@ export const mutations: readonly Mutation[] = [
     replace: 'if (waiter.term <= term) waiter.resolve({ index, term });',
   },
   {
-    name: 'a removed leader’s entries stay unsure for ever',
+    name: 'proposals of a removed leader never settle',
     world: 'raft',
     only: crashes,
     seed: 2,
@@ -230,7 +230,7 @@ export const mutations: readonly Mutation[] = [
     replace: '} else if (previous.version < 0) {',
   },
   {
-    name: 'the store asks the clock while it applies',
+    name: 'the store reads the clock during apply',
     world: 'cluster',
     file: 'manager/store/apply.ts',
     find: 'return freeze({ ...wanted, version, ...specVersion });',
@@ -245,7 +245,7 @@ export const mutations: readonly Mutation[] = [
     replace: "type: 'free'",
   },
   {
-    name: 'addresses of containers on lost hosts do not rest',
+    name: 'addresses on lost hosts are not quarantined',
     world: 'controlPlane',
     seed: 18,
     file: 'manager/allocator/plan.ts',
@@ -253,7 +253,7 @@ export const mutations: readonly Mutation[] = [
     replace: ';',
   },
   {
-    name: 'older news of a task undo where the scheduler has put it',
+    name: 'a stale task event undoes a placement',
     world: 'cluster',
     seed: 85,
     file: 'manager/scheduler/model.ts',
@@ -261,7 +261,7 @@ export const mutations: readonly Mutation[] = [
     replace: '',
   },
   {
-    name: 'a task that only starts does not count as there',
+    name: 'a starting task is not counted',
     world: 'cluster',
     // Not the first ones: there so many tasks are made that it hardly goes on.
     seed: 3,
@@ -278,7 +278,7 @@ export const mutations: readonly Mutation[] = [
     replace: 'entries: message.entries, hardState: undefined };',
   },
   {
-    name: 'what could not be written at once counts as written',
+    name: 'a short write counts as complete',
     world: 'raft',
     only: crashes,
     seed: 2,
@@ -287,7 +287,7 @@ export const mutations: readonly Mutation[] = [
     replace: '',
   },
   {
-    name: 'something is written over what a failed write has left',
+    name: 'the log is written after a failed write',
     world: 'raft',
     only: ['retire', 'fullDisk', 'comeBack'],
     seed: 107,
@@ -296,7 +296,7 @@ export const mutations: readonly Mutation[] = [
     replace: 'if (this.#offset < 0) throw',
   },
   {
-    name: 'a write that was cut short is taken for damage',
+    name: 'a torn write is treated as corruption',
     world: 'raft',
     only: ['dieAtWork', 'powerOff'],
     file: 'manager/raft/log/frame.ts',
@@ -304,7 +304,7 @@ export const mutations: readonly Mutation[] = [
     replace: 'if (end > file.length) return false;',
   },
   {
-    name: 'a lease counts from the answer, not from the question',
+    name: 'a lease starts at the response instead of the request',
     world: 'core',
     seed: 126,
     file: `${core}/reads.ts`,
@@ -312,7 +312,7 @@ export const mutations: readonly Mutation[] = [
     replace: 'extendLease(raft, raft.ticks);',
   },
   {
-    name: 'a lease goes on while somebody else is told to lead',
+    name: 'a lease survives a leadership transfer',
     world: 'core',
     seed: 49,
     file: `${core}/reads.ts`,
@@ -337,7 +337,7 @@ export const mutations: readonly Mutation[] = [
     replace: 'const before = disk.memory.initialState().confState;',
   },
   {
-    name: 'a new stream waits for the old one to have room',
+    name: 'a new stream waits for the old one to drain',
     world: 'raft',
     only: ['isolate', 'slowLines', 'kill'],
     file: 'manager/raft/transport/link.ts',
@@ -345,7 +345,7 @@ export const mutations: readonly Mutation[] = [
     replace: 'this.#sender = self;',
   },
   {
-    name: 'a snapshot that is wanted is removed with those that are not',
+    name: 'cleanup removes a snapshot that is still needed',
     world: 'raft',
     only: ['isolate', 'snapshot', 'slowDisk', 'comeBack'],
     seed: 4,
@@ -354,7 +354,7 @@ export const mutations: readonly Mutation[] = [
     replace: 'if (received !== undefined)',
   },
   {
-    name: 'writes that a snapshot overtook are waited for for ever',
+    name: 'writes superseded by a snapshot never settle',
     world: 'raft',
     only: ['comeBack'],
     file: 'manager/raft/member.ts',
@@ -362,7 +362,7 @@ export const mutations: readonly Mutation[] = [
     replace: '    this.#tellMembers();',
   },
   {
-    name: 'damage that a message brings to light breaks only its stream',
+    name: 'corruption found by a message only closes its stream',
     world: 'raft',
     only: ['rotAtWork', 'isolate', 'slowLines', 'snapshot'],
     seed: 8,
@@ -371,7 +371,7 @@ export const mutations: readonly Mutation[] = [
     replace: 'this.#core.step(message);',
   },
   {
-    name: 'who waits for a read is forgotten when the member stops',
+    name: 'pending reads are not rejected on stop',
     world: 'raft',
     only: ['retire'],
     file: 'manager/raft/member.ts',

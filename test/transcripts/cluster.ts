@@ -28,7 +28,7 @@ export class Cluster {
   /** Throws for an id that was never added. */
   member(id: number): Member {
     const member = this.members[id - 1];
-    if (member === undefined) throw new Error(`there is no node ${id}`);
+    if (member === undefined) throw new Error(`unknown node ${id}`);
     return member;
   }
 

@@ -33,7 +33,7 @@ export function flagOf(args: readonly Argument[], key: string): boolean {
 /** Throws on a `key=value` that the directive would ignore. */
 export function checkOptions({ command, args }: Directive, known: readonly string[]): void {
   const strange = args.find(({ key, values }) => values.length > 0 && !known.includes(key));
-  if (strange !== undefined) throw new Error(`${command} does not know the argument ${strange.key}`);
+  if (strange !== undefined) throw new Error(`${command}: unknown argument ${strange.key}`);
 }
 
 /** Throws with the line number on a directive without a separator. */

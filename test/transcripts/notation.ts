@@ -67,7 +67,7 @@ const operationLetters: Readonly<Record<ConfChangeStep['operation'], string>> = 
 
 export function messageTypeOf(name: string): MessageType {
   for (const type of Object.keys(messageNames) as MessageType[]) if (messageNames[type] === name) return type;
-  throw new Error(`there is no message type ${name}`);
+  throw new Error(`unknown message type ${name}`);
 }
 
 /** `v1 l2 r3 u4`. */
@@ -80,7 +80,7 @@ export function parseSteps(text: string): readonly ConfChangeStep[] {
         (name) => operationLetters[name] === word[0],
       );
       const node = Number(word.slice(1));
-      if (operation === undefined || !Number.isSafeInteger(node)) throw new Error(`cannot read the step ${word}`);
+      if (operation === undefined || !Number.isSafeInteger(node)) throw new Error(`cannot parse step ${word}`);
       return { operation, node };
     });
 }

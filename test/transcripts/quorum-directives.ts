@@ -32,12 +32,12 @@ function readIds(values: readonly string[]): readonly number[] {
 
 function readIndex(value: string): number {
   const index = Number(value);
-  if (!Number.isSafeInteger(index) || index < 1) throw new Error(`${value} is no index: write _ for none`);
+  if (!Number.isSafeInteger(index) || index < 1) throw new Error(`invalid index ${value}: use _ for none`);
   return index;
 }
 
 function readVote(value: string): boolean {
-  if (value !== 'y' && value !== 'n') throw new Error(`${value} is no vote: write y, n or _`);
+  if (value !== 'y' && value !== 'n') throw new Error(`invalid vote ${value}: use y, n or _`);
   return value === 'y';
 }
 

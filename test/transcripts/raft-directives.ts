@@ -117,7 +117,7 @@ function memberOptions(args: readonly Argument[]): MemberOptions {
   const flag = (key: string): boolean => flagOf(args, key);
   const limit = (key: string): number => Number(option(args, key) ?? Infinity);
   const readOnly = option(args, 'read-only') ?? 'safe';
-  if (readOnly !== 'safe' && readOnly !== 'lease-based') throw new Error(`there is no read-only mode ${readOnly}`);
+  if (readOnly !== 'safe' && readOnly !== 'lease-based') throw new Error(`unknown read-only mode ${readOnly}`);
   return {
     random: () => 0,
     electionTicks: 3,
@@ -167,7 +167,7 @@ const logLevels = ['debug', 'info', 'warn', 'error', 'fatal', 'none'];
 /** Log lines are never compared, so that all levels are alike but the one that silences everything. */
 function setLogLevel(output: Output, name = ''): void {
   const level = name.toLowerCase();
-  if (!logLevels.includes(level)) throw new Error(`there is no log level ${name}: use one of ${logLevels.join(', ')}`);
+  if (!logLevels.includes(level)) throw new Error(`unknown log level ${name}: use one of ${logLevels.join(', ')}`);
   output.quiet = level === 'none';
 }
 
@@ -194,7 +194,7 @@ const transitions = { auto: 'auto', implicit: 'jointImplicit', explicit: 'jointE
 
 function proposeChange({ cluster, directive }: Context): void {
   const name = option(directive.args, 'transition') ?? 'auto';
-  if (name !== 'auto' && name !== 'implicit' && name !== 'explicit') throw new Error(`there is no transition ${name}`);
+  if (name !== 'auto' && name !== 'implicit' && name !== 'explicit') throw new Error(`unknown transition ${name}`);
   const change: ConfChange = {
     version: flagOf(directive.args, 'v1') ? 1 : 2,
     transition: transitions[name],

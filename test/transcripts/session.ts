@@ -21,7 +21,7 @@ class Session {
         runRaftDirective({ cluster: this.#cluster, output, directive }) ||
         runQuorumDirective(directive, output) ||
         this.#membership.run(directive, output);
-      if (!known) throw new Error(`there is no directive ${directive.command}`);
+      if (!known) throw new Error(`unknown directive ${directive.command}`);
       return output.take();
     } catch (error) {
       output.quiet = quiet;

@@ -195,7 +195,7 @@ class HostProcess implements TestHost {
     createInterface({ input: streamOf(output.read, 'read') }).on('line', (line) => this.#hear(line));
     void this.#child.exited.then(() => {
       this.#child = undefined;
-      for (const { reject } of this.#waiting.values()) reject(new Error(`the agent of host ${this.number} has ended`));
+      for (const { reject } of this.#waiting.values()) reject(new Error(`the agent of host ${this.number} has exited`));
       this.#waiting.clear();
     });
     await ready;
@@ -206,7 +206,7 @@ class HostProcess implements TestHost {
     ...args: Parameters<HostNetwork[M]>
   ): Promise<Awaited<ReturnType<HostNetwork[M]>>> {
     const id = this.#nextId++;
-    if (this.#child === undefined) return Promise.reject(new Error(`the agent of host ${this.number} does not run`));
+    if (this.#child === undefined) return Promise.reject(new Error(`the agent of host ${this.number} is not running`));
     return new Promise((resolve, reject) => {
       this.#waiting.set(id, { resolve, reject });
       this.#input?.write(`${JSON.stringify({ id, call: method, args })}\n`);

@@ -96,7 +96,7 @@ export class RaftState {
 
   #load(hardState: HardState, storage: RaftStorage): void {
     if (hardState.commit > storage.lastIndex()) {
-      throw new Error(`stored commit ${hardState.commit} is behind the end of the log ${storage.lastIndex()}`);
+      throw new Error(`stored commit ${hardState.commit} is beyond the end of the log ${storage.lastIndex()}`);
     }
     this.term = hardState.term;
     this.vote = hardState.vote;
@@ -107,7 +107,7 @@ export class RaftState {
 
   #loadApplied(applied: number): void {
     if (applied > this.log.committed) {
-      throw new Error(`applied ${applied} is behind the committed index ${this.log.committed}`);
+      throw new Error(`applied ${applied} is beyond the committed index ${this.log.committed}`);
     }
     this.log.markApplied(applied, []);
   }

@@ -75,7 +75,7 @@ export class Host {
   }
 
   get raft(): RaftNode {
-    if (this.#raft === undefined) throw new Error(`${this.nodeId} does not run`);
+    if (this.#raft === undefined) throw new Error(`${this.nodeId} is not running`);
     return this.#raft;
   }
 
@@ -214,7 +214,7 @@ const hangMs = 60_000;
 export async function until(condition: () => boolean): Promise<void> {
   const start = performance.now();
   while (!condition()) {
-    if (performance.now() - start > hangMs) throw new Error(`waited in vain for ${condition.toString()}`);
+    if (performance.now() - start > hangMs) throw new Error(`timed out waiting for ${condition.toString()}`);
     await new Promise((resolve) => {
       setTimeout(resolve, 10);
     });
