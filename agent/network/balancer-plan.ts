@@ -1,6 +1,7 @@
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { families } from './ip.ts';
 import type { Family } from './ip.ts';
+import { backendsByService } from './names.ts';
 import type { NameServerPlace } from './types.ts';
 
 /**
@@ -23,10 +24,7 @@ export type BalancerStep =
   | { readonly do: 'add' | 'refill' | 'remove'; readonly balance: Balance };
 
 export function balancesOf(state: NetworkState): Balance[] {
-  const readyOf = Map.groupBy(
-    state.endpoints.filter(({ ready }) => ready),
-    ({ serviceId }) => serviceId,
-  );
+  const readyOf = backendsByService(state);
   return state.services.flatMap((service) => {
     const ready = readyOf.get(service.id) ?? [];
     return families.flatMap((family) => {

@@ -1,8 +1,9 @@
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { endpointsOf } from './host-plan.ts';
 import type { NetworkModel } from './model.ts';
-import { clusterNames, localNames } from './names.ts';
+import { clusterNames, localNames, resolveName } from './names.ts';
 import type { NameTable } from './names.ts';
+import { bare } from './records.ts';
 import type { NameSource } from './types.ts';
 
 /** Answers from the same state that the kernel is programmed with: a name never leads where no tunnel does. */
@@ -23,16 +24,17 @@ export class NameTables {
     const endpoints = () => this.#model.sandboxes.get(containerId)?.endpoints ?? [];
     const linked = (name: string): string | undefined =>
       endpoints()
-        .map(({ attachment }) => attachment.links?.[name])
-        .find((other) => other !== undefined);
+        .flatMap(({ attachment }) => Object.entries(attachment.links ?? {}))
+        .find(([alias]) => alias.toLowerCase() === name.toLowerCase())?.[1];
     return {
       lookup: (name) => {
         const wanted = (linked(name) ?? name).toLowerCase();
-        const answers = endpoints().flatMap(({ endpoint: { networkId, networkName } }) => {
+        const answers = endpoints().flatMap(({ endpoint: { networkId, networkName, ipv4, ipv6 } }) => {
+          const own = { ipv4: bare(ipv4), ipv6: bare(ipv6) };
           const end = `.${networkName.toLowerCase()}`;
           const short = wanted.endsWith(end) ? wanted.slice(0, -end.length) : wanted;
           return this.#tablesOf(networkId).flatMap(
-            (table) => table.answers.get(wanted) ?? table.answers.get(short) ?? [],
+            (table) => resolveName(table, wanted, own) ?? resolveName(table, short, own) ?? [],
           );
         });
         return answers.find(({ ipv4, ipv6 }) => ipv4.length + ipv6.length > 0) ?? answers[0];

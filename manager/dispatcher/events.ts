@@ -65,8 +65,8 @@ export class Touched {
 
   #task(task: Task, previous: Task | undefined): void {
     if (concernsAgent(task, previous)) this.nodes.add(task.nodeId);
-    const wasRunning = previous?.status.state === 'RUNNING';
-    if (!wasRunning && task.status.state !== 'RUNNING' && previous?.nodeId === task.nodeId) return;
+    const isUp = [task, previous].some((one) => one?.status.state === 'RUNNING' || one?.status.state === 'STARTING');
+    if (!isUp && previous?.nodeId === task.nodeId) return;
     for (const id of task.endpointIds) this.endpoints.add(id);
     this.tasks.add(task.id);
   }

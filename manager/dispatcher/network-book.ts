@@ -3,7 +3,10 @@ import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { isEqual, type Endpoint, type Service, type Task } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
-import { isServing } from './readiness.ts';
+import { isServing, isStarting } from './readiness.ts';
+
+const stackLabel = 'com.docker.stack.namespace';
+const shortIdLength = 12;
 
 interface Entry {
   version: number;
@@ -148,19 +151,39 @@ function describeEndpoint(endpoint: Endpoint, view: View): NetworkEndpoint {
   const names = task === undefined ? [endpoint.containerName].filter((name) => name !== '') : namesOf(task);
   // A container outside of services is there for as long as its endpoint is.
   const ready = endpoint.taskId === '' || isServing(task, view.get('NODE', nodeId));
-  return { id, ipv4, ipv6, mac, nodeId, serviceId, names, ready, aliases };
+  const starting = isStarting(task, view.get('NODE', nodeId));
+  return { id, ipv4, ipv6, mac, nodeId, serviceId, names, ready, aliases, ...(starting ? { starting } : {}) };
 }
 
 /** The container's name, and the slot's, which stays when the task is replaced. */
 function namesOf(task: Task): string[] {
   const slot = `${task.serviceName}.${task.slot === 0 ? task.nodeId : task.slot}`;
-  return [`${slot}.${task.id}`, slot];
+  return [`${slot}.${task.id}`, slot, ...composeNamesOf(task)];
+}
+
+/** The names that a Compose container has: `<project>-<service>-<n>`, and its short ID, which is its default hostname. */
+function composeNamesOf({ serviceName, slot, spec, status }: Task): string[] {
+  const { labels } = spec.container;
+  const stack = labels[stackLabel];
+  if (stack === undefined) return [];
+  const service = labels['com.docker.compose.service'] ?? serviceName.slice(stack.length + 1);
+  return [
+    `${stack}-${service}-${slot || 1}`,
+    ...(status.pid === 0 ? [] : [status.containerId.slice(0, shortIdLength)]),
+  ];
+}
+
+/** In a stack, a fixed hostname is one more name of the service. */
+function hostnamesOf({ spec }: Service): string[] {
+  const { hostname, domainname, labels } = spec.task.container;
+  if (labels[stackLabel] === undefined || hostname === '' || hostname.includes('{{')) return [];
+  return domainname === '' ? [hostname] : [hostname, `${hostname}.${domainname}`];
 }
 
 function describeService(service: Service, networkId: string): NetworkService {
   const { name, endpointMode: mode, task } = service.spec;
   const wishes = task.networks.filter((wish) => wish.network === networkId);
-  const aliases = [...new Set(wishes.flatMap((wish) => wish.aliases))];
+  const aliases = [...new Set([...wishes.flatMap((wish) => wish.aliases), ...hostnamesOf(service)])];
   const address = service.virtualAddresses.find((one) => one.networkId === networkId);
   const isVirtual = mode === 'VIP' && address !== undefined;
   return {

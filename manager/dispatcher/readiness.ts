@@ -9,3 +9,13 @@ export function isServing(task: Task | undefined, node: Node | undefined): boole
     node?.status.state !== 'DOWN'
   );
 }
+
+/** The task's process runs, but its health check has not passed yet. */
+export function isStarting(task: Task | undefined, node: Node | undefined): boolean {
+  return (
+    task?.status.state === 'STARTING' &&
+    task.status.pid !== 0 &&
+    compareTaskStates(task.desiredState, 'RUNNING') <= 0 &&
+    node?.status.state !== 'DOWN'
+  );
+}
