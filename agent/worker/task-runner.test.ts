@@ -31,6 +31,9 @@ class OneContainer implements TaskRuntime {
     this.exit(143);
   }
 
+  execCollect: TaskRuntime['execCollect'] = () => assert.fail('these tasks have no hooks');
+  logs: TaskRuntime['logs'] = () => assert.fail('these tasks have no hooks');
+
   exit(code: number): void {
     this.#ended.resolve(code);
   }
@@ -44,7 +47,7 @@ class OneContainer implements TaskRuntime {
   }
 
   #state(change: Partial<Container>): Container {
-    return { id: 'c1', name: 'web.1.t1', ports: [], pid: 0, ...change } as Container;
+    return { id: 'c1', name: 'web.1.t1', config: {}, ports: [], pid: 0, ...change } as Container;
   }
 }
 
@@ -69,6 +72,7 @@ function run(
   const task = decode('Task', encode('Task', { id: 't1', desiredState, status: { state } }));
   const runner = new TaskRunner(task, 'web.1.t1', {
     runtime,
+    tasks: () => [],
     processEnd: () => new Promise(() => undefined),
     prepare: async () => ({ name: 'web.1.t1', image: 'web' }),
     serve: async () => undefined,

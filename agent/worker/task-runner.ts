@@ -1,14 +1,18 @@
-import type { Log } from '../../proto/base/index.ts';
+import { untilAborted, type Log } from '../../proto/base/index.ts';
 import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
 import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Container, ContainerConfig, Runtime } from '../runtime/index.ts';
+import { execHooks, runInitContainers, type HookRuntime } from './hooks.ts';
+import { joinSiblings, namespaceOwners } from './siblings.ts';
 
-export type TaskRuntime = Pick<Runtime, 'create' | 'start' | 'stop' | 'wait' | 'remove' | 'find'>;
+export type TaskRuntime = HookRuntime & Pick<Runtime, 'stop'>;
 
 /** What one task needs of the worker. */
 export interface TaskPorts {
   readonly runtime: TaskRuntime;
+  /** Every task on this node, for sharing namespaces and volumes. */
+  readonly tasks: () => readonly Task[];
   /** Brings the image and the networks and gives the container's configuration. */
   readonly prepare: (task: Task, signal: AbortSignal) => Promise<ContainerConfig>;
   /** Puts the task's container behind its published ports, or takes it away from there before it is stopped. */
@@ -32,6 +36,8 @@ export class TaskRunner {
   #task: Task;
   #wanted = Promise.withResolvers<void>();
   #done: Promise<void> | undefined;
+  /** Why this runner stopped the container although the task was meant to run. */
+  #failure: string | undefined;
 
   constructor(task: Task, name: string, ports: TaskPorts) {
     this.#task = task;
@@ -111,13 +117,54 @@ export class TaskRunner {
     }
     signal.throwIfAborted();
     this.#set('PREPARING', { message: 'preparing image and networks' });
-    const config = await this.#ports.prepare(this.#task, signal);
+    const config = await this.#prepare(this.#task, signal);
     signal.throwIfAborted();
     return this.#ports.runtime.create(config);
   }
 
-  async #bringUp(container: Container): Promise<void> {
+  async #prepare(task: Task, signal: AbortSignal): Promise<ContainerConfig> {
+    const onWaiting = (service: string): void => this.#set('PREPARING', { message: `waiting for ${service} to start` });
+    return joinSiblings(await this.#ports.prepare(task, signal), task, { ...this.#ports, onWaiting, signal });
+  }
+
+  async #startContainer(container: Container): Promise<Container> {
     const { runtime } = this.#ports;
+    const signal = AbortSignal.any([this.#shutdown.signal, this.#left.signal]);
+    await runInitContainers(this.#task, container, { runtime, signal, prepare: (task) => this.#prepare(task, signal) });
+    const started = await runtime.start(container.id);
+    if (this.#task.spec.container.postStart.length === 0 || signal.aborted) return started;
+    this.#set('STARTING', { pid: started.pid, message: 'running post_start hooks' });
+    await untilAborted(execHooks(runtime, this.#task, container.id, 'post_start'), signal).catch((error: unknown) => {
+      this.#abandon(error instanceof Error ? error.message : String(error));
+    });
+    return runtime.find(container.id) ?? started;
+  }
+
+  /** Stops the container and then reports the task as failed. */
+  #abandon(reason: string): void {
+    if (this.#shutdown.signal.aborted || this.#left.signal.aborted) return;
+    this.#failure = reason;
+    this.#shutdown.abort(new AppError('cancelled', reason));
+  }
+
+  /** A joined namespace is useless once its owner stops. The task's replacement joins the owner's replacement. */
+  async #followOwner(id: string, ended: AbortSignal): Promise<void> {
+    const { runtime } = this.#ports;
+    const owner = runtime.find(id);
+    if (owner !== undefined) await runtime.wait(id, 'not-running', ended).catch(() => undefined);
+    if (!ended.aborted) this.#abandon(`${owner?.name ?? id}, whose namespace this task shares, has stopped`);
+  }
+
+  async #stopContainer(id: string): Promise<void> {
+    const { runtime, log } = this.#ports;
+    await this.#ports.serve(this.#task, false);
+    await execHooks(runtime, this.#task, id, 'pre_stop').catch((error: unknown) => {
+      log.warn({ err: error, task: this.#task.id }, 'pre_stop hook failed; stopping the container anyway');
+    });
+    await runtime.stop(id);
+  }
+
+  async #bringUp(container: Container): Promise<void> {
     let current = container;
     if (container.status === 'created') {
       this.#set('TASK_READY', { containerId: container.id, message: 'ready to start' });
@@ -125,7 +172,7 @@ export class TaskRunner {
       this.#shutdown.signal.throwIfAborted();
       this.#left.signal.throwIfAborted();
       this.#set('STARTING', { message: 'starting' });
-      current = await runtime.start(container.id);
+      current = await this.#startContainer(container);
     }
     if (isLive(current) && (current.health === undefined || current.health.status === 'healthy'))
       await this.#running(current);
@@ -138,18 +185,21 @@ export class TaskRunner {
     const { runtime } = this.#ports;
     const { signal } = this.#shutdown;
     const stop = (): void => {
-      this.#ports
-        .serve(this.#task, false)
-        .then(() => runtime.stop(container.id))
-        .catch((error: unknown) => this.#ports.log.warn({ err: error, task: this.#task.id }, 'stop failed'));
+      this.#stopContainer(container.id).catch((error: unknown) =>
+        this.#ports.log.warn({ err: error, task: this.#task.id }, 'stop failed'),
+      );
     };
     signal.addEventListener('abort', stop, { once: true });
     if (signal.aborted) stop();
     void this.#ports.processEnd(container.pid).then(() => this.#silence());
+    const ended = new AbortController();
+    for (const id of namespaceOwners(container.config)) void this.#followOwner(id, ended.signal);
     const { exitCode, error } = await runtime.wait(container.id);
+    ended.abort();
     signal.removeEventListener('abort', stop);
     const wanted = compareTaskStates(this.#task.desiredState, 'RUNNING') > 0 || signal.aborted;
-    if (wanted) this.#set('SHUTDOWN', { exitCode, message: 'shut down' });
+    if (this.#failure !== undefined) this.#set('FAILED', { exitCode, message: 'failed', error: this.#failure });
+    else if (wanted) this.#set('SHUTDOWN', { exitCode, message: 'shut down' });
     else if (exitCode === 0) this.#set('COMPLETE', { exitCode, message: 'finished' });
     else
       this.#set('FAILED', {
@@ -161,6 +211,7 @@ export class TaskRunner {
 
   /** The host must lead connections to the container before others hear that they may send them. */
   async #running(container: Container): Promise<void> {
+    if (this.#shutdown.signal.aborted) return;
     await this.#ports.serve(this.#task, true);
     if (this.#shutdown.signal.aborted) return;
     const ports = this.#task.hostPorts.map((port) => {
@@ -191,7 +242,7 @@ export class TaskRunner {
       return;
     }
     const known = error instanceof AppError;
-    if (!known) this.#ports.log.error({ err: error, task: this.#task.id }, 'task failed by a fault of the agent');
+    if (!known) this.#ports.log.error({ err: error, task: this.#task.id }, 'task failed with an internal error');
     const message = error instanceof Error ? error.message : String(error);
     // A wish that no attempt on this node can meet is REJECTED, as in Swarm; anything else may go better next time.
     const state = known && ['invalid', 'notFound', 'unsupported'].includes(error.code) ? 'REJECTED' : 'FAILED';

@@ -118,6 +118,7 @@ export class Worker {
       prepare: (wanted, signal) => this.#prepare(wanted, signal),
       serve: (changed, ready) => this.#serve(changed, ready),
       processEnd,
+      tasks: () => this.tasks(),
       onStatus: (changed) => {
         this.#save(changed);
         if (changed.status.state === 'STARTING' || changed.status.healthy) this.#logs.follow(changed);

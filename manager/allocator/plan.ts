@@ -239,7 +239,9 @@ function planEndpoints(task: Task, view: View, model: AllocatorModel, random: Ra
       return place;
     }
     const aliases = [...new Set(wishes.flatMap((wish) => wish.aliases))];
-    endpoints.push({ networkId: network.id, ...place, mac: newMac(model, random), aliases });
+    // Overlays forward by MAC address, so a task and its replacement cannot share one there.
+    const fixedMac = network.spec.driver === 'macvlan' ? wishes[0]?.mac.toLowerCase() : undefined;
+    endpoints.push({ networkId: network.id, ...place, mac: fixedMac || newMac(model, random), aliases });
   }
   return endpoints;
 }

@@ -9,6 +9,7 @@ const component = String.raw`[a-z0-9]+(?:(?:\.|__?|-+)[a-z0-9]+)*`;
 const imageShape = new RegExp(
   String.raw`^(?:${domain}/)?${component}(?:/${component})*(?::\w[\w.-]{0,127})?(?:@[A-Za-z][A-Za-z0-9]*:[0-9a-fA-F]{32,})?$`,
 );
+const pullPolicies = ['always', 'never', 'missing', 'build', 'refresh'];
 const volumeShape = /^[a-zA-Z0-9][a-zA-Z0-9_.-]*$/;
 
 /** What is wrong with a reference to an image; the grammar is that of the distribution project. */
@@ -28,6 +29,9 @@ export function problemsOfContainer(container: ContainerSpec): string[] {
     ...problemsOfImage(container.image),
     ...container.env.filter((line) => /^=|^$|\0/.test(line)).map((line) => `environment "${line}" has no name`),
     ...container.mounts.flatMap(problemsOfMount),
+    ...(['', ...pullPolicies].includes(container.pullPolicy)
+      ? []
+      : [`invalid pull policy "${container.pullPolicy}"; use ${pullPolicies.join(', ')}`]),
     ...repeated(targets.filter((target) => target !== '')).map((target) => `${target} is mounted twice`),
     ...files.filter((file) => file.source === '').map(() => 'a secret or config is used without its name'),
     ...container.extraHosts

@@ -21,7 +21,8 @@ export function problemsOfData(kind: 'secret' | 'config', spec: DataSpec): strin
       ? []
       : [`unknown template driver "${spec.templateDriver}"; use golang`]),
     ...(bytes > limit ? [`${kind} ${spec.name} has ${bytes} bytes; ${limit} are allowed`] : []),
-    ...(bytes === 0 ? [`${kind} ${spec.name} is empty`] : []),
+    // Compose mounts empty files. Anywhere else, empty input is most likely a mistake.
+    ...(bytes === 0 && !('com.docker.stack.namespace' in spec.labels) ? [`${kind} ${spec.name} is empty`] : []),
   ];
 }
 

@@ -21,6 +21,8 @@ export function problemsOfPorts({ ports, endpointMode }: Pick<ServiceSpec, 'port
   const problems = ports.flatMap((port) => problemsOfPort(port));
   const fixed = ports.filter((port) => port.publishedPort !== 0);
   for (const key of repeated(fixed.map(keyOf))) {
+    const addresses = fixed.filter((port) => keyOf(port) === key).map(({ hostIp }) => hostIp);
+    if (!addresses.includes('') && repeated(addresses).length === 0) continue;
     problems.push(`port ${key.split('/').toReversed().join('/')} is published twice by this service`);
   }
   if (endpointMode === 'DNSRR' && ports.some((port) => port.mode === 'INGRESS')) {

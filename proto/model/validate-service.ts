@@ -27,9 +27,26 @@ export function problemsOfService(spec: ServiceSpec): string[] {
     ...problemsOfPlacement(spec),
     ...repeated(spec.task.networks.map((wish) => wish.network)).map((name) => `network ${name} is named twice`),
     ...problemsOfAddresses(spec),
+    ...problemsOfSharing(spec),
     ...problemsOfPolicy('update', spec.update),
     ...(spec.rollback === undefined ? [] : problemsOfPolicy('rollback', spec.rollback)),
   ];
+}
+
+function problemsOfSharing({ name, ports, task: { container, networks } }: ServiceSpec): string[] {
+  const { networkMode, pidMode, ipcMode, volumesFrom } = container;
+  const problems = volumesFrom
+    .filter((entry) => !/^[^:]+(:r[ow])?$/.test(entry))
+    .map((entry) => `invalid volumes_from "${entry}"; use <service>, <service>:ro or <service>:rw`);
+  if (!/^(|none|service:.+)$/.test(networkMode)) {
+    problems.push(`invalid network mode "${networkMode}"; use none or service:<name>`);
+  } else if (networkMode !== '' && networks.length + ports.length > 0) {
+    problems.push(`network mode ${networkMode} cannot be combined with networks or published ports`);
+  }
+  const shared = [networkMode, pidMode, ipcMode, ...volumesFrom.map((entry) => `service:${entry.split(':')[0]}`)];
+  if (shared.includes(`service:${name}`))
+    problems.push(`service ${name} cannot share namespaces or volumes with itself`);
+  return problems;
 }
 
 /** Two tasks can never have one address, not even while one takes over from the other. */

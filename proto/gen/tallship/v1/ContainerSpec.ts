@@ -95,7 +95,7 @@ export interface ContainerSpecInput {
    */
   'volumesFrom'?: (string)[];
   /**
-   * `always`, `never`, `build` (nodes treat it as empty) or `refresh`. Empty: pull when the image is missing.
+   * `always`, `never`, `missing`, `build` or `refresh`. Empty: a tag without a digest is checked when a task starts.
    */
   'pullPolicy'?: (string);
   /**
@@ -151,6 +151,10 @@ export interface ContainerSpecInput {
    * Run in order before the container is sent its stop signal.
    */
   'preStop'?: (_tallship_v1_HookInput)[];
+  /**
+   * Run in order before the container starts, each in a temporary container with the same mounts and networks.
+   */
+  'preStart'?: (_tallship_v1_HookInput)[];
   /**
    * `<image>@<digest of its content manifest>` for an image that the cluster stores itself. Nodes fetch it from each other instead
    * of pulling it. It has no effect once `image` differs from the name given here.
@@ -243,7 +247,7 @@ export interface ContainerSpec {
    */
   'volumesFrom': (string)[];
   /**
-   * `always`, `never`, `build` (nodes treat it as empty) or `refresh`. Empty: pull when the image is missing.
+   * `always`, `never`, `missing`, `build` or `refresh`. Empty: a tag without a digest is checked when a task starts.
    */
   'pullPolicy': (string);
   /**
@@ -299,6 +303,10 @@ export interface ContainerSpec {
    * Run in order before the container is sent its stop signal.
    */
   'preStop': (_tallship_v1_Hook)[];
+  /**
+   * Run in order before the container starts, each in a temporary container with the same mounts and networks.
+   */
+  'preStart': (_tallship_v1_Hook)[];
   /**
    * `<image>@<digest of its content manifest>` for an image that the cluster stores itself. Nodes fetch it from each other instead
    * of pulling it. It has no effect once `image` differs from the name given here.

@@ -3,7 +3,7 @@
 
 
 /**
- * A command run inside a task's container.
+ * A command run at a point in a task's lifecycle.
  */
 export interface HookInput {
   'command'?: (string)[];
@@ -14,10 +14,14 @@ export interface HookInput {
    * `NAME=value`.
    */
   'env'?: (string)[];
+  /**
+   * Only for `pre_start`. Empty: the service's image.
+   */
+  'image'?: (string);
 }
 
 /**
- * A command run inside a task's container.
+ * A command run at a point in a task's lifecycle.
  */
 export interface Hook {
   'command': (string)[];
@@ -28,4 +32,8 @@ export interface Hook {
    * `NAME=value`.
    */
   'env': (string)[];
+  /**
+   * Only for `pre_start`. Empty: the service's image.
+   */
+  'image': (string);
 }

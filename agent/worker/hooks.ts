@@ -1,0 +1,92 @@
+import type { Hook } from '../../proto/gen/tallship/v1/Hook.ts';
+import type { Task } from '../../proto/model/index.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import type { Container, ContainerConfig, Runtime } from '../runtime/index.ts';
+import { taskIdLabel } from './container-config.ts';
+import { withMountsOf } from './siblings.ts';
+
+export type HookRuntime = Pick<Runtime, 'create' | 'start' | 'wait' | 'remove' | 'find' | 'logs' | 'execCollect'>;
+
+const outputCharactersMax = 300;
+const outputLinesMax = 5;
+const defaultStopGraceMs = 10_000;
+
+/** Runs hooks inside the container, in order, and throws at the first failure. Each `pre_stop` hook gets the stop grace period. */
+export async function execHooks(
+  runtime: HookRuntime,
+  task: Task,
+  id: string,
+  kind: 'post_start' | 'pre_stop',
+): Promise<void> {
+  const { postStart, preStop, stopGraceMs } = task.spec.container;
+  const limit = kind === 'pre_stop' ? { timeoutMs: stopGraceMs || defaultStopGraceMs } : {};
+  for (const { command, env, privileged, user, workingDir } of kind === 'pre_stop' ? preStop : postStart) {
+    const config = { command, env, privileged, ...(user ? { user } : {}), ...(workingDir ? { workingDir } : {}) };
+    const { exitCode, output } = await runtime.execCollect(id, config, limit);
+    if (exitCode !== 0) throw hookFailure(kind, exitCode, output);
+  }
+}
+
+interface InitPorts {
+  readonly runtime: HookRuntime;
+  readonly prepare: (task: Task) => Promise<ContainerConfig>;
+  readonly signal: AbortSignal;
+}
+
+/** Runs each `pre_start` hook in a temporary container that has the mounts and addresses of `main`, which has not started yet. */
+export async function runInitContainers(
+  task: Task,
+  main: Container,
+  { runtime, prepare, signal }: InitPorts,
+): Promise<void> {
+  const name = `${main.name}.pre-start`;
+  for (const hook of task.spec.container.preStart) {
+    // An agent that was restarted during a hook left its container behind.
+    if (runtime.find(name) !== undefined) await runtime.remove(name, { force: true });
+    const { id } = await runtime.create({
+      ...withMountsOf(await prepare(taskOfHook(task, hook)), main, false),
+      name,
+      // With the service's labels, proxies would route to it.
+      labels: { [taskIdLabel]: task.id },
+      healthcheck: { test: ['NONE'] },
+      log: { driver: 'local' },
+    });
+    try {
+      await runtime.start(id);
+      const { exitCode } = await runtime.wait(id, 'not-running', signal);
+      if (exitCode === 0) continue;
+      let output = '';
+      for await (const { data } of runtime.logs(id, { tail: outputLinesMax })) output += data.toString();
+      throw hookFailure('pre_start', exitCode, output);
+    } finally {
+      await runtime.remove(id, { force: true });
+    }
+  }
+}
+
+function taskOfHook(task: Task, hook: Hook): Task {
+  const own = task.spec.container;
+  const hasOwnImage = hook.image !== '' && hook.image !== own.image;
+  const container = {
+    ...own,
+    // The login belongs to the registry of the service's image.
+    ...(hasOwnImage ? { image: hook.image, imageContent: '', registryAuth: '', pullPolicy: '' } : {}),
+    command: [],
+    args: hook.command,
+    clearEntrypoint: false,
+    clearCommand: false,
+    env: [...own.env, ...hook.env],
+    user: hook.user || (hook.image === '' ? own.user : ''),
+    workingDir: hook.workingDir || own.workingDir,
+    privileged: hook.privileged,
+  };
+  return { ...task, hostPorts: [], spec: { ...task.spec, container } };
+}
+
+function hookFailure(kind: string, exitCode: number, output: string): AppError {
+  const tail = output.trim().slice(-outputCharactersMax);
+  return new AppError(
+    'failedPrecondition',
+    `${kind} hook exited with code ${exitCode}${tail === '' ? '' : `: ${tail}`}`,
+  );
+}

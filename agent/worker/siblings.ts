@@ -1,0 +1,83 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import type { Container, ContainerConfig, MountSpec, Runtime } from '../runtime/index.ts';
+
+/** Resolves `service:<name>` modes and `volumes_from` to containers of other tasks on this node. */
+export interface Siblings {
+  /** Every task that this node knows. */
+  readonly tasks: () => readonly Task[];
+  readonly runtime: Pick<Runtime, 'find'>;
+  readonly onWaiting: (service: string) => void;
+  readonly signal: AbortSignal;
+}
+
+type Need = 'namespace' | 'mounts';
+
+const pollMs = 200;
+/** With no task of the other service here for this long, failing lets the scheduler choose a node again. */
+const absenceMsMax = 30_000;
+
+/** Waits for the containers that the task shares something with, and adds them to its configuration. */
+export async function joinSiblings(config: ContainerConfig, task: Task, siblings: Siblings): Promise<ContainerConfig> {
+  const { networkMode, pidMode, ipcMode, volumesFrom } = task.spec.container;
+  let joined = config;
+  // A later entry wins over an earlier one, and the task's own mounts win over all.
+  for (const entry of volumesFrom.toReversed()) {
+    const [service = '', access] = entry.split(':');
+    joined = withMountsOf(joined, await waitForSibling(task, service, 'mounts', siblings), access === 'ro');
+  }
+  for (const [kind, mode] of Object.entries({ network: networkMode, pid: pidMode, ipc: ipcMode })) {
+    if (!mode.startsWith('service:')) continue;
+    const { id } = await waitForSibling(task, mode.slice('service:'.length), 'namespace', siblings);
+    joined =
+      kind === 'network'
+        ? { ...joined, network: { mode: 'container', joins: id } }
+        : { ...joined, namespaces: { ...joined.namespaces, [kind]: `container:${id}` } };
+  }
+  return joined;
+}
+
+/** IDs of the containers whose namespaces this one has joined. */
+export function namespaceOwners({ network, namespaces }: ContainerConfig): string[] {
+  const others = [namespaces?.pid, namespaces?.ipc].map((mode) => mode?.split('container:')[1]);
+  return [...new Set([network?.joins, ...others])].filter((id) => id !== undefined);
+}
+
+/** Adds the volumes and binds of another container. They replace anonymous volumes at the same target, but no other mount. */
+export function withMountsOf(config: ContainerConfig, other: Container, isReadOnly: boolean): ContainerConfig {
+  const mounts = new Map(config.mounts?.map((mount) => [mount.target, mount]));
+  for (const { type, name, source, destination: target, readOnly } of other.mounts) {
+    const own = mounts.get(target);
+    if (own !== undefined && (own.type !== 'volume' || own.source !== '')) continue;
+    // The request has options that the mount point does not show, such as a subpath.
+    const request = other.config.mounts?.find((mount) => mount.target === target);
+    const common = { ...request, target, readOnly: readOnly || isReadOnly };
+    const volume: MountSpec = { ...common, type: 'volume', source: name, noCopy: true, taken: true };
+    if (type === 'volume') mounts.set(target, volume);
+    if (type === 'bind') mounts.set(target, { source, ...common, type });
+  }
+  return { ...config, mounts: [...mounts.values()] };
+}
+
+async function waitForSibling(task: Task, service: string, need: Need, siblings: Siblings): Promise<Container> {
+  let absentMs = 0;
+  for (let attempt = 0; absentMs < absenceMsMax; attempt += 1) {
+    const local = siblings.tasks().filter(({ serviceName }) => serviceName === service);
+    const active = local.filter(isActive);
+    // A data container has usually exited, and its volumes are still there.
+    const candidates = active.length === 0 && need === 'mounts' ? local : active;
+    const sameSlot = candidates.filter(({ slot }) => slot === task.slot);
+    const [newest] = (sameSlot.length > 0 ? sameSlot : candidates).toSorted((a, b) => b.createdAtMs - a.createdAtMs);
+    const container = newest?.status.containerId ? siblings.runtime.find(newest.status.containerId) : undefined;
+    if (container !== undefined && (need === 'mounts' || container.status === 'running')) return container;
+    if (attempt === 0) siblings.onWaiting(service);
+    absentMs = active.length === 0 ? absentMs + pollMs : 0;
+    await sleep(pollMs, undefined, { signal: siblings.signal });
+  }
+  throw new AppError('failedPrecondition', `cannot share the ${need} of ${service}: it has no task on this node`);
+}
+
+function isActive({ desiredState, status }: Task): boolean {
+  return compareTaskStates(desiredState, 'RUNNING') <= 0 && !isFinal(status.state);
+}
