@@ -7,6 +7,7 @@ import {
   type Service,
   type Task,
 } from '../../proto/model/index.ts';
+import { stackLabel } from '../compose/project.ts';
 
 /** How far a service has come on its way to what its spec says. */
 export interface Progress {
@@ -39,7 +40,10 @@ export function judge(service: Service, tasks: readonly Task[], before: Service,
   const own = tasks.filter((task) => task.serviceId === service.id);
   const live = own.filter(isWanted);
   const current = live.filter((task) => isUpToDate(task, service) && !task.leaving);
-  const good = goal === 'completed' ? [] : current.filter((task) => isGood(task, goal));
+  // `docker compose up` succeeds with a one-shot service, so a stack does not wait for one to stay up.
+  const isOneShot = stackLabel in service.spec.labels && service.spec.task.container.healthCheck === undefined;
+  const exited = isOneShot ? restartingAfterSuccess(service, own) : new Set();
+  const good = goal === 'completed' ? [] : current.filter((task) => isGood(task, goal) || exited.has(slotOf(task)));
   const ended = completedTasks(service, own);
   const running = good.length + ended.length;
   const wanted = isGlobal(mode) ? Math.max(1, live.length + ended.length) : replicas;
@@ -59,7 +63,27 @@ function isWanted(task: Task): boolean {
 }
 
 function isGood({ status }: Task, goal: Goal): boolean {
+  if (status.state === 'STARTING') return goal === 'started' && status.pid !== 0;
   return status.state === 'RUNNING' && (status.healthy || goal === 'started');
+}
+
+/** The task of each slot that finished last. */
+function lastFinished(own: readonly Task[]): Task[] {
+  const finished = own.filter(({ status }) => isFinal(status.state)).toSorted((a, b) => a.status.atMs - b.status.atMs);
+  return [...new Map(finished.map((task) => [slotOf(task), task])).values()];
+}
+
+/** The slots whose last task exited with code 0 and whose next task is not up yet. */
+export function restartingAfterSuccess(service: Service, own: readonly Task[]): ReadonlySet<string | number> {
+  if (isJob(service.spec.mode) || service.spec.task.restart.condition !== 'RESTART_ANY') return new Set();
+  const exited = lastFinished(own).filter((task) => task.status.state === 'COMPLETE' && isUpToDate(task, service));
+  const up = own.filter((task) => isGood(task, 'healthy'));
+  return new Set(exited.map(slotOf)).difference(new Set(up.map(slotOf)));
+}
+
+/** Nothing of the service runs or is about to, and its last attempt failed. */
+export function hasStoppedByFailure(own: readonly Task[]): boolean {
+  return !own.some(isWanted) && lastFinished(own).some(isFailure);
 }
 
 /** Tasks that have done their work, in services whose tasks are meant to end. */

@@ -2,9 +2,10 @@ import { isJob, type Service, type Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Control } from '../client/control.ts';
 import { watchLive, type Live } from '../client/live.ts';
+import { stackLabel } from '../compose/project.ts';
 import { note, type Io } from '../io.ts';
 import { LiveLines } from '../output/live-lines.ts';
-import { judge, type Goal, type Progress } from './judge.ts';
+import { judge, restartingAfterSuccess, type Goal, type Progress } from './judge.ts';
 
 export interface WaitOptions {
   /** How long everything must stay well before it is believed: a program that ends at once runs for a moment too. */
@@ -33,11 +34,16 @@ export async function waitForServices(
 ): Promise<void> {
   if (services.length === 0) return;
   const outcome = new Outcome(io.signal, options.timeoutMs);
-  const lines = new LiveLines(io);
+  let lines = new LiveLines(io);
   const request = { kinds: ['SERVICE', 'TASK'] as const, serviceIds: services.map(({ id }) => id) };
   try {
     for await (const live of watchLive(control, { ...request, kinds: [...request.kinds] }, outcome.signal)) {
-      const progress = services.map((service) => judgeIn(live, service, options.until));
+      const tasks = Map.groupBy(live.TASK.values(), ({ serviceId }) => serviceId);
+      const progress = services.map((service) => judgeIn(live, service, tasks.get(service.id) ?? [], options.until));
+      for (const service of services) {
+        // A terminal's progress lines start again below the warning.
+        if (warnOfRestart(io, service, tasks.get(service.id) ?? [])) lines = new LiveLines(io);
+      }
       if (!options.quiet) lines.show(services.map((service, index) => lineOf(service, progress[index], lines.isLive)));
       outcome.consider(services, progress, options.settleMs);
     }
@@ -48,12 +54,28 @@ export async function waitForServices(
   }
 }
 
-function judgeIn(live: Live, before: Service, goal?: Goal): Progress {
+/** The services that each command has warned about. One deploy can wait for a service several times. */
+const warnedServices = new WeakMap<Io, Set<string>>();
+
+/** Returns whether it printed anything. */
+function warnOfRestart(io: Io, service: Service, tasks: readonly Task[]): boolean {
+  const warned = warnedServices.get(io) ?? new Set<string>();
+  if (warned.has(service.id) || restartingAfterSuccess(service, tasks).size === 0) return false;
+  warnedServices.set(io, warned.add(service.id));
+  const remedy =
+    stackLabel in service.spec.labels
+      ? 'set restart: "no" or restart: on-failure'
+      : 'use --restart-condition on-failure';
+  note(io, `warning: ${service.spec.name} exited with code 0 and will be restarted; to run it once, ${remedy}`);
+  return true;
+}
+
+function judgeIn(live: Live, before: Service, tasks: readonly Task[], goal?: Goal): Progress {
   const service = live.SERVICE.get(before.id);
   if (service === undefined) {
     return { state: 'failed', running: 0, wanted: before.spec.replicas, detail: 'it was removed' };
   }
-  return judge(service, [...live.TASK.values()], before, goal);
+  return judge(service, tasks, before, goal);
 }
 
 /** A log gets a line when a task has come or gone, a terminal also says what goes on in between. */
