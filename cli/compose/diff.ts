@@ -70,7 +70,8 @@ function keepWhatFilesDoNotSay(wanted: ServiceSpec, { task: before }: ServiceSpe
   const image = isSameImage ? before.container.image : container.image;
   const id = before.container.image === image ? before.container.labels[imageLabel] : undefined;
   const labels = id === undefined ? container.labels : { [imageLabel]: id, ...container.labels };
-  const task = { ...wanted.task, container: { ...container, image, labels }, forceUpdate: before.forceUpdate };
+  const forceUpdate = Math.max(wanted.task.forceUpdate, before.forceUpdate);
+  const task = { ...wanted.task, container: { ...container, image, labels }, forceUpdate };
   return { ...wanted, task };
 }
 

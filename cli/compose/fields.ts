@@ -59,12 +59,17 @@ export class Fields {
     return undefined;
   }
 
+  /** Like `parsed`, but an empty string, which is what an unset variable leaves, counts as absent. */
+  optional<T>(key: string, parse: (text: string) => Parsed<T>): T | undefined {
+    return this.text(key) === '' ? undefined : this.parsed(key, parse);
+  }
+
   /** One of a few words, as the constant that stands for it. */
   choice<T>(key: string, choices: Readonly<Record<string, T>>): T | undefined {
     const word = this.text(key);
     if (word === undefined) return undefined;
     if (Object.hasOwn(choices, word)) return choices[word];
-    this.refuse(key, `no '${word}' here; choose ${Object.keys(choices).join(' or ')}`);
+    this.refuse(key, `invalid value '${word}'; use ${Object.keys(choices).filter(Boolean).join(' or ')}`);
     return undefined;
   }
 
@@ -118,16 +123,29 @@ export class Fields {
     return value?.kind === 'table' ? new Fields(value, `${this.path}.${key}`, this.#report) : undefined;
   }
 
-  /** The items of a list that are tables; `others` gets those in short form. */
+  /** Converts each mapping in a list and refuses the keys that `convert` did not read. */
+  tables<T>(key: string, convert: (fields: Fields) => T): T[] {
+    return this.list(key).flatMap((item) => {
+      if (item.kind !== 'table') return [];
+      const fields = this.tableOf(item, key);
+      const result = convert(fields);
+      fields.finish();
+      return [result];
+    });
+  }
+
+  /** A reader for a mapping found below `key`. */
   tableOf(tree: Table, key: string): Fields {
     return new Fields(tree, `${this.path}.${key}`, this.#report);
   }
 
-  /** Refuses every key that was not read. Keys that begin with `x-` are the user's own notes. */
+  /** The keys that nothing has read, apart from `x-` extensions. */
+  unread(): string[] {
+    return [...this.#entries.keys()].filter((key) => !this.#taken.has(key) && !key.startsWith('x-'));
+  }
+
+  /** Refuses every key that was not read. */
   finish(refusals: Refusals = {}): void {
-    for (const key of this.#entries.keys()) {
-      if (this.#taken.has(key) || key.startsWith('x-')) continue;
-      this.refuse(key, refusals[key] ?? 'not supported; take it out');
-    }
+    for (const key of this.unread()) this.refuse(key, refusals[key] ?? 'not supported here');
   }
 }

@@ -104,7 +104,6 @@ describe('malformed Compose files are refused where they are wrong', () => {
       'several mistakes at once',
       'services:\n  web:\n    container_name: one\n    privileged: maybe\n',
       'c.yaml:2:3: services.web.image: name the image to run',
-      'c.yaml:3:5: services.web.container_name: a service has several containers, each with a name of its own; reach them by the name of the service',
       "c.yaml:4:17: services.web.privileged: 'maybe' is neither true nor false",
     ],
   ];

@@ -50,6 +50,8 @@ export interface ImageBuild {
 export interface Dependency {
   readonly service: string;
   readonly condition: 'started' | 'healthy' | 'completed';
+  /** Replace this service's tasks when a deploy replaces those of the dependency. */
+  readonly restart?: boolean;
 }
 
 /** The world outside of the files, handed in so that the same input always gives the same specs. */

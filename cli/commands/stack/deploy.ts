@@ -16,6 +16,7 @@ import { pushImage } from '../image/ship.ts';
 import { pinTask, withPinFlag, type PinFlags } from '../service/pin-image.ts';
 import { addRegistryAuth, withAuthFlag, withWaitFlags, type AuthFlags, type WaitFlags } from '../service/create.ts';
 import { take } from '../flags.ts';
+import { adaptToCluster } from './adapt.ts';
 import { changesOf, loadStack, planLines, specsOf } from './changes.ts';
 import { readCompose, withComposeFlags, type ComposeFlags } from './read.ts';
 import { removeObjects, waitUntilGone } from './remove.ts';
@@ -43,6 +44,7 @@ export function deployCommand(context: Context): Command {
       const local = flags.dryRun ? new Map<string, string>() : await buildImages(context, control, builds);
       const specs = specsOf(project);
       await pinImages(context, specs, local, flags);
+      await adaptToCluster(context.io, control, project, specs);
       const plan = planStack(specs, await loadStack(control, project.name));
       print(context.io, `stack ${project.name}`);
       if (flags.dryRun) {

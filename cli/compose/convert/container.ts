@@ -2,27 +2,29 @@ import type { ContainerSpecInput } from '../../../proto/gen/tallship/v1/Containe
 import type { HealthCheckInput } from '../../../proto/gen/tallship/v1/HealthCheck.ts';
 import type { Ulimit } from '../../../proto/gen/tallship/v1/Ulimit.ts';
 import type { Fields } from '../fields.ts';
+import { resolvePath } from '../paths.ts';
 import { stackLabel, type Conversion } from '../project.ts';
-import { bad, good, type Parsed } from '../values/parsed.ts';
+import { good, type Parsed } from '../values/parsed.ts';
 import { parseCount, parseDuration, parseFlag, parseSize } from '../values/quantity.ts';
-import { splitWords } from '../values/words.ts';
+import { convertCgroupLimits } from './cgroup-limits.ts';
+import { serviceName } from './names.ts';
 
-/** Everything of a service that concerns the program and its surroundings, but for mounts, secrets and configs. */
-export function convertContainer(service: Fields, conversion: Conversion): ContainerSpecInput {
+/** The service keys that map directly to container options. */
+export function convertContainer(service: Fields, key: string, conversion: Conversion): ContainerSpecInput {
+  const cgroupLimits = convertCgroupLimits(service);
   const init = service.parsed('init', parseFlag);
   const stopGraceMs = service.parsed('stop_grace_period', parseDuration);
   const oomScoreAdj = service.parsed('oom_score_adj', (text) => parseCount(text, { min: -1000, max: 1000 }));
   const healthCheck = convertHealthCheck(service.table('healthcheck'));
   return {
-    image: service.text('image') ?? '',
-    command: words(service, 'entrypoint'),
-    args: words(service, 'command'),
     env: environmentOf(service),
     workingDir: service.text('working_dir') ?? '',
     user: service.text('user') ?? '',
     groups: service.texts('group_add'),
     hostname: service.text('hostname') ?? '',
-    labels: { ...service.pairs('labels'), [stackLabel]: conversion.stack },
+    domainname: service.text('domainname') ?? '',
+    labels: labelsOf(service, key, conversion),
+    annotations: service.pairs('annotations'),
     stopSignal: service.text('stop_signal') ?? '',
     ...(stopGraceMs === undefined ? {} : { stopGraceMs }),
     tty: service.parsed('tty', parseFlag) ?? false,
@@ -37,33 +39,48 @@ export function convertContainer(service: Fields, conversion: Conversion): Conta
     extraHosts: extraHostsOf(service),
     dns: { servers: service.texts('dns'), search: service.texts('dns_search'), options: service.texts('dns_opt') },
     privileged: service.parsed('privileged', parseFlag) ?? false,
-    devices: devicesOf(service),
-    securityOpt: service.texts('security_opt'),
+    securityOpt: securityOptionsOf(service, conversion),
     shmSizeBytes: service.parsed('shm_size', parseSize) ?? 0,
     ...(oomScoreAdj === undefined ? {} : { oomScoreAdj }),
-    pidMode: service.parsed('pid', sharedOrPrivate) ?? '',
-    ipcMode: service.parsed('ipc', sharedOrPrivate) ?? '',
+    utsMode: service.choice('uts', hostMode) ?? '',
+    usernsMode: service.choice('userns_mode', hostMode) ?? '',
+    cgroupnsMode: service.text('cgroup') ?? '',
+    cgroupParent: service.text('cgroup_parent') ?? '',
+    storageOptions: service.pairs('storage_opt'),
+    ...(cgroupLimits === undefined ? {} : { cgroupLimits }),
   };
 }
 
-/** A program and its arguments: a list as it is, a text split as a shell would. */
-function words(service: Fields, key: string): string[] {
-  const value = service.take(key);
-  if (value?.kind !== 'scalar') return service.texts(key);
-  return (
-    service.parsed(key, (text) => {
-      const split = splitWords(text);
-      return split === undefined ? bad('a quote is not closed') : good(split);
-    }) ?? []
-  );
+const hostMode = { host: 'host', '': '' };
+
+function labelsOf(service: Fields, key: string, conversion: Conversion): Record<string, string> {
+  const containerName = service.text('container_name');
+  // Agents derive Compose's labels from the service name, unless that had to be changed.
+  const isRenamed = serviceName(key, conversion) !== `${conversion.stack}_${key}`;
+  return {
+    ...service.pairs('labels'),
+    ...(containerName ? { 'tallship.container-name': containerName } : {}),
+    ...(isRenamed ? { 'com.docker.compose.service': key } : {}),
+    [stackLabel]: conversion.stack,
+  };
 }
 
-function sharedOrPrivate(text: string): Parsed<string> {
-  if (text === 'host') return good('host');
-  if (text === 'private') return good('');
-  return bad(
-    `'${text}' cannot be had in a cluster, where the other container may run elsewhere; choose host or private`,
-  );
+/** Inlines seccomp profiles, because the node cannot read the project's files. */
+function securityOptionsOf(service: Fields, conversion: Conversion): string[] {
+  const at = service.placeOf('security_opt');
+  return service.texts('security_opt').flatMap((option) => {
+    const [name, value = ''] = option.split(/[=:](.*)/s);
+    if (name === 'label') {
+      conversion.warn(at, 'security_opt label has no effect: containers are not confined by SELinux');
+      return [];
+    }
+    if (name !== 'seccomp' || /^(unconfined$|default$|\s*\{)/.test(value)) return [option];
+    if (value === 'builtin') return [];
+    const path = resolvePath(conversion.folderOf(at), value, conversion.home);
+    const profile = conversion.read(path);
+    if (!profile.ok) service.refuse('security_opt', `cannot read ${path}: ${profile.reason}`);
+    return profile.ok ? [`seccomp=${new TextDecoder().decode(profile.value)}`] : [];
+  });
 }
 
 /** The loader has resolved env files and inherited variables; a name that still has no value stays unset. */
@@ -93,7 +110,7 @@ function convertHealthCheck(fields: Fields | undefined): HealthCheckInput | unde
   return isOff ? { test: ['NONE'] } : check;
 }
 
-function convertUlimits(service: Fields, { report }: Conversion): Ulimit[] {
+export function convertUlimits(service: Fields, { report }: Conversion): Ulimit[] {
   const limit = (text: string): Parsed<number> =>
     text === '-1' ? good(-1) : parseCount(text, { max: Number.MAX_SAFE_INTEGER });
   return service.entries('ulimits').flatMap(([name, { at, value }]) => {
@@ -110,23 +127,11 @@ function convertUlimits(service: Fields, { report }: Conversion): Ulimit[] {
   });
 }
 
-function extraHostsOf(service: Fields): string[] {
+export function extraHostsOf(service: Fields): string[] {
   return service.entries('extra_hosts').flatMap(([name, { value }]) => {
     const addresses = value.kind === 'list' ? value.items : [value];
     return addresses.flatMap((address) =>
       address.kind === 'scalar' ? [`${name}:${address.text.replace(/^\[(.*)\]$/, '$1')}`] : [],
     );
-  });
-}
-
-function devicesOf(service: Fields): string[] {
-  return service.list('devices').flatMap((item) => {
-    if (item.kind === 'scalar') return [item.text];
-    if (item.kind !== 'table') return [];
-    const fields = service.tableOf(item, 'devices');
-    const source = fields.text('source') ?? '';
-    const device = [source, fields.text('target') ?? source, fields.text('permissions') ?? 'rwm'].join(':');
-    fields.finish();
-    return [device];
   });
 }

@@ -1,16 +1,18 @@
 import type { PlacementInput } from '../../../proto/gen/tallship/v1/Placement.ts';
 import type { ResourcesInput } from '../../../proto/gen/tallship/v1/Resources.ts';
 import type { RestartPolicyInput } from '../../../proto/gen/tallship/v1/RestartPolicy.ts';
-import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { ServiceSpec, ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { UpdatePolicyInput } from '../../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import { isGlobal, serviceModes } from '../../../proto/model/index.ts';
 import type { Fields } from '../fields.ts';
+import type { Conversion } from '../project.ts';
 import { bad, good, type Parsed } from '../values/parsed.ts';
 import { parseCount, parseCpus, parseDuration, parseRatio, parseSize } from '../values/quantity.ts';
+import { requestedDevices } from './devices.ts';
 
 /** What `deploy` says, together with the older keys that stand beside it in a service. */
 export interface Deployment {
-  readonly mode: NonNullable<ServiceSpecInput['mode']>;
+  readonly mode: ServiceSpec['mode'];
   readonly replicas: number;
   readonly endpointMode: NonNullable<ServiceSpecInput['endpointMode']>;
   readonly labels: Record<string, string>;
@@ -20,29 +22,39 @@ export interface Deployment {
   readonly reservations: ResourcesInput;
   readonly restart: RestartPolicyInput;
   readonly placement: PlacementInput;
+  /** CDI names. */
+  readonly devices: readonly string[];
 }
 
-export function convertDeployment(service: Fields): Deployment {
+export function convertDeployment(service: Fields, conversion: Conversion): Deployment {
   const deploy = service.table('deploy');
   const mode = deploy?.choice('mode', serviceModes) ?? 'REPLICATED';
-  const scale = service.parsed('scale', parseCount);
-  const replicas = deploy?.parsed('replicas', parseCount);
-  if (isGlobal(mode) && (replicas ?? scale) !== undefined) {
-    deploy?.refuse('replicas', 'a global service has one task on every node; take it out');
+  const replicas = eitherOf([service, 'scale'], [deploy, 'replicas'], parseCount);
+  if (isGlobal(mode) && replicas !== undefined) {
+    conversion.warn(
+      service.placeOf('deploy'),
+      'replicas has no effect on a global service, which runs one task per node',
+    );
   }
   const resources = deploy?.table('resources');
+  const reservations = resources?.table('reservations');
   const deployment: Deployment = {
     mode,
-    replicas: isGlobal(mode) ? 0 : (replicas ?? scale ?? 1),
+    replicas: isGlobal(mode) ? 0 : (replicas ?? 1),
     endpointMode: deploy?.choice('endpoint_mode', { vip: 'VIP', dnsrr: 'DNSRR' } as const) ?? 'VIP',
     labels: deploy?.pairs('labels') ?? {},
     update: policyOf(deploy?.table('update_config')) ?? { parallelism: 1 },
     rollback: policyOf(deploy?.table('rollback_config')),
     limits: limitsOf(service, resources?.table('limits')),
-    reservations: reservationsOf(service, resources?.table('reservations')),
-    restart: restartOf(service, deploy?.table('restart_policy')),
-    placement: placementOf(service, deploy?.table('placement')),
+    reservations: {
+      nanoCpus: reservations?.optional('cpus', parseCpus) ?? 0,
+      memoryBytes: eitherOf([service, 'mem_reservation'], [reservations, 'memory'], parseSize) ?? 0,
+    },
+    devices: reservations?.tables('devices', requestedDevices).flat() ?? [],
+    restart: restartOf(service, deploy?.table('restart_policy'), conversion),
+    placement: placementOf(deploy?.table('placement')),
   };
+  reservations?.finish();
   resources?.finish();
   deploy?.finish();
   return deployment;
@@ -65,45 +77,44 @@ function policyOf(fields: Fields | undefined): UpdatePolicyInput | undefined {
   return policy;
 }
 
-function limitsOf(service: Fields, limits: Fields | undefined): ResourcesInput {
-  const result = {
-    nanoCpus: limits?.parsed('cpus', parseCpus) ?? service.parsed('cpus', parseCpus) ?? 0,
-    memoryBytes: limits?.parsed('memory', parseSize) ?? service.parsed('mem_limit', parseSize) ?? 0,
-    pids: limits?.parsed('pids', parseCount) ?? service.parsed('pids_limit', parseCount) ?? 0,
-  };
-  for (const [old, key] of [
-    ['cpus', 'cpus'],
-    ['mem_limit', 'memory'],
-    ['pids_limit', 'pids'],
-  ] as const) {
-    if (service.has(old) && limits?.has(key))
-      service.refuse(old, `deploy.resources.limits.${key} says it too; keep that one`);
+/** A value that can be set on the service or under `deploy`. As in Compose, the two must agree. */
+function eitherOf(
+  [service, serviceKey]: readonly [Fields, string],
+  [deploy, deployKey]: readonly [Fields | undefined, string],
+  parse: (text: string) => Parsed<number>,
+): number | undefined {
+  const outer = service.optional(serviceKey, parse);
+  const inner = deploy?.optional(deployKey, parse);
+  if (deploy && outer && inner !== undefined && outer !== inner) {
+    service.refuse(serviceKey, `conflicts with ${deploy.path}.${deployKey}; set only one of them`);
   }
+  return inner ?? outer;
+}
+
+function limitsOf(service: Fields, limits: Fields | undefined): ResourcesInput {
+  const pids = eitherOf([service, 'pids_limit'], [limits, 'pids'], (text) => parseCount(text, { min: -1 }));
+  const result = {
+    nanoCpus: eitherOf([service, 'cpus'], [limits, 'cpus'], parseCpus) ?? 0,
+    memoryBytes: eitherOf([service, 'mem_limit'], [limits, 'memory'], parseSize) ?? 0,
+    pids: Math.max(0, pids ?? 0),
+  };
   limits?.finish();
   return result;
 }
 
-function reservationsOf(service: Fields, reservations: Fields | undefined): ResourcesInput {
-  const result = {
-    nanoCpus: reservations?.parsed('cpus', parseCpus) ?? 0,
-    memoryBytes: reservations?.parsed('memory', parseSize) ?? service.parsed('mem_reservation', parseSize) ?? 0,
-  };
-  if (service.has('mem_reservation') && reservations?.has('memory')) {
-    service.refuse('mem_reservation', 'deploy.resources.reservations.memory says it too; keep that one');
-  }
-  reservations?.finish({
-    generic_resources: 'only CPU and memory are set aside; choose nodes by labels with placement.constraints',
-    devices: 'devices are not scheduled; name them under devices and choose nodes with placement.constraints',
-  });
-  return result;
-}
+const conditions = {
+  any: 'RESTART_ANY',
+  always: 'RESTART_ANY',
+  'unless-stopped': 'RESTART_ANY',
+  no: 'RESTART_NONE',
+  'on-failure': 'RESTART_ON_FAILURE',
+  none: 'RESTART_NONE',
+} as const;
 
-const conditions = { any: 'RESTART_ANY', 'on-failure': 'RESTART_ON_FAILURE', none: 'RESTART_NONE' } as const;
-
-function restartOf(service: Fields, policy: Fields | undefined): RestartPolicyInput {
-  const old = service.parsed('restart', parseRestart);
+function restartOf(service: Fields, policy: Fields | undefined, { warn }: Conversion): RestartPolicyInput {
+  const old = service.optional('restart', parseRestart);
   if (policy === undefined) return old ?? {};
-  if (old !== undefined) service.refuse('restart', 'deploy.restart_policy says it too; keep that one');
+  if (old !== undefined) warn(service.placeOf('restart'), 'restart has no effect when deploy.restart_policy is set');
   const delayMs = policy.parsed('delay', parseDuration);
   const restart: RestartPolicyInput = {
     condition: policy.choice('condition', conditions) ?? 'RESTART_ANY',
@@ -117,36 +128,20 @@ function restartOf(service: Fields, policy: Fields | undefined): RestartPolicyIn
 
 /** The older `restart: on-failure:3`. */
 function parseRestart(text: string): Parsed<RestartPolicyInput> {
-  if (text === 'always' || text === 'unless-stopped') return good({ condition: 'RESTART_ANY' });
-  if (text === 'no') return good({ condition: 'RESTART_NONE' });
+  if (['always', 'unless-stopped', 'any'].includes(text)) return good({ condition: 'RESTART_ANY' });
+  if (text === 'no' || text === 'none') return good({ condition: 'RESTART_NONE' });
   const match = /^on-failure(?::(\d+))?$/.exec(text);
   return match === null
-    ? bad(`no '${text}' here; choose no, always, on-failure, on-failure:3 or unless-stopped`)
+    ? bad(`invalid policy '${text}'; use no, always, on-failure, on-failure:3 or unless-stopped`)
     : good({ condition: 'RESTART_ON_FAILURE', maxAttempts: Number(match[1] ?? 0) });
 }
 
-function placementOf(service: Fields, placement: Fields | undefined): PlacementInput {
-  const platform = service.parsed('platform', parsePlatform);
-  const spread = (placement?.list('preferences') ?? []).flatMap((item) => {
-    if (item.kind !== 'table' || placement === undefined) return [];
-    const fields = placement.tableOf(item, 'preferences');
-    const label = fields.text('spread');
-    fields.finish();
-    return label === undefined ? [] : [label];
-  });
+function placementOf(placement: Fields | undefined): PlacementInput {
   const result = {
     constraints: placement?.texts('constraints') ?? [],
-    spread,
+    spread: placement?.tables('preferences', (fields) => fields.texts('spread')).flat() ?? [],
     maxReplicasPerNode: placement?.parsed('max_replicas_per_node', parseCount) ?? 0,
-    platforms: platform === undefined ? [] : [platform],
   };
   placement?.finish();
   return result;
-}
-
-function parsePlatform(text: string): Parsed<{ os: string; architecture: string }> {
-  const [os, architecture, ...variant] = text.split('/');
-  return os === 'linux' && architecture !== undefined && variant.length <= 1
-    ? good({ os, architecture })
-    : bad(`'${text}' is no platform here; write it as linux/amd64 or linux/arm64`);
 }

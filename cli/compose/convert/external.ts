@@ -1,4 +1,5 @@
 import type { Fields } from '../fields.ts';
+import type { Conversion } from '../project.ts';
 import { parseFlag } from '../values/quantity.ts';
 
 /** The name of a thing that exists already: `external: true`, or the old `external: {name: x}`. Undefined: the stack makes it. */
@@ -11,4 +12,11 @@ export function externalName(fields: Fields, name: string): string | undefined {
     return given ?? name;
   }
   return fields.parsed('external', parseFlag) ? name : undefined;
+}
+
+/** An external object already exists, so the keys that say how to create it do not apply. */
+export function ignoreCreationOptions(fields: Fields, { warn }: Conversion): void {
+  for (const key of fields.unread()) {
+    warn(fields.placeOf(key), `${fields.path}.${key} has no effect together with external`);
+  }
 }

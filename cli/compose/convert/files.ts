@@ -3,10 +3,11 @@ import type { FileReferenceInput } from '../../../proto/gen/tallship/v1/FileRefe
 import { Fields } from '../fields.ts';
 import { resolvePath } from '../paths.ts';
 import { stackLabel, type Conversion } from '../project.ts';
-import type { Entry, Table } from '../tree.ts';
+import type { Entry, Problem, Table } from '../tree.ts';
 import { defaultTarget } from '../values/file-reference.ts';
 import { parseCount, parseMode } from '../values/quantity.ts';
-import { externalName } from './external.ts';
+import { externalName, ignoreCreationOptions } from './external.ts';
+import { fitName } from './names.ts';
 
 type Kind = 'secret' | 'config';
 
@@ -14,6 +15,8 @@ type Kind = 'secret' | 'config';
 interface DataDefinition {
   readonly name: string;
   readonly spec: DataSpecInput | undefined;
+  /** Why the data cannot be read. As in Compose, this matters only when a service uses it. */
+  readonly problems?: Problem[];
 }
 
 export type DataDefinitions = ReadonlyMap<string, DataDefinition>;
@@ -38,17 +41,18 @@ function convertOne(key: string, { at, value }: Entry, kind: Kind, conversion: C
   const fields = new Fields(value, `${kind}s.${key}`, conversion.report);
   const ownName = fields.text('name');
   const external = externalName(fields, ownName ?? key);
+  if (external !== undefined) {
+    ignoreCreationOptions(fields, conversion);
+    return { name: external, spec: undefined };
+  }
   const labels = fields.pairs('labels');
-  const data = external === undefined ? dataOf(fields, conversion) : undefined;
-  fields.finish({
-    driver: `${kind}s are kept by the managers; take it out`,
-    driver_opts: `${kind}s are kept by the managers; take it out`,
-    template_driver: 'the data is used as it is; fill in variables before you deploy',
+  const problems: Problem[] = [];
+  const data = dataOf(fields, conversion, (field, reason) => {
+    problems.push({ at: fields.placeOf(field), message: `${fields.path}.${field}: ${reason}` });
   });
-  if (external !== undefined) return { name: external, spec: undefined };
-  // The problem has been reported; services that use it are not to blame.
-  if (data === undefined) return { name: key, spec: undefined };
-  const name = `${ownName ?? `${conversion.stack}_${key}`}-${conversion.digest(data, kind)}`;
+  fields.finish();
+  if (data === undefined) return { name: key, spec: undefined, problems };
+  const name = fitName(`${ownName ?? `${conversion.stack}_${key}`}-${conversion.digest(data, kind)}`, conversion);
   return { name, spec: { name, labels: { ...labels, [stackLabel]: conversion.stack }, data: toBuffer(data) } };
 }
 
@@ -57,7 +61,11 @@ function toBuffer(data: Uint8Array): NonNullable<DataSpecInput['data']> {
   return data as NonNullable<DataSpecInput['data']>;
 }
 
-function dataOf(fields: Fields, conversion: Conversion): Uint8Array | undefined {
+function dataOf(
+  fields: Fields,
+  conversion: Conversion,
+  unavailable: (key: string, reason: string) => void,
+): Uint8Array | undefined {
   const path = fields.text('file');
   const variable = fields.text('environment');
   const content = fields.text('content');
@@ -72,12 +80,12 @@ function dataOf(fields: Fields, conversion: Conversion): Uint8Array | undefined 
   if (content !== undefined) return new TextEncoder().encode(content);
   if (variable !== undefined) {
     const value = conversion.variables[variable];
-    if (value === undefined) fields.refuse('environment', `the variable ${variable} is not set`);
+    if (value === undefined) unavailable('environment', `the variable ${variable} is not set`);
     return value === undefined ? undefined : new TextEncoder().encode(value);
   }
   const full = resolvePath(conversion.folderOf(fields.placeOf('file')), path ?? '', conversion.home);
   const file = conversion.read(full);
-  if (!file.ok) fields.refuse('file', `cannot read ${full}: ${file.reason}`);
+  if (!file.ok) unavailable('file', `cannot read ${full}: ${file.reason}`);
   return file.ok ? file.value : undefined;
 }
 
@@ -103,12 +111,13 @@ export function convertReferences(
     if (definition === undefined) {
       conversion.report(item.at, `${service.path}.${kind}s: no ${kind} '${source}' in the section ${kind}s`);
     }
+    for (const { at, message } of definition?.problems?.splice(0) ?? []) conversion.report(at, message);
     return [reference];
   });
 }
 
 /** `0440` is octal whether it stands in quotes or not; a number without a leading zero is decimal, as YAML has it. */
-function modeOf(fields: Fields): number {
+export function modeOf(fields: Fields): number {
   const value = fields.take('mode');
   if (value?.kind === 'scalar' && typeof value.value === 'number' && !value.text.startsWith('0')) return value.value;
   return fields.parsed('mode', parseMode) ?? 0;

@@ -1,11 +1,13 @@
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
-import type { Fields } from '../fields.ts';
+import { Fields } from '../fields.ts';
 import { resolvePath } from '../paths.ts';
-import type { Conversion } from '../project.ts';
-import type { Place, Table } from '../tree.ts';
+import { stackLabel, type Conversion } from '../project.ts';
+import { tableOf, type Place, type Scalar, type Table } from '../tree.ts';
 import { bad, good, type Parsed } from '../values/parsed.ts';
 import { parseVolume } from '../values/mount.ts';
 import { parseFlag, parseMode, parseSize } from '../values/quantity.ts';
+import { externalName } from './external.ts';
+import { modeOf } from './files.ts';
 
 /** What the section `volumes` says of a named volume. */
 interface VolumeDefinition {
@@ -18,19 +20,53 @@ interface VolumeDefinition {
 
 export type Volumes = ReadonlyMap<string, VolumeDefinition>;
 
-/** `volumes` and `tmpfs` of a service. */
-export function convertMounts(service: Fields, volumes: Volumes, conversion: Conversion): MountInput[] {
-  const mounts = service.list('volumes').flatMap((item): { mount: MountInput; at: Place }[] => {
-    if (item.kind === 'table') return [{ mount: longForm(service, item, conversion), at: item.at }];
-    if (item.kind !== 'scalar') return [];
-    const resolve = (path: string): string => resolvePath(conversion.folderOf(item.at), path, conversion.home);
-    const parsed = parseVolume(item.text, resolve);
-    if (parsed.ok) return [{ mount: parsed.value, at: item.at }];
-    conversion.report(item.at, `${service.path}.volumes: ${parsed.reason}`);
-    return [];
+/** The top-level `volumes` section. */
+export function convertVolumes(section: Table | undefined, conversion: Conversion): Volumes {
+  const entries = [...(section?.entries ?? [])].map(([key, { at, value }]) => {
+    const fields = new Fields(value.kind === 'table' ? value : tableOf([], at), `volumes.${key}`, conversion.report);
+    const ownName = fields.text('name') || undefined;
+    const external = externalName(fields, ownName ?? key);
+    const options = fields.pairs('driver_opts');
+    if (options['o']?.split(',').includes('bind') && options['device']?.startsWith('/') === false) {
+      options['device'] = resolvePath(conversion.folderOf(at), options['device'], conversion.home);
+    }
+    const definition = {
+      name: external ?? ownName ?? `${conversion.stack}_${key}`,
+      driver: fields.text('driver') ?? '',
+      options,
+      labels: { ...fields.pairs('labels'), ...(external === undefined ? { [stackLabel]: conversion.stack } : {}) },
+    };
+    fields.finish();
+    return [key, definition] as const;
   });
-  const named = mounts.map(({ mount, at }) => withDefinition(mount, volumes, at, conversion));
-  return [...named, ...service.each('tmpfs', parseTmpfs)];
+  return new Map(entries);
+}
+
+const dockerSocket = '/var/run/docker.sock';
+
+/** `volumes`, `tmpfs` and `use_api_socket` of a service. */
+export function convertMounts(service: Fields, volumes: Volumes, conversion: Conversion): MountInput[] {
+  const mounts = service.list('volumes').flatMap((item) => {
+    if (item.kind === 'list') return [];
+    const mount = item.kind === 'table' ? longForm(service, item, conversion) : shortForm(service, item, conversion);
+    return mount === undefined ? [] : [withDefinition(mount, volumes, item.at, conversion)];
+  });
+  if (service.parsed('use_api_socket', parseFlag) && !mounts.some(({ target }) => target === dockerSocket)) {
+    conversion.warn(service.placeOf('use_api_socket'), 'use_api_socket mounts the socket without registry credentials');
+    mounts.push({ type: 'BIND', source: dockerSocket, target: dockerSocket });
+  }
+  return [...mounts, ...service.each('tmpfs', parseTmpfs)];
+}
+
+function shortForm(service: Fields, { text, at }: Scalar, conversion: Conversion): MountInput | undefined {
+  const parsed = parseVolume(
+    text,
+    (path) => resolvePath(conversion.folderOf(at), path, conversion.home),
+    (option) => conversion.warn(at, `the volume option '${option}' has no effect`),
+  );
+  if (parsed.ok) return { ...parsed.value, ...(text.startsWith('.') ? { project: {} } : {}) };
+  conversion.report(at, `${service.path}.volumes: ${parsed.reason}`);
+  return undefined;
 }
 
 /** A volume's name as the cluster knows it, and how to make the volume. */
@@ -78,25 +114,28 @@ function longForm(service: Fields, table: Table, conversion: Conversion): MountI
       type === 'BIND' ? resolvePath(conversion.folderOf(fields.placeOf('source')), source, conversion.home) : source,
     target,
     readOnly: fields.parsed('read_only', parseFlag) ?? false,
-    ...bindOptions(fields.table('bind')),
+    ...(type === 'BIND' && !/^[/~]/.test(source) ? { project: {} } : {}),
+    ...bindOptions(fields.table('bind'), conversion),
     ...volumeOptions(fields.table('volume')),
     ...(type === 'IMAGE' ? imageOptions(fields.table('image')) : {}),
     ...tmpfsOptions(fields.table('tmpfs')),
   };
-  fields.finish({ consistency: 'it is for Docker Desktop; take it out' });
+  fields.finish();
   return mount;
 }
 
-function bindOptions(fields: Fields | undefined): Partial<MountInput> {
+function bindOptions(fields: Fields | undefined, { warn }: Conversion): Partial<MountInput> {
   if (fields === undefined) return {};
+  const recursive = fields.text('recursive') ?? 'enabled';
+  if (!['enabled', 'disabled'].includes(recursive)) {
+    warn(fields.placeOf('recursive'), `bind.recursive: ${recursive} has no effect; it is treated as enabled`);
+  }
   const options = {
     propagation: fields.text('propagation') ?? '',
     createHostPath: fields.parsed('create_host_path', parseFlag) ?? true,
+    nonRecursive: recursive === 'disabled',
   };
-  fields.finish({
-    selinux: 'SELinux labels are not set; take it out',
-    recursive: 'mounts below the folder always come with it; take it out',
-  });
+  fields.finish();
   return options;
 }
 
@@ -122,7 +161,10 @@ function tmpfsOptions(fields: Fields | undefined): Partial<MountInput> {
   if (fields === undefined) return {};
   const options = {
     tmpfsSizeBytes: fields.parsed('size', parseSize) ?? 0,
-    tmpfsMode: fields.parsed('mode', parseMode) ?? 0,
+    // A YAML number is decimal, but 1777 and 755 are only useful as octal.
+    tmpfsMode: /^1?7[0-7]{2}$/.test(fields.text('mode') ?? '')
+      ? (fields.parsed('mode', parseMode) ?? 0)
+      : modeOf(fields),
   };
   fields.finish();
   return options;
@@ -140,7 +182,8 @@ function parseTmpfs(text: string): Parsed<MountInput> {
     else if (parsed?.ok) mount[key === 'size' ? 'tmpfsSizeBytes' : 'tmpfsMode'] = parsed.value;
     // These are how a tmpfs is mounted in any case.
     else if (!['rw', 'noexec', 'nosuid', 'nodev'].includes(key)) {
-      return bad(parsed?.reason ?? `'${text}': no option '${key}'; use size or mode`);
+      if (parsed !== undefined && !/^size=\d+%$/.test(option)) return parsed;
+      mount.tmpfsOptions = [...(mount.tmpfsOptions ?? []), option];
     }
   }
   return good(mount);

@@ -1,47 +1,55 @@
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { Fields } from '../fields.ts';
 import type { Conversion } from '../project.ts';
-import type { Table } from '../tree.ts';
-import { parseRange, type PortMapping } from '../values/port.ts';
-import { parsePublish, publishedPorts } from '../values/publish.ts';
+import type { Place } from '../tree.ts';
+import { good } from '../values/parsed.ts';
+import { parseRange } from '../values/port.ts';
+import { parsePublish } from '../values/publish.ts';
 
-/** `ports` in both forms. */
-export function convertPorts(service: Fields, { report }: Conversion): PublishedPort[] {
-  return service.list('ports').flatMap((item) => {
-    if (item.kind === 'table') return longForm(service, item);
-    if (item.kind !== 'scalar') return [];
-    const ports = parsePublish(item.text);
-    if (ports.ok) return ports.value;
-    report(item.at, `${service.path}.ports: ${ports.reason}`);
-    return [];
+/** `ports` in short and long syntax. */
+export function convertPorts(service: Fields, canPublish: boolean, { report, warn }: Conversion): PublishedPort[] {
+  const parse = (text: string, at: Place): readonly PublishedPort[] => {
+    // Compose gives each replica one port of the range. The routing mesh needs only one for all of them.
+    const single = text.replace(/(?<=\d)-\d+(?=:\d+(\/\w+)?$)/, '');
+    if (single !== text) warn(at, `${service.path}.ports: '${text}' is published as '${single}' for all replicas`);
+    const parsed = parsePublish(single);
+    if (!parsed.ok) report(at, `${service.path}.ports: ${parsed.reason}`);
+    return parsed.ok ? parsed.value : [];
+  };
+  const ports = service.list('ports').flatMap((item) => {
+    if (item.kind !== 'table') return item.kind === 'scalar' ? parse(item.text, item.at) : [];
+    const { text, ...options } = longSyntax(service.tableOf(item, 'ports'));
+    return parse(text, item.at).map((port) => ({ ...port, ...options }));
   });
+  if (!canPublish && ports.length > 0) {
+    warn(service.placeOf('ports'), 'ports has no effect on host, none and macvlan networks');
+    return [];
+  }
+  // `0.0.0.0` and `[::]` both mean every address, so such a pair is one port.
+  return [...new Map(ports.map((port) => [JSON.stringify(port), port])).values()];
 }
 
-function longForm(service: Fields, table: Table): PublishedPort[] {
-  const fields = service.tableOf(table, 'ports');
-  const target = fields.parsed('target', parseRange);
-  const published = fields.parsed('published', parseRange);
-  const protocol = fields.choice('protocol', { tcp: 'tcp', udp: 'udp' } as const) ?? 'tcp';
-  const mode = fields.choice('mode', { ingress: 'INGRESS', host: 'HOST' } as const) ?? 'INGRESS';
-  const name = fields.text('name') ?? '';
-  const hostIp = fields.text('host_ip') ?? '';
-  fields.finish({ app_protocol: 'ports are passed on as they are; take it out' });
-  if (target === undefined) {
-    if (!fields.has('target')) fields.refuse('target', "name the container's port");
-    return [];
-  }
-  const [first, last] = target;
-  if (published !== undefined && published[1] - published[0] !== last - first) {
-    fields.refuse('published', 'the ranges of published and target ports have different lengths');
-    return [];
-  }
-  const mappings = Array.from({ length: last - first + 1 }, (_, index): PortMapping => ({
-    protocol,
-    hostIp,
-    target: first + index,
-    published: published === undefined ? 0 : published[0] + index,
-  }));
-  const ports = publishedPorts(mappings);
-  if (!ports.ok) fields.refuse('host_ip', ports.reason);
-  return ports.ok ? ports.value.map((port) => ({ ...port, mode, name })) : [];
+function longSyntax(fields: Fields): Pick<PublishedPort, 'mode' | 'name'> & { readonly text: string } {
+  const hostIp = fields.text('host_ip');
+  const mapping = `${fields.text('published') ?? ''}:${fields.text('target') ?? ''}/${fields.text('protocol') || 'tcp'}`;
+  const port = {
+    text: hostIp ? `[${hostIp}]:${mapping}` : mapping,
+    mode: fields.choice('mode', { ingress: 'INGRESS', host: 'HOST' } as const) ?? 'INGRESS',
+    name: fields.text('name') ?? '',
+  };
+  fields.finish();
+  return port;
+}
+
+/** `expose` as `80/tcp`, with ranges expanded. Files often write `8080:80` here, of which the container port counts. */
+export function convertExposed(service: Fields): string[] {
+  const ranges = service.each('expose', (text) => {
+    const [ports = '', protocol = 'tcp'] = text.slice(text.lastIndexOf(':') + 1).split('/');
+    if (ports === '') return good([]);
+    const range = parseRange(ports);
+    if (!range.ok) return range;
+    const [first, last] = range.value;
+    return good(Array.from({ length: last - first + 1 }, (_, index) => `${first + index}/${protocol.toLowerCase()}`));
+  });
+  return [...new Set(ranges.flat())];
 }

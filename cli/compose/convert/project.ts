@@ -1,124 +1,122 @@
-import { Fields } from '../fields.ts';
-import { stackLabel, type Conversion, type Project, type ProjectService } from '../project.ts';
-import { tableOf, type Report, type Table } from '../tree.ts';
-import { externalName } from './external.ts';
-import { convertData, type DataDefinitions } from './files.ts';
-import type { Volumes } from './mounts.ts';
+import type { Conversion, Project, ProjectService } from '../project.ts';
+import type { Place, Report, Table } from '../tree.ts';
+import { convertData } from './files.ts';
+import { convertVolumes } from './mounts.ts';
+import { serviceName } from './names.ts';
 import { convertNetworks } from './networks.ts';
+import type { ServiceNames } from './relations.ts';
 import { convertService, type Sections } from './service.ts';
+import { withoutUnsupported } from './support.ts';
+
+type ServiceEntry = readonly [key: string, { readonly at: Place; readonly table: Table }];
 
 /** Converts a merged file whose inactive services have been removed. */
-export function convertProject(file: Table, conversion: Conversion): Project {
+export function convertProject(source: Table, options: Conversion): Project {
+  const conversion = { ...options, warn: oncePerMessage(options.warn) };
+  const file = withoutUnsupported(source, conversion);
   const sectionOf = (name: string): Table | undefined => {
     const value = file.entries.get(name)?.value;
     return value?.kind === 'table' ? value : undefined;
   };
-  const services = [...(sectionOf('services')?.entries ?? [])].flatMap(([key, { at, value }]) =>
-    value.kind === 'table' ? [[key, { at, table: value }] as const] : [],
+  const entries = [...(sectionOf('services')?.entries ?? [])].flatMap(([key, { at, value }]): ServiceEntry[] =>
+    value.kind === 'table' ? [[key, { at, table: value }]] : [],
   );
   const sections: Sections = {
     networks: convertNetworks(sectionOf('networks'), conversion),
     volumes: convertVolumes(sectionOf('volumes'), conversion),
     secrets: convertData(sectionOf('secrets'), 'secret', conversion),
     configs: convertData(sectionOf('configs'), 'config', conversion),
-    services: new Set(services.map(([key]) => key)),
+    services: namesOf(entries, conversion),
   };
-  finishTop(file, conversion);
-  if (services.length === 0) conversion.report(file.at, 'there is no service to run');
-  const converted = letJobsEnd(
-    services.map(([key, value]) => convertService(key, value, sections, conversion)),
-    file,
-    conversion.report,
+  if (entries.length === 0) conversion.report(file.at, 'there is no service to run');
+  const at = file.entries.get('services')?.at ?? file.at;
+  const services = entries.map(([key, value]) => convertService(key, value, sections, conversion));
+  letJobsEnd(services, (message) => conversion.warn(at, message));
+  makeIpcShareable(services);
+  if (startOrder(services) === undefined) {
+    conversion.report(at, 'services: these services depend on each other in a circle (depends_on)');
+  }
+  // Compose creates only the networks that a service uses.
+  const used = new Set(services.flatMap(({ spec }) => (spec.task?.networks ?? []).map(({ network }) => network)));
+  const networks = [...sections.networks.values()].flatMap(({ name, spec }) =>
+    spec && used.delete(name) ? [spec] : [],
   );
-  refuseCircles(converted, file, conversion.report);
-  const used = new Set(converted.flatMap(({ spec }) => (spec.task?.networks ?? []).map(({ network }) => network)));
   return {
     name: conversion.stack,
-    services: converted,
-    // Compose makes only those networks that a service is in.
-    networks: [...sections.networks.values()].flatMap(({ name, spec }) =>
-      spec !== undefined && used.has(name) ? [spec] : [],
-    ),
-    secrets: specsOf(sections.secrets),
-    configs: specsOf(sections.configs),
+    services,
+    networks,
+    secrets: [...sections.secrets.values()].flatMap(({ spec }) => spec ?? []),
+    configs: [...sections.configs.values()].flatMap(({ spec }) => spec ?? []),
   };
 }
 
-function specsOf(definitions: DataDefinitions): Project['secrets'] {
-  return [...definitions.values()].flatMap(({ spec }) => (spec === undefined ? [] : [spec]));
+function oncePerMessage(warn: Report): Report {
+  const seen = new Set<string>();
+  return (at, message) => {
+    if (!seen.has(message)) warn(at, message);
+    seen.add(message);
+  };
 }
 
-/** `version` says nothing since years; `name` and the sections have been read. */
-const topKeys = ['version', 'name', 'services', 'networks', 'volumes', 'secrets', 'configs', 'include'];
-
-function finishTop(file: Table, { report }: Conversion): void {
-  for (const [key, { at }] of file.entries) {
-    if (key === 'models') report(at, 'models: language models are not managed; run one as a service');
-    else if (!topKeys.includes(key) && !key.startsWith('x-')) report(at, `${key}: not supported; take it out`);
-  }
-}
-
-function convertVolumes(section: Table | undefined, conversion: Conversion): Volumes {
-  const entries = [...(section?.entries ?? [])].map(([key, { at, value }]) => {
-    const fields = new Fields(value.kind === 'table' ? value : tableOf([], at), `volumes.${key}`, conversion.report);
-    const ownName = fields.text('name');
-    const external = externalName(fields, ownName ?? key);
-    const definition = {
-      name: external ?? ownName ?? `${conversion.stack}_${key}`,
-      driver: fields.text('driver') ?? '',
-      options: fields.pairs('driver_opts'),
-      labels: { ...fields.pairs('labels'), ...(external === undefined ? { [stackLabel]: conversion.stack } : {}) },
-    };
-    fields.finish();
-    return [key, definition] as const;
-  });
-  return new Map(entries);
-}
-
-/**
- * A service that others wait for until it has completed must not be started again when it ends. That is Compose's default, though
- * not that of a cluster.
- */
-function letJobsEnd(services: readonly ProjectService[], file: Table, report: Report): readonly ProjectService[] {
-  const jobs = new Set(
-    services.flatMap(({ dependsOn }) =>
-      dependsOn.filter(({ condition }) => condition === 'completed').map(({ service }) => service),
-    ),
-  );
-  return services.map((service) => {
-    const { name = '', task } = service.spec;
-    if (!jobs.has(name)) return service;
-    if (task?.restart?.condition === 'RESTART_ANY') {
-      report(
-        file.entries.get('services')?.at ?? file.at,
-        `others wait until ${name} has completed, but it is always restarted: set restart: on-failure`,
+function namesOf(entries: readonly ServiceEntry[], conversion: Conversion): ServiceNames {
+  const byKey = new Map<string, string>();
+  const byContainerName = new Map<string, string>();
+  const taken = new Set<string>();
+  for (const [key, { at, table }] of entries) {
+    const name = serviceName(key, conversion);
+    if (taken.has(name)) conversion.report(at, `services.${key}: another service is also deployed as ${name}`);
+    taken.add(name);
+    byKey.set(key, name);
+    const given = table.entries.get('container_name')?.value;
+    const containerName = given?.kind === 'scalar' && given.text !== '' ? given.text : `${conversion.stack}-${key}-1`;
+    const other = byContainerName.get(containerName);
+    if (other !== undefined) {
+      conversion.report(
+        given?.at ?? at,
+        `services.${key}.container_name: '${containerName}' is already used by ${other}`,
       );
     }
-    const restart = { condition: 'RESTART_NONE' as const, ...task?.restart };
-    return { ...service, spec: { ...service.spec, task: { ...task, restart } } };
-  });
-}
-
-function refuseCircles(services: readonly ProjectService[], file: Table, report: Report): void {
-  const waves = startOrder(services);
-  if (waves !== undefined) return;
-  report(
-    file.entries.get('services')?.at ?? file.at,
-    'services: these services depend on each other in a circle (depends_on)',
-  );
-}
-
-/** Services in the order of their dependencies, those of one group together; undefined when they go round in a circle. */
-export function startOrder(services: readonly ProjectService[]): ProjectService[][] | undefined {
-  const groups: ProjectService[][] = [];
-  const started = new Set<string>();
-  let waiting = [...services];
-  while (waiting.length > 0) {
-    const ready = waiting.filter(({ dependsOn }) => dependsOn.every(({ service }) => started.has(service)));
-    if (ready.length === 0) return undefined;
-    groups.push(ready);
-    for (const { spec } of ready) started.add(spec.name ?? '');
-    waiting = waiting.filter((service) => !ready.includes(service));
+    byContainerName.set(containerName, name);
   }
-  return groups;
+  return { byKey, byContainerName };
+}
+
+/** A service that others wait for with `service_completed_successfully` must not restart after it succeeds. */
+function letJobsEnd(services: readonly ProjectService[], warn: (message: string) => void): void {
+  const awaited = services.flatMap(({ dependsOn }) => dependsOn.filter(({ condition }) => condition === 'completed'));
+  const jobs = new Set(awaited.map(({ service }) => service));
+  for (const { name = '', task } of services.map(({ spec }) => spec)) {
+    if (!jobs.has(name) || !task?.restart) continue;
+    task.restart.condition ??= 'RESTART_NONE';
+    if (task.restart.condition !== 'RESTART_ANY') continue;
+    task.restart.condition = 'RESTART_ON_FAILURE';
+    warn(`${name} restarts only on failure, because other services wait for it to complete`);
+  }
+}
+
+/** The runtime lets a container join only an IPC namespace that was created as shareable. */
+function makeIpcShareable(services: readonly ProjectService[]): void {
+  const modes = new Set(services.map(({ spec }) => spec.task?.container?.ipcMode));
+  for (const { name = '', task } of services.map(({ spec }) => spec)) {
+    if (task?.container && modes.has(`service:${name}`)) task.container.ipcMode ||= 'shareable';
+  }
+}
+
+/** Groups services so that each depends only on earlier groups. Undefined when the dependencies form a cycle. */
+export function startOrder(services: readonly ProjectService[]): ProjectService[][] | undefined {
+  const nodes = services.map((service) => ({ service, unmet: service.dependsOn.length }));
+  const edges = nodes.flatMap((node) => node.service.dependsOn.map(({ service }) => ({ node, needs: service })));
+  const dependents = Map.groupBy(edges, ({ needs }) => needs);
+  const groups: ProjectService[][] = [];
+  let ready = services.filter(({ dependsOn }) => dependsOn.length === 0);
+  while (ready.length > 0) {
+    groups.push(ready);
+    const met = ready.flatMap(({ spec }) => dependents.get(spec.name ?? '') ?? []);
+    ready = [];
+    for (const { node } of met) {
+      node.unmet -= 1;
+      if (node.unmet === 0) ready.push(node.service);
+    }
+  }
+  return nodes.some(({ unmet }) => unmet > 0) ? undefined : groups;
 }

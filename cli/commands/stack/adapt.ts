@@ -1,0 +1,22 @@
+import type { Control } from '../../client/control.ts';
+import type { StackSpecs } from '../../compose/diff.ts';
+import type { Project } from '../../compose/project.ts';
+import { adaptNetworks, forceRestarts } from '../../compose/redeploy.ts';
+import { hasStoppedByFailure } from '../../converge/judge.ts';
+import { note, type Io } from '../../io.ts';
+import { loadStack } from './changes.ts';
+
+/** Changes `specs` where their meaning depends on what the cluster already runs. Call it last before planning. */
+export async function adaptToCluster(io: Io, control: Control, project: Project, specs: StackSpecs): Promise<void> {
+  const stored = await loadStack(control, project.name);
+  for (const warning of adaptNetworks(specs, stored)) note(io, `warning: ${warning}`);
+  // Like `docker compose up`, a deploy retries what has failed and will not be restarted, such as a migration.
+  const serviceIds = stored.services
+    .filter(({ spec }) => spec.task.restart.condition === 'RESTART_NONE' || spec.task.restart.maxAttempts > 0)
+    .map(({ id }) => id);
+  const tasks = serviceIds.length === 0 ? [] : await control.list('TASK', { serviceIds });
+  const failed = [...Map.groupBy(tasks, ({ serviceName }) => serviceName)].filter(([, own]) =>
+    hasStoppedByFailure(own),
+  );
+  forceRestarts(project, specs, stored, new Set(failed.map(([name]) => name)));
+}

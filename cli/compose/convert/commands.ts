@@ -1,0 +1,65 @@
+import type { ContainerSpecInput } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
+import type { HookInput } from '../../../proto/gen/tallship/v1/Hook.ts';
+import type { Fields } from '../fields.ts';
+import type { Conversion } from '../project.ts';
+import { parseCommandLine } from '../values/command-line.ts';
+import { pairsOf } from '../values/pairs.ts';
+import { parseFlag } from '../values/quantity.ts';
+
+/** The entrypoint, the command and the lifecycle hooks of a service. */
+export function convertCommands(service: Fields, hasManyTasks: boolean, conversion: Conversion): ContainerSpecInput {
+  const command = wordsOf(service, 'entrypoint', conversion);
+  const args = wordsOf(service, 'command', conversion);
+  const execHook = (fields: Fields): HookInput => {
+    const hook = hookOf(fields, conversion);
+    if (hook.command?.length === 0) fields.refuse('command', 'a hook needs a command');
+    return hook;
+  };
+  return {
+    command: command ?? [],
+    args: args ?? [],
+    clearEntrypoint: command?.length === 0,
+    // An empty string is usually an unset variable, and Docker then runs the image's command.
+    clearCommand: args?.length === 0 && service.text('command') === undefined,
+    preStart: service.tables('pre_start', (fields) => {
+      if (!fields.parsed('per_replica', parseFlag) && hasManyTasks) {
+        fields.refuse(
+          'per_replica',
+          'the hook would run once for each replica; set per_replica: true, or make it a service and use depends_on',
+        );
+      }
+      return { ...hookOf(fields, conversion), image: fields.text('image') ?? '' };
+    }),
+    postStart: service.tables('post_start', execHook),
+    preStop: service.tables('pre_stop', execHook),
+  };
+}
+
+/** Undefined when the key is absent or null, which keeps the image's value. */
+function wordsOf(fields: Fields, key: string, { warn }: Conversion): string[] | undefined {
+  if (fields.take(key)?.kind === 'list') return fields.texts(key);
+  const line = fields.parsed(key, parseCommandLine);
+  if (line?.operator !== undefined) {
+    warn(
+      fields.placeOf(key),
+      `${fields.path}.${key}: everything from '${line.operator}' on is dropped, as in Compose; use sh -c to run a shell`,
+    );
+  }
+  return line?.words;
+}
+
+function hookOf(fields: Fields, conversion: Conversion): HookInput {
+  const listed = fields.texts('environment').flatMap((text) => {
+    if (text.includes('=')) return [text];
+    const value = conversion.variables[text];
+    return value === undefined ? [] : [`${text}=${value}`];
+  });
+  const variables = { ...pairsOf(listed), ...fields.pairsOrVariables('environment', conversion.variables) };
+  return {
+    command: wordsOf(fields, 'command', conversion) ?? [],
+    user: fields.text('user') ?? '',
+    privileged: fields.parsed('privileged', parseFlag) ?? false,
+    workingDir: fields.text('working_dir') ?? '',
+    env: Object.entries(variables).flatMap(([name, value]) => (value === undefined ? [] : [`${name}=${value}`])),
+  };
+}

@@ -1,0 +1,19 @@
+import { loadCompose, type ComposeResult } from '../../load.ts';
+import { bad, good } from '../../values/parsed.ts';
+
+/** Loads one Compose file as stack `s`. Every other file contains `A=b`, except those named `missing`. */
+export function loadText(text: string): ComposeResult {
+  return loadCompose({
+    paths: ['c.yaml'],
+    folder: '/project',
+    stack: 's',
+    profiles: ['on'],
+    variables: { S: 'x' },
+    home: '/home/me',
+    digest: (data) => String(data.length),
+    read: (path) =>
+      path.endsWith('missing')
+        ? bad('no such file')
+        : good(new TextEncoder().encode(path.endsWith('c.yaml') ? text : 'A=b')),
+  });
+}
