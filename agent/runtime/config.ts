@@ -8,7 +8,7 @@ export const resolvedSpecFields = [
   ...(['mounts', 'volumesFrom', 'secrets', 'configs', 'devices', 'readOnly'] as const),
   ...(['privileged', 'capAdd', 'capDrop', 'ulimits', 'cgroupLimits'] as const),
   ...(['networkMode', 'exposedPorts', 'extraHosts', 'dns', 'pidMode', 'ipcMode', 'utsMode', 'cgroupnsMode'] as const),
-  ...(['registryAuth', 'pullPolicy', 'pullRefreshMs', 'imageContent', 'postStart', 'preStop'] as const),
+  ...(['registryAuth', 'pullPolicy', 'pullRefreshMs', 'imageContent', 'preStart', 'postStart', 'preStop'] as const),
 ];
 
 type SpecFields = {

@@ -1,4 +1,5 @@
 import { LoadContext, type LoadResult, type ReadFile } from './context.ts';
+import { serviceName } from './convert/names.ts';
 import { convertProject } from './convert/project.ts';
 import type { Project, Surroundings } from './project.ts';
 import { resolveProject, type ProjectSettings } from './resolve.ts';
@@ -38,6 +39,7 @@ export function loadCompose(request: ComposeRequest): ComposeResult {
       warn: context.warning,
       folderOf: ({ directory }) => directory ?? request.folder,
     });
-    return { project, directory: request.folder, file, inactiveServices };
+    const inactive = inactiveServices.map((key) => serviceName(key, { ...request, stack }));
+    return { project, directory: request.folder, file, inactiveServices: inactive };
   });
 }

@@ -37,7 +37,7 @@ export function resolveProject(settings: ProjectSettings, context: LoadContext):
   const file = mapServices(selected, (service) =>
     resolveEnvironment(service, lookupIn(variables), settings.home, context),
   );
-  return { stack, file, variables, inactiveServices: inactive.map((name) => `${stack}_${name}`) };
+  return { stack, file, variables, inactiveServices: inactive };
 }
 
 /** Merges the files without validating them or selecting profiles. */

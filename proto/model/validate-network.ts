@@ -26,6 +26,11 @@ function problemsOfDriver({ name, driver, driverOptions }: NetworkSpec): string[
   if (!drivers.some((known) => known === driver)) {
     return [`network ${name} asks for driver "${driver}"; there are ${drivers.join(', ')}`];
   }
+  if ((driverOptions['encrypted'] ?? 'false') !== 'false') {
+    return [
+      `network ${name}: overlay encryption is not supported; remove the encrypted option and connect the nodes over a VPN`,
+    ];
+  }
   if (driver === 'macvlan' && (driverOptions['parent'] ?? '') === '') {
     return [`macvlan network ${name} needs the hosts' device that it joins: driver option parent=eth0`];
   }

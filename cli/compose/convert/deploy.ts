@@ -49,6 +49,7 @@ export function convertDeployment(service: Fields, conversion: Conversion): Depl
     reservations: {
       nanoCpus: reservations?.optional('cpus', parseCpus) ?? 0,
       memoryBytes: eitherOf([service, 'mem_reservation'], [reservations, 'memory'], parseSize) ?? 0,
+      generic: reservations?.tables('generic_resources', genericResourcesOf).flat() ?? [],
     },
     devices: reservations?.tables('devices', requestedDevices).flat() ?? [],
     restart: restartOf(service, deploy?.table('restart_policy'), conversion),
@@ -100,6 +101,13 @@ function limitsOf(service: Fields, limits: Fields | undefined): ResourcesInput {
   };
   limits?.finish();
   return result;
+}
+
+function genericResourcesOf(fields: Fields): { kind: string; count: number }[] {
+  return fields.tables('discrete_resource_spec', (resource) => ({
+    kind: resource.text('kind') ?? '',
+    count: resource.parsed('value', parseCount) ?? 0,
+  }));
 }
 
 const conditions = {

@@ -46,14 +46,20 @@ function convertOne(key: string, { at, value }: Entry, kind: Kind, conversion: C
     return { name: external, spec: undefined };
   }
   const labels = fields.pairs('labels');
+  const templateDriver = fields.choice('template_driver', { golang: 'golang' }) ?? '';
   const problems: Problem[] = [];
   const data = dataOf(fields, conversion, (field, reason) => {
     problems.push({ at: fields.placeOf(field), message: `${fields.path}.${field}: ${reason}` });
   });
   fields.finish();
   if (data === undefined) return { name: key, spec: undefined, problems };
-  const name = fitName(`${ownName ?? `${conversion.stack}_${key}`}-${conversion.digest(data, kind)}`, conversion);
-  return { name, spec: { name, labels: { ...labels, [stackLabel]: conversion.stack }, data: toBuffer(data) } };
+  // Stored data is immutable, so a template needs a different name from the same text used literally.
+  const digest = conversion.digest(data, kind) + (templateDriver === '' ? '' : 't');
+  const name = fitName(`${ownName ?? `${conversion.stack}_${key}`}-${digest}`, conversion);
+  return {
+    name,
+    spec: { name, labels: { ...labels, [stackLabel]: conversion.stack }, data: toBuffer(data), templateDriver },
+  };
 }
 
 /** The generated types want what gRPC makes of bytes; any byte array does. */

@@ -1,15 +1,17 @@
 import type { Conversion } from '../project.ts';
 
+type Naming = Pick<Conversion, 'stack' | 'digest'>;
+
 const nameLengthMax = 63;
 
 /** Compose allows names that cluster objects cannot have. Those are shortened and kept unique with a digest. */
-export function fitName(name: string, { digest }: Conversion): string {
+export function fitName(name: string, { digest }: Naming): string {
   if (name.length <= nameLengthMax && /[a-zA-Z0-9]$/.test(name)) return name;
   const suffix = `-${digest(new TextEncoder().encode(name), 'config')}`;
   return name.slice(0, nameLengthMax - suffix.length) + suffix;
 }
 
 /** The cluster-wide name of a service. It cannot contain dots, which separate the parts of a task name. */
-export function serviceName(key: string, conversion: Conversion): string {
+export function serviceName(key: string, conversion: Naming): string {
   return fitName(`${conversion.stack}_${key.replaceAll('.', '-')}`, conversion);
 }

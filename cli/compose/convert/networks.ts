@@ -50,6 +50,9 @@ function convertOne(key: string, { at, value }: Entry, conversion: Conversion): 
     fields.refuse('driver', `unsupported driver '${driver}'; use bridge, overlay or macvlan`);
   }
   for (const option of Object.keys(fields.pairs('driver_opts'))) {
+    if (option === 'encrypted') {
+      conversion.warn(fields.placeOf('driver_opts'), `encrypted has no effect: traffic on ${name} is NOT encrypted`);
+    }
     if (!option.startsWith('com.docker.network.bridge.')) continue;
     conversion.warn(fields.placeOf('driver_opts'), `${option} has no effect: the network is an overlay`);
   }

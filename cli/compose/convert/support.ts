@@ -13,7 +13,6 @@ const windowsOnly = warned('it applies only to Windows containers');
 const localCache = warned('the builder uses only its local cache');
 const noAttestations = warned('the builder writes no attestations');
 const noModels = refused('Docker Model Runner is not available; run the model server as a service');
-const noTemplates = refused('templates are not rendered; render the file before deploying');
 const cdiOnly = warned('devices are configured by their CDI specification on the node');
 
 /**
@@ -21,12 +20,10 @@ const cdiOnly = warned('devices are configured by their CDI specification on the
  * result.
  */
 export const unsupportedKeys: Readonly<Record<string, KeySupport>> = {
-  'configs.*.template_driver': noTemplates,
   models: warned('Docker Model Runner is not available'),
   'networks.*.ipam.options': warned('the built-in address allocator has no options'),
   'secrets.*.driver': refused('secret plugins are not supported; use file, environment or external'),
   'secrets.*.driver_opts': warned('secret plugins are not supported'),
-  'secrets.*.template_driver': noTemplates,
   'services.*.attach': warned('deploying does not stream logs; use `tsctl service logs`'),
   'services.*.build.cache_from': localCache,
   'services.*.build.cache_to': localCache,
@@ -38,9 +35,6 @@ export const unsupportedKeys: Readonly<Record<string, KeySupport>> = {
   'services.*.cpu_percent': windowsOnly,
   'services.*.credential_spec': windowsOnly,
   'services.*.deploy.resources.reservations.devices.options': cdiOnly,
-  'services.*.deploy.resources.reservations.generic_resources': warned(
-    'only CPU and memory are reserved; select nodes with deploy.placement.constraints',
-  ),
   'services.*.develop': warned('it applies only to `docker compose watch`'),
   'services.*.gpus.options': cdiOnly,
   'services.*.isolation': windowsOnly,

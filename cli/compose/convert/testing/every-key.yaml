@@ -107,6 +107,7 @@ services:
         reservations:
           cpus: 1
           memory: 1g
+          generic_resources: [discrete_resource_spec: { kind: ssd, value: 1 }]
           devices: [{ capabilities: [gpu], driver: amd, count: 2 }, { capabilities: [gpu], device_ids: ['7'] }]
       restart_policy: { condition: none, delay: 1s, max_attempts: 2, window: 3s }
       update_config: &policy { delay: 1s, failure_action: continue, max_failure_ratio: 1, monitor: 2s, order: start-first, parallelism: 2 }
@@ -135,8 +136,8 @@ configs:
   shared: { external: { name: other } }
   inline: { content: x, name: own, labels: { a: b } }
   file: { file: a.env }
-  variable: { environment: S }
+  variable: { environment: S, template_driver: golang }
 secrets:
   shared: { external: { name: other } }
   file: { file: a.env, name: own, labels: { a: b } }
-  variable: { environment: S }
+  variable: { environment: S, template_driver: golang }
