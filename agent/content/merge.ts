@@ -1,6 +1,6 @@
 import type { Stats } from 'node:fs';
 import { join } from 'node:path';
-import type { TreeEntry } from '../../proto/model/content.ts';
+import { isWithin, type TreeEntry } from '../../proto/model/content.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { EntryHandle } from './entry-handle.ts';
 
@@ -35,8 +35,12 @@ export async function mergeTree(request: MergeRequest): Promise<MergeResult> {
   const base = new Map(request.base.map((entry) => [entry.path, entry]));
   const wanted = new Map(request.wanted.map((entry) => [entry.path, entry]));
   const conflicts: string[] = [];
+  // A dry run leaves in place the files that new directories replace, and must not take them for obstacles.
+  const replaced: string[] = [];
   const merge = async (path: string): Promise<void> => {
     const entry = wanted.get(path);
+    if (request.blobPath === undefined && replaced.some((parent) => isWithin(path, parent))) return;
+    if (entry?.type === 'directory' && (base.get(path) ?? entry).type !== 'directory') replaced.push(path);
     if (!(await mergeEntry(request, path, base.get(path), entry))) conflicts.push(path);
     else if (entry === undefined) base.delete(path);
     else base.set(path, entry);
@@ -66,7 +70,7 @@ async function mergeEntry(
   // A directory stays for as long as it holds files of a container.
   if (wanted === undefined) return handle.remove() || base?.type === 'directory';
   const entry = mergeAttributes(base, wanted, handle.stats);
-  if (!isCurrent) return hasSameContent(base, wanted) || handle.replace(entry, blobPath);
+  if (!isCurrent) return hasSameContent(base, wanted) || (await handle.replace(entry, blobPath));
   if (base !== undefined || isUnclaimed(handle.stats)) await handle.setAttributes(entry);
   return true;
 }

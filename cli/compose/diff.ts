@@ -2,6 +2,7 @@ import { isEqual } from '../../proto/model/index.ts';
 import type { DataSpec } from '../../proto/gen/tallship/v1/DataSpec.ts';
 import type { NetworkSpec } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { TaskSpec } from '../../proto/gen/tallship/v1/TaskSpec.ts';
 import { imageLabel } from './project.ts';
 
 /** Specs of a stack with all their defaults filled in, so that they can be compared with stored ones. */
@@ -52,7 +53,9 @@ export function planStack(wanted: StackSpecs, stored: StoredStack): StackPlan {
     // The name of data holds its digest: what has the same name has the same data.
     secrets: stepsOf(wanted.secrets, stored.secrets, keepData),
     configs: stepsOf(wanted.configs, stored.configs, keepData),
-    services: stepsOf(wanted.services, stored.services, keepWhatFilesDoNotSay),
+    services: stepsOf(wanted.services, stored.services, keepWhatFilesDoNotSay, (before, after) =>
+      differencesOf(readable(before), readable(after), ''),
+    ),
   };
 }
 
@@ -60,25 +63,35 @@ function keepData(wanted: DataSpec, stored: DataSpec): DataSpec {
   return { ...wanted, data: stored.data };
 }
 
-/**
- * `service update --force` counts up here; a deployment must not count down again. An image without a digest is one whose registry did
- * not answer, or that was not built this time: the digest or id of before counts on.
- */
+/** `service update --force` raises `forceUpdate`, and a deploy must not lower it again. */
 function keepWhatFilesDoNotSay(wanted: ServiceSpec, { task: before }: ServiceSpec): ServiceSpec {
-  const { container } = wanted.task;
-  const isSameImage = before.container.image.startsWith(`${container.image}@`);
-  const image = isSameImage ? before.container.image : container.image;
-  const id = before.container.image === image ? before.container.labels[imageLabel] : undefined;
-  const labels = id === undefined ? container.labels : { [imageLabel]: id, ...container.labels };
   const forceUpdate = Math.max(wanted.task.forceUpdate, before.forceUpdate);
-  const task = { ...wanted.task, container: { ...container, image, labels }, forceUpdate };
-  return { ...wanted, task };
+  return { ...wanted, task: { ...keepExactImage(wanted.task, before), forceUpdate } };
+}
+
+/** An image that was neither built nor resolved this time keeps the digest or id that it was deployed with. */
+function keepExactImage(wanted: TaskSpec, before: TaskSpec): TaskSpec {
+  const { container, placement } = wanted;
+  const { image, imageContent } = before.container;
+  const id = before.container.labels[imageLabel];
+  const isSameName = image === container.image || image.startsWith(`${container.image}@`);
+  if (!isSameName || imageLabel in container.labels || container.pullPolicy !== before.container.pullPolicy)
+    return wanted;
+  const labels = id === undefined ? container.labels : { [imageLabel]: id, ...container.labels };
+  const { platforms } =
+    placement.platforms.length === 0 && before.container.platform === '' ? before.placement : placement;
+  return {
+    ...wanted,
+    container: { ...container, image, imageContent, labels },
+    placement: { ...placement, platforms },
+  };
 }
 
 function stepsOf<Spec extends { readonly name: string }>(
   wanted: readonly Spec[],
   stored: readonly Stored<Spec>[],
   adapt: (wanted: Spec, stored: Spec) => Spec,
+  describe: (before: Spec, after: Spec) => string[] = (before, after) => differencesOf(before, after, ''),
 ): Step<Spec>[] {
   const byName = new Map(stored.map((one) => [one.spec.name, one]));
   const steps = wanted.map((original): Step<Spec> => {
@@ -88,10 +101,22 @@ function stepsOf<Spec extends { readonly name: string }>(
     if (before === undefined) return { action: 'create', name, spec: original };
     const spec = adapt(original, before.spec);
     if (isEqual(spec, before.spec)) return { action: 'unchanged', name, stored: before };
-    return { action: 'update', name, spec, stored: before, differences: differencesOf(before.spec, spec, '') };
+    return { action: 'update', name, spec, stored: before, differences: describe(before.spec, spec) };
   });
   const extra = [...byName.values()].map((one) => ({ action: 'extra', name: one.spec.name, stored: one }) as const);
   return [...steps, ...extra];
+}
+
+/** Lists project files apart from their mounts, so that an edit is one short line. The image label already shows a rebuild. */
+function readable(spec: ServiceSpec): unknown {
+  const { imageContent: _imageContent, mounts, ...container } = spec.task.container;
+  const files = mounts.flatMap(({ target, project }): [string, string][] => {
+    if (project === undefined) return [];
+    const version = project.digest.slice('sha256:'.length).slice(0, 12) || 'not sent';
+    return [[`files at ${target}`, project.dataRoot === '' ? version : `${version} (pinned)`]];
+  });
+  const plain = mounts.map(({ project: _project, ...mount }) => mount);
+  return { ...spec, task: { ...spec.task, container: { ...container, mounts: plain } }, ...Object.fromEntries(files) };
 }
 
 /** `task.container.image: nginx:1 -> nginx:2`, one line per value that differs. */

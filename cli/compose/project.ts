@@ -1,6 +1,7 @@
 import type { DataSpecInput } from '../../proto/gen/tallship/v1/DataSpec.ts';
 import type { NetworkSpecInput } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
 import type { ServiceSpecInput } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { ImageBuild } from './image-build.ts';
 import type { Variables } from './interpolate.ts';
 import type { Place, Report } from './tree.ts';
 import type { Parsed } from './values/parsed.ts';
@@ -26,25 +27,6 @@ export interface ProjectService {
   readonly build?: ImageBuild;
   /** Full names of services that must have come so far before this one starts. */
   readonly dependsOn: readonly Dependency[];
-}
-
-export interface ImageBuild {
-  /** Absolute path of the folder that the build may read. */
-  readonly folder: string;
-  /** Its path, or its text; the folder's own `Dockerfile` when absent. */
-  readonly dockerfile?: string | Uint8Array;
-  readonly tags: readonly string[];
-  /** An argument without a value stays as the Dockerfile has it. */
-  readonly args: Readonly<Record<string, string | undefined>>;
-  readonly labels: Readonly<Record<string, string>>;
-  readonly target?: string;
-  /** `default`, `host` or `none`. */
-  readonly network?: string;
-  /** As `linux/arm64`. */
-  readonly platform?: string;
-  /** Whether registries are asked for newer base images. */
-  readonly pull: boolean;
-  readonly noCache: boolean;
 }
 
 export interface Dependency {

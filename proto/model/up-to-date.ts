@@ -14,7 +14,8 @@ export function hostPortsOf(service: Service): PublishedPort[] {
  */
 function runtimePart(spec: TaskSpec): unknown {
   const { restart: _restart, placement: _placement, container, ...rest } = spec;
-  const { registryAuth: _registryAuth, ...runtime } = container;
+  // `imageContent` only says where to get the image; a label holds its id.
+  const { registryAuth: _registryAuth, imageContent: _imageContent, ...runtime } = container;
   // Of a project source only the files matter: deploying them from another machine replaces no task.
   const mounts = runtime.mounts.map((mount) => ({ ...mount, project: mount.project?.digest ?? '' }));
   return { ...rest, container: { ...runtime, mounts } };

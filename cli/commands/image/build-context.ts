@@ -1,4 +1,4 @@
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
 import { Readable } from 'node:stream';
@@ -30,11 +30,9 @@ export async function openBuildContext(
 ): Promise<BuildContext> {
   if (folder === '-') return contextFromInput(await readAll(io));
   const root = resolve(io.cwd, folder);
-  if (statSync(root, { throwIfNoEntry: false })?.isDirectory() !== true) {
-    throw new AppError('notFound', `there is no folder ${folder} to build from`);
-  }
+  requireDirectory(root);
   if (file instanceof Uint8Array) return withOwnDockerfile(root, file);
-  const path = file === undefined ? join(root, 'Dockerfile') : resolve(io.cwd, file);
+  const path = file === undefined ? defaultDockerfile(root) : resolve(io.cwd, file);
   const inside = relative(root, path);
   const isInside = file !== '-' && !inside.startsWith('..');
   if (isInside && statSync(path, { throwIfNoEntry: false }) === undefined) {
@@ -43,6 +41,24 @@ export async function openBuildContext(
   if (!isInside) return withOwnDockerfile(root, file === '-' ? await readAll(io) : readNamed(path));
   const archive = packFiles({ folder: root, names: filesOf(root, inside), exact: true });
   return { archive, dockerfile: inside, dispose: () => undefined };
+}
+
+/** A directory without what its `.dockerignore` names, for use as a named context. */
+export function packContext(root: string): Readable {
+  requireDirectory(root);
+  return packFiles({ folder: root, names: filesOf(root, undefined), exact: true });
+}
+
+function requireDirectory(root: string): void {
+  if (statSync(root, { throwIfNoEntry: false })?.isDirectory() !== true) {
+    throw new AppError('notFound', `build context ${root} does not exist or is not a directory`);
+  }
+}
+
+/** Docker also accepts the name in lower case. */
+function defaultDockerfile(root: string): string {
+  const paths = [join(root, 'Dockerfile'), join(root, 'dockerfile')] as const;
+  return paths.find((path) => existsSync(path)) ?? paths[0];
 }
 
 function withOwnDockerfile(root: string, text: Uint8Array): BuildContext {

@@ -1,46 +1,119 @@
-import type { ImageBuild } from '../../compose/project.ts';
+import { PassThrough, Readable } from 'node:stream';
+import { isEqual } from '../../../proto/model/equal.ts';
+import type { EngineRequest } from '../../client/engine.ts';
+import { isRemoteContext, type ImageBuild, type NamedContext } from '../../compose/image-build.ts';
 import type { Context } from '../../context.ts';
-import { openBuildContext } from './build-context.ts';
+import { openBuildContext, packContext } from './build-context.ts';
+import { forwardSshAgent, openSshAgents } from './build-ssh.ts';
 import { allAuths } from './credentials.ts';
 import { showProgress, type ProgressLine } from './pull.ts';
 
 export interface BuildOptions {
   readonly squash?: boolean;
   readonly quiet?: boolean;
+  /** Ids of images that were just built, by name. As named contexts they are never pulled. */
+  readonly imageIds?: ReadonlyMap<string, string>;
 }
 
-/** Builds on the host that the command speaks to, with its progress; the image's id. */
+/** The inputs that Docker's classic build endpoint has no parameters for. */
+interface BuildExtras {
+  readonly dockerfileText?: string;
+  readonly secrets: Readonly<Record<string, string>>;
+  readonly contexts: Readonly<Record<string, string>>;
+  readonly noCacheStages: readonly string[];
+  readonly sshIds: readonly string[];
+}
+
+type BuildLine = ProgressLine & { readonly ssh?: { readonly id: string; readonly ticket: string } };
+
+const noExtras: BuildExtras = { secrets: {}, contexts: {}, noCacheStages: [], sshIds: [] };
+
+/** Builds on the context's node and shows the progress. Returns the image id. */
 export async function buildImage(context: Context, build: ImageBuild, options: BuildOptions = {}): Promise<string> {
-  const engine = await context.engine();
-  const { archive, dockerfile, dispose } = await openBuildContext(context.io, build.folder, build.dockerfile);
-  try {
-    const lines = engine.lines<ProgressLine>('POST', '/build', {
-      query: {
-        dockerfile,
-        t: build.tags,
-        buildargs: JSON.stringify(build.args),
-        labels: JSON.stringify(build.labels),
-        target: build.target,
-        nocache: build.noCache,
-        pull: build.pull,
-        squash: options.squash,
-        platform: build.platform,
-        networkmode: build.network,
-        q: options.quiet,
-      },
-      headers: allAuths(context.io),
-      stream: archive,
-    });
-    let id = '';
-    const noted = async function* noted(): AsyncGenerator<ProgressLine> {
-      for await (const line of lines) {
-        id = line.aux?.ID ?? id;
-        yield line;
-      }
-    };
-    await showProgress(context, noted(), false);
-    return id;
-  } finally {
-    dispose();
+  using cleanup = new DisposableStack();
+  const sshSockets = await openSshAgents(context.io, build.ssh ?? {}, cleanup);
+  const extras: BuildExtras = {
+    secrets: Object.fromEntries(
+      Object.entries(build.secrets ?? {}).map(([id, data]) => [id, Buffer.from(data).toString('base64')]),
+    ),
+    contexts: await resolveContexts(context, build.contexts ?? {}, options),
+    noCacheStages: build.noCacheStages ?? [],
+    sshIds: [...sshSockets.keys()],
+  };
+  const { folder, dockerfile: file } = build;
+  const query = queryOf(build, options);
+  if (isRemoteContext(folder)) {
+    const inline = file instanceof Uint8Array ? { dockerfileText: Buffer.from(file).toString() } : {};
+    const remote = { ...query, remote: folder, dockerfile: typeof file === 'string' ? file : undefined };
+    return await runBuild(context, withExtras({ query: remote }, { ...extras, ...inline }), sshSockets);
   }
+  const { archive, dockerfile, dispose } = await openBuildContext(context.io, folder, file);
+  cleanup.defer(dispose);
+  return await runBuild(context, withExtras({ query: { ...query, dockerfile }, stream: archive }, extras), sshSockets);
+}
+
+function queryOf(build: ImageBuild, { squash, quiet }: BuildOptions): EngineRequest['query'] {
+  const ulimits = (build.ulimits ?? []).map(({ name, soft, hard }) => ({ Name: name, Soft: soft, Hard: hard }));
+  return {
+    t: build.tags,
+    buildargs: JSON.stringify(build.args),
+    labels: JSON.stringify(build.labels),
+    target: build.target,
+    nocache: build.noCache,
+    pull: build.pull,
+    squash,
+    platform: build.platform,
+    networkmode: build.network,
+    extrahosts: build.extraHosts,
+    shmsize: build.shmSizeBytes,
+    ulimits: ulimits.length === 0 ? undefined : JSON.stringify(ulimits),
+    q: quiet,
+  };
+}
+
+/** A build without extras stays a plain Docker request, which agents of earlier releases understand. */
+function withExtras(request: EngineRequest, extras: BuildExtras): EngineRequest {
+  if (isEqual(extras, noExtras)) return request;
+  const prefix = Buffer.from(JSON.stringify(extras));
+  const stream = new PassThrough();
+  stream.write(prefix);
+  (request.stream ?? Readable.from([])).on('error', (error) => stream.destroy(error)).pipe(stream);
+  return { query: { ...request.query, extras: prefix.length }, stream };
+}
+
+/** A local directory travels as an image of its files, which the build cache keeps the same while they are. */
+async function resolveContexts(
+  context: Context,
+  contexts: Readonly<Record<string, NamedContext>>,
+  { imageIds }: BuildOptions,
+): Promise<Record<string, string>> {
+  const upload = (directory: string): Promise<string> => {
+    const extras = { ...noExtras, dockerfileText: 'FROM scratch\nCOPY . /\n' };
+    return runBuild(context, withExtras({ stream: packContext(directory) }, extras), new Map());
+  };
+  const resolved: [string, string][] = [];
+  for (const [name, { kind, source }] of Object.entries(contexts)) {
+    resolved.push([name, kind === 'directory' ? await upload(source) : (imageIds?.get(source) ?? source)]);
+  }
+  return Object.fromEntries(resolved);
+}
+
+async function runBuild(
+  context: Context,
+  request: EngineRequest,
+  sshSockets: ReadonlyMap<string, string>,
+): Promise<string> {
+  const engine = await context.engine();
+  const lines = engine.lines<BuildLine>('POST', '/build', { ...request, headers: allAuths(context.io) });
+  let id = '';
+  async function* progress(): AsyncGenerator<ProgressLine> {
+    for await (const line of lines) {
+      id = line.aux?.ID ?? id;
+      const socket = sshSockets.get(line.ssh?.id ?? '');
+      if (line.ssh === undefined) yield line;
+      else if (socket !== undefined) await forwardSshAgent(engine, line.ssh.ticket, socket);
+    }
+  }
+  await showProgress(context, progress(), false);
+  return id;
 }

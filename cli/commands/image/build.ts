@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { Command } from 'commander';
 import { pairOf, pairsOf } from '../../compose/values/pairs.ts';
-import type { ImageBuild } from '../../compose/project.ts';
+import type { ImageBuild } from '../../compose/image-build.ts';
 import type { Context } from '../../context.ts';
 import type { Io } from '../../io.ts';
 import { repeated } from '../repeated.ts';

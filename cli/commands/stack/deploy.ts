@@ -1,113 +1,67 @@
 import { Command } from 'commander';
-import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isEqual, type Service } from '../../../proto/model/index.ts';
-import { AppError, toAppError } from '../../../proto/rpc/index.ts';
+import type { Service } from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
 import type { Control } from '../../client/control.ts';
+import { buildOrder } from '../../compose/build-order.ts';
+import { startOrder } from '../../compose/convert/project.ts';
 import { planStack, type StackPlan, type StackSpecs } from '../../compose/diff.ts';
-import { startOrder } from '../../compose/load.ts';
-import { imageLabel, type ImageBuild, type Project, type ProjectService } from '../../compose/project.ts';
+import type { Project, ProjectService } from '../../compose/project.ts';
 import { parseDuration } from '../../compose/values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { defaultWait, waitForServices } from '../../converge/wait.ts';
 import { note, print } from '../../io.ts';
-import { buildImage } from '../image/build-image.ts';
-import { withTag } from '../image/names.ts';
-import { pushImage } from '../image/ship.ts';
-import { pinTask, withPinFlag, type PinFlags } from '../service/pin-image.ts';
-import { addRegistryAuth, withAuthFlag, withWaitFlags, type AuthFlags, type WaitFlags } from '../service/create.ts';
 import { take } from '../flags.ts';
+import { addRegistryAuth, withAuthFlag, withWaitFlags, type AuthFlags, type WaitFlags } from '../service/create.ts';
 import { adaptToCluster } from './adapt.ts';
 import { changesOf, loadStack, planLines, specsOf } from './changes.ts';
+import { cleanUp, keepInactive } from './clean-up.ts';
+import { prepareContent } from './content.ts';
+import type { ImageFlags } from './images.ts';
 import { readCompose, withComposeFlags, type ComposeFlags } from './read.ts';
-import { removeObjects, waitUntilGone } from './remove.ts';
+import { withResolveFlags } from './resolve-image.ts';
 
-interface DeployFlags extends ComposeFlags, WaitFlags, AuthFlags, PinFlags {
+interface DeployFlags extends ComposeFlags, WaitFlags, AuthFlags, ImageFlags {
   readonly prune?: boolean;
-  readonly dryRun?: boolean;
-  readonly build: boolean;
 }
 
 export function deployCommand(context: Context): Command {
   const command = new Command('deploy')
     .alias('up')
-    .description('Make the cluster run what a Compose file says')
-    .argument('[stack]', "name of the stack; the file's own name when absent")
+    .description('Deploy a new stack or update an existing one')
+    .argument('[stack]', 'stack name (default: the Compose project name)')
     .option('--prune', 'remove services and networks that are not in the file')
-    .option('--no-build', 'take images that the file says how to build from their registry as they are')
-    .option('--dry-run', 'only print what would change');
-  return withPinFlag(withAuthFlag(withWaitFlags(withComposeFlags(command)))).action(
-    async (stack: string | undefined, flags: DeployFlags) => {
-      const { project } = await readCompose(context.io, flags, stack);
-      // Before the builds: a host that is no manager is told so at once.
-      const control = await context.control();
-      const builds = flags.build ? buildsOf(project) : [];
-      const local = flags.dryRun ? new Map<string, string>() : await buildImages(context, control, builds);
-      const specs = specsOf(project);
-      await pinImages(context, specs, local, flags);
-      await adaptToCluster(context.io, control, project, specs);
-      const plan = planStack(specs, await loadStack(control, project.name));
-      print(context.io, `stack ${project.name}`);
-      if (flags.dryRun) {
-        // Nobody knows yet what they will hold: the plan below compares with the images of before.
-        for (const { tags } of builds) print(context.io, `  * image ${tags[0]}: build; its services follow it`);
-      }
-      for (const line of planLines(plan, flags.prune ?? false)) print(context.io, line);
-      if (flags.dryRun) return;
-      // After the plan: credentials are never given back, so they would always differ.
-      for (const spec of specs.services) addRegistryAuth(context, spec, flags);
-      await deploy(context, project, specs, flags);
-      if (!flags.detach) await cleanUp(context, control, project.name, specs, flags.prune ?? false);
-    },
+    .option('--no-build', 'do not build images; use the deployed or existing ones')
+    .option('--dry-run', 'print the plan without changing anything');
+  return withResolveFlags(withAuthFlag(withWaitFlags(withComposeFlags(command)))).action(
+    (stack: string | undefined, flags: DeployFlags) => planAndDeploy(context, stack, flags),
   );
 }
 
-/** What is to be built, once for all services that say the same. The first tag is the name by which they run it. */
-function buildsOf({ services }: Project): ImageBuild[] {
-  const builds = services.flatMap(({ spec, build }) => {
-    const image = spec.task?.container?.image;
-    return build === undefined || image === undefined ? [] : [{ ...build, tags: [image, ...build.tags] }];
-  });
-  return builds.filter((build, index) => index === builds.findIndex((other) => isEqual(other, build)));
-}
-
-/**
- * Builds here, and pushes to where all nodes pull from. A cluster of one host needs no registry: gives the ids of images that could not be
- * pushed there, by their names.
- */
-async function buildImages(
-  context: Context,
-  control: Control,
-  builds: readonly ImageBuild[],
-): Promise<ReadonlyMap<string, string>> {
-  const local = new Map<string, string>();
-  for (const build of builds) {
-    const [name = ''] = build.tags;
-    print(context.io, `building ${name}`);
-    const id = await buildImage(context, build);
-    try {
-      for (const tag of build.tags) await pushImage(context, withTag(tag));
-    } catch (error) {
-      if ((await control.list('NODE')).length > 1) throw error;
-      note(context.io, `not pushed, and only this host can run it: ${toAppError(error).message}`);
-      local.set(name, id);
-    }
+async function planAndDeploy(context: Context, stack: string | undefined, flags: DeployFlags): Promise<void> {
+  const loaded = await readCompose(context.io, flags, stack);
+  const { project, inactiveServices } = loaded;
+  const control = await context.control();
+  const specs = specsOf(project);
+  await prepareContent(context, loaded, specs.services, { ...flags, timeoutMs: timeoutOf(flags) });
+  await adaptToCluster(context.io, control, project, specs);
+  const planned = async (): Promise<StackPlan> =>
+    keepInactive(planStack(specs, await loadStack(control, project.name)), inactiveServices);
+  const plan = await planned();
+  print(context.io, `stack ${project.name}`);
+  if (flags.dryRun && flags.build) {
+    for (const { image } of buildOrder(project))
+      print(context.io, `  * image ${image}: build; its services are updated if it changes`);
   }
-  return local;
+  for (const line of planLines(plan, flags.prune ?? false)) print(context.io, line);
+  if (flags.dryRun) return;
+  // After the plan: the API never returns credentials, so they would always show as a change.
+  for (const spec of specs.services) addRegistryAuth(context, spec, flags);
+  await deploy(context, project, specs, flags);
+  await cleanUp(context, planned, flags);
 }
 
-async function pinImages(
-  context: Context,
-  { services }: StackSpecs,
-  local: ReadonlyMap<string, string>,
-  flags: PinFlags,
-): Promise<void> {
-  const pin = async ({ task }: ServiceSpec): Promise<void> => {
-    const { container } = task;
-    const id = local.get(container.image);
-    if (id === undefined) await pinTask(context, task, flags);
-    else container.labels[imageLabel] = id;
-  };
-  await Promise.all(services.map(pin));
+function timeoutOf({ timeout = '10m' }: DeployFlags): number {
+  return take('--timeout', parseDuration(timeout));
 }
 
 /** One transaction, or one per group where `depends_on` wants some services to come first. */
@@ -119,7 +73,7 @@ async function deploy(context: Context, project: Project, specs: StackSpecs, fla
   }
   const options = {
     ...defaultWait,
-    timeoutMs: take('--timeout', parseDuration(flags.timeout ?? '10m')),
+    timeoutMs: timeoutOf(flags),
     quiet: flags.quiet ?? false,
   };
   const sent = new Set<string>();
@@ -179,43 +133,4 @@ async function servicesNamed(control: Control, names: readonly string[]): Promis
   if (missing !== undefined)
     throw new AppError('conflict', `${missing} was removed by somebody else during the deployment`);
   return services;
-}
-
-/** What the file does not name any more: old versions of secrets and configs always, the rest with `--prune`. */
-async function cleanUp(
-  context: Context,
-  control: Control,
-  stack: string,
-  specs: StackSpecs,
-  prunes: boolean,
-): Promise<void> {
-  const planned = async (): Promise<StackPlan> => planStack(specs, await loadStack(control, stack));
-  if (prunes) {
-    const services = extrasOf((await planned()).services);
-    await removeObjects(control, 'SERVICE', services);
-    await waitUntilGone(context, services);
-    await removeObjects(control, 'NETWORK', extrasOf((await planned()).networks));
-  }
-  const { secrets, configs } = await planned();
-  const used = await dataInUse(control);
-  const unused = (ids: readonly string[]): string[] => ids.filter((id) => !used.has(id));
-  await removeObjects(control, 'SECRET', unused(extrasOf(secrets)));
-  await removeObjects(control, 'CONFIG', unused(extrasOf(configs)));
-}
-
-function extrasOf(steps: StackPlan[keyof StackPlan]): string[] {
-  return steps.flatMap((step) => (step.action === 'extra' ? [step.stored.id] : []));
-}
-
-/** Ids of the secrets and configs that a service has now or would have after a rollback. */
-async function dataInUse(control: Control): Promise<ReadonlySet<string>> {
-  const services = await control.list('SERVICE');
-  const specs = services.flatMap(({ spec, previousSpec }) =>
-    previousSpec === undefined ? [spec] : [spec, previousSpec],
-  );
-  return new Set(
-    specs.flatMap(({ task: { container } }) =>
-      [...container.secrets, ...container.configs].map(({ source }) => source),
-    ),
-  );
 }

@@ -147,4 +147,53 @@ describe('tsctl stack', () => {
     assert.match((await deploy()).out, /~ service local_own: update/);
     await engine.stop();
   });
+
+  it('stores images without a registry host in the cluster, and never pushes them', async (t) => {
+    let error = '';
+    const engine = await FakeEngine.start({
+      'GET /content/host': { nodeId: 'n1', hasDefaultRegistry: false },
+      'POST /build': { aux: { ID: 'sha256:1' } },
+      'GET /images/sha256:1/json': { Id: 'sha256:1', Os: 'linux', Architecture: 'amd64' },
+      'POST /content/images': () => 'sha256:c',
+      'POST /content/replicate': () => ({ pending: error === '' ? [] : ['sha256:c'], missing: [], error }),
+    });
+    t.after(() => engine.stop());
+    const build = { dockerfile_inline: 'FROM scratch' };
+    const services = {
+      a: { build: { ...build, additional_contexts: { base: 'service:b' } } },
+      b: { build: { ...build, tags: ['team/other'] }, image: 'team/b' },
+      c: { image: 'team/b:latest' },
+    };
+    await writeFile(join(manager.folder, 'own.yaml'), JSON.stringify({ services }));
+    const deploy = (flags = ''): Promise<Outcome> =>
+      tsctl(`stack deploy -d ${flags} -c own.yaml own`, { TALLSHIP_AGENT_SOCKET: engine.socket });
+    const stored = (): string[] => manager.all('SERVICE').flatMap(({ spec }) => spec.task.container.imageContent || []);
+    error = 'disk full';
+    assert.match((await deploy()).err, /to a second node: disk full/);
+    assert.deepEqual(stored(), []);
+    error = '';
+    assert.match((await deploy()).out, /building team\/b\n[^]*building own-a\n/);
+    assert.deepEqual(stored(), ['own-a@sha256:c', 'team/b@sha256:c', 'team/b:latest@sha256:c']);
+    for (const flags of ['', '--dry-run', '--no-build'])
+      assert.equal((await deploy(flags)).out.match(/= service/g)?.length, 3, flags);
+    assert.deepEqual(
+      engine.requests.filter(({ path }) => /push|distribution/.test(path)),
+      [],
+    );
+  });
+
+  it('prunes with --detach too, but keeps services whose profile is off', async () => {
+    const kept = { a: { image: 'x' }, b: { image: 'x', profiles: ['debug'], networks: ['own'] } };
+    const deploy = async (services: object, flags: string): Promise<Outcome> => {
+      await writeFile(join(manager.folder, 'pruned.yaml'), JSON.stringify({ services, networks: { own: {} } }));
+      return tsctl(`stack deploy -d --no-resolve-image ${flags} -c pruned.yaml pruned`);
+    };
+    await deploy({ ...kept, c: { image: 'x' } }, '--profile debug');
+    assert.deepEqual((await deploy(kept, '--prune')).out.match(/- .*/g), ['- service pruned_c: remove']);
+    const names = manager
+      .all('SERVICE')
+      .map(({ spec }) => spec.name)
+      .filter((name) => name.startsWith('pruned'));
+    assert.deepEqual(names, ['pruned_a', 'pruned_b']);
+  });
 });

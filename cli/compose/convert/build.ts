@@ -1,55 +1,124 @@
-import type { Fields, Refusals } from '../fields.ts';
+import type { Fields } from '../fields.ts';
+import { isRemoteContext, type ImageBuild, type NamedContext } from '../image-build.ts';
 import { resolvePath } from '../paths.ts';
-import type { Conversion, ImageBuild } from '../project.ts';
-import { parseFlag } from '../values/quantity.ts';
+import type { Conversion } from '../project.ts';
+import type { Place } from '../tree.ts';
+import { parseFlag, parseSize } from '../values/quantity.ts';
+import { convertUlimits, extraHostsOf } from './container.ts';
+import type { DataDefinitions } from './files.ts';
+import type { ServiceNames } from './relations.ts';
 
-const byHand = 'build this image with `tsctl build`, push it, and take build out';
+interface BuildSections {
+  readonly secrets: DataDefinitions;
+  readonly services: ServiceNames;
+}
 
-const refusals: Refusals = {
-  additional_contexts: byHand,
-  cache_from: 'the builder keeps its own cache; take it out',
-  cache_to: 'the builder keeps its own cache; take it out',
-  entitlements: 'builds get no privileges; take it out',
-  extra_hosts: byHand,
-  isolation: 'it is for Windows; take it out',
-  no_cache_filter: 'set no_cache for the whole build',
-  privileged: 'builds get no privileges; take it out',
-  provenance: 'no attestations are written; take it out',
-  sbom: 'no attestations are written; take it out',
-  secrets: byHand,
-  shm_size: byHand,
-  ssh: byHand,
-  ulimits: byHand,
-};
-
-/** How the image of a service is made. It is pushed under the service's `image`, from where all nodes pull it. */
-export function convertBuild(service: Fields, conversion: Conversion): ImageBuild | undefined {
-  const at = service.placeOf('build');
+/** Converts the `build` section of a service. */
+export function convertBuild(service: Fields, sections: BuildSections, conversion: Conversion): ImageBuild | undefined {
   const fields = service.table('build');
   if (fields === undefined) return undefined;
-  const folder = fields.text('context') ?? '.';
-  if (/^\w+:\/\/|^git@/.test(folder)) fields.refuse('context', 'name a folder: nothing is fetched for a build');
-  const platforms = fields.texts('platforms');
-  if (platforms.length > 1) fields.refuse('platforms', 'an image is built for one platform; name only that');
-  const [platform] = platforms;
-  const dockerfile = fields.text('dockerfile');
-  const inline = fields.text('dockerfile_inline');
   const network = fields.text('network');
   const target = fields.text('target');
-  const root = resolvePath(conversion.folderOf(at), folder, conversion.home);
-  const build = {
-    folder: root,
-    ...(dockerfile === undefined ? {} : { dockerfile: resolvePath(root, dockerfile, conversion.home) }),
-    ...(inline === undefined ? {} : { dockerfile: new TextEncoder().encode(inline) }),
+  const ssh = fields
+    .entries('ssh')
+    .map(([id, { at, value }]): [string, string] => [
+      id,
+      value.kind === 'scalar' && value.value !== null && value.text !== '' ? pathOf(value.text, at, conversion) : '',
+    ]);
+  const build: ImageBuild = {
+    ...sourceOf(fields, conversion),
+    ...platformOf(service, fields, conversion),
     tags: fields.texts('tags'),
+    hasDefaultName: !service.text('image'),
     args: fields.pairsOrVariables('args', conversion.variables),
     labels: fields.pairs('labels'),
     ...(target === undefined ? {} : { target }),
     ...(network === undefined ? {} : { network }),
-    ...(platform === undefined ? {} : { platform }),
     pull: fields.parsed('pull', parseFlag) ?? false,
     noCache: fields.parsed('no_cache', parseFlag) ?? false,
+    noCacheStages: fields.texts('no_cache_filter'),
+    contexts: contextsOf(fields, sections.services, conversion),
+    secrets: secretsOf(fields, sections.secrets, conversion),
+    ssh: Object.fromEntries(ssh),
+    extraHosts: extraHostsOf(fields),
+    shmSizeBytes: fields.parsed('shm_size', parseSize) ?? 0,
+    ulimits: convertUlimits(fields, conversion),
   };
-  fields.finish(refusals);
+  // Entitlements only permit `RUN --security=insecure` and `RUN --network=host`, which this builder always permits.
+  fields.take('entitlements');
+  fields.finish();
   return build;
+}
+
+function pathOf(text: string, at: Place, { folderOf, home }: Conversion): string {
+  return resolvePath(folderOf(at), text, home);
+}
+
+function sourceOf(fields: Fields, conversion: Conversion): Pick<ImageBuild, 'folder' | 'dockerfile'> {
+  const context = withScheme(fields.text('context') || '.');
+  const isRemote = isRemoteContext(context);
+  const folder = isRemote ? context : pathOf(context, fields.placeOf('context'), conversion);
+  const file = fields.text('dockerfile');
+  const inline = fields.text('dockerfile_inline');
+  if (inline) return { folder, dockerfile: new TextEncoder().encode(inline) };
+  if (!file) return { folder };
+  return { folder, dockerfile: isRemote ? file : resolvePath(folder, file, conversion.home) };
+}
+
+/** Docker reads `github.com/owner/name` as a Git repository. */
+function withScheme(context: string): string {
+  return context.replace(/^(github\.com\/[^#]+?)(?:\.git)?(#.*)?$/, 'https://$1.git$2');
+}
+
+function platformOf(service: Fields, fields: Fields, { warn }: Conversion): Pick<ImageBuild, 'platform' | 'platforms'> {
+  const platforms = fields.texts('platforms');
+  if (platforms.length > 1) {
+    warn(
+      fields.placeOf('platforms'),
+      "build.platforms: only one is built: the service's platform, or the build node's",
+    );
+  }
+  const own = service.text('platform');
+  if (own) return { platform: own };
+  return platforms[0] === undefined ? {} : { platform: platforms[0], platforms };
+}
+
+function contextsOf(fields: Fields, services: ServiceNames, conversion: Conversion): Record<string, NamedContext> {
+  const contextOf = (text: string, at: Place): NamedContext => {
+    const [, scheme, rest = ''] = /^(service:|[\w-]+:\/\/)(.*)$/.exec(text) ?? [];
+    if (isRemoteContext(text)) return { kind: 'url', source: text };
+    if (scheme === undefined) return { kind: 'directory', source: pathOf(text, at, conversion) };
+    if (scheme === 'docker-image://') return { kind: 'image', source: rest };
+    const service = scheme === 'service:' ? services.byKey.get(rest) : undefined;
+    const problem =
+      scheme === 'service:'
+        ? `no active service '${rest}'`
+        : `${scheme} is not supported; load the image and use docker-image://`;
+    if (service === undefined) conversion.report(at, `${fields.path}.additional_contexts: ${problem}`);
+    return { kind: 'service', source: service ?? '' };
+  };
+  return Object.fromEntries(
+    fields
+      .entries('additional_contexts')
+      .map(([name, { at, value }]) => [name, contextOf(withScheme(value.kind === 'scalar' ? value.text : ''), at)]),
+  );
+}
+
+function secretsOf(
+  build: Fields,
+  definitions: DataDefinitions,
+  { report, warn }: Conversion,
+): Record<string, Uint8Array> {
+  const entries = build.list('secrets').flatMap((item): [string, Uint8Array][] => {
+    const fields = item.kind === 'table' ? build.tableOf(item, 'secrets') : undefined;
+    const source = fields?.text('source') ?? (item.kind === 'scalar' ? item.text : '');
+    if (['uid', 'gid', 'mode'].some((key) => fields?.has(key))) {
+      warn(item.at, 'build.secrets: uid, gid and mode have no effect; set them on RUN --mount=type=secret');
+    }
+    const data = definitions.get(source)?.spec?.data;
+    if (data instanceof Uint8Array) return [[fields?.text('target') ?? source, data]];
+    report(item.at, `${build.path}.secrets: '${source}' must be a top-level secret with a file or environment source`);
+    return [];
+  });
+  return Object.fromEntries(entries);
 }

@@ -36,7 +36,7 @@ export function convertService(
   const deployment = convertDeployment(fields, conversion);
   const relations = convertRelations(fields, sections.services);
   const image = convertImage(fields, key, conversion);
-  const build = convertBuild(fields, conversion);
+  const build = convertBuild(fields, sections, conversion);
   const logging = fields.table('logging');
   const logDriver = logging && { name: logging.text('driver') ?? '', options: logging.pairs('options') };
   logging?.finish();

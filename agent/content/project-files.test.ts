@@ -1,0 +1,127 @@
+import assert from 'node:assert/strict';
+import {
+  chownSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, beforeEach, describe, it } from 'node:test';
+import { createLog } from '../../proto/base/index.ts';
+import type { ProjectSourceInput } from '../../proto/gen/tallship/v1/ProjectSource.ts';
+import { decode, encode } from '../../proto/rpc/index.ts';
+import { ProjectFiles } from './project-files.ts';
+import { ContentStore } from './store.ts';
+import { entriesOf, storeTree, type Tree } from './testing/trees.ts';
+
+const read = (...path: string[]): string => readFileSync(join(...path), 'utf8');
+
+describe('project files on a node (needs root)', () => {
+  let root: string;
+  let source: string;
+  let store: ContentStore;
+  let files: ProjectFiles;
+
+  async function resolve(tree: Tree, project: ProjectSourceInput = {}, readOnly = false): Promise<string> {
+    const digest = await storeTree(store, tree);
+    const mounts = [{ source, readOnly, project: { key: 'shop/site', digest, ...project } }];
+    const [mount] = decode('ServiceSpec', encode('ServiceSpec', { task: { container: { mounts } } })).task.container
+      .mounts;
+    assert.ok(mount);
+    return files.resolve(mount, { nodeId: 'here', fetch: async () => undefined });
+  }
+  const sync = (tree: Tree): Promise<string> => resolve(tree, { dataRoot: source });
+
+  beforeEach(async () => {
+    root = mkdtempSync(join(tmpdir(), 'project-files-'));
+    source = join(root, 'checkout/site');
+    store = await ContentStore.open(join(root, 'content'));
+    files = await ProjectFiles.open({
+      stateDirectory: root,
+      store,
+      log: createLog({ component: 'test', level: 'fatal' }),
+    });
+  });
+  afterEach(() => rmSync(root, { recursive: true }));
+
+  it('unpacks read-only content with modes, owners and symlinks, hidden from other users', async () => {
+    const path = await resolve({ bin: '/', 'bin/run': 'text', link: '->bin/run' }, {}, true);
+    for (const name of ['', 'bin', 'bin/run']) {
+      const { mode, uid, gid } = statSync(join(path, name));
+      assert.deepEqual([mode & 0o7777, uid, gid], [0o750, 1000, 1001]);
+    }
+    assert.equal(readlinkSync(join(path, 'link')), 'bin/run');
+    assert.equal(statSync(join(path, '..')).mode & 0o777, 0o700);
+  });
+
+  it('binds the real path on the deploying node, except after a rollback', async () => {
+    mkdirSync(source, { recursive: true });
+    await files.recordOrigin('shop/site', await storeTree(store, { a: 'new' }));
+    assert.equal(await resolve({ a: 'new' }, { nodeId: 'here' }, true), source);
+    assert.equal(read(await resolve({ a: 'old' }, { nodeId: 'here' }, true), 'a'), 'old');
+  });
+
+  it('applies edits and keeps everything that a container wrote', async () => {
+    await sync({ edited: '1', both: '1', gone: '1', kept: '1', deleted: '1', old: '/', 'old/a': '1' });
+    const written = ['both', 'kept', 'added', 'own', 'old/own'];
+    for (const name of written) writeFileSync(join(source, name), 'c');
+    rmSync(join(source, 'deleted'));
+    chownSync(join(source, 'edited'), 33, 33);
+    const next = { edited: '2', both: '2', added: '2', deleted: '1' };
+    assert.deepEqual((await files.preview(source, entriesOf(next))).conflicts, ['added', 'both', 'kept']);
+    assert.equal(read(source, 'edited'), '1');
+    await sync(next);
+    assert.deepEqual([read(source, 'edited'), statSync(join(source, 'edited')).uid], ['2', 33]);
+    for (const name of written) assert.equal(read(source, name), 'c', name);
+    for (const name of ['gone', 'deleted', 'old/a']) assert.equal(existsSync(join(source, name)), false, name);
+    rmSync(join(source, 'both'));
+    assert.equal(read(await sync(next), 'both'), '2');
+  });
+
+  it('turns files into directories and back', async () => {
+    await sync({ a: '1', b: '/', 'b/c': '1' });
+    const next = { a: '/', 'a/c': '2', b: '2' };
+    assert.deepEqual((await files.preview(source, entriesOf(next))).conflicts, []);
+    await sync(next);
+    assert.deepEqual([read(source, 'a/c'), read(source, 'b')], ['2', '2']);
+  });
+
+  it('does not follow a symlink that a container made', async () => {
+    await sync({ sub: '/' });
+    mkdirSync(join(root, 'outside'));
+    rmSync(join(source, 'sub'), { recursive: true });
+    symlinkSync(join(root, 'outside'), join(source, 'sub'));
+    await sync({ sub: '/', 'sub/a': '1' });
+    assert.deepEqual(readdirSync(join(root, 'outside')), []);
+  });
+
+  it('never merges a seed into existing data', async () => {
+    await resolve({ a: '1' }, { dataRoot: source, seedOnly: true });
+    await resolve({ a: '2', b: '2' }, { dataRoot: source, seedOnly: true });
+    assert.deepEqual([readdirSync(source), read(source, 'a')], [['a'], '1']);
+  });
+
+  it('updates a writable file until a container writes to it', async () => {
+    const path = await resolve({ '': '1' });
+    assert.equal(read(await resolve({ '': '2' })), '2');
+    writeFileSync(path, 'c');
+    assert.deepEqual(await files.preview(path, entriesOf({ '': '3' })), {
+      isEmpty: false,
+      isModifiedFile: true,
+      conflicts: [''],
+    });
+    assert.equal(read(await resolve({ '': '3' })), 'c');
+  });
+
+  it('refuses to start without files that were not sent', async () => {
+    await assert.rejects(resolve({}, { digest: '', dataRoot: source }), /does not exist on this node/);
+  });
+});

@@ -1,0 +1,143 @@
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { TaskSpec } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
+import { imageContentOf } from '../../../proto/model/content.ts';
+import type { Service } from '../../../proto/model/index.ts';
+import { registryOf } from '../../../proto/model/registry.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { buildOrder, type ServiceBuild } from '../../compose/build-order.ts';
+import { imageLabel, type Project } from '../../compose/project.ts';
+import type { ContentClient } from '../../content/client.ts';
+import type { Context } from '../../context.ts';
+import { note, print } from '../../io.ts';
+import { buildImage } from '../image/build-image.ts';
+import { withTag } from '../image/names.ts';
+import { pushImage } from '../image/ship.ts';
+import { pinTask, type PinFlags } from '../service/pin-image.ts';
+import { keepDeployedImage, type ResolveFlags } from './resolve-image.ts';
+
+export interface ImageFlags extends PinFlags, ResolveFlags {
+  readonly build: boolean;
+  readonly dryRun?: boolean;
+}
+
+export interface ImageRequest {
+  readonly project: Project;
+  readonly services: readonly ServiceSpec[];
+  readonly deployed: readonly Service[];
+  /** Undefined while the cluster cannot store images. */
+  readonly client: ContentClient | undefined;
+  readonly pushesShortNames: boolean;
+  readonly flags: ImageFlags;
+}
+
+/** An image that no registry has. */
+interface LocalImage {
+  readonly id: string;
+  /** Of its content manifest; empty when the cluster does not store it. */
+  readonly digest: string;
+  readonly platforms: TaskSpec['placement']['platforms'];
+}
+
+const notBuiltYet: LocalImage = { id: '', digest: '', platforms: [] };
+
+/** Builds the project's images, and pins every service to an exact image in a registry or in the cluster. */
+export async function prepareImages(context: Context, request: ImageRequest): Promise<void> {
+  const { project, services, flags } = request;
+  const local = new Map<string, LocalImage | undefined>();
+  const ids = new Map<string, string>();
+  for (const build of buildOrder(project)) {
+    const image = await (flags.build && !flags.dryRun
+      ? buildAndPublish(context, request, build, ids)
+      : findBuilt(context, request, build));
+    for (const tag of build.tags) local.set(withTag(tag), image);
+  }
+  const pin = async (spec: ServiceSpec): Promise<void> => {
+    const { container, placement } = spec.task;
+    const name = withTag(container.image);
+    const image = local.get(name);
+    // A pull policy must not keep nodes from pulling what was just pushed.
+    if (local.has(name)) container.pullPolicy = '';
+    if (image === undefined) {
+      const wasPushed = local.has(name) && flags.build && !flags.dryRun;
+      if (wasPushed || !keepDeployedImage(spec, request.deployed, flags)) await pinTask(context, spec.task, flags);
+      return;
+    }
+    if (image.id !== '') container.labels[imageLabel] = image.id;
+    if (image.digest !== '') container.imageContent = `${container.image}@${image.digest}`;
+    if (container.platform === '') placement.platforms = image.platforms;
+  };
+  await Promise.all(services.map(pin));
+}
+
+/** Undefined when the image went to its registry. `ids` collects the built images by name. */
+async function buildAndPublish(
+  context: Context,
+  request: ImageRequest,
+  build: ServiceBuild,
+  ids: Map<string, string>,
+): Promise<LocalImage | undefined> {
+  const { client } = request;
+  print(context.io, `building ${build.image}`);
+  const architecture = client?.nodes.find(({ id }) => id === client.host.nodeId)?.description.platform.architecture;
+  const platform = build.platforms?.find((one) => one.split('/')[1] === architecture) ?? build.platform;
+  const id = await buildImage(
+    context,
+    { ...build, ...(platform === undefined ? {} : { platform }) },
+    { imageIds: ids },
+  );
+  ids.set(build.image, id);
+  let isInRegistry = false;
+  for (const tag of build.tags.filter((one) => isPushed(request, build, one))) {
+    try {
+      await pushImage(context, withTag(tag));
+      isInRegistry ||= tag === build.image;
+    } catch (error) {
+      if (context.io.signal.aborted) throw error;
+      note(context.io, `warning: ${tag} was not pushed: ${toAppError(error).message}`);
+    }
+  }
+  if (isInRegistry) return undefined;
+  if (client !== undefined) return storeImage(context, request, id);
+  if ((await (await context.control()).list('NODE')).length === 1) return { ...notBuiltYet, id };
+  throw new AppError('failedPrecondition', `image ${build.image} needs a registry until the managers are upgraded`);
+}
+
+/** A short name means Docker Hub unless the agent is configured otherwise, and nothing is published there implicitly. */
+function isPushed({ pushesShortNames }: ImageRequest, { image, hasDefaultName }: ServiceBuild, tag: string): boolean {
+  return registryOf(tag) !== '' || (pushesShortNames && !(hasDefaultName === true && tag === image));
+}
+
+/** The image to use when nothing is built: the deployed one, or one that was built by hand. Undefined leaves it to the registry. */
+async function findBuilt(
+  context: Context,
+  request: ImageRequest,
+  build: ServiceBuild,
+): Promise<LocalImage | undefined> {
+  const deployed = request.deployed
+    .map(({ spec }) => spec.task)
+    .find(({ container }) => container.image === build.image && imageLabel in container.labels);
+  if (deployed !== undefined) {
+    const { container, placement } = deployed;
+    return {
+      id: container.labels[imageLabel] ?? '',
+      digest: imageContentOf(container) ?? '',
+      platforms: placement.platforms,
+    };
+  }
+  if (isPushed(request, build, build.image)) return undefined;
+  if (request.flags.build) return notBuiltYet;
+  try {
+    return await storeImage(context, request, build.image);
+  } catch (error) {
+    if (toAppError(error).code !== 'notFound') throw error;
+    if (build.hasDefaultName !== true) return undefined;
+    throw new AppError('notFound', `image ${build.image} has not been built; deploy without --no-build`, error);
+  }
+}
+
+async function storeImage(context: Context, { client, flags }: ImageRequest, reference: string): Promise<LocalImage> {
+  const engine = await context.engine();
+  const found = await engine.json<{ Id: string; Os: string; Architecture: string }>('GET', `/images/${reference}/json`);
+  const digest = flags.dryRun || client === undefined ? '' : await client.addImage(found.Id);
+  return { id: found.Id, digest, platforms: [{ os: found.Os, architecture: found.Architecture }] };
+}

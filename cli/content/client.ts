@@ -1,0 +1,149 @@
+import { createReadStream, existsSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ReplicationStatus } from '../../proto/gen/tallship/v1/ReplicationStatus.ts';
+import { blobsOf, type ContentHost, type SyncPreview } from '../../proto/model/content.ts';
+import type { Node } from '../../proto/model/index.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import type { Engine } from '../client/engine.ts';
+import { settingsOf } from '../client/settings.ts';
+import type { Context } from '../context.ts';
+import type { Snapshot } from './snapshot.ts';
+
+const bootIdPath = '/proc/sys/kernel/random/boot_id';
+const pollMs = 100;
+const reconnectMs = 30_000;
+
+/** Hands built images and project files to the cluster, through the Engine API of one node. */
+export class ContentClient {
+  readonly host: ContentHost;
+  readonly nodes: readonly Node[];
+  /** The node on which the project directory is the same directory as here; empty when there is none. */
+  readonly originId: string;
+  readonly #context: Context;
+  readonly #added = new Set<string>();
+
+  private constructor(context: Context, host: ContentHost, nodes: readonly Node[], directory: string) {
+    this.#context = context;
+    this.host = host;
+    this.nodes = nodes;
+    this.originId = context.node === undefined && isSameDirectory(host, directory) ? host.nodeId : '';
+  }
+
+  /** Outside the cluster, this points the context at a manager node. Undefined when the agent is too old to store content. */
+  static async open(context: Context, directory: string): Promise<ContentClient | undefined> {
+    const nodes = await (await context.control()).list('NODE');
+    const describe = async (): Promise<ContentHost> =>
+      (await context.engine()).json('GET', '/content/host', { query: { path: directory } });
+    if (settingsOf(context.io).manager !== undefined) {
+      const local = await describe().catch(() => undefined);
+      if (!nodes.some(({ id }) => id === local?.nodeId)) context.node = managerOf(nodes);
+    }
+    try {
+      return new ContentClient(context, await describe(), nodes, directory);
+    } catch (error) {
+      if (toAppError(error).code === 'notFound') return undefined;
+      throw error;
+    }
+  }
+
+  /** False during an upgrade, while the leader would drop the spec fields that refer to content. */
+  async isSupportedByLeader(): Promise<boolean> {
+    try {
+      await this.#replicate([]);
+      return true;
+    } catch (error) {
+      if (['unsupported', 'notFound'].includes(toAppError(error).code)) return false;
+      throw error;
+    }
+  }
+
+  /** Returns the digest of the image's content manifest. */
+  async addImage(image: string): Promise<string> {
+    const digest = await (await this.#context.engine()).json<string>('POST', '/content/images', { query: { image } });
+    this.#added.add(digest);
+    return digest;
+  }
+
+  /** Uploads the files that the node does not have yet. */
+  async addFiles(key: string, snapshot: Snapshot): Promise<void> {
+    const engine = await this.#context.engine();
+    const { body, digest, root } = snapshot;
+    const missing = await engine.json<string[]>('POST', '/content/missing', { stream: Readable.from([body]) });
+    const stream = Readable.from(uploadOf(snapshot, new Set(missing)));
+    await engine
+      .json('POST', '/content/upload', { query: { manifestsize: body.length }, stream })
+      .catch((error: unknown) => {
+        const { code, message } = toAppError(error);
+        const hint = code === 'invalid' ? '; a file may have changed while it was being sent' : '';
+        throw new AppError(code, `cannot send ${root}: ${message}${hint}`, error);
+      });
+    if (this.originId !== '') await engine.json('POST', '/content/origin', { query: { key, digest } });
+    this.#added.add(digest);
+  }
+
+  async preview(nodeId: string, path: string, { body }: Snapshot): Promise<SyncPreview> {
+    const engine = await this.#engineOf(nodeId);
+    return engine.json('POST', '/content/preview', { query: { path }, stream: Readable.from([body]) });
+  }
+
+  /** Waits until everything that was added is on two nodes, where the cluster has two. */
+  async waitForCopies(timeoutMs: number): Promise<void> {
+    const deadlineMs = Date.now() + timeoutMs;
+    while (this.#added.size > 0) {
+      const { pending, missing, error } = await this.#replicate([...this.#added]);
+      if (pending.length === 0) return;
+      const subject = 'cannot copy built images and project files to a second node';
+      if (error !== '') throw new AppError('unavailable', `${subject}: ${error}`);
+      if (Date.now() > deadlineMs) {
+        const cause = missing.length > 0 ? 'the node that has them is not connected' : 'timed out (see --timeout)';
+        throw new AppError('timeout', `${subject}: ${cause}`);
+      }
+      await sleep(pollMs, undefined, { signal: this.#context.io.signal });
+    }
+  }
+
+  async #replicate(digests: readonly string[]): Promise<ReplicationStatus> {
+    const isManager = this.nodes.find(({ id }) => id === this.host.nodeId)?.spec.role === 'MANAGER';
+    const engine = await this.#engineOf(isManager ? this.host.nodeId : managerOf(this.nodes));
+    const deadlineMs = Date.now() + reconnectMs;
+    for (;;) {
+      try {
+        return await engine.json('POST', '/content/replicate', { body: { digests } });
+      } catch (error) {
+        if (!['unavailable', 'timeout'].includes(toAppError(error).code) || Date.now() > deadlineMs) throw error;
+        await sleep(pollMs, undefined, { signal: this.#context.io.signal });
+      }
+    }
+  }
+
+  #engineOf(nodeId: string | undefined): Promise<Engine> {
+    return this.#context.engine(nodeId === this.host.nodeId ? undefined : nodeId);
+  }
+}
+
+/** Always the same manager, leader or not, so that builds find their cache. */
+function managerOf(nodes: readonly Node[]): string | undefined {
+  const managers = nodes.filter(({ spec, status }) => spec.role === 'MANAGER' && status.state === 'READY');
+  return managers.map(({ id }) => id).toSorted()[0];
+}
+
+/** A local socket proves nothing: it may be forwarded over SSH, or mounted into a container. */
+function isSameDirectory({ bootId, pathId }: ContentHost, directory: string): boolean {
+  const { dev, ino } = statSync(directory);
+  return pathId === `${dev}:${ino}` && existsSync(bootIdPath) && readFileSync(bootIdPath, 'utf8') === bootId;
+}
+
+async function* uploadOf({ root, body, manifest }: Snapshot, missing: ReadonlySet<string>): AsyncGenerator<Buffer> {
+  const blobs = blobsOf(manifest);
+  const paths = new Map(
+    manifest.entries.flatMap((entry) => (entry.type === 'file' ? [[entry.digest, entry.path]] : [])),
+  );
+  yield body;
+  yield Buffer.from(blobs.map(({ digest }) => Number(missing.has(digest))));
+  for (const { digest, size } of blobs) {
+    if (missing.has(digest) && size > 0)
+      yield* createReadStream(join(root, paths.get(digest) ?? ''), { end: size - 1 });
+  }
+}

@@ -1,0 +1,162 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterEach, beforeEach, describe, it } from 'node:test';
+import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
+import { treeBytesMax, type SyncPreview } from '../../proto/model/content.ts';
+import { decode, encode } from '../../proto/rpc/index.ts';
+import { FilePlanner } from './file-planner.ts';
+import type { History } from './history.ts';
+import type { Snapshot } from './snapshot.ts';
+import { findSources } from './sources.ts';
+
+const nodes = ['n1', 'n2'].flatMap(
+  (id) => decode('Object', encode('Object', { node: { id, description: { hostname: id } } })).node ?? [],
+);
+const laptop = '';
+
+describe('planning project files', () => {
+  let directory: string;
+  let history: History;
+  let warnings: string[];
+  let uploads: Map<string, Snapshot>;
+  let onNode: SyncPreview;
+
+  function write(name: string, text = 'text', size = text.length): void {
+    const path = join(directory, name);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, text);
+    truncateSync(path, size);
+  }
+
+  /** Deploys one service, whose task runs on n1. */
+  async function deploy(originId: string, ...volumes: string[]): Promise<Mount[]> {
+    const mounts = volumes.map((text) => {
+      const [source = '', target, mode] = text.split(':');
+      if (target === undefined) return { target: source };
+      return {
+        type: 'BIND',
+        source: join(directory, source),
+        target,
+        readOnly: mode === 'ro',
+        createHostPath: true,
+        project: {},
+      } as const;
+    });
+    const spec = decode('ServiceSpec', encode('ServiceSpec', { name: 'shop_web', task: { container: { mounts } } }));
+    warnings = [];
+    uploads = await new FilePlanner({
+      directory,
+      history,
+      nodes,
+      originId,
+      sources: findSources('shop', directory, [spec]),
+      projectsDirectory: '/projects',
+      preview: async () => onNode,
+      warn: (message) => warnings.push(message),
+    }).plan();
+    history = { ...history, services: [{ spec, nodeIds: ['n1'] }] };
+    return spec.task.container.mounts;
+  }
+
+  beforeEach(() => {
+    directory = mkdtempSync(join(tmpdir(), 'file-planner-'));
+    history = { services: [], copies: [] };
+    onNode = { isEmpty: false, isModifiedFile: false, conflicts: [] };
+  });
+  afterEach(() => rmSync(directory, { recursive: true }));
+
+  it('changes a mount when its files change, and not when the deploying machine does', async () => {
+    write('html/index');
+    const first = await deploy('n1', 'html:/html:ro');
+    assert.equal(first[0]?.project?.dataRoot, '');
+    write('html/index');
+    for (const from of ['n1', 'n2', laptop]) assert.deepEqual(await deploy(from, 'html:/html:ro'), first);
+    write('html/index', 'edited');
+    assert.notDeepEqual(await deploy('n1', 'html:/html:ro'), first);
+  });
+
+  for (const from of ['n1', laptop]) {
+    for (const seed of [undefined, '.gitkeep', 'PG_VERSION']) {
+      it(`leaves a growing database alone (from ${from || 'a laptop'}, starting with ${seed ?? 'nothing'})`, async () => {
+        if (seed !== undefined) write(`pgdata/${seed}`);
+        const first = await deploy(from, 'pgdata:/data');
+        assert.equal(first[0]?.project?.dataRoot, first[0]?.source);
+        for (const size of [100, treeBytesMax + 1]) {
+          write('pgdata/table', '', size);
+          assert.deepEqual([await deploy(from, 'pgdata:/data'), uploads.size], [first, 0]);
+        }
+      });
+    }
+  }
+
+  it('sends files that are added to a directory while it is still empty on the node', async () => {
+    await deploy(laptop, 'plugins:/plugins');
+    write('plugins/a');
+    onNode = { ...onNode, isEmpty: true };
+    await deploy(laptop, 'plugins:/plugins');
+    assert.deepEqual([...uploads.keys()], ['shop/plugins']);
+  });
+
+  it('sends edits to the existing copy and names conflicts', async () => {
+    write('site/a');
+    await deploy('n1', 'site:/site');
+    write('site/a', 'edited');
+    onNode = { ...onNode, conflicts: ['a'] };
+    const [mount] = await deploy(laptop, 'site:/site');
+    assert.deepEqual([mount?.source, mount?.project?.nodeId, uploads.size], [join(directory, 'site'), '', 1]);
+    assert.match(warnings.join('\n'), /conflict: site\/a changed both here and on node n1/);
+  });
+
+  it('finds the data of a removed stack from another checkout', async () => {
+    history = { services: [], copies: [{ source: '/srv/shop/pgdata', nodeId: 'n2', projectKey: 'shop/pgdata' }] };
+    assert.equal((await deploy(laptop, 'pgdata:/data'))[0]?.source, '/srv/shop/pgdata');
+  });
+
+  it('keeps the path of data that an earlier release deployed, and sends nothing', async () => {
+    const [before] = await deploy('n1', 'data:/data');
+    delete before?.project;
+    write('data/rows');
+    const [after] = await deploy('n1', 'data:/data');
+    assert.deepEqual([{ ...after, project: after?.project?.digest }, uploads.size], [{ ...before, project: '' }, 0]);
+  });
+
+  it('keeps nested directories together, and leaves out hidden files, data and .git', async () => {
+    for (const name of ['app.js', 'node_modules/a', '.git/index', 'db/PG_VERSION', 'static/a']) write(name);
+    const mounts = await deploy(laptop, '.:/app', 'db:/db', 'static:/static:ro', '/app/node_modules');
+    assert.deepEqual(
+      uploads.get('shop')?.manifest.entries.map(({ path }) => path),
+      ['', 'app.js', 'node_modules', 'static', 'static/a'],
+    );
+    for (const { project } of mounts.slice(0, 3)) assert.equal(project?.dataRoot, '/projects/shop');
+  });
+
+  it('pins a writable file once a container has written to it', async () => {
+    write('state');
+    assert.equal((await deploy('n2', 'state:/state'))[0]?.project?.dataRoot, '');
+    onNode = { ...onNode, isModifiedFile: true };
+    const pinned = await deploy('n2', 'state:/state');
+    assert.deepEqual([pinned[0]?.project?.dataRoot, pinned[0]?.project?.nodeId], ['/projects/shop/state', 'n1']);
+    assert.deepEqual(await deploy('n2', 'state:/state'), pinned);
+  });
+
+  it('refuses a missing file, and announces a new directory', async () => {
+    await assert.rejects(
+      deploy('n1', 'nginx.conf:/etc/nginx/nginx.conf'),
+      /\.\/nginx\.conf of shop_web does not exist/,
+    );
+    await deploy('n1', 'conf.d:/conf.d');
+    assert.match(warnings.join('\n'), /\.\/conf\.d does not exist; it is created as an empty directory/);
+  });
+
+  it('pins oversized content to the deploying node, and refuses it from elsewhere', async () => {
+    write('media/film', '', treeBytesMax + 1);
+    await assert.rejects(deploy(laptop, 'media:/media:ro'), /cannot send \.\/media: it exceeds the limit of 256 MiB/);
+    const [mount] = await deploy('n1', 'media:/media:ro');
+    assert.deepEqual(
+      [mount?.project?.nodeId, mount?.project?.dataRoot, mount?.createHostPath],
+      ['n1', mount?.source, false],
+    );
+  });
+});

@@ -1,0 +1,96 @@
+import { createHash } from 'node:crypto';
+import { lstatSync, readdirSync, readFileSync, readlinkSync, statSync, type Stats } from 'node:fs';
+import { basename, join } from 'node:path';
+import {
+  manifestBytesMax,
+  treeBytesMax,
+  treeEntriesMax,
+  type TreeEntry,
+  type TreeManifest,
+} from '../../proto/model/content.ts';
+import { toAppError } from '../../proto/rpc/error.ts';
+import { bad, good, type Parsed } from '../compose/values/parsed.ts';
+
+/** A local file or directory as a content manifest. Modification times are left out, so a fresh checkout has the same digest. */
+export interface Snapshot {
+  readonly root: string;
+  readonly manifest: TreeManifest;
+  readonly body: Buffer;
+  readonly digest: string;
+}
+
+/** Paths below the root. */
+export interface Exclusions {
+  /** Left out altogether. */
+  readonly omitted?: readonly string[];
+  /** Targets of other mounts. A directory is included without its entries. */
+  readonly shadowed?: readonly string[];
+}
+
+/** Fails with the reason when the source is over a limit or cannot be read. A symlink is followed only if it is the root. */
+export function takeSnapshot(root: string, exclusions: Exclusions = {}): Parsed<Snapshot> {
+  try {
+    // Listing comes first, so that nothing is hashed when the source is too large.
+    const entries = list(root, exclusions).flatMap(([path, stats]) => entryOf(root, path, stats) ?? []);
+    const manifest: TreeManifest = { kind: 'tree', entries };
+    const body = Buffer.from(JSON.stringify(manifest));
+    if (body.length > manifestBytesMax) return bad(`its file list exceeds the limit of ${manifestBytesMax >> 20} MiB`);
+    return good({ root, manifest, body, digest: digestOf(body) });
+  } catch (error) {
+    return bad(toAppError(error).message);
+  }
+}
+
+const placeholders: ReadonlySet<string> = new Set(['.gitkeep', '.keep', '.gitignore', '.DS_Store']);
+
+/** An empty file, or a directory with nothing but the placeholders that keep it in version control. */
+export function isBlank({ manifest }: Snapshot): boolean {
+  return manifest.entries.every(
+    (entry) =>
+      entry.type === 'directory' ||
+      placeholders.has(basename(entry.path)) ||
+      (entry.type === 'file' && entry.path === '' && entry.size === 0),
+  );
+}
+
+/** PostgreSQL, MySQL and MariaDB, MongoDB, Redis. */
+const databaseMarker = /^(?:[^/]+\/){0,2}(?:PG_VERSION|ibdata1|WiredTiger)$|^(?:dump\.rdb|appendonlydir)$/;
+
+/** The files of a database belong together: merging some of them into another copy would corrupt it. */
+export function isDatabase({ root, manifest: { entries } }: Snapshot): boolean {
+  if (entries[0]?.type === 'file') return /\.(?:db|sqlite3?|rdb)$/.test(root);
+  return entries.some(({ path }) => databaseMarker.test(path));
+}
+
+function list(root: string, { omitted = [], shadowed = [] }: Exclusions): (readonly [string, Stats])[] {
+  const found: (readonly [string, Stats])[] = [];
+  let bytes = 0;
+  const visit = (path: string, stats: Stats): void => {
+    found.push([path, stats]);
+    if (stats.isFile()) bytes += stats.size;
+    if (bytes > treeBytesMax) throw new Error(`it exceeds the limit of ${treeBytesMax >> 20} MiB`);
+    if (found.length > treeEntriesMax) throw new Error(`it exceeds the limit of ${treeEntriesMax} files`);
+    if (!stats.isDirectory() || shadowed.includes(path)) return;
+    for (const name of readdirSync(join(root, path)).toSorted()) {
+      const child = path === '' ? name : `${path}/${name}`;
+      if (!omitted.includes(child)) visit(child, lstatSync(join(root, child)));
+    }
+  };
+  visit('', statSync(root));
+  return found;
+}
+
+/** Undefined for sockets, FIFOs and devices, which mean nothing on another host. */
+function entryOf(root: string, path: string, stats: Stats): TreeEntry | undefined {
+  const attributes = { path, mode: stats.mode & 0o7777, uid: stats.uid, gid: stats.gid };
+  if (stats.isDirectory()) return { type: 'directory', ...attributes };
+  if (stats.isSymbolicLink())
+    return { type: 'symlink', ...attributes, mode: 0o777, target: readlinkSync(join(root, path)) };
+  if (!stats.isFile()) return undefined;
+  const data = readFileSync(join(root, path));
+  return { type: 'file', ...attributes, digest: digestOf(data), size: data.length };
+}
+
+function digestOf(data: Buffer): string {
+  return `sha256:${createHash('sha256').update(data).digest('hex')}`;
+}

@@ -1,0 +1,71 @@
+import { statSync } from 'node:fs';
+import { relative, resolve } from 'node:path';
+import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isWithin } from '../../proto/model/content.ts';
+
+export interface SourceUse {
+  readonly service: ServiceSpec;
+  readonly mount: Mount;
+}
+
+/** A relative bind source, with all the mounts of it. */
+export interface Source {
+  /** Absolute, on this machine. */
+  readonly path: string;
+  /** As in messages: `./html`. */
+  readonly name: string;
+  readonly key: string;
+  readonly type: 'file' | 'directory' | 'missing';
+  readonly isWritable: boolean;
+  readonly uses: readonly SourceUse[];
+}
+
+/** Outer directories come first. Mounts of sockets, devices and templated paths become plain binds of the node's own path. */
+export function findSources(stack: string, directory: string, services: readonly ServiceSpec[]): Source[] {
+  const all = services.flatMap((service) =>
+    service.task.container.mounts.filter(({ project }) => project !== undefined).map((mount) => ({ service, mount })),
+  );
+  const sources = [...Map.groupBy(all, ({ mount }) => resolve(mount.source))].flatMap(([path, uses]): Source[] => {
+    const type = typeOf(path);
+    if (type === undefined || path.includes('{{')) {
+      for (const { mount } of uses) delete mount.project;
+      return [];
+    }
+    const inner = relative(directory, path);
+    const name = inner.startsWith('..') ? inner : `./${inner}`;
+    const key = inner === '' ? stack : `${stack}/${inner}`;
+    return [{ path, name, key, type, isWritable: uses.some(({ mount }) => !mount.readOnly), uses }];
+  });
+  return sources.toSorted((a, b) => a.path.length - b.path.length);
+}
+
+/** The paths in a source that other mounts hide from all its users, such as `node_modules`. */
+export function shadowedPaths({ uses }: Source): string[] {
+  const [first = [], ...others] = uses.map(({ service, mount }) =>
+    service.task.container.mounts
+      .map(({ target }) => relative(mount.target, target))
+      .filter((path) => path !== '' && !isWithin(path, '..')),
+  );
+  return first.filter((path) => others.every((paths) => paths.includes(path)));
+}
+
+const fileName =
+  /(?:[^/]\.(?:conf|cnf|cfg|ini|ya?ml|json|toml|xml|properties|sql|sh|py|php|html|txt|pem|crt|key|template|sqlite3?)|\.env|\.htpasswd|\/Caddyfile)$/i;
+
+/** Whether the name of a missing source, or of its target, is that of a file. */
+export function looksLikeFile({ path, uses }: Source): boolean {
+  return fileName.test(path) || uses.some(({ mount }) => fileName.test(mount.target));
+}
+
+function typeOf(path: string): Source['type'] | undefined {
+  try {
+    const stats = statSync(path, { throwIfNoEntry: false });
+    if (stats === undefined) return 'missing';
+    if (stats.isFile()) return 'file';
+    return stats.isDirectory() ? 'directory' : undefined;
+  } catch {
+    // Taking the snapshot reports why it cannot be read.
+    return 'directory';
+  }
+}
