@@ -94,7 +94,7 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
 
   const containerGid = userNamespace.userNamespace?.gids[0]?.hostId;
   const content = await Content.open({ stateDirectory, images, containerGid, log });
-  const place = await openMembership(config, socket, { content, images, network, runtime }, log);
+  const place = await openMembership(config, socket, { content, images, network, runtime, volumes }, log);
   return {
     images,
     volumes,
@@ -119,7 +119,7 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
 async function openMembership(
   { stateDirectory, runDirectory, labels, genericResources }: AgentConfig,
   socket: string,
-  parts: Pick<AgentParts, 'content' | 'images' | 'network' | 'runtime'>,
+  parts: Pick<AgentParts, 'content' | 'images' | 'network' | 'runtime' | 'volumes'>,
   log: Log,
 ): Promise<{ readonly membership: Membership; readonly stop: () => Promise<void> }> {
   let node: ClusterNode | undefined;

@@ -20,7 +20,8 @@ import {
   type Bus,
   type DispatcherClient,
 } from './session/index.ts';
-import { dialTask, NetworkSync, Worker } from './worker/index.ts';
+import type { VolumeStore } from './volume/index.ts';
+import { dialTask, NetworkSync, NodeStorage, Worker } from './worker/index.ts';
 
 export interface ClusterNodeOptions {
   readonly stateDirectory: string;
@@ -33,6 +34,7 @@ export interface ClusterNodeOptions {
   readonly membership: () => Membership;
   readonly runtime: Runtime;
   readonly images: ImageStore;
+  readonly volumes: VolumeStore;
   readonly content: Content;
   readonly network: HostNetwork;
   readonly log: Log;
@@ -48,6 +50,7 @@ export class ClusterNode {
   readonly #session: Session;
   readonly #bus: Bus;
   readonly #networks: NetworkSync;
+  readonly #storage: NodeStorage;
   readonly #worker: Worker;
   #client: DispatcherClient | undefined;
 
@@ -84,10 +87,18 @@ export class ClusterNode {
         log.error({ err: error }, 'the cluster does not know this node any more; `tsctl cluster leave` forgets it'),
       log,
     });
+    const node = { nodeId: member.nodeId, hostname: hostname() };
+    this.#storage = new NodeStorage({
+      ...options,
+      node,
+      tasks: () => this.#worker.tasks(),
+      onChange: () => this.#session.reportDescription(),
+    });
     this.#worker = new Worker({
       ...options,
       directory: join(options.stateDirectory, 'agent'),
-      node: { nodeId: member.nodeId, hostname: hostname() },
+      node,
+      storage: this.#storage,
       networks: this.#networks,
       serve: (containerId, serviceId) => network.serve(containerId, serviceId),
       publish: (subject, data) => this.#bus.publish(subject, data),
@@ -106,6 +117,7 @@ export class ClusterNode {
   async start(): Promise<void> {
     await this.#options.network.joinCluster(this.#member.nodeId);
     await this.#worker.start();
+    this.#storage.start();
     this.#session.start();
   }
 
@@ -113,6 +125,7 @@ export class ClusterNode {
   async stop(): Promise<void> {
     await this.#session.stop();
     await this.#worker.stop();
+    await this.#storage.stop();
     await this.#networks.stop();
     await this.#bus.close();
   }
@@ -123,13 +136,15 @@ export class ClusterNode {
     if (this.connected) await this.#client?.leave({}, { timeoutMs: leaveTimeoutMs }).catch(() => undefined);
     await this.#session.stop();
     await this.#worker.clear();
+    await this.#storage.stop();
     await this.#networks.clear();
     await this.#bus.close();
   }
 
   #hello() {
     const { advertiseAddress, vtepAddress } = this.#member;
-    return { description: describeNode(this.#options, vtepAddress), address: advertiseAddress, vtepAddress };
+    const description = { ...describeNode(this.#options, vtepAddress), storage: this.#storage.inventory() };
+    return { description, address: advertiseAddress, vtepAddress };
   }
 
   #hear(message: ManagerMessage, client: DispatcherClient): void {
@@ -148,6 +163,7 @@ export class ClusterNode {
     }
     if (message.heartbeat !== undefined) this.#networks.observe(message.heartbeat.networks);
     if (message.node !== undefined) membership.observe(message.node);
+    this.#storage.handle(message.node?.storageRequest);
     if (message.content !== undefined) content.apply(message.content);
     if (message.tunnel !== undefined) {
       const serving = message.tunnel.address.startsWith(contentTunnelPrefix)

@@ -75,8 +75,16 @@ describe('the recovery of a cluster', () => {
     const listener = new TlsListener({ key, certificate, root: root.certificate });
     const never = (): never => assert.fail('nothing else was to be asked');
     const others = { List: never, Change: never, Watch: never, Logs: never, Tunnel: never, Snapshot: never };
+    const volumes = { ListVolumes: never, PlanVolumes: never, ForgetVolume: never, AdoptVolume: never };
     const services = {
-      Control: { ...others, Rebalance: never, RotateToken: never, Metrics: never, Get: async () => ({ cluster: {} }) },
+      Control: {
+        ...others,
+        ...volumes,
+        Rebalance: never,
+        RotateToken: never,
+        Metrics: never,
+        Get: async () => ({ cluster: {} }),
+      },
     };
     return serve({ address: '127.0.0.1:0', listener, services, onError: () => undefined });
   };

@@ -50,6 +50,7 @@ export class Session {
   readonly #reports = new Map<string, TaskStatusInput>();
   #stream: ClientDuplex<AgentMessageInput, ManagerMessage> | undefined;
   #flushing = false;
+  #isDescriptionStale = false;
   #done: Promise<void> | undefined;
 
   constructor(ports: SessionPorts) {
@@ -83,6 +84,12 @@ export class Session {
   /** Tells at once which network versions this host has: stopping a task elsewhere may wait for it. */
   acknowledge(): void {
     if (this.#stream !== undefined) void this.#beat(this.#stream);
+  }
+
+  /** Sends the node's description again, ahead of every task status reported after this call. */
+  reportDescription(): void {
+    this.#isDescriptionStale = true;
+    void this.#flush();
   }
 
   async #run(): Promise<void> {
@@ -163,7 +170,12 @@ export class Session {
     try {
       // Statuses of one burst travel together.
       await Promise.resolve();
-      while (this.#reports.size > 0 && this.#stream === stream) {
+      while ((this.#isDescriptionStale || this.#reports.size > 0) && this.#stream === stream) {
+        if (this.#isDescriptionStale) {
+          this.#isDescriptionStale = false;
+          await stream.write({ description: this.#ports.hello().description ?? {} });
+          continue;
+        }
         const batch = [...this.#reports];
         this.#reports.clear();
         await stream.write({ reports: batch.map(([taskId, status]) => ({ taskId, status })) });

@@ -8,7 +8,15 @@ import { makeDiskFile, run, writeFileAtomic } from '../host/index.ts';
 import { unmountDevice } from './device.ts';
 import { VolumeMounts } from './mounts.ts';
 import { checkName, checkOptions, deviceOf, differs, diskOf, limitOf } from './options.ts';
-import type { Volume, VolumeLog, VolumePruneOptions, VolumeRequest, VolumeStore, VolumeStoreOptions } from './types.ts';
+import type {
+  Volume,
+  VolumeListener,
+  VolumeLog,
+  VolumePruneOptions,
+  VolumeRequest,
+  VolumeStore,
+  VolumeStoreOptions,
+} from './types.ts';
 
 /** Docker marks volumes without a name of the user's by this label; its clients look for it. */
 const anonymousLabel = 'com.docker.volume.anonymous';
@@ -33,6 +41,7 @@ class LocalVolumes implements VolumeStore {
   readonly #volumes = new Map<string, Volume>();
   readonly #mounts = new VolumeMounts();
   readonly #lock = new KeyedLock();
+  readonly #listeners = new Set<VolumeListener>();
 
   constructor({ root, log = silent, usersOf = () => [] }: VolumeStoreOptions) {
     this.#root = root;
@@ -65,7 +74,9 @@ class LocalVolumes implements VolumeStore {
     checkName(name);
     return await this.#lock.run(name, async () => {
       const known = this.#volumes.get(name);
-      if (known === undefined) return await this.#create(name, request);
+      // Its files may have been deleted behind the agent's back.
+      if (known === undefined || !existsSync(this.#folder(name))) return await this.#create(name, request);
+      if (deviceOf(known) === undefined) mkdirSync(known.path, { recursive: true, mode: 0o755 });
       if (!differs(request.driverOptions, known.options)) return known;
       throw new AppError(
         'conflict',
@@ -78,6 +89,15 @@ class LocalVolumes implements VolumeStore {
     const volume = this.#volumes.get(name);
     if (volume === undefined) throw new AppError('notFound', `get ${name}: no such volume`);
     return volume;
+  }
+
+  find(name: string): Volume | undefined {
+    return this.#volumes.get(name);
+  }
+
+  subscribe(listener: VolumeListener): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
   }
 
   list(): readonly Volume[] {
@@ -105,6 +125,7 @@ class LocalVolumes implements VolumeStore {
       if (users.length > 0) throw new AppError('conflict', `remove ${name}: volume is in use - [${users.join(', ')}]`);
       const volume = this.inspect(name);
       this.#volumes.delete(name);
+      for (const listener of this.#listeners) listener('remove', volume);
       // What is on the device is not the volume's to delete, should it be mounted against all expectation.
       if (deviceOf(volume) !== undefined) unmountDevice(volume.path);
       // The volume is gone at once; its content may take a while, and is finished off at the next start if need be.
@@ -171,6 +192,7 @@ class LocalVolumes implements VolumeStore {
     }
     const volume = this.#describe(file);
     this.#volumes.set(name, volume);
+    for (const listener of this.#listeners) listener('create', volume);
     return volume;
   }
 

@@ -24,6 +24,8 @@ export interface VolumeRequest {
   readonly labels: Readonly<Record<string, string>>;
 }
 
+export type VolumeListener = (action: 'create' | 'remove', volume: Volume) => void;
+
 export interface VolumeLog {
   warn(details: object, message: string): void;
 }
@@ -52,6 +54,9 @@ export interface VolumeStore {
   ensure(request: VolumeRequest): Promise<Volume>;
   /** Throws `notFound` for an unknown name. */
   inspect(name: string): Volume;
+  find(name: string): Volume | undefined;
+  /** Returns the function that unsubscribes. */
+  subscribe(listener: VolumeListener): () => void;
   /** By name. */
   list(): readonly Volume[];
   /** Makes the content visible on this host and gives its path. It stays so until `release` of the same container. */

@@ -86,7 +86,7 @@ export class TaskRunner {
   /** Takes the stopped task's container away. */
   async remove(): Promise<void> {
     if (this.#ports.runtime.find(this.#name) !== undefined) {
-      await this.#ports.runtime.remove(this.#name, { force: true, volumes: true });
+      await this.#ports.runtime.remove(this.#name, { force: true });
     }
   }
 

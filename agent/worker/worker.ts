@@ -10,6 +10,7 @@ import { containerConfigOf, containerNameOf, taskIdLabel } from './container-con
 import { LogShipper } from './log-shipper.ts';
 import { ImageFetcher, type TaskImages } from './image-fetcher.ts';
 import type { NetworkSync } from './network-sync.ts';
+import type { NodeStorage } from './storage/node-storage.ts';
 import { TaskRunner } from './task-runner.ts';
 import { TaskStore } from './task-store.ts';
 
@@ -21,6 +22,7 @@ export interface WorkerOptions {
   readonly images: TaskImages;
   readonly content: Pick<Content, 'localize'>;
   readonly networks: NetworkSync;
+  readonly storage: NodeStorage;
   /** Lets a container take connections to its service's published ports, or (undefined) no more. */
   readonly serve: (containerId: string, serviceId: string | undefined) => Promise<void>;
   /** Puts container logs on the bus; see LogShipper. */
@@ -115,7 +117,11 @@ export class Worker {
   #add(task: Task): TaskRunner {
     const runner = new TaskRunner(task, containerNameOf(task), {
       runtime: this.#options.runtime,
-      prepare: (wanted, signal) => this.#prepare(wanted, signal),
+      prepare: async (wanted, signal) => {
+        // First, because preparing may seed a project directory that has gone missing.
+        this.#options.storage.verify(wanted);
+        return this.#options.storage.attach(wanted, await this.#prepare(wanted, signal));
+      },
       serve: (changed, ready) => this.#serve(changed, ready),
       processEnd,
       tasks: () => this.tasks(),
@@ -186,7 +192,7 @@ export class Worker {
     for (const container of runtime.list()) {
       const taskId = container.config.labels?.[taskIdLabel];
       if (taskId === undefined || this.#runners.has(taskId)) continue;
-      runtime.remove(container.id, { force: true, volumes: true }).catch((error: unknown) => {
+      runtime.remove(container.id, { force: true }).catch((error: unknown) => {
         log.warn({ err: error, container: container.id }, 'a stray container could not be removed');
       });
     }

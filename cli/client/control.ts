@@ -57,6 +57,11 @@ export class Control {
     });
   }
 
+  /** Makes an idempotent call, and retries it across a change of leader. */
+  async call<T>(send: (api: Client<'Control'>, options: { signal: AbortSignal }) => Promise<T>): Promise<T> {
+    return this.#patiently(() => send(this.api, { signal: this.signal }));
+  }
+
   async #patiently<T>(call: (attempt: number) => Promise<T>): Promise<T> {
     const onWait = (reason: string): void => note(this.#io, `waiting for a manager: ${reason}`);
     try {

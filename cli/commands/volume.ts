@@ -8,6 +8,7 @@ import { filtersOf, withFilters, type FilterFlags } from './filters.ts';
 import { inspectCommand } from './inspect.ts';
 import { pruneCommand } from './prune.ts';
 import { repeated } from './repeated.ts';
+import { adoptCommand, forgetCommand, printClusterVolumes } from './volume-cluster.ts';
 
 interface Volume {
   readonly Name: string;
@@ -18,6 +19,8 @@ interface Volume {
 
 const listing: Listing<Volume> = {
   id: ({ Name: name }) => name,
+  fields: { Scope: () => 'local' },
+  labels: ({ Labels: labels }) => labels ?? {},
   columns: [
     { title: 'DRIVER', value: ({ Driver: driver }) => driver },
     { title: 'NAME', value: ({ Name: name }) => name },
@@ -46,7 +49,9 @@ export function volumeCommand(context: Context): Command {
     .addCommand(listCommand(context))
     .addCommand(inspect)
     .addCommand(removeCommand(context))
-    .addCommand(pruneCommand(context, 'volumes'));
+    .addCommand(pruneCommand(context, 'volumes'))
+    .addCommand(forgetCommand(context))
+    .addCommand(adoptCommand(context));
 }
 
 interface CreateFlags {
@@ -75,8 +80,12 @@ function createCommand(context: Context): Command {
 }
 
 function listCommand(context: Context): Command {
-  const command = new Command('ls').alias('list').description('List volumes');
-  return withFilters(withListFlags(command)).action(async (flags: ListFlags & FilterFlags) => {
+  const command = new Command('ls')
+    .alias('list')
+    .description('List volumes')
+    .option('--cluster', 'list the volumes and bind directories of all nodes');
+  return withFilters(withListFlags(command)).action(async (flags: ListFlags & FilterFlags & { cluster?: boolean }) => {
+    if (flags.cluster) return printClusterVolumes(context, flags);
     const engine = await context.engine();
     const { Volumes: volumes } = await engine.json<{ Volumes: Volume[] | null }>('GET', '/volumes', {
       query: filtersOf(flags),

@@ -186,6 +186,10 @@ export class FakeManager {
         await this.behaviour.onTunnel?.(stream);
       },
       Rebalance: async () => ({ moves: [] }),
+      ListVolumes: async () => ({}),
+      PlanVolumes: async () => ({}),
+      ForgetVolume: async () => ({}),
+      AdoptVolume: async () => ({}),
       RotateToken: async () => this.all('CLUSTER')[0] ?? {},
       Snapshot: async function* snapshot() {
         yield { data: Buffer.from('snapshot') };

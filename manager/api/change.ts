@@ -1,6 +1,7 @@
 import type { KnownKind, ObjectOfKind } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
+import { DataPreview } from '../scheduler/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { createData, removeData, updateData } from './change-data.ts';
 import { createNetwork, removeNetwork, updateNetwork } from './change-network.ts';
@@ -8,7 +9,7 @@ import { removeNode, updateCluster, updateNode } from './change-node.ts';
 import { createService, rollBackService, updateService } from './change-service.ts';
 import { refuseDataPathPort } from './data-path-port.ts';
 import { find, References } from './resolve.ts';
-import type { AnyWish, Wish } from './wish.ts';
+import { refuse, type AnyWish, type Wish } from './wish.ts';
 
 export interface Changed {
   readonly kind: KnownKind;
@@ -28,6 +29,9 @@ export function planChanges(tx: Transaction, wishes: readonly AnyWish[], raft: R
       if (phaseOf(wish) === phase) changed[at] = { kind: wish.kind, object: plan(tx, wish, references, raft) };
     }
   }
+  const services = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' ? (tx.get(kind, object.id) ?? []) : []));
+  const specs = services.filter(({ removing }) => !removing).map(({ spec }) => spec);
+  refuse(new DataPreview(tx.view, specs).errors());
   return changed;
 }
 

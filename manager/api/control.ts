@@ -11,7 +11,7 @@ import type { LogRecord } from '../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../proto/gen/tallship/v1/LogsRequest.ts';
 import { createToken } from '../ca/index.ts';
 import type { RaftNode } from '../raft/index.ts';
-import { planMoves } from '../scheduler/index.ts';
+import { listCopies, planMoves } from '../scheduler/index.ts';
 import type { Store, View } from '../store/index.ts';
 import { requireOperator } from './access.ts';
 import { planChanges, type Changed } from './change.ts';
@@ -19,6 +19,7 @@ import { present } from './present.ts';
 import { find } from './resolve.ts';
 import { select } from './select.ts';
 import { joinTunnel, type OpenTunnel } from './tunnel.ts';
+import { adoptVolume, forgetVolume, planVolumes } from './volumes.ts';
 import { watchObjects } from './watch.ts';
 import { parseWish } from './wish.ts';
 
@@ -108,6 +109,26 @@ export class Control implements Implementation<'Control'> {
     }
     return { moves };
   }
+
+  readonly ListVolumes: Implementation<'Control'>['ListVolumes'] = async (_request, context) => {
+    await this.#enter(context);
+    return { copies: listCopies(this.#options.store.view()) };
+  };
+
+  readonly PlanVolumes: Implementation<'Control'>['PlanVolumes'] = async (request, context) => {
+    await this.#enter(context);
+    return planVolumes(this.#options.store, request);
+  };
+
+  readonly ForgetVolume: Implementation<'Control'>['ForgetVolume'] = async (request, context) => {
+    await this.#enter(context);
+    return forgetVolume(this.#options.store, request);
+  };
+
+  readonly AdoptVolume: Implementation<'Control'>['AdoptVolume'] = async (request, context) => {
+    await this.#enter(context);
+    return adoptVolume(this.#options.store, request);
+  };
 
   readonly Snapshot: Implementation<'Control'>['Snapshot'] = (_request, context) => this.#snapshot(context);
 

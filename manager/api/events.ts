@@ -2,7 +2,7 @@ import { follow, type Clock, type Log, type Running } from '../../proto/base/ind
 import { encode } from '../../proto/rpc/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { Batch, Store } from '../store/index.ts';
-import { toWatchEvent } from './watch.ts';
+import { isVisible, toWatchEvent } from './watch.ts';
 
 export interface EventsOptions {
   readonly store: Store;
@@ -23,7 +23,7 @@ export function startEvents({ store, raft, clock, log, publish }: EventsOptions)
     follower: {
       observe: (batch: Batch) => waiting.push(batch.events),
       async work() {
-        const events = waiting.flat();
+        const events = waiting.flat().filter(isVisible);
         waiting = [];
         const status = raft.status();
         for (const event of events) {

@@ -22,6 +22,11 @@ export function forwardToLeader(own: Control, leader: LeaderClient, store: Store
     Change: async (request, context) => remote(context)?.change(request) ?? own.Change(request, context),
     Rebalance: async (request, context) => remote(context)?.rebalance(request) ?? own.Rebalance(request, context),
     RotateToken: async (request, context) => remote(context)?.rotateToken(request) ?? own.RotateToken(request, context),
+    ListVolumes: async (request, context) => remote(context)?.listVolumes(request) ?? own.ListVolumes(request, context),
+    PlanVolumes: async (request, context) => remote(context)?.planVolumes(request) ?? own.PlanVolumes(request, context),
+    ForgetVolume: async (request, context) =>
+      remote(context)?.forgetVolume(request) ?? own.ForgetVolume(request, context),
+    AdoptVolume: async (request, context) => remote(context)?.adoptVolume(request) ?? own.AdoptVolume(request, context),
     Watch: (request, context) => later(() => remote(context)?.watch(request) ?? own.Watch(request, context)),
     Logs: (request, context) => later(() => remote(context)?.logs(request) ?? own.Logs(request, context)),
     Snapshot: (request, context) => later(() => remote(context)?.snapshot(request) ?? own.Snapshot(request, context)),

@@ -41,12 +41,18 @@ function strip(
       return { ...object, spec: { ...spec, task: withoutCredentials(spec.task) }, ...previous };
     }
     case 'NODE':
-      return withRaftStatus(object, raft);
+      return withRaftStatus(withoutStorage(object), raft);
     case 'NETWORK':
     case 'ENDPOINT':
     case 'CONFIG':
       return object;
   }
+}
+
+/** An inventory can be large, and `ListVolumes` presents it. */
+export function withoutStorage({ storageRequest: _request, ...node }: Node): Node {
+  const { storage: _storage, ...description } = node.description;
+  return { ...node, description };
 }
 
 function withRaftStatus(node: Node, raft: RaftStatus): Node {

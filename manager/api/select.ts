@@ -1,6 +1,6 @@
 import type { KnownKind, ObjectOfKind } from '../../proto/model/index.ts';
 import type { ListRequest } from '../../proto/gen/tallship/v1/ListRequest.ts';
-import type { View } from '../store/index.ts';
+import { isRecord, type View } from '../store/index.ts';
 import { nameOf } from './resolve.ts';
 
 type AnyObject = ObjectOfKind[KnownKind];
@@ -36,7 +36,7 @@ export function select<K extends KnownKind>(
   request: Omit<ListRequest, 'kind'>,
 ): ObjectOfKind[K][] {
   return candidates(view, kind, request)
-    .filter((object) => isAnyOf(request.ids, object.id) && isInScope(kind, object, request))
+    .filter((object) => !isRecord(object) && isAnyOf(request.ids, object.id) && isInScope(kind, object, request))
     .filter((object) => request.names.length === 0 || request.names.includes(nameOf(kind, object)))
     .filter((object) => request.labels.every((label) => hasLabel(object, label)))
     .toSorted((a, b) => a.createdAtMs - b.createdAtMs);

@@ -1,11 +1,11 @@
 import type { WatchAction } from '../../proto/gen/tallship/v1/WatchAction.ts';
 import type { WatchEvent } from '../../proto/gen/tallship/v1/WatchEvent.ts';
 import type { WatchRequest } from '../../proto/gen/tallship/v1/WatchRequest.ts';
-import { fieldOfKind, type KnownKind } from '../../proto/model/index.ts';
+import { fieldOfKind, isEqual, type KnownKind } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
-import type { ChangeEvent, Store } from '../store/index.ts';
-import { present } from './present.ts';
+import { isRecord, type ChangeEvent, type Store } from '../store/index.ts';
+import { present, withoutStorage } from './present.ts';
 import { isInScope, select } from './select.ts';
 
 const actions: Readonly<Record<ChangeEvent['action'], WatchAction>> = {
@@ -35,13 +35,21 @@ export async function* watchObjects(
     for await (const batch of watch) {
       if (batch.overflow) throw new AppError('unavailable', 'the watch fell behind the changes; begin it anew');
       for (const event of batch.events) {
-        if (kinds.includes(event.kind) && isInScope(event.kind, event.object, request))
+        if (kinds.includes(event.kind) && isVisible(event) && isInScope(event.kind, event.object, request))
           yield toWatchEvent(event, raft());
       }
     }
   } finally {
     watch.close();
   }
+}
+
+/** Internal records are hidden, and so are node updates that only concern storage. */
+export function isVisible(event: ChangeEvent): boolean {
+  if (event.kind !== 'NODE' || event.action !== 'updated' || event.previous === undefined)
+    return !isRecord(event.object);
+  const { version, updatedAtMs } = event.object;
+  return !isEqual(withoutStorage({ ...event.previous, version, updatedAtMs }), withoutStorage(event.object));
 }
 
 /** A change as it may leave the managers. */

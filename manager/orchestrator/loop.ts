@@ -1,6 +1,6 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import { isEqual, isFinal, isGlobal, type Node, type Task } from '../../proto/model/index.ts';
-import type { Batch, ChangeEvent, Store, View } from '../store/index.ts';
+import { claimedSlots, type Batch, type ChangeEvent, type Store, type View } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { applyAction } from './apply.ts';
 import { planService } from './plan.ts';
@@ -62,7 +62,8 @@ function planAll(ids: readonly string[], view: View, nowMs: number, services: Di
     if (service === undefined) return [];
     const tasks = view.tasksOfService(id);
     services.rest(id, nowMs + Math.floor(tasks.length / tasksPlannedPerMs));
-    const plan = planService({ service, tasks, findNode, nodes: () => view.list('NODE'), historyMax }, nowMs);
+    const claimed = claimedSlots(view, service);
+    const plan = planService({ service, tasks, findNode, nodes: () => view.list('NODE'), historyMax, claimed }, nowMs);
     if (plan.wakeAtMs !== undefined) services.wakeAt(id, plan.wakeAtMs);
     return plan.actions.map((action) => ({ service, action }));
   });
@@ -145,7 +146,8 @@ function matters(previous: Task | undefined, task: Task): boolean {
     isFinal(previous.status.state) !== isFinal(task.status.state) ||
     previous.desiredState !== task.desiredState ||
     previous.nodeId !== task.nodeId ||
-    previous.leaving !== task.leaving
+    previous.leaving !== task.leaving ||
+    previous.storage?.stopFirst !== task.storage?.stopFirst
   );
 }
 

@@ -22,6 +22,8 @@ export interface ServiceSnapshot {
   readonly nodes: () => readonly Node[];
   /** Finished tasks kept per slot. */
   readonly historyMax: number;
+  /** See `claimedSlots`. */
+  readonly claimed?: readonly number[] | undefined;
 }
 
 interface Basis {
@@ -56,7 +58,9 @@ export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
   const hasNodes = isGlobal(service.spec.mode);
   const strays = slots.filter((slot) => (slot.number === 0) !== hasNodes);
   const own = slots.filter((slot) => (slot.number === 0) === hasNodes);
-  const wanted = hasNodes ? globalSlots(service, own, snapshot.nodes(), findNode) : replicatedSlots(service, own);
+  const wanted = hasNodes
+    ? globalSlots(service, own, snapshot.nodes(), findNode)
+    : replicatedSlots(service, own, snapshot.claimed);
   for (const slot of strays) dismiss(slot, 'REMOVE', plan);
   for (const slot of wanted.surplus) {
     const mayReturn = hasNodes && findNode(slot.nodeId) !== undefined;
@@ -120,7 +124,7 @@ function keepSlot(slot: Slot, mayUpdate: boolean, context: Context): boolean {
   if (moves || isDrained(current, context.findNode) || (isOutdated && mayUpdate)) {
     return replace(slot, current, context) && isOutdated;
   }
-  if (isGood(current) || !rollout.startFirst) stopAll(others, plan);
+  if (isGood(current) || !rollout.startFirst || current.storage?.stopFirst === true) stopAll(others, plan);
   release(slot, current, context);
   return false;
 }

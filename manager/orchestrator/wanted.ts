@@ -9,23 +9,37 @@ export interface Wanted {
 
 /**
  * The replicas to keep. Down: first those that do not run yet, then those on the nodes with the most tasks of this service, so that the
- * rest stays spread. Up: the lowest free numbers.
+ * rest stays spread. Up: the lowest free numbers. A service with data instead keeps and refills its `claimed` slots, oldest first, so
+ * that scaling back to one replica always ends on the original copy.
  */
-export function replicatedSlots(service: Service, slots: readonly Slot[]): Wanted {
+export function replicatedSlots(service: Service, slots: readonly Slot[], claimed?: readonly number[]): Wanted {
   const { replicas } = service.spec;
   // A slot whose tasks were all told to go is no longer one of the service's.
   const present = slots.filter((slot) => slot.tasks.some((task) => task.desiredState !== 'REMOVE'));
   const leaving = slots.filter((slot) => !present.includes(slot));
   if (present.length > replicas) {
-    const ranked = rankForKeeping(present);
+    const ranked = claimed === undefined ? rankForKeeping(present) : rankByClaim(present, claimed);
     return { slots: ranked.slice(0, replicas), surplus: [...ranked.slice(replicas), ...leaving] };
   }
   const taken = new Set(present.map((slot) => slot.number));
   const added: Slot[] = [];
-  for (let number = 1; present.length + added.length < replicas; number += 1) {
+  for (const number of slotNumbers(claimed ?? [])) {
+    if (present.length + added.length >= replicas) break;
     if (!taken.has(number)) added.push(leaving.find((slot) => slot.number === number) ?? emptySlot(number, ''));
+    taken.add(number);
   }
   return { slots: [...present, ...added], surplus: leaving.filter((slot) => !added.includes(slot)) };
+}
+
+function* slotNumbers(first: readonly number[]): Generator<number> {
+  yield* first;
+  for (let number = 1; ; number += 1) yield number;
+}
+
+function rankByClaim(slots: readonly Slot[], claimed: readonly number[]): Slot[] {
+  const ranks = new Map(claimed.map((number, rank) => [number, rank]));
+  const rankOf = ({ number }: Slot): number => ranks.get(number) ?? claimed.length + number;
+  return slots.toSorted((a, b) => rankOf(a) - rankOf(b));
 }
 
 /**

@@ -1,7 +1,8 @@
 import { AppError } from '../../proto/rpc/index.ts';
-import type { Transaction } from '../store/index.ts';
+import { volumeLocations, type Transaction } from '../store/index.ts';
+import { copyOn } from './data/locations.ts';
 import { isWanted } from './node-load.ts';
-import type { Decision } from './plan.ts';
+import type { Decision } from './decision.ts';
 
 /** Writes one decision. Throws `conflict` when the task or its node is no longer what the plan was made for. */
 export function applyDecision(tx: Transaction, decision: Decision, nowMs: number): void {
@@ -11,9 +12,10 @@ export function applyDecision(tx: Transaction, decision: Decision, nowMs: number
   }
   if (decision.type === 'explain') {
     tx.patch('TASK', task.id, { status: { ...task.status, message: decision.message } });
+    if (decision.stopFirst === true) tx.patch('TASK', task.id, { storage: { required: [], stopFirst: true } });
     return;
   }
-  const { nodeId } = decision;
+  const { nodeId, message = 'assigned', copies = [], stranded = [] } = decision;
   const node = tx.get('NODE', nodeId);
   if (node?.status.state !== 'READY' || node.spec.availability !== 'ACTIVE') {
     throw new AppError('conflict', `node ${nodeId} takes no tasks any more`);
@@ -21,8 +23,21 @@ export function applyDecision(tx: Transaction, decision: Decision, nowMs: number
   tx.patch('TASK', task.id, {
     nodeId,
     genericResources: decision.task.genericResources,
-    status: { ...task.status, state: 'ASSIGNED', atMs: nowMs, message: 'assigned' },
+    status: { ...task.status, state: 'ASSIGNED', atMs: nowMs, message },
   });
+  for (const { source } of copies) holdCopy(tx, source, nodeId);
+  const required = copies.filter(({ isRequired }) => isRequired).map(({ source }) => source);
+  if (required.length > 0) tx.patch('TASK', task.id, { storage: { stopFirst: false, ...task.storage, required } });
+  for (const { id } of stranded) tx.patch('TASK', id, { leaving: true });
   // Whoever sees the task on its node sees its addresses there, too.
   for (const endpointId of task.endpointIds) tx.patch('ENDPOINT', endpointId, { nodeId });
+}
+
+/** Makes the assignment conflict with a concurrent `volume forget` or `volume adopt`, whichever commits first. */
+function holdCopy(tx: Transaction, source: string, nodeId: string): void {
+  const location = volumeLocations.get(tx, source);
+  if (location === undefined || (copyOn(location, nodeId)?.state ?? 'stale') === 'stale') {
+    throw new AppError('conflict', `${source} is no longer on node ${nodeId}`);
+  }
+  volumeLocations.touch(tx, source);
 }

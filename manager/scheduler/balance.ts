@@ -1,11 +1,14 @@
 import { setImmediate } from 'node:timers/promises';
 import type { TaskMove } from '../../proto/gen/tallship/v1/TaskMove.ts';
-import { attributeOf, isGlobal, isJob, type Service, type Task } from '../../proto/model/index.ts';
+import { attributeOf, isGlobal, isJob, joinedServicesOf, type Service, type Task } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
 import { lackingForGood, lackingNow } from './filters.ts';
 import { SchedulerModel } from './model.ts';
 import { isWanted, type NodeLoad } from './node-load.ts';
-import { failuresMax, needsOf } from './plan.ts';
+import { failuresMax, needsOf } from './candidates.ts';
+import { mountsDockerSocket } from './data/affinity.ts';
+import { holdsSlot, pinsNothing, stateOn } from './data/inventory.ts';
+import { mountsOfTask, Users } from './data/users.ts';
 
 /** Each round makes the spread better, so they come to an end by themselves, and that mostly after two. */
 const roundsMax = 10;
@@ -22,6 +25,9 @@ export async function planMoves(view: View, services: readonly Service[], nowMs:
     .filter(({ spec, removing }) => !removing && !isGlobal(spec.mode) && !isJob(spec.mode))
     .flatMap((service) => view.tasksOfService(service.id).filter(isSettled))
     .toSorted((a, b) => a.serviceName.localeCompare(b.serviceName) || a.slot - b.slot);
+  const users = Users.of(view);
+  const reasons = new Map(tasks.map((task) => [task, reasonToStay(task, view, users)]));
+  const dataOf = (task: Task): string => reasons.get(task) ?? '';
   const [free, bound] = [tasks.filter((task) => dataOf(task) === ''), tasks.filter((task) => dataOf(task) !== '')];
   const places = new Map(free.map((task) => [task, task.nodeId]));
   for (let round = 0; round < roundsMax; round += 1) {
@@ -49,12 +55,18 @@ function isSettled(task: Task): boolean {
   return task.status.state === 'RUNNING' && isWanted(task) && !task.leaving;
 }
 
-/** What a task keeps on its host, and would miss on another. */
-function dataOf({ spec }: Task): string {
-  const kept = spec.container.mounts.find(
-    ({ type, source }) => (type === 'VOLUME' || type === 'BIND') && source !== '',
-  );
-  return kept === undefined ? '' : `it keeps data in ${kept.source}`;
+/** Why a task must not be moved; empty when it may be. */
+function reasonToStay(task: Task, view: View, users: Users): string {
+  const node = view.get('NODE', task.nodeId);
+  if (node === undefined) return '';
+  const kept = mountsOfTask(task, view).find(({ source }) => !pinsNothing(stateOn(node, source)));
+  if (kept !== undefined) return `it keeps data in ${kept.source}`;
+  if (holdsSlot(node, task)) return 'it keeps data in an anonymous volume';
+  const partner = joinedServicesOf(task.spec.container)[0] ?? users.joining(task.serviceName)[0]?.spec.name;
+  if (partner !== undefined) return `it runs together with ${partner}`;
+  const user = users.get(task.serviceName);
+  const needsManager = node.spec.role === 'MANAGER' && user !== undefined && mountsDockerSocket(user);
+  return needsManager ? "it uses a manager's Docker socket" : '';
 }
 
 /** The nodes' loads while tasks are moved in thought. */

@@ -29,7 +29,7 @@ function lackingReadiness({ status, spec }: Node): Reason | undefined {
   return spec.availability === 'PAUSE' ? { one: 'is paused', many: 'are paused' } : undefined;
 }
 
-function lackingPlacement(node: Node, { placement }: Needs): Reason | undefined {
+export function lackingPlacement(node: Node, { placement }: Pick<Needs, 'placement'>): Reason | undefined {
   const [unmet] = unmetConstraints(node, placement.constraints);
   if (unmet !== undefined) return { one: `does not match ${unmet}`, many: `do not match ${unmet}` };
   const { os, architecture } = node.description.platform;

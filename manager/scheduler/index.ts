@@ -1,2 +1,5 @@
 export { planMoves } from './balance.ts';
 export { startScheduler, type SchedulerOptions } from './loop.ts';
+export { adoptCopy, forgetCopy, listCopies } from './data/copies.ts';
+export { DataPreview } from './data/preview.ts';
+export { announceServices } from './data/upcoming.ts';

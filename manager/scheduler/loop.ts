@@ -22,7 +22,16 @@ export function startScheduler({ store, clock, log }: SchedulerOptions): Running
       async work() {
         const model = projection.current();
         try {
-          const decisions = planAssignments(model, store.view(), clock.now());
+          const view = store.view();
+          const nowMs = clock.now();
+          const data = model.data.begin(view, nowMs);
+          const decisions = planAssignments(model, view, nowMs, data);
+          // Locations first: whenever the leader fails, no task has started on data that the store does not know.
+          const writes = model.data.finish(data, nowMs);
+          if (writes.length > 0 && (await store.updateMany(writes, (tx, write) => write(tx))).length > 0) {
+            projection.drop();
+            return nowMs;
+          }
           await store.updateMany(decisions, (tx, decision) => applyDecision(tx, decision, clock.now()));
           for (const { task } of decisions)
             model.setTask(store.view().get('TASK', task.id) ?? { ...task, desiredState: 'REMOVE' });

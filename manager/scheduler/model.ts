@@ -1,5 +1,6 @@
 import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
 import type { ChangeEvent, Model, View } from '../store/index.ts';
+import { DataModel } from './data/model.ts';
 import { isWanted, NodeLoad } from './node-load.ts';
 
 /** Waiting tasks that are all alike, so that nodes are judged once for all of them. */
@@ -22,14 +23,21 @@ export class SchedulerModel implements Model {
   /** Service -> node -> when its tasks failed there in the last minutes. */
   readonly #failures = new Map<string, Map<string, readonly number[]>>();
 
+  readonly data: DataModel;
+
+  constructor(view: View) {
+    this.data = new DataModel(view);
+  }
+
   static of(view: View): SchedulerModel {
-    const model = new SchedulerModel();
+    const model = new SchedulerModel(view);
     for (const node of view.list('NODE')) model.#load(node.id).node = node;
     for (const task of view.list('TASK')) model.setTask(task);
     return model;
   }
 
   observe(event: ChangeEvent): void {
+    if (this.data.observe(event)) this.chances += 1;
     if (event.kind === 'NODE') {
       this.#load(event.object.id).node = event.action === 'removed' ? undefined : event.object;
       this.chances += 1;
@@ -59,6 +67,11 @@ export class SchedulerModel implements Model {
   place(task: Task, nodeId: string): void {
     this.#stopWaiting(task);
     this.#hold(task, nodeId);
+  }
+
+  /** The task as its node's load counts it; undefined when it holds no resources. */
+  heldTask(id: string): Task | undefined {
+    return this.#holdings.get(id)?.task;
   }
 
   failuresOf(serviceId: string, nodeId: string, nowMs: number): number {

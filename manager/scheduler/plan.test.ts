@@ -6,7 +6,8 @@ import type { ServiceSpecInput } from '../../proto/gen/tallship/v1/ServiceSpec.t
 import type { TaskInput } from '../../proto/gen/tallship/v1/Task.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
 import { SchedulerModel } from './model.ts';
-import { planAssignments, type Decision } from './plan.ts';
+import type { Decision } from './decision.ts';
+import { planAssignments } from './plan.ts';
 
 const gibibyte = 2 ** 30;
 

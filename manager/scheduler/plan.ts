@@ -1,127 +1,70 @@
-import { isUpToDate, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import type { Service, Task } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
-import { lackingForGood, lackingNow, Reasons, type Needs } from './filters.ts';
+import { findCandidates, needsOf, takeFor } from './candidates.ts';
+import type { DataContext } from './data/pin.ts';
+import type { Assignment, Decision, Explanation } from './decision.ts';
+import type { Needs } from './filters.ts';
 import type { Group, SchedulerModel } from './model.ts';
-import { isWanted, type NodeLoad } from './node-load.ts';
-import type { NodeSource } from './node-queue.ts';
-import { spreadOver } from './spread.ts';
-
-export type Decision =
-  | { readonly type: 'assign'; readonly task: Task; readonly nodeId: string }
-  /** No node suits: why. */
-  | { readonly type: 'explain'; readonly task: Task; readonly message: string };
-
-/** Failures on a node in the last minutes that make it the last resort. */
-export const failuresMax = 5;
-/** Ranks are sums of counts, each in a range of its own. */
-const countRange = 1e6;
+import { DataPlacer, hasAffinity, type Pass } from './place-with-data.ts';
 
 /**
- * A node for every waiting task that some node suits, and a reason for the others. Tasks that get a node are counted in the model at
- * once.
+ * Chooses a node for every waiting task, or explains why there is none. Assignments are counted in the model, and their
+ * data is claimed in `data`, immediately.
  */
-export function planAssignments(model: SchedulerModel, view: View, nowMs: number): Decision[] {
+export function planAssignments(
+  model: SchedulerModel,
+  view: View,
+  nowMs: number,
+  data: DataContext = model.data.begin(view, nowMs),
+): Decision[] {
   const decisions: Decision[] = [];
   for (const group of model.groups.values()) {
     if (group.triedAt === model.chances) continue;
-    for (const decision of placeGroup(group, model, view, nowMs)) decisions.push(decision);
+    for (const decision of placeGroup(group, view, { model, data, nowMs })) {
+      if (decision.type === 'assign') decisions.push(reserve(decision, model));
+      else if (isNews(decision)) decisions.push(decision);
+    }
     group.triedAt = model.chances;
   }
   return decisions;
 }
 
-interface Candidates {
-  readonly source: NodeSource;
-  readonly loads: ReadonlySet<NodeLoad>;
-  readonly reasons: Reasons;
+function reserve(assignment: Assignment, model: SchedulerModel): Assignment {
+  const load = model.nodes.get(assignment.nodeId);
+  const task = load?.node === undefined ? assignment.task : load.generic.assign(load.node, assignment.task);
+  model.place(task, assignment.nodeId);
+  return { ...assignment, task };
 }
 
-function placeGroup(group: Group, model: SchedulerModel, view: View, nowMs: number): Decision[] {
+function isNews({ task, message, stopFirst = false }: Explanation): boolean {
+  return message !== task.status.message || (stopFirst && task.storage?.stopFirst !== true);
+}
+
+/** Lazy, because each decision depends on the caller having counted the previous one. */
+function* placeGroup(group: Group, view: View, pass: Pass): Generator<Decision> {
   const tasks = [...group.tasks.values()];
   const [first] = tasks;
-  if (first === undefined) return [];
+  if (first === undefined) return;
   const service = view.get('SERVICE', first.serviceId);
-  const candidates = findCandidates(needsOf(first, service, view), model, nowMs);
-  const decisions: Decision[] = [];
-  for (const task of tasks) {
-    const load = takeFor(task, service, candidates, model, view);
-    if (load?.node === undefined) {
-      const message = candidates.reasons.describe();
-      if (message !== task.status.message) decisions.push({ type: 'explain', task, message });
-    } else {
-      const placed = load.generic.assign(load.node, task);
-      model.place(placed, load.node.id);
-      decisions.push({ type: 'assign', task: placed, nodeId: load.node.id });
-    }
+  const needs = needsOf(first, service, view);
+  if (!hasAffinity(first, pass.data)) {
+    yield* placeAnywhere(tasks, service, needs, pass);
+  } else if (service?.removing === false) {
+    const placer = new DataPlacer(service, needs, pass);
+    for (const task of tasks.toSorted((a, b) => a.slot - b.slot)) yield placer.place(task);
   }
-  return decisions;
 }
 
-/** What a task asks of a node today. */
-export function needsOf(task: Task, service: Service | undefined, view: View): Needs {
-  const drivers = task.spec.networks.map((wish) => view.get('NETWORK', wish.network)?.spec.driver);
-  const capabilities = [...new Set(drivers.flatMap((driver) => capabilityOf[driver ?? ''] ?? []))];
-  // A new placement alone makes no new tasks: it counts for those that wait. One that was started again with an old spec keeps that spec's.
-  const isCurrent = service !== undefined && isUpToDate(task, service);
-  return { task, placement: isCurrent ? service.spec.task.placement : task.spec.placement, capabilities };
-}
-
-const capabilityOf: Readonly<Record<string, string[]>> = { overlay: ['vxlan'], macvlan: ['macvlan'] };
-
-function findCandidates(needs: Needs, model: SchedulerModel, nowMs: number): Candidates {
-  const { serviceId, nodeId } = needs.task;
-  const reasons = new Reasons();
-  const loads: NodeLoad[] = [];
-  const penalties = new Map<NodeLoad, number>();
-  for (const load of nodeId === '' ? model.nodes.values() : [model.nodes.get(nodeId)]) {
-    if (load?.node === undefined) continue;
-    const reason = lackingForGood(load.node, needs);
-    if (reason !== undefined) {
-      reasons.add(reason);
-      continue;
-    }
-    loads.push(load);
-    if (model.failuresOf(serviceId, load.node.id, nowMs) >= failuresMax) penalties.set(load, countRange * countRange);
-  }
-  const source = spreadOver(loads, {
-    serviceId,
-    attributes: needs.placement.spread,
-    rankOf: (load) => (penalties.get(load) ?? 0) + load.countOf(serviceId) * countRange + load.taskCount,
-    suits: (load) => fits(load, load.node, needs, reasons),
-  });
-  return { source, loads: new Set(loads), reasons };
-}
-
-function fits(load: NodeLoad, node: Node | undefined, needs: Needs, reasons: Reasons): boolean {
-  const reason = node === undefined ? undefined : lackingNow(load, node, needs);
-  if (reason !== undefined) reasons.add(reason);
-  return reason === undefined;
-}
-
-/**
- * A task that replaces a running one is placed as if that were gone already: it will be as soon as the new one is good, and only then may
- * the spread be judged.
- */
-function takeFor(
-  task: Task,
+function* placeAnywhere(
+  tasks: readonly Task[],
   service: Service | undefined,
-  { source, loads }: Candidates,
-  model: SchedulerModel,
-  view: View,
-): NodeLoad | undefined {
-  const mayReplace = task.slot !== 0 && service?.spec.update.order === 'START_FIRST';
-  const old = mayReplace ? view.tasksOfSlot(task.serviceId, task).find((other) => isReplaced(other, task)) : undefined;
-  const load = old === undefined ? undefined : model.nodes.get(old.nodeId);
-  if (old === undefined || load === undefined || !loads.has(load)) return source.take();
-  const count = load.countOf(task.serviceId);
-  load.services.set(task.serviceId, count - 1);
-  source.adjust(load, -1);
-  const taken = source.take();
-  load.services.set(task.serviceId, count);
-  source.adjust(load, 1);
-  return taken;
-}
-
-function isReplaced(other: Task, task: Task): boolean {
-  return other.id !== task.id && other.nodeId !== '' && other.status.state === 'RUNNING' && isWanted(other);
+  needs: Needs,
+  { model, data, nowMs }: Pass,
+): Generator<Decision> {
+  const candidates = findCandidates(needs, model, nowMs);
+  for (const task of tasks) {
+    const node = takeFor(task, service, candidates, model, data.locations.view)?.node;
+    if (node === undefined) yield { type: 'explain', task, message: candidates.reasons.describe() };
+    else yield { type: 'assign', task, nodeId: node.id };
+  }
 }

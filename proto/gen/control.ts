@@ -22,6 +22,7 @@ import type { GetRequestInput as _tallship_v1_GetRequestInput, GetRequest as _ta
 import type { HealthCheckInput as _tallship_v1_HealthCheckInput, HealthCheck as _tallship_v1_HealthCheck } from './tallship/v1/HealthCheck.ts';
 import type { HookInput as _tallship_v1_HookInput, Hook as _tallship_v1_Hook } from './tallship/v1/Hook.ts';
 import type { ListRequestInput as _tallship_v1_ListRequestInput, ListRequest as _tallship_v1_ListRequest } from './tallship/v1/ListRequest.ts';
+import type { ListVolumesRequestInput as _tallship_v1_ListVolumesRequestInput, ListVolumesRequest as _tallship_v1_ListVolumesRequest } from './tallship/v1/ListVolumesRequest.ts';
 import type { LogBatchInput as _tallship_v1_LogBatchInput, LogBatch as _tallship_v1_LogBatch } from './tallship/v1/LogBatch.ts';
 import type { LogDriverInput as _tallship_v1_LogDriverInput, LogDriver as _tallship_v1_LogDriver } from './tallship/v1/LogDriver.ts';
 import type { LogRecordInput as _tallship_v1_LogRecordInput, LogRecord as _tallship_v1_LogRecord } from './tallship/v1/LogRecord.ts';
@@ -41,6 +42,8 @@ import type { NodeStatusInput as _tallship_v1_NodeStatusInput, NodeStatus as _ta
 import type { ObjectInput as _tallship_v1_ObjectInput, Object as _tallship_v1_Object } from './tallship/v1/Object.ts';
 import type { ObjectListInput as _tallship_v1_ObjectListInput, ObjectList as _tallship_v1_ObjectList } from './tallship/v1/ObjectList.ts';
 import type { PlacementInput as _tallship_v1_PlacementInput, Placement as _tallship_v1_Placement } from './tallship/v1/Placement.ts';
+import type { PlanVolumesRequestInput as _tallship_v1_PlanVolumesRequestInput, PlanVolumesRequest as _tallship_v1_PlanVolumesRequest } from './tallship/v1/PlanVolumesRequest.ts';
+import type { PlannedVolumeInput as _tallship_v1_PlannedVolumeInput, PlannedVolume as _tallship_v1_PlannedVolume } from './tallship/v1/PlannedVolume.ts';
 import type { PlatformInput as _tallship_v1_PlatformInput, Platform as _tallship_v1_Platform } from './tallship/v1/Platform.ts';
 import type { ProjectSourceInput as _tallship_v1_ProjectSourceInput, ProjectSource as _tallship_v1_ProjectSource } from './tallship/v1/ProjectSource.ts';
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from './tallship/v1/PublishedPort.ts';
@@ -54,17 +57,25 @@ import type { ServiceInput as _tallship_v1_ServiceInput, Service as _tallship_v1
 import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as _tallship_v1_ServiceSpec } from './tallship/v1/ServiceSpec.ts';
 import type { SnapshotChunkInput as _tallship_v1_SnapshotChunkInput, SnapshotChunk as _tallship_v1_SnapshotChunk } from './tallship/v1/SnapshotChunk.ts';
 import type { SnapshotRequestInput as _tallship_v1_SnapshotRequestInput, SnapshotRequest as _tallship_v1_SnapshotRequest } from './tallship/v1/SnapshotRequest.ts';
+import type { StorageEntryInput as _tallship_v1_StorageEntryInput, StorageEntry as _tallship_v1_StorageEntry } from './tallship/v1/StorageEntry.ts';
+import type { StorageInventoryInput as _tallship_v1_StorageInventoryInput, StorageInventory as _tallship_v1_StorageInventory } from './tallship/v1/StorageInventory.ts';
+import type { StorageRequestInput as _tallship_v1_StorageRequestInput, StorageRequest as _tallship_v1_StorageRequest } from './tallship/v1/StorageRequest.ts';
 import type { SubnetInput as _tallship_v1_SubnetInput, Subnet as _tallship_v1_Subnet } from './tallship/v1/Subnet.ts';
 import type { TaskInput as _tallship_v1_TaskInput, Task as _tallship_v1_Task } from './tallship/v1/Task.ts';
 import type { TaskMoveInput as _tallship_v1_TaskMoveInput, TaskMove as _tallship_v1_TaskMove } from './tallship/v1/TaskMove.ts';
 import type { TaskSpecInput as _tallship_v1_TaskSpecInput, TaskSpec as _tallship_v1_TaskSpec } from './tallship/v1/TaskSpec.ts';
 import type { TaskStatusInput as _tallship_v1_TaskStatusInput, TaskStatus as _tallship_v1_TaskStatus } from './tallship/v1/TaskStatus.ts';
+import type { TaskStorageInput as _tallship_v1_TaskStorageInput, TaskStorage as _tallship_v1_TaskStorage } from './tallship/v1/TaskStorage.ts';
 import type { TunnelFrameInput as _tallship_v1_TunnelFrameInput, TunnelFrame as _tallship_v1_TunnelFrame } from './tallship/v1/TunnelFrame.ts';
 import type { TunnelTargetInput as _tallship_v1_TunnelTargetInput, TunnelTarget as _tallship_v1_TunnelTarget } from './tallship/v1/TunnelTarget.ts';
 import type { UlimitInput as _tallship_v1_UlimitInput, Ulimit as _tallship_v1_Ulimit } from './tallship/v1/Ulimit.ts';
 import type { UpdatePolicyInput as _tallship_v1_UpdatePolicyInput, UpdatePolicy as _tallship_v1_UpdatePolicy } from './tallship/v1/UpdatePolicy.ts';
 import type { UpdateStatusInput as _tallship_v1_UpdateStatusInput, UpdateStatus as _tallship_v1_UpdateStatus } from './tallship/v1/UpdateStatus.ts';
 import type { VirtualAddressInput as _tallship_v1_VirtualAddressInput, VirtualAddress as _tallship_v1_VirtualAddress } from './tallship/v1/VirtualAddress.ts';
+import type { VolumeCopyInput as _tallship_v1_VolumeCopyInput, VolumeCopy as _tallship_v1_VolumeCopy } from './tallship/v1/VolumeCopy.ts';
+import type { VolumeCopyRequestInput as _tallship_v1_VolumeCopyRequestInput, VolumeCopyRequest as _tallship_v1_VolumeCopyRequest } from './tallship/v1/VolumeCopyRequest.ts';
+import type { VolumeListInput as _tallship_v1_VolumeListInput, VolumeList as _tallship_v1_VolumeList } from './tallship/v1/VolumeList.ts';
+import type { VolumePlanInput as _tallship_v1_VolumePlanInput, VolumePlan as _tallship_v1_VolumePlan } from './tallship/v1/VolumePlan.ts';
 import type { WatchEventInput as _tallship_v1_WatchEventInput, WatchEvent as _tallship_v1_WatchEvent } from './tallship/v1/WatchEvent.ts';
 import type { WatchRequestInput as _tallship_v1_WatchRequestInput, WatchRequest as _tallship_v1_WatchRequest } from './tallship/v1/WatchRequest.ts';
 
@@ -104,6 +115,7 @@ export interface ProtoGrpcType {
       Hook: MessageTypeDefinition<_tallship_v1_HookInput, _tallship_v1_Hook>
       Kind: EnumTypeDefinition
       ListRequest: MessageTypeDefinition<_tallship_v1_ListRequestInput, _tallship_v1_ListRequest>
+      ListVolumesRequest: MessageTypeDefinition<_tallship_v1_ListVolumesRequestInput, _tallship_v1_ListVolumesRequest>
       LogBatch: MessageTypeDefinition<_tallship_v1_LogBatchInput, _tallship_v1_LogBatch>
       LogDriver: MessageTypeDefinition<_tallship_v1_LogDriverInput, _tallship_v1_LogDriver>
       LogRecord: MessageTypeDefinition<_tallship_v1_LogRecordInput, _tallship_v1_LogRecord>
@@ -126,6 +138,8 @@ export interface ProtoGrpcType {
       Object: MessageTypeDefinition<_tallship_v1_ObjectInput, _tallship_v1_Object>
       ObjectList: MessageTypeDefinition<_tallship_v1_ObjectListInput, _tallship_v1_ObjectList>
       Placement: MessageTypeDefinition<_tallship_v1_PlacementInput, _tallship_v1_Placement>
+      PlanVolumesRequest: MessageTypeDefinition<_tallship_v1_PlanVolumesRequestInput, _tallship_v1_PlanVolumesRequest>
+      PlannedVolume: MessageTypeDefinition<_tallship_v1_PlannedVolumeInput, _tallship_v1_PlannedVolume>
       Platform: MessageTypeDefinition<_tallship_v1_PlatformInput, _tallship_v1_Platform>
       ProjectSource: MessageTypeDefinition<_tallship_v1_ProjectSourceInput, _tallship_v1_ProjectSource>
       Protocol: EnumTypeDefinition
@@ -144,12 +158,17 @@ export interface ProtoGrpcType {
       ServiceSpec: MessageTypeDefinition<_tallship_v1_ServiceSpecInput, _tallship_v1_ServiceSpec>
       SnapshotChunk: MessageTypeDefinition<_tallship_v1_SnapshotChunkInput, _tallship_v1_SnapshotChunk>
       SnapshotRequest: MessageTypeDefinition<_tallship_v1_SnapshotRequestInput, _tallship_v1_SnapshotRequest>
+      StorageEntry: MessageTypeDefinition<_tallship_v1_StorageEntryInput, _tallship_v1_StorageEntry>
+      StorageInventory: MessageTypeDefinition<_tallship_v1_StorageInventoryInput, _tallship_v1_StorageInventory>
+      StorageRequest: MessageTypeDefinition<_tallship_v1_StorageRequestInput, _tallship_v1_StorageRequest>
+      StorageState: EnumTypeDefinition
       Subnet: MessageTypeDefinition<_tallship_v1_SubnetInput, _tallship_v1_Subnet>
       Task: MessageTypeDefinition<_tallship_v1_TaskInput, _tallship_v1_Task>
       TaskMove: MessageTypeDefinition<_tallship_v1_TaskMoveInput, _tallship_v1_TaskMove>
       TaskSpec: MessageTypeDefinition<_tallship_v1_TaskSpecInput, _tallship_v1_TaskSpec>
       TaskState: EnumTypeDefinition
       TaskStatus: MessageTypeDefinition<_tallship_v1_TaskStatusInput, _tallship_v1_TaskStatus>
+      TaskStorage: MessageTypeDefinition<_tallship_v1_TaskStorageInput, _tallship_v1_TaskStorage>
       TunnelFrame: MessageTypeDefinition<_tallship_v1_TunnelFrameInput, _tallship_v1_TunnelFrame>
       TunnelTarget: MessageTypeDefinition<_tallship_v1_TunnelTargetInput, _tallship_v1_TunnelTarget>
       Ulimit: MessageTypeDefinition<_tallship_v1_UlimitInput, _tallship_v1_Ulimit>
@@ -158,6 +177,10 @@ export interface ProtoGrpcType {
       UpdateState: EnumTypeDefinition
       UpdateStatus: MessageTypeDefinition<_tallship_v1_UpdateStatusInput, _tallship_v1_UpdateStatus>
       VirtualAddress: MessageTypeDefinition<_tallship_v1_VirtualAddressInput, _tallship_v1_VirtualAddress>
+      VolumeCopy: MessageTypeDefinition<_tallship_v1_VolumeCopyInput, _tallship_v1_VolumeCopy>
+      VolumeCopyRequest: MessageTypeDefinition<_tallship_v1_VolumeCopyRequestInput, _tallship_v1_VolumeCopyRequest>
+      VolumeList: MessageTypeDefinition<_tallship_v1_VolumeListInput, _tallship_v1_VolumeList>
+      VolumePlan: MessageTypeDefinition<_tallship_v1_VolumePlanInput, _tallship_v1_VolumePlan>
       WatchAction: EnumTypeDefinition
       WatchEvent: MessageTypeDefinition<_tallship_v1_WatchEventInput, _tallship_v1_WatchEvent>
       WatchRequest: MessageTypeDefinition<_tallship_v1_WatchRequestInput, _tallship_v1_WatchRequest>

@@ -17,6 +17,7 @@ import type { FileReferenceInput as _tallship_v1_FileReferenceInput, FileReferen
 import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from './tallship/v1/GenericResource.ts';
 import type { HealthCheckInput as _tallship_v1_HealthCheckInput, HealthCheck as _tallship_v1_HealthCheck } from './tallship/v1/HealthCheck.ts';
 import type { HookInput as _tallship_v1_HookInput, Hook as _tallship_v1_Hook } from './tallship/v1/Hook.ts';
+import type { ListVolumesRequestInput as _tallship_v1_ListVolumesRequestInput, ListVolumesRequest as _tallship_v1_ListVolumesRequest } from './tallship/v1/ListVolumesRequest.ts';
 import type { LogDriverInput as _tallship_v1_LogDriverInput, LogDriver as _tallship_v1_LogDriver } from './tallship/v1/LogDriver.ts';
 import type { ManagerStatusInput as _tallship_v1_ManagerStatusInput, ManagerStatus as _tallship_v1_ManagerStatus } from './tallship/v1/ManagerStatus.ts';
 import type { MountInput as _tallship_v1_MountInput, Mount as _tallship_v1_Mount } from './tallship/v1/Mount.ts';
@@ -30,6 +31,8 @@ import type { NodeSpecInput as _tallship_v1_NodeSpecInput, NodeSpec as _tallship
 import type { NodeStatusInput as _tallship_v1_NodeStatusInput, NodeStatus as _tallship_v1_NodeStatus } from './tallship/v1/NodeStatus.ts';
 import type { ObjectInput as _tallship_v1_ObjectInput, Object as _tallship_v1_Object } from './tallship/v1/Object.ts';
 import type { PlacementInput as _tallship_v1_PlacementInput, Placement as _tallship_v1_Placement } from './tallship/v1/Placement.ts';
+import type { PlanVolumesRequestInput as _tallship_v1_PlanVolumesRequestInput, PlanVolumesRequest as _tallship_v1_PlanVolumesRequest } from './tallship/v1/PlanVolumesRequest.ts';
+import type { PlannedVolumeInput as _tallship_v1_PlannedVolumeInput, PlannedVolume as _tallship_v1_PlannedVolume } from './tallship/v1/PlannedVolume.ts';
 import type { PlatformInput as _tallship_v1_PlatformInput, Platform as _tallship_v1_Platform } from './tallship/v1/Platform.ts';
 import type { ProjectSourceInput as _tallship_v1_ProjectSourceInput, ProjectSource as _tallship_v1_ProjectSource } from './tallship/v1/ProjectSource.ts';
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from './tallship/v1/PublishedPort.ts';
@@ -38,14 +41,22 @@ import type { RestartPolicyInput as _tallship_v1_RestartPolicyInput, RestartPoli
 import type { SecretInput as _tallship_v1_SecretInput, Secret as _tallship_v1_Secret } from './tallship/v1/Secret.ts';
 import type { ServiceInput as _tallship_v1_ServiceInput, Service as _tallship_v1_Service } from './tallship/v1/Service.ts';
 import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as _tallship_v1_ServiceSpec } from './tallship/v1/ServiceSpec.ts';
+import type { StorageEntryInput as _tallship_v1_StorageEntryInput, StorageEntry as _tallship_v1_StorageEntry } from './tallship/v1/StorageEntry.ts';
+import type { StorageInventoryInput as _tallship_v1_StorageInventoryInput, StorageInventory as _tallship_v1_StorageInventory } from './tallship/v1/StorageInventory.ts';
+import type { StorageRequestInput as _tallship_v1_StorageRequestInput, StorageRequest as _tallship_v1_StorageRequest } from './tallship/v1/StorageRequest.ts';
 import type { SubnetInput as _tallship_v1_SubnetInput, Subnet as _tallship_v1_Subnet } from './tallship/v1/Subnet.ts';
 import type { TaskInput as _tallship_v1_TaskInput, Task as _tallship_v1_Task } from './tallship/v1/Task.ts';
 import type { TaskSpecInput as _tallship_v1_TaskSpecInput, TaskSpec as _tallship_v1_TaskSpec } from './tallship/v1/TaskSpec.ts';
 import type { TaskStatusInput as _tallship_v1_TaskStatusInput, TaskStatus as _tallship_v1_TaskStatus } from './tallship/v1/TaskStatus.ts';
+import type { TaskStorageInput as _tallship_v1_TaskStorageInput, TaskStorage as _tallship_v1_TaskStorage } from './tallship/v1/TaskStorage.ts';
 import type { UlimitInput as _tallship_v1_UlimitInput, Ulimit as _tallship_v1_Ulimit } from './tallship/v1/Ulimit.ts';
 import type { UpdatePolicyInput as _tallship_v1_UpdatePolicyInput, UpdatePolicy as _tallship_v1_UpdatePolicy } from './tallship/v1/UpdatePolicy.ts';
 import type { UpdateStatusInput as _tallship_v1_UpdateStatusInput, UpdateStatus as _tallship_v1_UpdateStatus } from './tallship/v1/UpdateStatus.ts';
 import type { VirtualAddressInput as _tallship_v1_VirtualAddressInput, VirtualAddress as _tallship_v1_VirtualAddress } from './tallship/v1/VirtualAddress.ts';
+import type { VolumeCopyInput as _tallship_v1_VolumeCopyInput, VolumeCopy as _tallship_v1_VolumeCopy } from './tallship/v1/VolumeCopy.ts';
+import type { VolumeCopyRequestInput as _tallship_v1_VolumeCopyRequestInput, VolumeCopyRequest as _tallship_v1_VolumeCopyRequest } from './tallship/v1/VolumeCopyRequest.ts';
+import type { VolumeListInput as _tallship_v1_VolumeListInput, VolumeList as _tallship_v1_VolumeList } from './tallship/v1/VolumeList.ts';
+import type { VolumePlanInput as _tallship_v1_VolumePlanInput, VolumePlan as _tallship_v1_VolumePlan } from './tallship/v1/VolumePlan.ts';
 
 type SubtypeConstructor<Constructor extends new (...args: any) => any, Subtype> = {
   new(...args: ConstructorParameters<Constructor>): Subtype;
@@ -73,6 +84,7 @@ export interface ProtoGrpcType {
       HealthCheck: MessageTypeDefinition<_tallship_v1_HealthCheckInput, _tallship_v1_HealthCheck>
       Hook: MessageTypeDefinition<_tallship_v1_HookInput, _tallship_v1_Hook>
       Kind: EnumTypeDefinition
+      ListVolumesRequest: MessageTypeDefinition<_tallship_v1_ListVolumesRequestInput, _tallship_v1_ListVolumesRequest>
       LogDriver: MessageTypeDefinition<_tallship_v1_LogDriverInput, _tallship_v1_LogDriver>
       ManagerStatus: MessageTypeDefinition<_tallship_v1_ManagerStatusInput, _tallship_v1_ManagerStatus>
       Mount: MessageTypeDefinition<_tallship_v1_MountInput, _tallship_v1_Mount>
@@ -89,6 +101,8 @@ export interface ProtoGrpcType {
       NodeStatus: MessageTypeDefinition<_tallship_v1_NodeStatusInput, _tallship_v1_NodeStatus>
       Object: MessageTypeDefinition<_tallship_v1_ObjectInput, _tallship_v1_Object>
       Placement: MessageTypeDefinition<_tallship_v1_PlacementInput, _tallship_v1_Placement>
+      PlanVolumesRequest: MessageTypeDefinition<_tallship_v1_PlanVolumesRequestInput, _tallship_v1_PlanVolumesRequest>
+      PlannedVolume: MessageTypeDefinition<_tallship_v1_PlannedVolumeInput, _tallship_v1_PlannedVolume>
       Platform: MessageTypeDefinition<_tallship_v1_PlatformInput, _tallship_v1_Platform>
       ProjectSource: MessageTypeDefinition<_tallship_v1_ProjectSourceInput, _tallship_v1_ProjectSource>
       Protocol: EnumTypeDefinition
@@ -102,17 +116,26 @@ export interface ProtoGrpcType {
       Service: MessageTypeDefinition<_tallship_v1_ServiceInput, _tallship_v1_Service>
       ServiceMode: EnumTypeDefinition
       ServiceSpec: MessageTypeDefinition<_tallship_v1_ServiceSpecInput, _tallship_v1_ServiceSpec>
+      StorageEntry: MessageTypeDefinition<_tallship_v1_StorageEntryInput, _tallship_v1_StorageEntry>
+      StorageInventory: MessageTypeDefinition<_tallship_v1_StorageInventoryInput, _tallship_v1_StorageInventory>
+      StorageRequest: MessageTypeDefinition<_tallship_v1_StorageRequestInput, _tallship_v1_StorageRequest>
+      StorageState: EnumTypeDefinition
       Subnet: MessageTypeDefinition<_tallship_v1_SubnetInput, _tallship_v1_Subnet>
       Task: MessageTypeDefinition<_tallship_v1_TaskInput, _tallship_v1_Task>
       TaskSpec: MessageTypeDefinition<_tallship_v1_TaskSpecInput, _tallship_v1_TaskSpec>
       TaskState: EnumTypeDefinition
       TaskStatus: MessageTypeDefinition<_tallship_v1_TaskStatusInput, _tallship_v1_TaskStatus>
+      TaskStorage: MessageTypeDefinition<_tallship_v1_TaskStorageInput, _tallship_v1_TaskStorage>
       Ulimit: MessageTypeDefinition<_tallship_v1_UlimitInput, _tallship_v1_Ulimit>
       UpdateOrder: EnumTypeDefinition
       UpdatePolicy: MessageTypeDefinition<_tallship_v1_UpdatePolicyInput, _tallship_v1_UpdatePolicy>
       UpdateState: EnumTypeDefinition
       UpdateStatus: MessageTypeDefinition<_tallship_v1_UpdateStatusInput, _tallship_v1_UpdateStatus>
       VirtualAddress: MessageTypeDefinition<_tallship_v1_VirtualAddressInput, _tallship_v1_VirtualAddress>
+      VolumeCopy: MessageTypeDefinition<_tallship_v1_VolumeCopyInput, _tallship_v1_VolumeCopy>
+      VolumeCopyRequest: MessageTypeDefinition<_tallship_v1_VolumeCopyRequestInput, _tallship_v1_VolumeCopyRequest>
+      VolumeList: MessageTypeDefinition<_tallship_v1_VolumeListInput, _tallship_v1_VolumeList>
+      VolumePlan: MessageTypeDefinition<_tallship_v1_VolumePlanInput, _tallship_v1_VolumePlan>
     }
   }
 }

@@ -8,3 +8,4 @@ export { isGlobal, isJob, scheduleLabel, serviceModes } from './service-mode.ts'
 export { hostPortsOf, isUpToDate } from './up-to-date.ts';
 export * from './validate.ts';
 export { addressPools, defaultIpv4Pool, ingressIpv4, ingressIpv6, meshNetworkId } from './address-plan.ts';
+export * from './data-mounts.ts';

@@ -53,6 +53,7 @@ async function planAndDeploy(context: Context, stack: string | undefined, flags:
       print(context.io, `  * image ${image}: build; its services are updated if it changes`);
   }
   for (const line of planLines(plan, flags.prune ?? false)) print(context.io, line);
+  await planVolumes(context, project.name, specs.services, flags.dryRun ?? false);
   if (flags.dryRun) return;
   // After the plan: the API never returns credentials, so they would always show as a change.
   for (const spec of specs.services) addRegistryAuth(context, spec, flags);

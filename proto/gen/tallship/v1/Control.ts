@@ -7,18 +7,23 @@ import type { ChangeRequestInput as _tallship_v1_ChangeRequestInput, ChangeReque
 import type { ClusterInput as _tallship_v1_ClusterInput, Cluster as _tallship_v1_Cluster } from '../../tallship/v1/Cluster.ts';
 import type { GetRequestInput as _tallship_v1_GetRequestInput, GetRequest as _tallship_v1_GetRequest } from '../../tallship/v1/GetRequest.ts';
 import type { ListRequestInput as _tallship_v1_ListRequestInput, ListRequest as _tallship_v1_ListRequest } from '../../tallship/v1/ListRequest.ts';
+import type { ListVolumesRequestInput as _tallship_v1_ListVolumesRequestInput, ListVolumesRequest as _tallship_v1_ListVolumesRequest } from '../../tallship/v1/ListVolumesRequest.ts';
 import type { LogRecordInput as _tallship_v1_LogRecordInput, LogRecord as _tallship_v1_LogRecord } from '../../tallship/v1/LogRecord.ts';
 import type { LogsRequestInput as _tallship_v1_LogsRequestInput, LogsRequest as _tallship_v1_LogsRequest } from '../../tallship/v1/LogsRequest.ts';
 import type { MetricsAnswerInput as _tallship_v1_MetricsAnswerInput, MetricsAnswer as _tallship_v1_MetricsAnswer } from '../../tallship/v1/MetricsAnswer.ts';
 import type { MetricsRequestInput as _tallship_v1_MetricsRequestInput, MetricsRequest as _tallship_v1_MetricsRequest } from '../../tallship/v1/MetricsRequest.ts';
 import type { ObjectInput as _tallship_v1_ObjectInput, Object as _tallship_v1_Object } from '../../tallship/v1/Object.ts';
 import type { ObjectListInput as _tallship_v1_ObjectListInput, ObjectList as _tallship_v1_ObjectList } from '../../tallship/v1/ObjectList.ts';
+import type { PlanVolumesRequestInput as _tallship_v1_PlanVolumesRequestInput, PlanVolumesRequest as _tallship_v1_PlanVolumesRequest } from '../../tallship/v1/PlanVolumesRequest.ts';
 import type { RebalanceAnswerInput as _tallship_v1_RebalanceAnswerInput, RebalanceAnswer as _tallship_v1_RebalanceAnswer } from '../../tallship/v1/RebalanceAnswer.ts';
 import type { RebalanceRequestInput as _tallship_v1_RebalanceRequestInput, RebalanceRequest as _tallship_v1_RebalanceRequest } from '../../tallship/v1/RebalanceRequest.ts';
 import type { RotateTokenRequestInput as _tallship_v1_RotateTokenRequestInput, RotateTokenRequest as _tallship_v1_RotateTokenRequest } from '../../tallship/v1/RotateTokenRequest.ts';
 import type { SnapshotChunkInput as _tallship_v1_SnapshotChunkInput, SnapshotChunk as _tallship_v1_SnapshotChunk } from '../../tallship/v1/SnapshotChunk.ts';
 import type { SnapshotRequestInput as _tallship_v1_SnapshotRequestInput, SnapshotRequest as _tallship_v1_SnapshotRequest } from '../../tallship/v1/SnapshotRequest.ts';
 import type { TunnelFrameInput as _tallship_v1_TunnelFrameInput, TunnelFrame as _tallship_v1_TunnelFrame } from '../../tallship/v1/TunnelFrame.ts';
+import type { VolumeCopyRequestInput as _tallship_v1_VolumeCopyRequestInput, VolumeCopyRequest as _tallship_v1_VolumeCopyRequest } from '../../tallship/v1/VolumeCopyRequest.ts';
+import type { VolumeListInput as _tallship_v1_VolumeListInput, VolumeList as _tallship_v1_VolumeList } from '../../tallship/v1/VolumeList.ts';
+import type { VolumePlanInput as _tallship_v1_VolumePlanInput, VolumePlan as _tallship_v1_VolumePlan } from '../../tallship/v1/VolumePlan.ts';
 import type { WatchEventInput as _tallship_v1_WatchEventInput, WatchEvent as _tallship_v1_WatchEvent } from '../../tallship/v1/WatchEvent.ts';
 import type { WatchRequestInput as _tallship_v1_WatchRequestInput, WatchRequest as _tallship_v1_WatchRequest } from '../../tallship/v1/WatchRequest.ts';
 
@@ -27,6 +32,21 @@ import type { WatchRequestInput as _tallship_v1_WatchRequestInput, WatchRequest 
  * operator's certificate. Any manager answers; what only the leader can do is passed on to it.
  */
 export interface ControlClient extends grpc.Client {
+  /**
+   * Makes one node's copy the one that all tasks use.
+   */
+  AdoptVolume(argument: _tallship_v1_VolumeCopyRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  AdoptVolume(argument: _tallship_v1_VolumeCopyRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  AdoptVolume(argument: _tallship_v1_VolumeCopyRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  AdoptVolume(argument: _tallship_v1_VolumeCopyRequestInput, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  /**
+   * Makes one node's copy the one that all tasks use.
+   */
+  adoptVolume(argument: _tallship_v1_VolumeCopyRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  adoptVolume(argument: _tallship_v1_VolumeCopyRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  adoptVolume(argument: _tallship_v1_VolumeCopyRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  adoptVolume(argument: _tallship_v1_VolumeCopyRequestInput, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  
   /**
    * All changes become one transaction: either all are stored or none.
    */
@@ -41,6 +61,21 @@ export interface ControlClient extends grpc.Client {
   change(argument: _tallship_v1_ChangeRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_ObjectList>): grpc.ClientUnaryCall;
   change(argument: _tallship_v1_ChangeRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ObjectList>): grpc.ClientUnaryCall;
   change(argument: _tallship_v1_ChangeRequestInput, callback: grpc.requestCallback<_tallship_v1_ObjectList>): grpc.ClientUnaryCall;
+  
+  /**
+   * Gives up one node's copy, so that its tasks can start without it. Returns the remaining copies.
+   */
+  ForgetVolume(argument: _tallship_v1_VolumeCopyRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  ForgetVolume(argument: _tallship_v1_VolumeCopyRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  ForgetVolume(argument: _tallship_v1_VolumeCopyRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  ForgetVolume(argument: _tallship_v1_VolumeCopyRequestInput, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  /**
+   * Gives up one node's copy, so that its tasks can start without it. Returns the remaining copies.
+   */
+  forgetVolume(argument: _tallship_v1_VolumeCopyRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  forgetVolume(argument: _tallship_v1_VolumeCopyRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  forgetVolume(argument: _tallship_v1_VolumeCopyRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  forgetVolume(argument: _tallship_v1_VolumeCopyRequestInput, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
   
   Get(argument: _tallship_v1_GetRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_Object>): grpc.ClientUnaryCall;
   Get(argument: _tallship_v1_GetRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_Object>): grpc.ClientUnaryCall;
@@ -59,6 +94,21 @@ export interface ControlClient extends grpc.Client {
   list(argument: _tallship_v1_ListRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_ObjectList>): grpc.ClientUnaryCall;
   list(argument: _tallship_v1_ListRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ObjectList>): grpc.ClientUnaryCall;
   list(argument: _tallship_v1_ListRequestInput, callback: grpc.requestCallback<_tallship_v1_ObjectList>): grpc.ClientUnaryCall;
+  
+  /**
+   * Every known copy of every named volume and pinned bind directory.
+   */
+  ListVolumes(argument: _tallship_v1_ListVolumesRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  ListVolumes(argument: _tallship_v1_ListVolumesRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  ListVolumes(argument: _tallship_v1_ListVolumesRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  ListVolumes(argument: _tallship_v1_ListVolumesRequestInput, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  /**
+   * Every known copy of every named volume and pinned bind directory.
+   */
+  listVolumes(argument: _tallship_v1_ListVolumesRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  listVolumes(argument: _tallship_v1_ListVolumesRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  listVolumes(argument: _tallship_v1_ListVolumesRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
+  listVolumes(argument: _tallship_v1_ListVolumesRequestInput, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
   
   /**
    * Log records of a service's or a task's containers, also of finished ones.
@@ -85,6 +135,21 @@ export interface ControlClient extends grpc.Client {
   metrics(argument: _tallship_v1_MetricsRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_MetricsAnswer>): grpc.ClientUnaryCall;
   metrics(argument: _tallship_v1_MetricsRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_MetricsAnswer>): grpc.ClientUnaryCall;
   metrics(argument: _tallship_v1_MetricsRequestInput, callback: grpc.requestCallback<_tallship_v1_MetricsAnswer>): grpc.ClientUnaryCall;
+  
+  /**
+   * Where the data of a stack's services lives, before they are deployed.
+   */
+  PlanVolumes(argument: _tallship_v1_PlanVolumesRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumePlan>): grpc.ClientUnaryCall;
+  PlanVolumes(argument: _tallship_v1_PlanVolumesRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_VolumePlan>): grpc.ClientUnaryCall;
+  PlanVolumes(argument: _tallship_v1_PlanVolumesRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumePlan>): grpc.ClientUnaryCall;
+  PlanVolumes(argument: _tallship_v1_PlanVolumesRequestInput, callback: grpc.requestCallback<_tallship_v1_VolumePlan>): grpc.ClientUnaryCall;
+  /**
+   * Where the data of a stack's services lives, before they are deployed.
+   */
+  planVolumes(argument: _tallship_v1_PlanVolumesRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumePlan>): grpc.ClientUnaryCall;
+  planVolumes(argument: _tallship_v1_PlanVolumesRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_VolumePlan>): grpc.ClientUnaryCall;
+  planVolumes(argument: _tallship_v1_PlanVolumesRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumePlan>): grpc.ClientUnaryCall;
+  planVolumes(argument: _tallship_v1_PlanVolumesRequestInput, callback: grpc.requestCallback<_tallship_v1_VolumePlan>): grpc.ClientUnaryCall;
   
   /**
    * Moves running tasks to nodes that would get them if they were placed today.
@@ -151,13 +216,28 @@ export interface ControlClient extends grpc.Client {
  */
 export interface ControlHandlers extends grpc.UntypedServiceImplementation {
   /**
+   * Makes one node's copy the one that all tasks use.
+   */
+  AdoptVolume: grpc.handleUnaryCall<_tallship_v1_VolumeCopyRequest, _tallship_v1_VolumeListInput>;
+  
+  /**
    * All changes become one transaction: either all are stored or none.
    */
   Change: grpc.handleUnaryCall<_tallship_v1_ChangeRequest, _tallship_v1_ObjectListInput>;
   
+  /**
+   * Gives up one node's copy, so that its tasks can start without it. Returns the remaining copies.
+   */
+  ForgetVolume: grpc.handleUnaryCall<_tallship_v1_VolumeCopyRequest, _tallship_v1_VolumeListInput>;
+  
   Get: grpc.handleUnaryCall<_tallship_v1_GetRequest, _tallship_v1_ObjectInput>;
   
   List: grpc.handleUnaryCall<_tallship_v1_ListRequest, _tallship_v1_ObjectListInput>;
+  
+  /**
+   * Every known copy of every named volume and pinned bind directory.
+   */
+  ListVolumes: grpc.handleUnaryCall<_tallship_v1_ListVolumesRequest, _tallship_v1_VolumeListInput>;
   
   /**
    * Log records of a service's or a task's containers, also of finished ones.
@@ -168,6 +248,11 @@ export interface ControlHandlers extends grpc.UntypedServiceImplementation {
    * What the manager that is asked measures itself: never passed on to the leader.
    */
   Metrics: grpc.handleUnaryCall<_tallship_v1_MetricsRequest, _tallship_v1_MetricsAnswerInput>;
+  
+  /**
+   * Where the data of a stack's services lives, before they are deployed.
+   */
+  PlanVolumes: grpc.handleUnaryCall<_tallship_v1_PlanVolumesRequest, _tallship_v1_VolumePlanInput>;
   
   /**
    * Moves running tasks to nodes that would get them if they were placed today.
@@ -194,11 +279,15 @@ export interface ControlHandlers extends grpc.UntypedServiceImplementation {
 }
 
 export interface ControlDefinition extends grpc.ServiceDefinition {
+  AdoptVolume: MethodDefinition<_tallship_v1_VolumeCopyRequestInput, _tallship_v1_VolumeListInput, _tallship_v1_VolumeCopyRequest, _tallship_v1_VolumeList>
   Change: MethodDefinition<_tallship_v1_ChangeRequestInput, _tallship_v1_ObjectListInput, _tallship_v1_ChangeRequest, _tallship_v1_ObjectList>
+  ForgetVolume: MethodDefinition<_tallship_v1_VolumeCopyRequestInput, _tallship_v1_VolumeListInput, _tallship_v1_VolumeCopyRequest, _tallship_v1_VolumeList>
   Get: MethodDefinition<_tallship_v1_GetRequestInput, _tallship_v1_ObjectInput, _tallship_v1_GetRequest, _tallship_v1_Object>
   List: MethodDefinition<_tallship_v1_ListRequestInput, _tallship_v1_ObjectListInput, _tallship_v1_ListRequest, _tallship_v1_ObjectList>
+  ListVolumes: MethodDefinition<_tallship_v1_ListVolumesRequestInput, _tallship_v1_VolumeListInput, _tallship_v1_ListVolumesRequest, _tallship_v1_VolumeList>
   Logs: MethodDefinition<_tallship_v1_LogsRequestInput, _tallship_v1_LogRecordInput, _tallship_v1_LogsRequest, _tallship_v1_LogRecord>
   Metrics: MethodDefinition<_tallship_v1_MetricsRequestInput, _tallship_v1_MetricsAnswerInput, _tallship_v1_MetricsRequest, _tallship_v1_MetricsAnswer>
+  PlanVolumes: MethodDefinition<_tallship_v1_PlanVolumesRequestInput, _tallship_v1_VolumePlanInput, _tallship_v1_PlanVolumesRequest, _tallship_v1_VolumePlan>
   Rebalance: MethodDefinition<_tallship_v1_RebalanceRequestInput, _tallship_v1_RebalanceAnswerInput, _tallship_v1_RebalanceRequest, _tallship_v1_RebalanceAnswer>
   RotateToken: MethodDefinition<_tallship_v1_RotateTokenRequestInput, _tallship_v1_ClusterInput, _tallship_v1_RotateTokenRequest, _tallship_v1_Cluster>
   Snapshot: MethodDefinition<_tallship_v1_SnapshotRequestInput, _tallship_v1_SnapshotChunkInput, _tallship_v1_SnapshotRequest, _tallship_v1_SnapshotChunk>

@@ -6,6 +6,7 @@ import type { NodeDescriptionInput as _tallship_v1_NodeDescriptionInput, NodeDes
 import type { NodeStatusInput as _tallship_v1_NodeStatusInput, NodeStatus as _tallship_v1_NodeStatus } from '../../tallship/v1/NodeStatus.ts';
 import type { ManagerStatusInput as _tallship_v1_ManagerStatusInput, ManagerStatus as _tallship_v1_ManagerStatus } from '../../tallship/v1/ManagerStatus.ts';
 import type { NodeNetworkInput as _tallship_v1_NodeNetworkInput, NodeNetwork as _tallship_v1_NodeNetwork } from '../../tallship/v1/NodeNetwork.ts';
+import type { StorageRequestInput as _tallship_v1_StorageRequestInput, StorageRequest as _tallship_v1_StorageRequest } from '../../tallship/v1/StorageRequest.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface NodeInput {
@@ -25,6 +26,7 @@ export interface NodeInput {
    * It leaves Raft even if the managers that stay lose their majority by that. Kept here because another leader may have to carry it out.
    */
   'demotedByForce'?: (boolean);
+  'storageRequest'?: (_tallship_v1_StorageRequestInput);
 }
 
 export interface Node {
@@ -44,4 +46,5 @@ export interface Node {
    * It leaves Raft even if the managers that stay lose their majority by that. Kept here because another leader may have to carry it out.
    */
   'demotedByForce': (boolean);
+  'storageRequest'?: (_tallship_v1_StorageRequest);
 }

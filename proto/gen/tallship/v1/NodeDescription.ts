@@ -3,6 +3,7 @@
 
 import type { PlatformInput as _tallship_v1_PlatformInput, Platform as _tallship_v1_Platform } from '../../tallship/v1/Platform.ts';
 import type { ResourcesInput as _tallship_v1_ResourcesInput, Resources as _tallship_v1_Resources } from '../../tallship/v1/Resources.ts';
+import type { StorageInventoryInput as _tallship_v1_StorageInventoryInput, StorageInventory as _tallship_v1_StorageInventory } from '../../tallship/v1/StorageInventory.ts';
 
 export interface NodeDescriptionInput {
   'hostname'?: (string);
@@ -22,6 +23,10 @@ export interface NodeDescriptionInput {
    * Of the device that leads to the other nodes, both families: the node's own processes connect from them.
    */
   'addresses'?: (string)[];
+  /**
+   * Absent for agents that predate it. The control API leaves it out: see ListVolumes.
+   */
+  'storage'?: (_tallship_v1_StorageInventoryInput);
 }
 
 export interface NodeDescription {
@@ -42,4 +47,8 @@ export interface NodeDescription {
    * Of the device that leads to the other nodes, both families: the node's own processes connect from them.
    */
   'addresses': (string)[];
+  /**
+   * Absent for agents that predate it. The control API leaves it out: see ListVolumes.
+   */
+  'storage'?: (_tallship_v1_StorageInventory);
 }

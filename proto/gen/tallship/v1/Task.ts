@@ -5,6 +5,7 @@ import type { TaskSpecInput as _tallship_v1_TaskSpecInput, TaskSpec as _tallship
 import type { TaskStateInput as _tallship_v1_TaskStateInput, TaskState as _tallship_v1_TaskState } from '../../tallship/v1/TaskState.ts';
 import type { TaskStatusInput as _tallship_v1_TaskStatusInput, TaskStatus as _tallship_v1_TaskStatus } from '../../tallship/v1/TaskStatus.ts';
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from '../../tallship/v1/PublishedPort.ts';
+import type { TaskStorageInput as _tallship_v1_TaskStorageInput, TaskStorage as _tallship_v1_TaskStorage } from '../../tallship/v1/TaskStorage.ts';
 import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from '../../tallship/v1/GenericResource.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -54,6 +55,7 @@ export interface TaskInput {
    * When the attempts before it in its slot ended that count against the restart policy's `max_attempts`, oldest first.
    */
   'attemptsAtMs'?: (number | string | Long)[];
+  'storage'?: (_tallship_v1_TaskStorageInput);
   /**
    * The node's generic resources that the scheduler assigned to this task.
    */
@@ -106,6 +108,7 @@ export interface Task {
    * When the attempts before it in its slot ended that count against the restart policy's `max_attempts`, oldest first.
    */
   'attemptsAtMs': (number)[];
+  'storage'?: (_tallship_v1_TaskStorage);
   /**
    * The node's generic resources that the scheduler assigned to this task.
    */

@@ -1,0 +1,96 @@
+import { existsSync, opendirSync, realpathSync, statSync } from 'node:fs';
+import { basename, dirname, join } from 'node:path';
+import type { StorageState } from '../../../proto/gen/tallship/v1/StorageState.ts';
+import { ancestorsOf, isDisposable, isNetworkFileSystem } from '../../../proto/model/index.ts';
+import type { Volume } from '../../volume/index.ts';
+import type { TrackedPath } from './state.ts';
+
+export type ListMounts = () => readonly { readonly mountPoint: string; readonly type: string }[];
+
+/** Classifies host paths and volumes. It avoids touching network file systems, where a system call can hang. */
+export class StorageInspector {
+  readonly #listMounts: ListMounts;
+  /** Paths that lead onto a network file system, and its mount point. */
+  readonly #onNetwork = new Map<string, string>();
+  #types: ReadonlyMap<string, string> | undefined;
+
+  constructor(listMounts: ListMounts) {
+    this.#listMounts = listMounts;
+  }
+
+  /** Reads the mount table again when it is next needed. */
+  invalidate(): void {
+    this.#types = undefined;
+  }
+
+  mountPointOf(path: string): string {
+    const known = this.#onNetwork.get(path) ?? this.#nearestMountPoint(path);
+    const mountPoint = this.#isNetwork(path, known) ? known : this.#nearestMountPoint(resolve(path));
+    if (this.#isNetwork(path, mountPoint)) this.#onNetwork.set(path, mountPoint);
+    return mountPoint;
+  }
+
+  /** `tracked` is undefined for a path that no task has used here. */
+  pathState(path: string, tracked: TrackedPath | undefined): StorageState {
+    const mountPoint = this.mountPointOf(path);
+    if (this.#isNetwork(path, mountPoint)) return 'STORAGE_SHARED';
+    const content = contentOf(path);
+    if (content === 'file') return tracked?.isProjectData === true ? 'STORAGE_USED' : 'STORAGE_SHARED';
+    if (content === 'filled') return tracked === undefined ? 'STORAGE_FOUND' : 'STORAGE_USED';
+    if (tracked === undefined) return content === 'empty' ? 'STORAGE_EMPTY' : 'STORAGE_ABSENT';
+    if (tracked.mountPoint !== '/' && this.#typeAt(tracked.mountPoint) === undefined) return 'STORAGE_UNMOUNTED';
+    if (content === 'empty') return 'STORAGE_USED';
+    // A reboot clears these, and nobody expects the data back.
+    const isVolatile = this.#typeAt(mountPoint) === 'tmpfs' || path.startsWith('/tmp/');
+    return isVolatile ? 'STORAGE_REMOVED' : 'STORAGE_ABSENT';
+  }
+
+  volumeState({ path, labels, options }: Volume, isUsed: () => boolean): StorageState {
+    const { type = '', device = '' } = options;
+    if (isDisposable(labels) || type === 'tmpfs') return 'STORAGE_DISPOSABLE';
+    if (isNetworkFileSystem(type)) return 'STORAGE_SHARED';
+    if (device.startsWith('/') && this.#isNetwork(device, this.mountPointOf(device))) return 'STORAGE_SHARED';
+    if (!existsSync(path)) return 'STORAGE_ABSENT';
+    // A volume with options shows its content only while it is mounted.
+    const hasData = Object.keys(options).length > 0 || isUsed() || contentOf(path) === 'filled';
+    return hasData ? 'STORAGE_USED' : 'STORAGE_EMPTY';
+  }
+
+  #isNetwork(path: string, mountPoint: string): boolean {
+    const type = this.#typeAt(mountPoint) ?? '';
+    return isNetworkFileSystem(type) || (type === 'autofs' && this.#onNetwork.get(path) === mountPoint);
+  }
+
+  #nearestMountPoint(path: string): string {
+    return [path, ...ancestorsOf(path)].find((candidate) => this.#typeAt(candidate) !== undefined) ?? '/';
+  }
+
+  #typeAt(mountPoint: string): string | undefined {
+    this.#types ??= new Map(this.#listMounts().map((mount) => [mount.mountPoint, mount.type]));
+    return this.#types.get(mountPoint);
+  }
+}
+
+/** Follows symbolic links in the part of the path that exists. */
+function resolve(path: string): string {
+  try {
+    return realpathSync.native(path);
+  } catch {
+    return dirname(path) === path ? path : join(resolve(dirname(path)), basename(path));
+  }
+}
+
+/** A path that cannot be read counts as missing. */
+function contentOf(path: string): 'missing' | 'file' | 'empty' | 'filled' {
+  try {
+    if (!statSync(path).isDirectory()) return 'file';
+    const directory = opendirSync(path, { bufferSize: 1 });
+    try {
+      return directory.readSync() === null ? 'empty' : 'filled';
+    } finally {
+      directory.closeSync();
+    }
+  } catch {
+    return 'missing';
+  }
+}

@@ -1,0 +1,219 @@
+import { join } from 'node:path';
+import type { Log } from '../../../proto/base/index.ts';
+import type { StorageEntry } from '../../../proto/gen/tallship/v1/StorageEntry.ts';
+import type { StorageInventory } from '../../../proto/gen/tallship/v1/StorageInventory.ts';
+import type { StorageRequest } from '../../../proto/gen/tallship/v1/StorageRequest.ts';
+import {
+  dataMountsOf,
+  describeSource,
+  disposableLabel,
+  isBindSource,
+  isEqual,
+  sourceOnNode,
+  type Task,
+} from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { mountInfo } from '../../host/index.ts';
+import type { ImageStore } from '../../image/index.ts';
+import type { Container, ContainerConfig, Runtime } from '../../runtime/index.ts';
+import type { Volume, VolumeStore } from '../../volume/index.ts';
+import { containerNameOf, taskIdLabel } from '../container-config.ts';
+import { AnonymousVolumes } from './anonymous.ts';
+import { StorageInspector, type ListMounts } from './inspect.ts';
+import { StorageState } from './state.ts';
+
+export interface NodeStorageOptions {
+  readonly stateDirectory: string;
+  readonly node: { readonly nodeId: string; readonly hostname: string };
+  readonly volumes: VolumeStore;
+  readonly runtime: Pick<Runtime, 'find' | 'subscribe'>;
+  readonly images: Pick<ImageStore, 'inspect'>;
+  readonly tasks: () => readonly Task[];
+  /** The inventory has changed. It must reach the leader before any later task status. */
+  readonly onChange: () => void;
+  readonly log: Log;
+  readonly listMounts?: ListMounts;
+}
+
+/** How soon changes made behind the agent's back are noticed. */
+const scanPeriodMs = 5000;
+/** A removal that the leader never heard of is later reported as missing data, which errs on the safe side. */
+const removedVolumesMax = 1000;
+
+/** Reports this node's volumes and bind directories, and keeps tasks from starting without their data. */
+export class NodeStorage {
+  readonly #options: NodeStorageOptions;
+  readonly #state: StorageState;
+  readonly #inspector: StorageInspector;
+  readonly #anonymous: AnonymousVolumes;
+  readonly #entries = new Map<string, StorageEntry['state']>();
+  #anonymousSlots: string[] = [];
+  #request: StorageRequest = { probePaths: [], removedServiceIds: [] };
+  #cleanUps: readonly (() => void)[] = [];
+
+  constructor(options: NodeStorageOptions) {
+    this.#options = options;
+    this.#state = new StorageState(join(options.stateDirectory, 'agent/storage.json'), options.log);
+    this.#inspector = new StorageInspector(options.listMounts ?? mountInfo);
+    this.#anonymous = new AnonymousVolumes(this.#state, options.volumes);
+  }
+
+  /** Adopts the data of existing containers, which an older agent may have created. */
+  start(): void {
+    const { runtime, volumes, tasks, node } = this.#options;
+    this.#state.nodeIds.add(node.nodeId);
+    const existing = tasks().flatMap((task) => {
+      const container = runtime.find(containerNameOf(task));
+      return container === undefined ? [] : [{ task, container }];
+    });
+    for (const { task, container } of existing.toSorted((a, b) => a.task.createdAtMs - b.task.createdAtMs)) {
+      this.#anonymous.record(task, container);
+      for (const bind of this.#bindsOf(task)) if (!this.#state.paths.has(bind.path)) this.#track(bind);
+    }
+    const timer = setInterval(() => this.#scan(), scanPeriodMs).unref();
+    this.#cleanUps = [
+      () => clearInterval(timer),
+      runtime.subscribe(({ action, container }) => this.#observeContainer(action, container)),
+      volumes.subscribe((action, volume) => this.#observeVolume(action, volume)),
+    ];
+    this.#scan();
+  }
+
+  async stop(): Promise<void> {
+    for (const cleanUp of this.#cleanUps) cleanUp();
+    await this.#save();
+  }
+
+  inventory(): StorageInventory {
+    return {
+      entries: [...this.#entries.keys()].toSorted().map((source) => ({ source, state: this.#reported(source) })),
+      anonymousSlots: this.#anonymousSlots,
+      formerNodeIds: [...this.#state.nodeIds].filter((id) => id !== this.#options.node.nodeId),
+    };
+  }
+
+  handle(request: StorageRequest | undefined): void {
+    if (request === undefined || isEqual(request, this.#request)) return;
+    this.#request = request;
+    this.#scan();
+  }
+
+  /** Throws `notFound` when data that the task had on this node is gone. */
+  verify(task: Task): void {
+    const { node } = this.#options;
+    const required = (task.storage?.required ?? []).map((source) => sourceOnNode(source, node));
+    const sources = [...required, ...this.#bindsOf(task).map(({ path }) => path)];
+    if (sources.length === 0) return;
+    this.#refresh(sources);
+    const missing = sources.find((source) => {
+      const state = this.#inspect(source);
+      const isGone = state === 'STORAGE_ABSENT' || state === 'STORAGE_REMOVED';
+      return state === 'STORAGE_UNMOUNTED' || (isGone && required.includes(source));
+    });
+    if (missing === undefined) return;
+    // From now on the inventory tells the scheduler, so that the next task waits instead of failing.
+    if (isBindSource(missing) && !this.#state.paths.has(missing)) this.#track({ path: missing, isProjectData: false });
+    this.#refresh([missing]);
+    throw new AppError('notFound', `${describeSource(missing)} is missing on ${node.hostname}; not creating it empty`);
+  }
+
+  /** The last step before a task's container is created. Returns its configuration with the slot's anonymous volumes. */
+  async attach(task: Task, config: ContainerConfig): Promise<ContainerConfig> {
+    this.verify(task);
+    const binds = this.#bindsOf(task);
+    for (const bind of binds) this.#track(bind);
+    if (binds.length > 0) await this.#state.save();
+    if (!this.#anonymous.has(task)) return config;
+    const declared = Object.keys(this.#options.images.inspect(config.image).config.config?.Volumes ?? {});
+    return { ...config, mounts: this.#anonymous.reuse(task, config.mounts ?? [], declared) };
+  }
+
+  /** Includes disposable ones, because the label can be removed while the task runs. */
+  #bindsOf(task: Task): { path: string; isProjectData: boolean }[] {
+    return dataMountsOf({ ...task, labels: { ...task.labels, [disposableLabel]: '' } })
+      .filter(({ source }) => isBindSource(source))
+      .map(({ source, mount }) => ({
+        path: sourceOnNode(source, this.#options.node),
+        isProjectData: mount.project !== undefined,
+      }));
+  }
+
+  #track({ path, isProjectData }: { readonly path: string; readonly isProjectData: boolean }): void {
+    this.#state.paths.set(path, { mountPoint: this.#inspector.mountPointOf(path), isProjectData });
+  }
+
+  #observeContainer(action: string, container: Container): void {
+    if (container.mounts.length === 0) return;
+    if (action === 'destroy') this.#removeAnonymous();
+    if (action !== 'create' && action !== 'start') return;
+    const taskId = container.config.labels?.[taskIdLabel];
+    const task = taskId === undefined ? undefined : this.#options.tasks().find(({ id }) => id === taskId);
+    if (task !== undefined) this.#anonymous.record(task, container);
+    const names = container.mounts.filter(({ type }) => type === 'volume').map(({ name }) => name);
+    this.#refresh([...names, ...(task === undefined ? [] : this.#bindsOf(task).map(({ path }) => path))]);
+  }
+
+  #observeVolume(action: 'create' | 'remove', { name, anonymous }: Volume): void {
+    const { removed } = this.#state;
+    removed.delete(name);
+    if (action === 'remove' && !anonymous) removed.add(name);
+    const [oldest = ''] = removed;
+    if (removed.size > removedVolumesMax) removed.delete(oldest);
+    this.#refresh([name]);
+  }
+
+  #scan(): void {
+    const { paths, removed } = this.#state;
+    const names = this.#options.volumes.list().map(({ name }) => name);
+    for (const name of names) removed.delete(name);
+    this.#refresh(
+      new Set([...this.#entries.keys(), ...names, ...removed, ...paths.keys(), ...this.#request.probePaths]),
+    );
+    this.#removeAnonymous();
+  }
+
+  #refresh(sources: Iterable<string>): void {
+    this.#inspector.invalidate();
+    const slots = this.#anonymous.slots();
+    let isChanged = !isEqual(slots, this.#anonymousSlots);
+    this.#anonymousSlots = slots;
+    for (const source of sources) {
+      const state = this.#isListed(source) ? this.#inspect(source) : undefined;
+      isChanged ||= state !== this.#entries.get(source);
+      if (state === undefined) this.#entries.delete(source);
+      else this.#entries.set(source, state);
+    }
+    if (isChanged) this.#options.onChange();
+    void this.#save();
+  }
+
+  #isListed(source: string): boolean {
+    if (isBindSource(source)) return this.#state.paths.has(source) || this.#request.probePaths.includes(source);
+    return this.#options.volumes.find(source)?.anonymous === false || this.#state.removed.has(source);
+  }
+
+  #reported(source: string): StorageEntry['state'] {
+    return this.#entries.get(source) ?? 'STORAGE_ABSENT';
+  }
+
+  #inspect(source: string): StorageEntry['state'] {
+    if (isBindSource(source)) return this.#inspector.pathState(source, this.#state.paths.get(source));
+    const { volumes } = this.#options;
+    const volume = volumes.find(source);
+    if (volume === undefined) return this.#state.removed.has(source) ? 'STORAGE_REMOVED' : 'STORAGE_ABSENT';
+    const isUsed = (): boolean => this.#reported(source) === 'STORAGE_USED' || volumes.users(source).length > 0;
+    return this.#inspector.volumeState(volume, isUsed);
+  }
+
+  #removeAnonymous(): void {
+    this.#anonymous.remove(this.#request.removedServiceIds).catch((error: unknown) => {
+      this.#options.log.warn({ err: error }, 'cannot delete the anonymous volumes of a removed service');
+    });
+  }
+
+  async #save(): Promise<void> {
+    await this.#state.save().catch((error: unknown) => {
+      this.#options.log.warn({ err: error }, 'cannot save the storage state');
+    });
+  }
+}

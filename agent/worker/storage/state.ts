@@ -1,0 +1,74 @@
+import { existsSync, readFileSync } from 'node:fs';
+import * as z from 'zod';
+import type { Log } from '../../../proto/base/index.ts';
+import { writeFileAtomic } from '../../host/index.ts';
+
+const trackedPath = z.object({
+  /** Of the file system that held the path when a task last used it. */
+  mountPoint: z.string(),
+  /** Counts as data even if it is a file. */
+  isProjectData: z.boolean(),
+});
+
+const schema = z.object({
+  version: z.literal(1),
+  nodeIds: z.array(z.string()),
+  paths: z.array(z.tuple([z.string(), trackedPath])),
+  removed: z.array(z.string()),
+  anonymous: z.array(z.tuple([z.string(), z.record(z.string(), z.string())])),
+});
+
+export type TrackedPath = z.infer<typeof trackedPath>;
+
+/** What the host remembers about its data. It is kept when the host leaves a cluster, so that it can rejoin. */
+export class StorageState {
+  /** Every id that this host has had as a node. */
+  readonly nodeIds: Set<string>;
+  /** Host paths that tasks have mounted writable. */
+  readonly paths: Map<string, TrackedPath>;
+  /** Named volumes that a user deleted, oldest first. */
+  readonly removed: Set<string>;
+  /** `<service id>.<slot>` -> mount target -> volume name. */
+  readonly anonymous: Map<string, Record<string, string>>;
+  readonly #file: string;
+  #saved = '';
+  #saving: Promise<void> = Promise.resolve();
+
+  constructor(file: string, log: Log) {
+    const stored = read(file, log);
+    this.#file = file;
+    this.nodeIds = new Set(stored?.nodeIds);
+    this.paths = new Map(stored?.paths);
+    this.removed = new Set(stored?.removed);
+    this.anonymous = new Map(stored?.anonymous);
+  }
+
+  /** Resolves once the current state is on disk. Concurrent calls share writes. */
+  save(): Promise<void> {
+    const write = (): Promise<void> => this.#write();
+    this.#saving = this.#saving.then(write, write);
+    return this.#saving;
+  }
+
+  async #write(): Promise<void> {
+    const text = JSON.stringify({
+      version: 1,
+      nodeIds: [...this.nodeIds],
+      paths: [...this.paths],
+      removed: [...this.removed],
+      anonymous: [...this.anonymous],
+    } satisfies z.infer<typeof schema>);
+    if (text === this.#saved) return;
+    await writeFileAtomic(this.#file, text);
+    this.#saved = text;
+  }
+}
+
+function read(file: string, log: Log): z.infer<typeof schema> | undefined {
+  try {
+    return existsSync(file) ? schema.parse(JSON.parse(readFileSync(file, 'utf8'))) : undefined;
+  } catch (error) {
+    log.warn({ err: error, file }, 'cannot read the storage state; rebuilding it from the containers');
+    return undefined;
+  }
+}

@@ -1,0 +1,34 @@
+import type { PlannedVolume } from '../../../proto/gen/tallship/v1/PlannedVolume.ts';
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { describeSource, joinedServicesOf } from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { Context } from '../../context.ts';
+import { note, print } from '../../io.ts';
+import { ifSupported, upgradeManagers } from '../volume-cluster.ts';
+
+/**
+ * Prints where a stack's data lives, and throws if the deploy would separate a service from it. Unless `dryRun`, it also
+ * announces the services to the scheduler, which otherwise learns of them one `depends_on` step at a time.
+ */
+export async function planVolumes(
+  context: Context,
+  stack: string,
+  specs: readonly ServiceSpec[],
+  dryRun: boolean,
+): Promise<void> {
+  if (specs.every(({ task: { container } }) => container.mounts.length + joinedServicesOf(container).length === 0))
+    return;
+  const control = await context.control();
+  const request = { stack, services: [...specs], dryRun };
+  const plan = await ifSupported(control.call((api, options) => api.planVolumes(request, options)));
+  if (plan === undefined) return note(context.io, `warning: ${upgradeManagers}`);
+  for (const volume of plan.volumes) print(context.io, volumeLine(volume));
+  for (const warning of plan.warnings) note(context.io, `warning: ${warning}`);
+  if (plan.errors.length > 0) throw new AppError('invalid', plan.errors.join('\n'));
+}
+
+function volumeLine({ source, services, copies }: PlannedVolume): string {
+  const places = copies.map(({ hostname, status }) => (status === 'active' ? hostname : `${hostname} (${status})`));
+  const where = places.length === 0 ? 'stays where it is first used' : `on ${places.join(', ')}`;
+  return `  ${places.length === 0 ? '+' : '='} ${describeSource(source)}: ${where}; used by ${services.join(', ')}`;
+}

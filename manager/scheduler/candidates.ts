@@ -1,0 +1,93 @@
+import { isUpToDate, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import type { View } from '../store/index.ts';
+import { lackingForGood, lackingNow, Reasons, type Needs } from './filters.ts';
+import type { SchedulerModel } from './model.ts';
+import { isWanted, type NodeLoad } from './node-load.ts';
+import type { NodeSource } from './node-queue.ts';
+import { spreadOver } from './spread.ts';
+
+/** Failures on a node in the last minutes that make it the last resort. */
+export const failuresMax = 5;
+/** Ranks are sums of counts, each in a range of its own. */
+const countRange = 1e6;
+
+export interface Candidates {
+  readonly source: NodeSource;
+  readonly loads: ReadonlySet<NodeLoad>;
+  readonly reasons: Reasons;
+}
+
+/** What a task asks of a node today. */
+export function needsOf(task: Task, service: Service | undefined, view: View): Needs {
+  const drivers = task.spec.networks.map((wish) => view.get('NETWORK', wish.network)?.spec.driver);
+  const capabilities = [...new Set(drivers.flatMap((driver) => capabilityOf[driver ?? ''] ?? []))];
+  // A new placement alone makes no new tasks: it counts for those that wait. One that was started again with an old spec keeps that spec's.
+  const isCurrent = service !== undefined && isUpToDate(task, service);
+  return { task, placement: isCurrent ? service.spec.task.placement : task.spec.placement, capabilities };
+}
+
+const capabilityOf: Readonly<Record<string, string[]>> = { overlay: ['vxlan'], macvlan: ['macvlan'] };
+
+export function findCandidates(
+  needs: Needs,
+  model: SchedulerModel,
+  nowMs: number,
+  among?: readonly Node[],
+): Candidates {
+  const { serviceId, nodeId } = needs.task;
+  const reasons = new Reasons();
+  const loads: NodeLoad[] = [];
+  const penalties = new Map<NodeLoad, number>();
+  const nodeIds = nodeId === '' ? among?.map(({ id }) => id) : [nodeId];
+  for (const load of nodeIds?.map((id) => model.nodes.get(id)) ?? model.nodes.values()) {
+    if (load?.node === undefined) continue;
+    const reason = lackingForGood(load.node, needs);
+    if (reason !== undefined) {
+      reasons.add(reason);
+      continue;
+    }
+    loads.push(load);
+    if (model.failuresOf(serviceId, load.node.id, nowMs) >= failuresMax) penalties.set(load, countRange * countRange);
+  }
+  const source = spreadOver(loads, {
+    serviceId,
+    attributes: needs.placement.spread,
+    rankOf: (load) => (penalties.get(load) ?? 0) + load.countOf(serviceId) * countRange + load.taskCount,
+    suits: (load) => fits(load, load.node, needs, reasons),
+  });
+  return { source, loads: new Set(loads), reasons };
+}
+
+function fits(load: NodeLoad, node: Node | undefined, needs: Needs, reasons: Reasons): boolean {
+  const reason = node === undefined ? undefined : lackingNow(load, node, needs);
+  if (reason !== undefined) reasons.add(reason);
+  return reason === undefined;
+}
+
+/**
+ * A task that replaces a running one is placed as if that were gone already: it will be as soon as the new one is good, and only then may
+ * the spread be judged.
+ */
+export function takeFor(
+  task: Task,
+  service: Service | undefined,
+  { source, loads }: Candidates,
+  model: SchedulerModel,
+  view: View,
+): NodeLoad | undefined {
+  const mayReplace = task.slot !== 0 && service?.spec.update.order === 'START_FIRST';
+  const old = mayReplace ? view.tasksOfSlot(task.serviceId, task).find((other) => isReplaced(other, task)) : undefined;
+  const load = old === undefined ? undefined : model.nodes.get(old.nodeId);
+  if (old === undefined || load === undefined || !loads.has(load)) return source.take();
+  const count = load.countOf(task.serviceId);
+  load.services.set(task.serviceId, count - 1);
+  source.adjust(load, -1);
+  const taken = source.take();
+  load.services.set(task.serviceId, count);
+  source.adjust(load, 1);
+  return taken;
+}
+
+function isReplaced(other: Task, task: Task): boolean {
+  return other.id !== task.id && other.nodeId !== '' && other.status.state === 'RUNNING' && isWanted(other);
+}

@@ -1,0 +1,64 @@
+import { describeSource, isBindSource, type Node } from '../../../proto/model/index.ts';
+import { isMissing, localSource, stateOn } from './inventory.ts';
+import { copyOn, type Locations } from './locations.ts';
+import type { Pin } from './pin.ts';
+
+/** A command that a user can paste into a shell. */
+function command(...words: readonly string[]): string {
+  const quoted = words.map((word) => (/^[\w./@:=+-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`));
+  return `\`tsctl ${quoted.join(' ')}\``;
+}
+
+export function describePin({ source, nodeIds }: Pin, locations: Locations): string {
+  const hostnames = nodeIds.map((nodeId) => locations.hostnameOf(nodeId, source)).toSorted();
+  return `${describeSource(source)} is on ${hostnames.join(', ')}`;
+}
+
+function moveAdvice(source: string): string {
+  return `do a volume move: copy the data to the new node, then run ${command('volume', 'adopt', source, 'NODE')}`;
+}
+
+export function explainAmbiguity(pin: Pin, locations: Locations): string {
+  return `${describePin(pin, locations)}, as separate copies; choose one with ${command('volume', 'adopt', pin.source, 'NODE')}`;
+}
+
+export function explainSplit(pins: readonly Pin[], locations: Locations): string {
+  const places = pins.map((pin) => describePin(pin, locations)).join(', but ');
+  return `${places}; a task needs all its data on one node, so ${moveAdvice('NAME')}`;
+}
+
+export function explainConstraint(pin: Pin, reason: string, locations: Locations): string {
+  return `${describePin(pin, locations)}, which ${reason}; change the placement, or ${moveAdvice(pin.source)}`;
+}
+
+/** Why the node that holds the data takes no tasks; undefined when it does. */
+export function explainUnavailable(source: string, nodeId: string, locations: Locations): string | undefined {
+  const node = locations.view.get('NODE', nodeId);
+  const hostname = locations.hostnameOf(nodeId, source);
+  const place = `${describeSource(source)} is on ${hostname}`;
+  const giveUp = `give up the data with ${command('volume', 'forget', source, hostname)}`;
+  if (node === undefined) return `${place}, which was removed from the cluster; join it again, or ${giveUp}`;
+  if (node.status.state !== 'READY') return `${place}, which is down; bring it back, or ${giveUp}`;
+  if (node.spec.availability === 'ACTIVE') return undefined;
+  const state = node.spec.availability === 'DRAIN' ? 'drained' : 'paused';
+  const activate = command('node', 'update', '--availability', 'active', hostname);
+  return `${place}, which is ${state}; run ${activate}, or ${moveAdvice(source)}`;
+}
+
+export function explainStale(source: string, node: Node): string {
+  const { hostname } = node.description;
+  const remove = isBindSource(source)
+    ? 'delete the directory'
+    : `delete it with ${command('--node', hostname, 'volume', 'rm', localSource(node, source))}`;
+  return `${hostname} has a stale copy of ${describeSource(source)}; ${remove}, or use it with ${command('volume', 'adopt', source, hostname)}`;
+}
+
+/** Why a task must not use what a node has under this source; undefined when it may. */
+export function explainUnusable(source: string, node: Node, locations: Locations): string | undefined {
+  const copy = copyOn(locations.get(source), node.id);
+  if (copy?.state === 'stale') return explainStale(source, node);
+  if (!isMissing(node, source, copy)) return undefined;
+  const { hostname } = node.description;
+  const repair = stateOn(node, source) === 'STORAGE_UNMOUNTED' ? 'mount its file system' : 'restore it';
+  return `${describeSource(source)} is missing on ${hostname}; ${repair}, or start empty with ${command('volume', 'forget', source, hostname)}`;
+}

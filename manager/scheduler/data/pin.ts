@@ -1,0 +1,185 @@
+import type { StorageState } from '../../../proto/gen/tallship/v1/StorageState.ts';
+import { ancestorsOf, isBindSource, type DataMount, type Node } from '../../../proto/model/index.ts';
+import { lackingPlacement } from '../filters.ts';
+import { stateOn } from './inventory.ts';
+import { copyOn, type Locations } from './locations.ts';
+import { isSingle, type User, type Users } from './users.ts';
+
+export interface DataContext {
+  readonly locations: Locations;
+  readonly users: Users;
+  /** Asks the nodes to report on a host path. Without it, what they have not reported is taken to be absent. */
+  readonly probe?: (user: User, source: string, nodes: readonly Node[]) => void;
+}
+
+/** What one mount means for the placement of one slot. */
+export interface Pin {
+  /**
+   * - `data`: the slot's data is on one of the nodes, so it must run there.
+   * - `reachable`: only these nodes have the source, although the slot has no data of its own yet.
+   * - `ambiguous`: each node has a copy, and a user must choose.
+   * - `avoid`: the slot starts empty, so not on these nodes, which hold other copies.
+   * - `prefer`: any node will do, these first.
+   * - `probing`: these nodes have yet to report on the path.
+   */
+  readonly type: 'data' | 'reachable' | 'ambiguous' | 'avoid' | 'prefer' | 'probing';
+  readonly source: string;
+  readonly nodeIds: readonly string[];
+}
+
+/** Whether the constraints and platforms allow the node, whatever its state. */
+export function isEligible({ spec }: User, node: Node | undefined): boolean {
+  return node !== undefined && lackingPlacement(node, spec.task) === undefined;
+}
+
+export function pinOf(user: User, slot: number, mount: DataMount, context: DataContext): Pin {
+  const { source } = mount;
+  const claims = context.locations.get(source).claims.filter(({ service }) => service === user.spec.name);
+  const claimed = claims.find((claim) => claim.slot === slot)?.nodeId;
+  if (claimed) return { type: 'data', source, nodeIds: [claimed] };
+  return new FirstPlacement(user, mount, context).pin(new Set(claims.flatMap(({ nodeId }) => nodeId || [])));
+}
+
+/** Finds the data for a slot that has no claim on it yet, from the strongest evidence to the weakest. */
+class FirstPlacement {
+  readonly #user: User;
+  readonly #mount: DataMount;
+  readonly #source: string;
+  readonly #context: DataContext;
+  readonly #needsOneCopy: boolean;
+
+  constructor(user: User, mount: DataMount, context: DataContext) {
+    this.#user = user;
+    this.#mount = mount;
+    this.#source = mount.source;
+    this.#context = context;
+    this.#needsOneCopy = context.users.needsOneCopy(user, mount);
+  }
+
+  /** `siblings` are the nodes that other slots of the service have claimed. */
+  pin(siblings: ReadonlySet<string>): Pin {
+    if (!this.#needsOneCopy && siblings.size > 0) {
+      const unclaimed = this.#otherCopies().filter((nodeId) => !siblings.has(nodeId));
+      return { type: 'prefer', source: this.#source, nodeIds: unclaimed };
+    }
+    return (
+      this.#recorded() ??
+      this.#probing() ??
+      this.#unrecorded() ??
+      this.#shared() ??
+      this.#nested() ??
+      this.#existing() ?? { type: 'prefer', source: this.#source, nodeIds: [] }
+    );
+  }
+
+  #recorded(): Pin | undefined {
+    const { locations, users } = this.#context;
+    const { claims, primary } = locations.get(this.#source);
+    // After an upgrade, single-replica services may each have a copy of their own. A constraint picks among them.
+    const singles = [...Map.groupBy(claims, ({ service }) => service)].flatMap(([name, [first]]) => {
+      const user = users.get(name);
+      return user !== undefined && isSingle(user) ? (first?.nodeId ?? []) : [];
+    });
+    const nodeIds = [...singles, primary].filter((nodeId) => nodeId !== '');
+    return this.#pin('data', [...this.#eligible(nodeIds), ...nodeIds].slice(0, 1));
+  }
+
+  #probing(): Pin | undefined {
+    const { locations, probe } = this.#context;
+    if (probe === undefined || !isBindSource(this.#source)) return undefined;
+    const nodes = locations.nodes.filter(
+      (node) => node.status.state === 'READY' && node.description.storage !== undefined && isEligible(this.#user, node),
+    );
+    probe(this.#user, this.#source, nodes);
+    const unanswered = nodes.filter((node) => stateOn(node, this.#source) === undefined).map(({ id }) => id);
+    return this.#pin('probing', unanswered);
+  }
+
+  /** Data from `run`, from before an upgrade, or from after the backup that the cluster was restored from. */
+  #unrecorded(): Pin | undefined {
+    const nodeIds = this.#otherCopies();
+    if (this.#context.locations.get(this.#source).wasReset) return this.#pin('avoid', nodeIds);
+    const projectNode = this.#projectNode().filter((nodeId) => nodeIds.includes(nodeId));
+    return this.#pin('data', projectNode) ?? this.#oneOf(nodeIds);
+  }
+
+  #shared(): Pin | undefined {
+    const source = this.#source;
+    const shared = this.#reporting('STORAGE_SHARED');
+    // A mount with driver options creates the same volume on any node.
+    const isPortable = shared.length > 0 && Object.keys(this.#mount.mount.volumeOptions).length > 0;
+    if (isPortable || this.#reporting('STORAGE_DISPOSABLE').length > 0) return { type: 'prefer', source, nodeIds: [] };
+    return this.#pin('reachable', shared) ?? this.#pin('reachable', this.#reporting('STORAGE_UNMOUNTED'));
+  }
+
+  #nested(): Pin | undefined {
+    const { locations } = this.#context;
+    if (!isBindSource(this.#source)) return undefined;
+    const outer = ancestorsOf(this.#source)
+      .map((path) => locations.get(path))
+      .find(({ primary, claims }) => primary !== '' && claims.length > 0);
+    const related = outer === undefined ? locations.startingWith(`${this.#source}/`) : [outer];
+    const pin = this.#oneOf([...new Set(related.flatMap(({ primary }) => primary || []))]);
+    const holder = related.find(({ primary }) => primary === pin?.nodeIds[0]);
+    return pin?.type === 'data' && holder !== undefined ? { ...pin, source: holder.source } : pin;
+  }
+
+  #existing(): Pin | undefined {
+    const { copies } = this.#context.locations.get(this.#source);
+    const global = copies.filter(({ isGlobal, state }) => isGlobal && state !== 'stale').map(({ nodeId }) => nodeId);
+    return (
+      this.#pin('reachable', this.#projectNode()) ??
+      this.#pin('reachable', this.#eligible(global)) ??
+      this.#pin('reachable', this.#reporting('STORAGE_FOUND')) ??
+      this.#pin('prefer', this.#reporting('STORAGE_EMPTY'))
+    );
+  }
+
+  #oneOf(nodeIds: readonly string[]): Pin | undefined {
+    const eligible = this.#eligible(nodeIds);
+    if (eligible.length === 0) return this.#pin('data', nodeIds);
+    return this.#pin(eligible.length > 1 && this.#needsOneCopy ? 'ambiguous' : 'data', eligible);
+  }
+
+  /** Nodes with data under this source, except stale copies and those of global services. */
+  #otherCopies(): string[] {
+    const { locations } = this.#context;
+    const { copies } = locations.get(this.#source);
+    const nodeIds = new Set(locations.holdersOf(this.#source).map(({ id }) => id));
+    for (const { nodeId, state, isGlobal } of copies) {
+      if (state === 'stale' || isGlobal) nodeIds.delete(nodeId);
+      else if (state !== 'reserved') nodeIds.add(nodeId);
+    }
+    return [...nodeIds];
+  }
+
+  #projectNode(): string[] {
+    return this.#eligible([this.#mount.mount.project?.nodeId ?? '']);
+  }
+
+  #reporting(state: StorageState): string[] {
+    const nodes = this.#context.locations.nodes.filter((node) => stateOn(node, this.#source) === state);
+    return this.#eligible(nodes.map(({ id }) => id));
+  }
+
+  #eligible(nodeIds: readonly string[]): string[] {
+    const { locations } = this.#context;
+    const location = locations.get(this.#source);
+    return nodeIds.filter(
+      (id) => isEligible(this.#user, locations.view.get('NODE', id)) && copyOn(location, id)?.state !== 'stale',
+    );
+  }
+
+  #pin(type: Pin['type'], nodeIds: readonly string[]): Pin | undefined {
+    return nodeIds.length === 0 ? undefined : { type, source: this.#source, nodeIds };
+  }
+}
+
+export function isBinding({ type }: Pin): boolean {
+  return type === 'data' || type === 'reachable';
+}
+
+/** The nodes that satisfy all of the pins. */
+export function commonNodes([first, ...rest]: readonly Pick<Pin, 'nodeIds'>[]): string[] {
+  return first?.nodeIds.filter((nodeId) => rest.every(({ nodeIds }) => nodeIds.includes(nodeId))) ?? [];
+}

@@ -1,0 +1,160 @@
+import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { VolumePlan } from '../../../proto/gen/tallship/v1/VolumePlan.ts';
+import { describeSource, isBindSource, isEqual, isGlobal, type DataMount } from '../../../proto/model/index.ts';
+import type { View } from '../../store/index.ts';
+import { findContradiction, isLocal } from './affinity.ts';
+import { copiesOf } from './copies.ts';
+import { copyOn, Locations } from './locations.ts';
+import { explainAmbiguity, explainUnavailable, explainUnusable } from './messages.ts';
+import { isEligible, pinOf, type DataContext, type Pin } from './pin.ts';
+import { mountsOf, slotsOf, Users, type User } from './users.ts';
+
+interface Use {
+  readonly user: User;
+  readonly mount: DataMount;
+}
+
+/** Bounds the work of one request. The scheduler checks every slot. */
+const slotsMax = 256;
+
+/** What new service specs would mean for their data, before they are stored. */
+export class DataPreview {
+  readonly #users: readonly User[];
+  readonly #locations: Locations;
+  #cachedContext: DataContext | undefined;
+
+  constructor(view: View, specs: readonly ServiceSpec[]) {
+    this.#locations = new Locations(view);
+    this.#users = specs.map((spec) => ({
+      id: view.byName('SERVICE', spec.name)?.id ?? '{{.Service.ID}}',
+      spec: { ...spec, replicas: Math.min(spec.replicas, slotsMax) },
+    }));
+  }
+
+  get #context(): DataContext {
+    if (this.#cachedContext === undefined) {
+      const users = Users.of(this.#locations.view);
+      for (const user of this.#users) users.set(user.spec.name, user);
+      this.#cachedContext = { locations: this.#locations, users };
+    }
+    return this.#cachedContext;
+  }
+
+  /** Changes that would separate a service from its data. A service that is stuck already can still be updated. */
+  errors(): string[] {
+    const locations = this.#locations;
+    const relevant = ({ task }: ServiceSpec): unknown => [task.placement, task.container.mounts];
+    const holdsData = ({ source, nodeIds }: Pin): boolean =>
+      nodeIds.some((nodeId) => copyOn(locations.get(source), nodeId)?.state !== 'reserved');
+    return this.#users.flatMap((user) => {
+      const stored = locations.view.byName('SERVICE', user.spec.name);
+      if (stored !== undefined && isEqual(relevant(stored.spec), relevant(user.spec))) return [];
+      const problem = this.#pinsBySlot(user)
+        .map((pins) => findContradiction(user, pins.filter(holdsData), locations))
+        .find(Boolean);
+      return problem === undefined ? [] : [`service ${user.spec.name}: ${problem}`];
+    });
+  }
+
+  plan(): VolumePlan {
+    const locations = this.#locations;
+    const uses = this.#users.flatMap((user) =>
+      (isGlobal(user.spec.mode) ? [0] : slotsOf(user, locations.view))
+        .flatMap((slot, at) => mountsOf(user, slot).filter(({ perSlot }) => perSlot || at === 0))
+        .map((mount) => ({ user, mount })),
+    );
+    const sources = [...Map.groupBy(uses, ({ mount }) => mount.source)].filter(([source]) =>
+      isLocal(source, locations),
+    );
+    const warnings = [
+      ...sources.flatMap(([source, own]) => this.#sharingWarnings(source, own)),
+      ...this.#users.flatMap((user) => this.#pinsBySlot(user).flat()).flatMap((pin) => this.#pinWarnings(pin)),
+    ];
+    const errors = this.errors();
+    for (const [source, own] of sources) {
+      // A new host path may yet turn out to be a file or a network mount.
+      (isBindSource(source) ? warnings : errors).push(...this.#placementConflicts(source, own));
+    }
+    const volumes = sources.map(([source, own]) => ({
+      source,
+      services: namesOf(own),
+      copies: copiesOf(source, locations),
+    }));
+    return { volumes, warnings: [...new Set(warnings)], errors };
+  }
+
+  /** The specs that affect where another service is placed. */
+  grouped(): ServiceSpec[] {
+    const names = new Set<string>();
+    for (const user of this.#users) {
+      const group = names.has(user.spec.name) ? [] : this.#context.users.groupOf(user, () => true);
+      for (const peer of group) names.add(peer.spec.name).add(user.spec.name);
+    }
+    return this.#users.map(({ spec }) => spec).filter(({ name }) => names.has(name));
+  }
+
+  #pinsBySlot(user: User): Pin[][] {
+    if (isGlobal(user.spec.mode)) return [];
+    return slotsOf(user, this.#locations.view).map((slot) =>
+      mountsOf(user, slot).map((mount) => pinOf(user, slot, mount, this.#context)),
+    );
+  }
+
+  #pinWarnings(pin: Pin): string[] {
+    const locations = this.#locations;
+    if (pin.type === 'ambiguous') return [explainAmbiguity(pin, locations)];
+    if (pin.type !== 'data') return [];
+    return pin.nodeIds.flatMap((nodeId) => {
+      const node = locations.view.get('NODE', nodeId);
+      const unusable = node === undefined ? undefined : explainUnusable(pin.source, node, locations);
+      return explainUnavailable(pin.source, nodeId, locations) ?? unusable ?? [];
+    });
+  }
+
+  #sharingWarnings(source: string, uses: readonly Use[]): string[] {
+    const what = describeSource(source);
+    const warnings = uses.flatMap((use) => {
+      const { name, update } = use.user.spec;
+      const overlaps = update.order === 'START_FIRST' && !use.mount.mount.readOnly;
+      const overlap = `service ${name} updates start-first, so two of its tasks will write to ${what} at once`;
+      return [...this.#replicaWarnings(use), ...(overlaps ? [overlap] : [])];
+    });
+    const names = namesOf(uses.filter((use) => this.#needsOneCopy(use)));
+    const copies = copiesOf(source, this.#locations).filter(({ services }) =>
+      services.some((name) => names.includes(name)),
+    );
+    if (copies.length <= 1) return warnings;
+    const places = copies.map(({ hostname, services }) => `${hostname} (${services.join(', ')})`);
+    return [...warnings, `${what} has separate copies on ${places.join(', ')}; each task stays with its own`];
+  }
+
+  #replicaWarnings(use: Use): string[] {
+    const { user, mount } = use;
+    const what = describeSource(mount.source);
+    if (mount.perSlot || this.#locations.nodes.filter((node) => isEligible(user, node)).length <= 1) return [];
+    if (!this.#needsOneCopy(use)) {
+      return [
+        `service ${user.spec.name} gets a separate copy of ${what} on each node; the copies are not synchronized`,
+      ];
+    }
+    return user.spec.replicas > 1 ? [`new replicas of service ${user.spec.name} all run on the node of ${what}`] : [];
+  }
+
+  #placementConflicts(source: string, uses: readonly Use[]): string[] {
+    const { nodes } = this.#locations;
+    if (copiesOf(source, this.#locations).length > 0) return [];
+    const together = uses.filter((use) => this.#needsOneCopy(use) && nodes.some((node) => isEligible(use.user, node)));
+    if (together.length < 2 || nodes.some((node) => together.every(({ user }) => isEligible(user, node)))) return [];
+    return [
+      `services ${namesOf(together).join(', ')} share ${describeSource(source)}, but no node satisfies the placement of all of them; change the constraints, or give each its own`,
+    ];
+  }
+
+  #needsOneCopy({ user, mount }: Use): boolean {
+    return !isGlobal(user.spec.mode) && this.#context.users.needsOneCopy(user, mount);
+  }
+}
+
+function namesOf(uses: readonly Use[]): string[] {
+  return uses.map(({ user }) => user.spec.name);
+}

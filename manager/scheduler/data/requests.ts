@@ -1,0 +1,53 @@
+import type { StorageRequest } from '../../../proto/gen/tallship/v1/StorageRequest.ts';
+import { isEqual, type Node } from '../../../proto/model/index.ts';
+import { hasAnonymousVolumes, localSource } from './inventory.ts';
+import type { DataContext } from './pin.ts';
+import type { User } from './users.ts';
+
+interface Probe {
+  readonly service: string;
+  readonly nodeIds: ReadonlySet<string>;
+}
+
+/** Keeps `Node.storageRequest` in line with what the scheduler needs from the agents. */
+export class StorageRequests {
+  readonly #probes = new Map<string, Probe>();
+  readonly #removedServices = new Set<string>();
+  #isStale = true;
+
+  invalidate(): void {
+    this.#isStale = true;
+  }
+
+  probe(user: User, source: string, nodes: readonly Node[]): void {
+    const nodeIds = new Set([...(this.#probes.get(source)?.nodeIds ?? []), ...nodes.map(({ id }) => id)]);
+    this.#probes.set(source, { service: user.spec.name, nodeIds });
+    this.invalidate();
+  }
+
+  /** Only an observed removal deletes data. A service that is merely unknown may be missing from a restored backup. */
+  serviceRemoved(serviceId: string): void {
+    this.#removedServices.add(serviceId);
+    this.invalidate();
+  }
+
+  takeChanges({ locations, users }: DataContext): { nodeId: string; storageRequest: StorageRequest }[] {
+    if (!this.#isStale) return [];
+    for (const [source, { service }] of this.#probes) {
+      if (locations.get(source).primary !== '' || users.get(service) === undefined) this.#probes.delete(source);
+    }
+    const changes = locations.nodes.flatMap((node) => {
+      const stored = node.storageRequest ?? { probePaths: [], removedServiceIds: [] };
+      const removed = new Set([...stored.removedServiceIds, ...this.#removedServices]);
+      const probes = [...this.#probes].filter(([, { nodeIds }]) => nodeIds.has(node.id));
+      const storageRequest = {
+        probePaths: probes.map(([source]) => localSource(node, source)),
+        removedServiceIds: [...removed].filter((serviceId) => hasAnonymousVolumes(node, serviceId)),
+      };
+      return isEqual(storageRequest, stored) ? [] : [{ nodeId: node.id, storageRequest }];
+    });
+    this.#removedServices.clear();
+    this.#isStale = false;
+    return changes;
+  }
+}

@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: volumes.proto
+
+
+export interface ListVolumesRequestInput {
+}
+
+export interface ListVolumesRequest {
+}

@@ -1,0 +1,22 @@
+// @ts-nocheck
+// Original file: volumes.proto
+
+import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as _tallship_v1_ServiceSpec } from '../../tallship/v1/ServiceSpec.ts';
+
+export interface PlanVolumesRequestInput {
+  'stack'?: (string);
+  'services'?: (_tallship_v1_ServiceSpecInput)[];
+  /**
+   * Unless set, the scheduler remembers the services, so that those deployed first land where the later ones can run too.
+   */
+  'dryRun'?: (boolean);
+}
+
+export interface PlanVolumesRequest {
+  'stack': (string);
+  'services': (_tallship_v1_ServiceSpec)[];
+  /**
+   * Unless set, the scheduler remembers the services, so that those deployed first land where the later ones can run too.
+   */
+  'dryRun': (boolean);
+}

@@ -1,0 +1,34 @@
+// @ts-nocheck
+// Original file: volumes.proto
+
+import type { StorageEntryInput as _tallship_v1_StorageEntryInput, StorageEntry as _tallship_v1_StorageEntry } from '../../tallship/v1/StorageEntry.ts';
+
+/**
+ * The data that a node holds, as its agent reports it.
+ */
+export interface StorageInventoryInput {
+  'entries'?: (_tallship_v1_StorageEntryInput)[];
+  /**
+   * `<service id>.<slot>` of every slot that has anonymous volumes on this node.
+   */
+  'anonymousSlots'?: (string)[];
+  /**
+   * Ids that this host had before it left and rejoined.
+   */
+  'formerNodeIds'?: (string)[];
+}
+
+/**
+ * The data that a node holds, as its agent reports it.
+ */
+export interface StorageInventory {
+  'entries': (_tallship_v1_StorageEntry)[];
+  /**
+   * `<service id>.<slot>` of every slot that has anonymous volumes on this node.
+   */
+  'anonymousSlots': (string)[];
+  /**
+   * Ids that this host had before it left and rejoined.
+   */
+  'formerNodeIds': (string)[];
+}

@@ -1,0 +1,31 @@
+// @ts-nocheck
+// Original file: volumes.proto
+
+
+/**
+ * What the scheduler asks of a node's agent.
+ */
+export interface StorageRequestInput {
+  /**
+   * Host paths to include in the inventory.
+   */
+  'probePaths'?: (string)[];
+  /**
+   * Removed services whose anonymous volumes can be deleted.
+   */
+  'removedServiceIds'?: (string)[];
+}
+
+/**
+ * What the scheduler asks of a node's agent.
+ */
+export interface StorageRequest {
+  /**
+   * Host paths to include in the inventory.
+   */
+  'probePaths': (string)[];
+  /**
+   * Removed services whose anonymous volumes can be deleted.
+   */
+  'removedServiceIds': (string)[];
+}

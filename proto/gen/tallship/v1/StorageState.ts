@@ -1,0 +1,75 @@
+// @ts-nocheck
+// Original file: volumes.proto
+
+export const StorageState = {
+  STORAGE_ABSENT: 'STORAGE_ABSENT',
+  /**
+   * Local data that a container has used.
+   */
+  STORAGE_USED: 'STORAGE_USED',
+  /**
+   * Exists, but is empty and unused.
+   */
+  STORAGE_EMPTY: 'STORAGE_EMPTY',
+  /**
+   * A host directory with content that no task has used yet.
+   */
+  STORAGE_FOUND: 'STORAGE_FOUND',
+  /**
+   * Not tied to one node: a network file system, or a socket, device or file of the host.
+   */
+  STORAGE_SHARED: 'STORAGE_SHARED',
+  /**
+   * A tmpfs volume, or one labelled disposable.
+   */
+  STORAGE_DISPOSABLE: 'STORAGE_DISPOSABLE',
+  /**
+   * The file system that held the directory is no longer mounted.
+   */
+  STORAGE_UNMOUNTED: 'STORAGE_UNMOUNTED',
+  /**
+   * Deleted on purpose, by `volume rm` or `volume prune`.
+   */
+  STORAGE_REMOVED: 'STORAGE_REMOVED',
+} as const;
+
+export type StorageStateInput =
+  | 'STORAGE_ABSENT'
+  | 0
+  /**
+   * Local data that a container has used.
+   */
+  | 'STORAGE_USED'
+  | 1
+  /**
+   * Exists, but is empty and unused.
+   */
+  | 'STORAGE_EMPTY'
+  | 2
+  /**
+   * A host directory with content that no task has used yet.
+   */
+  | 'STORAGE_FOUND'
+  | 3
+  /**
+   * Not tied to one node: a network file system, or a socket, device or file of the host.
+   */
+  | 'STORAGE_SHARED'
+  | 4
+  /**
+   * A tmpfs volume, or one labelled disposable.
+   */
+  | 'STORAGE_DISPOSABLE'
+  | 5
+  /**
+   * The file system that held the directory is no longer mounted.
+   */
+  | 'STORAGE_UNMOUNTED'
+  | 6
+  /**
+   * Deleted on purpose, by `volume rm` or `volume prune`.
+   */
+  | 'STORAGE_REMOVED'
+  | 7
+
+export type StorageState = typeof StorageState[keyof typeof StorageState]

@@ -1,0 +1,31 @@
+// @ts-nocheck
+// Original file: volumes.proto
+
+
+/**
+ * Written by the scheduler.
+ */
+export interface TaskStorageInput {
+  /**
+   * Sources that must already exist. The agent rejects the task rather than create them empty.
+   */
+  'required'?: (string)[];
+  /**
+   * The task cannot be placed while its predecessor runs, whatever the update order says.
+   */
+  'stopFirst'?: (boolean);
+}
+
+/**
+ * Written by the scheduler.
+ */
+export interface TaskStorage {
+  /**
+   * Sources that must already exist. The agent rejects the task rather than create them empty.
+   */
+  'required': (string)[];
+  /**
+   * The task cannot be placed while its predecessor runs, whatever the update order says.
+   */
+  'stopFirst': (boolean);
+}

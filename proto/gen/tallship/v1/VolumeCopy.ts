@@ -1,0 +1,45 @@
+// @ts-nocheck
+// Original file: volumes.proto
+
+
+/**
+ * One node's copy of a volume or bind directory.
+ */
+export interface VolumeCopyInput {
+  'source'?: (string);
+  'nodeId'?: (string);
+  'hostname'?: (string);
+  /**
+   * `active`, `reserved`, `unassigned`, `unpinned`, `unavailable`, `missing` or `stale`.
+   */
+  'status'?: (string);
+  /**
+   * Services whose tasks are pinned to this copy, including removed ones.
+   */
+  'services'?: (string)[];
+  /**
+   * ProjectSource.key, for a directory of a Compose project.
+   */
+  'projectKey'?: (string);
+}
+
+/**
+ * One node's copy of a volume or bind directory.
+ */
+export interface VolumeCopy {
+  'source': (string);
+  'nodeId': (string);
+  'hostname': (string);
+  /**
+   * `active`, `reserved`, `unassigned`, `unpinned`, `unavailable`, `missing` or `stale`.
+   */
+  'status': (string);
+  /**
+   * Services whose tasks are pinned to this copy, including removed ones.
+   */
+  'services': (string)[];
+  /**
+   * ProjectSource.key, for a directory of a Compose project.
+   */
+  'projectKey': (string);
+}

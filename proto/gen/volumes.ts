@@ -1,0 +1,105 @@
+// @ts-nocheck
+import type * as grpc from '@grpc/grpc-js';
+import type { EnumTypeDefinition, MessageTypeDefinition } from '@grpc/proto-loader';
+
+import type { AddressPoolInput as _tallship_v1_AddressPoolInput, AddressPool as _tallship_v1_AddressPool } from './tallship/v1/AddressPool.ts';
+import type { CgroupLimitsInput as _tallship_v1_CgroupLimitsInput, CgroupLimits as _tallship_v1_CgroupLimits } from './tallship/v1/CgroupLimits.ts';
+import type { ClusterSpecInput as _tallship_v1_ClusterSpecInput, ClusterSpec as _tallship_v1_ClusterSpec } from './tallship/v1/ClusterSpec.ts';
+import type { ContainerSpecInput as _tallship_v1_ContainerSpecInput, ContainerSpec as _tallship_v1_ContainerSpec } from './tallship/v1/ContainerSpec.ts';
+import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from './tallship/v1/DataSpec.ts';
+import type { DeviceRateInput as _tallship_v1_DeviceRateInput, DeviceRate as _tallship_v1_DeviceRate } from './tallship/v1/DeviceRate.ts';
+import type { DeviceWeightInput as _tallship_v1_DeviceWeightInput, DeviceWeight as _tallship_v1_DeviceWeight } from './tallship/v1/DeviceWeight.ts';
+import type { DnsConfigInput as _tallship_v1_DnsConfigInput, DnsConfig as _tallship_v1_DnsConfig } from './tallship/v1/DnsConfig.ts';
+import type { FileReferenceInput as _tallship_v1_FileReferenceInput, FileReference as _tallship_v1_FileReference } from './tallship/v1/FileReference.ts';
+import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from './tallship/v1/GenericResource.ts';
+import type { HealthCheckInput as _tallship_v1_HealthCheckInput, HealthCheck as _tallship_v1_HealthCheck } from './tallship/v1/HealthCheck.ts';
+import type { HookInput as _tallship_v1_HookInput, Hook as _tallship_v1_Hook } from './tallship/v1/Hook.ts';
+import type { ListVolumesRequestInput as _tallship_v1_ListVolumesRequestInput, ListVolumesRequest as _tallship_v1_ListVolumesRequest } from './tallship/v1/ListVolumesRequest.ts';
+import type { LogDriverInput as _tallship_v1_LogDriverInput, LogDriver as _tallship_v1_LogDriver } from './tallship/v1/LogDriver.ts';
+import type { MountInput as _tallship_v1_MountInput, Mount as _tallship_v1_Mount } from './tallship/v1/Mount.ts';
+import type { NetworkSpecInput as _tallship_v1_NetworkSpecInput, NetworkSpec as _tallship_v1_NetworkSpec } from './tallship/v1/NetworkSpec.ts';
+import type { NetworkWishInput as _tallship_v1_NetworkWishInput, NetworkWish as _tallship_v1_NetworkWish } from './tallship/v1/NetworkWish.ts';
+import type { NodeSpecInput as _tallship_v1_NodeSpecInput, NodeSpec as _tallship_v1_NodeSpec } from './tallship/v1/NodeSpec.ts';
+import type { PlacementInput as _tallship_v1_PlacementInput, Placement as _tallship_v1_Placement } from './tallship/v1/Placement.ts';
+import type { PlanVolumesRequestInput as _tallship_v1_PlanVolumesRequestInput, PlanVolumesRequest as _tallship_v1_PlanVolumesRequest } from './tallship/v1/PlanVolumesRequest.ts';
+import type { PlannedVolumeInput as _tallship_v1_PlannedVolumeInput, PlannedVolume as _tallship_v1_PlannedVolume } from './tallship/v1/PlannedVolume.ts';
+import type { PlatformInput as _tallship_v1_PlatformInput, Platform as _tallship_v1_Platform } from './tallship/v1/Platform.ts';
+import type { ProjectSourceInput as _tallship_v1_ProjectSourceInput, ProjectSource as _tallship_v1_ProjectSource } from './tallship/v1/ProjectSource.ts';
+import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from './tallship/v1/PublishedPort.ts';
+import type { ResourcesInput as _tallship_v1_ResourcesInput, Resources as _tallship_v1_Resources } from './tallship/v1/Resources.ts';
+import type { RestartPolicyInput as _tallship_v1_RestartPolicyInput, RestartPolicy as _tallship_v1_RestartPolicy } from './tallship/v1/RestartPolicy.ts';
+import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as _tallship_v1_ServiceSpec } from './tallship/v1/ServiceSpec.ts';
+import type { StorageEntryInput as _tallship_v1_StorageEntryInput, StorageEntry as _tallship_v1_StorageEntry } from './tallship/v1/StorageEntry.ts';
+import type { StorageInventoryInput as _tallship_v1_StorageInventoryInput, StorageInventory as _tallship_v1_StorageInventory } from './tallship/v1/StorageInventory.ts';
+import type { StorageRequestInput as _tallship_v1_StorageRequestInput, StorageRequest as _tallship_v1_StorageRequest } from './tallship/v1/StorageRequest.ts';
+import type { SubnetInput as _tallship_v1_SubnetInput, Subnet as _tallship_v1_Subnet } from './tallship/v1/Subnet.ts';
+import type { TaskSpecInput as _tallship_v1_TaskSpecInput, TaskSpec as _tallship_v1_TaskSpec } from './tallship/v1/TaskSpec.ts';
+import type { TaskStorageInput as _tallship_v1_TaskStorageInput, TaskStorage as _tallship_v1_TaskStorage } from './tallship/v1/TaskStorage.ts';
+import type { UlimitInput as _tallship_v1_UlimitInput, Ulimit as _tallship_v1_Ulimit } from './tallship/v1/Ulimit.ts';
+import type { UpdatePolicyInput as _tallship_v1_UpdatePolicyInput, UpdatePolicy as _tallship_v1_UpdatePolicy } from './tallship/v1/UpdatePolicy.ts';
+import type { VolumeCopyInput as _tallship_v1_VolumeCopyInput, VolumeCopy as _tallship_v1_VolumeCopy } from './tallship/v1/VolumeCopy.ts';
+import type { VolumeCopyRequestInput as _tallship_v1_VolumeCopyRequestInput, VolumeCopyRequest as _tallship_v1_VolumeCopyRequest } from './tallship/v1/VolumeCopyRequest.ts';
+import type { VolumeListInput as _tallship_v1_VolumeListInput, VolumeList as _tallship_v1_VolumeList } from './tallship/v1/VolumeList.ts';
+import type { VolumePlanInput as _tallship_v1_VolumePlanInput, VolumePlan as _tallship_v1_VolumePlan } from './tallship/v1/VolumePlan.ts';
+
+type SubtypeConstructor<Constructor extends new (...args: any) => any, Subtype> = {
+  new(...args: ConstructorParameters<Constructor>): Subtype;
+};
+
+export interface ProtoGrpcType {
+  tallship: {
+    v1: {
+      AddressPool: MessageTypeDefinition<_tallship_v1_AddressPoolInput, _tallship_v1_AddressPool>
+      Availability: EnumTypeDefinition
+      CgroupLimits: MessageTypeDefinition<_tallship_v1_CgroupLimitsInput, _tallship_v1_CgroupLimits>
+      ClusterSpec: MessageTypeDefinition<_tallship_v1_ClusterSpecInput, _tallship_v1_ClusterSpec>
+      ContainerSpec: MessageTypeDefinition<_tallship_v1_ContainerSpecInput, _tallship_v1_ContainerSpec>
+      DataSpec: MessageTypeDefinition<_tallship_v1_DataSpecInput, _tallship_v1_DataSpec>
+      DeviceRate: MessageTypeDefinition<_tallship_v1_DeviceRateInput, _tallship_v1_DeviceRate>
+      DeviceWeight: MessageTypeDefinition<_tallship_v1_DeviceWeightInput, _tallship_v1_DeviceWeight>
+      DnsConfig: MessageTypeDefinition<_tallship_v1_DnsConfigInput, _tallship_v1_DnsConfig>
+      EndpointMode: EnumTypeDefinition
+      FailureAction: EnumTypeDefinition
+      FileReference: MessageTypeDefinition<_tallship_v1_FileReferenceInput, _tallship_v1_FileReference>
+      GenericResource: MessageTypeDefinition<_tallship_v1_GenericResourceInput, _tallship_v1_GenericResource>
+      HealthCheck: MessageTypeDefinition<_tallship_v1_HealthCheckInput, _tallship_v1_HealthCheck>
+      Hook: MessageTypeDefinition<_tallship_v1_HookInput, _tallship_v1_Hook>
+      ListVolumesRequest: MessageTypeDefinition<_tallship_v1_ListVolumesRequestInput, _tallship_v1_ListVolumesRequest>
+      LogDriver: MessageTypeDefinition<_tallship_v1_LogDriverInput, _tallship_v1_LogDriver>
+      Mount: MessageTypeDefinition<_tallship_v1_MountInput, _tallship_v1_Mount>
+      MountType: EnumTypeDefinition
+      NetworkSpec: MessageTypeDefinition<_tallship_v1_NetworkSpecInput, _tallship_v1_NetworkSpec>
+      NetworkWish: MessageTypeDefinition<_tallship_v1_NetworkWishInput, _tallship_v1_NetworkWish>
+      NodeRole: EnumTypeDefinition
+      NodeSpec: MessageTypeDefinition<_tallship_v1_NodeSpecInput, _tallship_v1_NodeSpec>
+      Placement: MessageTypeDefinition<_tallship_v1_PlacementInput, _tallship_v1_Placement>
+      PlanVolumesRequest: MessageTypeDefinition<_tallship_v1_PlanVolumesRequestInput, _tallship_v1_PlanVolumesRequest>
+      PlannedVolume: MessageTypeDefinition<_tallship_v1_PlannedVolumeInput, _tallship_v1_PlannedVolume>
+      Platform: MessageTypeDefinition<_tallship_v1_PlatformInput, _tallship_v1_Platform>
+      ProjectSource: MessageTypeDefinition<_tallship_v1_ProjectSourceInput, _tallship_v1_ProjectSource>
+      Protocol: EnumTypeDefinition
+      PublishMode: EnumTypeDefinition
+      PublishedPort: MessageTypeDefinition<_tallship_v1_PublishedPortInput, _tallship_v1_PublishedPort>
+      Resources: MessageTypeDefinition<_tallship_v1_ResourcesInput, _tallship_v1_Resources>
+      RestartCondition: EnumTypeDefinition
+      RestartPolicy: MessageTypeDefinition<_tallship_v1_RestartPolicyInput, _tallship_v1_RestartPolicy>
+      ServiceMode: EnumTypeDefinition
+      ServiceSpec: MessageTypeDefinition<_tallship_v1_ServiceSpecInput, _tallship_v1_ServiceSpec>
+      StorageEntry: MessageTypeDefinition<_tallship_v1_StorageEntryInput, _tallship_v1_StorageEntry>
+      StorageInventory: MessageTypeDefinition<_tallship_v1_StorageInventoryInput, _tallship_v1_StorageInventory>
+      StorageRequest: MessageTypeDefinition<_tallship_v1_StorageRequestInput, _tallship_v1_StorageRequest>
+      StorageState: EnumTypeDefinition
+      Subnet: MessageTypeDefinition<_tallship_v1_SubnetInput, _tallship_v1_Subnet>
+      TaskSpec: MessageTypeDefinition<_tallship_v1_TaskSpecInput, _tallship_v1_TaskSpec>
+      TaskStorage: MessageTypeDefinition<_tallship_v1_TaskStorageInput, _tallship_v1_TaskStorage>
+      Ulimit: MessageTypeDefinition<_tallship_v1_UlimitInput, _tallship_v1_Ulimit>
+      UpdateOrder: EnumTypeDefinition
+      UpdatePolicy: MessageTypeDefinition<_tallship_v1_UpdatePolicyInput, _tallship_v1_UpdatePolicy>
+      VolumeCopy: MessageTypeDefinition<_tallship_v1_VolumeCopyInput, _tallship_v1_VolumeCopy>
+      VolumeCopyRequest: MessageTypeDefinition<_tallship_v1_VolumeCopyRequestInput, _tallship_v1_VolumeCopyRequest>
+      VolumeList: MessageTypeDefinition<_tallship_v1_VolumeListInput, _tallship_v1_VolumeList>
+      VolumePlan: MessageTypeDefinition<_tallship_v1_VolumePlanInput, _tallship_v1_VolumePlan>
+    }
+  }
+}
+
