@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import type { Context } from '../../context.ts';
 import { print } from '../../io.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
-import { ago, decimalSize, shortId, shorten } from '../../output/units.ts';
+import { ago, decimalSize, shortId, shorten, timestamp } from '../../output/units.ts';
 import { filtersOf, withFilters, type FilterFlags } from '../filters.ts';
 
 interface ImageSummary {
@@ -48,6 +48,12 @@ function listing(withDigests: boolean): Listing<ImageRow> {
   return {
     id: ({ image }, full) => shortId(image.Id, full),
     raw: ({ image }) => image,
+    fields: {
+      ID: ({ image }, full) => shortId(image.Id, full),
+      CreatedAt: ({ image }) => timestamp(image.Created * 1000),
+      CreatedSince: ({ image }) => ago(image.Created * 1000, Date.now()),
+      VirtualSize: ({ image }) => decimalSize(image.Size),
+    },
     columns: [
       { title: 'REPOSITORY', value: ({ repository }) => repository },
       { title: 'TAG', value: ({ tag }) => tag },
@@ -86,6 +92,11 @@ interface HistoryRow {
 
 const historyListing: Listing<HistoryRow> = {
   id: ({ Id: id }, full) => shortId(id, full),
+  fields: {
+    ID: ({ Id: id }, full) => shortId(id, full),
+    CreatedAt: ({ Created: created }) => timestamp(created * 1000),
+    CreatedSince: ({ Created: created }) => ago(created * 1000, Date.now()),
+  },
   columns: [
     { title: 'IMAGE', value: ({ Id: id }, full) => shortId(id, full) },
     { title: 'CREATED', value: ({ Created: created }) => ago(created * 1000, Date.now()) },
