@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { Platform } from '../../../proto/gen/tallship/v1/Platform.ts';
 import type { TaskSpec } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
-import { isLocallyNamed, registryOf } from '../../../proto/model/registry.ts';
+import { dockerHub, isLocallyNamed, registryOf } from '../../../proto/model/registry.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { note } from '../../io.ts';
@@ -41,10 +41,12 @@ export async function resolveImage(context: Context, image: string, flags: PinFl
 
 async function queryRegistry(context: Context, image: string): Promise<ResolvedImage> {
   const headers = authHeader(context.io, image);
+  // The Engine API reads a `docker.io/` prefix as the agent's default registry, but nodes pull such a name from Docker Hub.
+  const name = registryOf(image) === dockerHub.name ? image.replace(/^[^/]+/, dockerHub.apiHost) : image;
   const isPinned = image.includes('@');
   try {
     const engine = await context.engine();
-    const found = await engine.json<DistributionInspect>('GET', `/distribution/${image}/json`, { headers });
+    const found = await engine.json<DistributionInspect>('GET', `/distribution/${name}/json`, { headers });
     return {
       image: isPinned ? image : `${image}@${found.Descriptor.digest}`,
       platforms: nodePlatforms(found.Platforms ?? []),
