@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, statSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { get } from 'node:https';
 import type { RequestOptions } from 'node:https';
@@ -22,7 +22,20 @@ describe('where the API listens', () => {
 });
 
 describe('the API on a Unix socket', () => {
-  it('takes the place of a dead server, never that of one that lives', async () => {
+  it('replaces an empty directory, but not one with files', async (t) => {
+    const parent = mkdtempSync(join(tmpdir(), 'ts-listen-'));
+    const [path, server] = [join(parent, 'socket'), createServer()];
+    t.after(() => {
+      server.close();
+      rmSync(parent, { recursive: true });
+    });
+    mkdirSync(path);
+    await assert.rejects(listen(server, { kind: 'unix', path: parent }, undefined), /not empty/);
+    await listen(server, { kind: 'unix', path }, undefined);
+    assert.ok(statSync(path).isSocket());
+  });
+
+  it('replaces a dead socket, but not a live one', async () => {
     const folder = mkdtempSync(join(tmpdir(), 'ts-listen-'));
     const address = { kind: 'unix', path: join(folder, 'socket') } as const;
     const [first, second] = [createServer(), createServer()];

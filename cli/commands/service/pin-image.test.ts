@@ -1,0 +1,79 @@
+import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import type { TaskSpec } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
+import { dockerHub } from '../../../proto/model/registry.ts';
+import { FakeEngine } from '../../testing/fake-engine.ts';
+import { FakeManager } from '../../testing/fake-manager.ts';
+import { runTsctl } from '../../testing/run-tsctl.ts';
+
+const digest = `sha256:${'a'.repeat(64)}`;
+const [amd64, arm] = ['amd64', 'arm'].map((architecture) => ({ os: 'linux', architecture }));
+let engine: FakeEngine;
+let manager: FakeManager;
+
+before(async () => {
+  manager = await FakeManager.start();
+  engine = await FakeEngine.start({
+    'GET /distribution/web:1/json': { Descriptor: { digest }, Platforms: [amd64, arm, { ...arm, variant: 'v6' }] },
+    'GET /distribution/web:2/json': { Descriptor: { digest }, Platforms: [amd64] },
+    'GET /distribution/built/json': { Descriptor: { digest } },
+    'GET /images/built/json': { RepoDigests: [] },
+    'GET /info': { IndexServerAddress: dockerHub.credentialsKey },
+    'POST /auth': { Status: 'Login Succeeded' },
+  });
+});
+after(() => Promise.all([engine.stop(), manager.stop()]));
+
+async function tsctl(line: string): Promise<void> {
+  const env = { ...manager.env, TALLSHIP_AGENT_SOCKET: engine.socket, DOCKER_CONFIG: engine.folder };
+  const { code, err } = await runTsctl(line, { env });
+  assert.equal(code, 0, err);
+}
+
+function taskOf(name: string): TaskSpec {
+  return manager.all('SERVICE').find(({ spec }) => spec.name === name)?.spec.task ?? assert.fail(name);
+}
+
+function loginOf(name: string): Record<string, string> {
+  return JSON.parse(Buffer.from(taskOf(name).container.registryAuth, 'base64url').toString() || '{}');
+}
+
+test("a service gets its image's digest and platforms", async () => {
+  await tsctl('service create -d web:1');
+  assert.equal(taskOf('web').container.image, `web:1@${digest}`);
+  assert.deepEqual(taskOf('web').placement.platforms, [amd64, arm]);
+  await tsctl('service update -d --image web:2 web');
+  assert.deepEqual(taskOf('web').placement.platforms, [amd64]);
+});
+
+test('a locally built image is not replaced by a public one of the same name', async () => {
+  await tsctl('service create -d built');
+  assert.equal(taskOf('built').container.image, 'built');
+});
+
+test('the pull policy decides whether a stack pins the digest', async () => {
+  const policies = ['always', 'never', 'daily'];
+  const services = Object.fromEntries(policies.map((policy) => [policy, { image: 'web:1', pull_policy: policy }]));
+  const file = join(engine.folder, 'compose.yaml');
+  writeFileSync(file, JSON.stringify({ services }));
+  await tsctl(`stack deploy -d -c ${file} p`);
+  assert.deepEqual(
+    policies.map((policy) => taskOf(`p_${policy}`).container.image),
+    [`web:1@${digest}`, 'web:1', 'web:1'],
+  );
+});
+
+test('--with-registry-auth sends the login of each registry, if there is one', async () => {
+  const file = join(engine.folder, 'config.json');
+  writeFileSync(file, JSON.stringify({ auths: { 'token.example': { identitytoken: 'refresh' } } }));
+  await tsctl('login -u me -p secret');
+  assert.deepEqual(JSON.parse(readFileSync(file, 'utf8')).auths[dockerHub.credentialsKey], { auth: btoa('me:secret') });
+  for (const image of ['me/short', 'docker.io/me/long', 'token.example/token', 'docker.internal/open']) {
+    await tsctl(`service create -d --with-registry-auth ${image}`);
+  }
+  for (const name of ['short', 'long']) assert.equal(loginOf(name)['password'], 'secret');
+  assert.equal(loginOf('token')['identitytoken'], 'refresh');
+  assert.deepEqual(loginOf('open'), {});
+});
