@@ -88,7 +88,7 @@ if (inOwnMounts(import.meta.filename)) {
     assert.deepEqual([session.answer.statusCode, session.answer.headers.upgrade], [101, 'h2c']);
     session.stream.destroy();
     const refusal = await ask('/session', 'foo');
-    assert.match(await text(refusal.answer), /not supported/);
+    assert.match(await text(refusal.answer), /cannot upgrade to foo/);
   });
 
   test('a client learns whom it talks to', async () => {

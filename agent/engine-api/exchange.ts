@@ -6,7 +6,7 @@ import type { ZodType } from 'zod';
 import { AppError } from '../../proto/rpc/error.ts';
 import { parseFilters } from './filters.ts';
 import type { Filters } from './filters.ts';
-import { inKnownCase } from './known-case.ts';
+import { inShape } from './known-case.ts';
 import { refuseKeys } from './refuse.ts';
 
 const bodyBytesMax = 16 << 20;
@@ -155,14 +155,6 @@ export class Exchange {
     source.pipe(target);
     await finished(target).catch(() => source.destroy());
   }
-}
-
-/** Throws `invalid` with the key that has another type. */
-export function inShape<T>(schema: ZodType<T>, value: unknown): T {
-  const result = schema.safeParse(inKnownCase(schema, value));
-  if (result.success) return result.data;
-  const [issue] = result.error.issues;
-  throw new AppError('invalid', `invalid JSON: ${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'wrong type'}`);
 }
 
 /**

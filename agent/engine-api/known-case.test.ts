@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createBody } from './containers/schema.ts';
+import { createBody } from './networks.ts';
 import { inKnownCase } from './known-case.ts';
 
 test("a client's keys count in any case, and names of its own stay as they are", () => {
   const written = {
-    hostconfig: { CPURealtimePeriod: 5, devices: [{ pathonhost: '/dev/x' }] },
+    ipam: { DRIVER: 'default', config: [{ iprange: '10.0.0.0/25' }] },
     LABELS: { Own: 'x' },
     New: 1,
   };
   const known = {
-    HostConfig: { CpuRealtimePeriod: 5, Devices: [{ PathOnHost: '/dev/x' }] },
+    IPAM: { Driver: 'default', Config: [{ IPRange: '10.0.0.0/25' }] },
     Labels: { Own: 'x' },
     New: 1,
   };

@@ -1,4 +1,14 @@
 import * as z from 'zod';
+import { AppError } from '../../proto/rpc/error.ts';
+
+/** Throws `invalid` naming the key that has the wrong type. `path` leads to `value`. */
+export function inShape<T>(schema: z.ZodType<T>, value: unknown, path: readonly string[] = []): T {
+  const result = schema.safeParse(inKnownCase(schema, value));
+  if (result.success) return result.data;
+  const [issue] = result.error.issues;
+  const key = [...path, ...(issue?.path ?? [])].join('.');
+  throw new AppError('invalid', `invalid JSON: ${key}: ${issue?.message ?? 'wrong type'}`);
+}
 
 /**
  * PURE: a client's JSON with its keys spelt as the schema spells them. Docker takes no notice of their case, and its clients rely on it:

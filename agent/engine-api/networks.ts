@@ -2,15 +2,14 @@ import * as z from 'zod';
 import { AppError } from '../../proto/rpc/error.ts';
 import { gatewayNetworkName, type NetworkInfo } from '../network/index.ts';
 import { describeNetwork, driverOf } from './companions.ts';
-import { toAttachment } from './containers/from-request.ts';
 import { isIn } from './containers/list.ts';
-import { endpoint } from './containers/schema.ts';
 import type { ApiContext } from './context.ts';
 import { defined } from './defined.ts';
 import type { Exchange } from './exchange.ts';
 import type { Filters } from './filters.ts';
+import { toAttachment } from './mapping/network.ts';
 import type { Route } from './router.ts';
-import { flag, map, nil, text } from './schema.ts';
+import { flag, map, nil, object, text } from './schema.ts';
 import type { Handler } from './server.ts';
 
 export const createBody = z.object({
@@ -33,33 +32,57 @@ export const createBody = z.object({
   ),
 });
 
-const connectBody = z.object({ Container: text, Force: flag, EndpointConfig: nil(endpoint) });
+const connectBody = z.object({ Container: text, Force: flag, EndpointConfig: nil(object) });
 
-export function networkRoutes(context: ApiContext): Route<Handler>[] {
+export type NetworkBody = z.infer<typeof createBody>;
+
+/** The cluster's side of the network endpoints. Results are Docker's JSON. */
+export interface ClusterNetworks {
+  /** False on a node that is not a manager; `create` then fails with the reason. */
+  isAvailable(): boolean;
+  /** Undefined while the managers do not answer. */
+  list(filters: Filters): Promise<object[] | undefined>;
+  inspect(reference: string, containers: object | null): Promise<object>;
+  /** Returns the new network's ID. */
+  create(body: NetworkBody): Promise<string>;
+  remove(reference: string): Promise<void>;
+  /** Returns the names of the removed networks. */
+  prune(filters: Filters): Promise<string[]>;
+}
+
+export function networkRoutes(context: ApiContext, cluster?: ClusterNetworks): Route<Handler>[] {
+  const manager = (): ClusterNetworks | undefined => (cluster?.isAvailable() ? cluster : undefined);
   return [
-    { method: 'GET', pattern: '/networks/?', handler: (exchange) => list(context, exchange) },
-    { method: 'POST', pattern: '/networks/create', handler: (exchange) => create(context, exchange) },
-    { method: 'POST', pattern: '/networks/prune', handler: (exchange) => prune(context, exchange) },
-    {
-      method: 'GET',
-      pattern: '/networks/{id}',
-      handler: (exchange) => {
-        const network = find(context, exchange.parameter('id'));
-        if (!['', scopeOf(network)].includes(exchange.text('scope'))) throw unknown(network.name);
-        exchange.send(200, showNetwork(network, true));
-      },
-    },
+    { method: 'GET', pattern: '/networks/?', handler: (exchange) => list(context, exchange, manager()) },
+    { method: 'POST', pattern: '/networks/create', handler: (exchange) => create(context, exchange, cluster) },
+    { method: 'POST', pattern: '/networks/prune', handler: (exchange) => prune(context, exchange, manager()) },
+    { method: 'GET', pattern: '/networks/{id}', handler: (exchange) => inspect(context, exchange, manager()) },
     {
       method: 'DELETE',
       pattern: '/networks/{id}',
       handler: async (exchange) => {
-        await remove(context, find(context, exchange.parameter('id')));
+        const reference = exchange.parameter('id');
+        const local = context.networks.inspectNetwork(reference);
+        if (cluster?.isAvailable() && local?.scope !== 'local') await cluster.remove(local?.id ?? reference);
+        else await remove(context, find(context, reference));
         exchange.send(204);
       },
     },
     { method: 'POST', pattern: '/networks/{id}/connect', handler: (exchange) => connect(context, exchange) },
     { method: 'POST', pattern: '/networks/{id}/disconnect', handler: (exchange) => disconnect(context, exchange) },
   ];
+}
+
+async function inspect({ networks }: ApiContext, exchange: Exchange, cluster?: ClusterNetworks): Promise<void> {
+  const [reference, scope] = [exchange.parameter('id'), exchange.text('scope')];
+  const local = networks.inspectNetwork(reference);
+  // `host` exists in both scopes: clients pass `swarm` to learn whether a service may join it.
+  if (cluster !== undefined && (scope === 'swarm' || (scope !== 'local' && local?.scope !== 'local'))) {
+    const containers = local === undefined ? null : Object.fromEntries(local.containers.map(showMember));
+    return exchange.send(200, await cluster.inspect(local?.scope === 'cluster' ? local.id : reference, containers));
+  }
+  if (local === undefined || !['', scopeOf(local)].includes(scope)) throw unknown(reference);
+  exchange.send(200, showNetwork(local, true));
 }
 
 function find({ networks }: ApiContext, reference: string): NetworkInfo {
@@ -115,15 +138,13 @@ function showMember({ id, name, endpoint: one }: NetworkInfo['containers'][numbe
 
 const predefined = ['bridge', 'host', 'none', gatewayNetworkName];
 
-function list({ networks }: ApiContext, exchange: Exchange): void {
+async function list({ networks }: ApiContext, exchange: Exchange, cluster?: ClusterNetworks): Promise<void> {
   const filters = exchange.filters(['dangling', 'driver', 'id', 'label', 'name', 'scope', 'type']);
   filters.check('type', ['builtin', 'custom']);
   filters.check('scope', ['global', 'local', 'swarm']);
-  const found = networks.listNetworks().filter((network) => fits(network, filters));
-  exchange.send(
-    200,
-    found.map((network) => showNetwork(network, false)),
-  );
+  const shared = await cluster?.list(filters);
+  const own = networks.listNetworks().filter((one) => fits(one, filters) && (!shared || one.scope === 'local'));
+  exchange.send(200, [...own.map((network) => showNetwork(network, false)), ...(shared ?? [])]);
 }
 
 function fits(network: NetworkInfo, filters: Filters): boolean {
@@ -140,23 +161,26 @@ function fits(network: NetworkInfo, filters: Filters): boolean {
   );
 }
 
-export const refused = {
-  Ingress: 'published ports need no network of their own',
+const refused = {
+  Ingress: 'the ingress network is built in',
   ConfigOnly: '',
   'ConfigFrom.Network': '',
   'IPAM.Options': '',
 };
 
 /** Throws for what neither a host's nor a cluster's networks can do. */
-export function checkNetwork({ IPAM, EnableIPv4 }: z.infer<typeof createBody>): void {
+function checkNetwork({ IPAM, EnableIPv4 }: NetworkBody): void {
   const driver = IPAM?.Driver ?? '';
   if (!['', 'default'].includes(driver)) throw new AppError('notFound', `plugin "${driver}" not found`);
   if (EnableIPv4 === false) throw new AppError('invalid', 'EnableIPv4 must be true: every network has IPv4');
 }
 
-async function create(context: ApiContext, exchange: Exchange): Promise<void> {
+async function create(context: ApiContext, exchange: Exchange, cluster?: ClusterNetworks): Promise<void> {
   const body = await exchange.json(createBody, refused);
   checkNetwork(body);
+  if (cluster !== undefined && (body.Driver === 'overlay' || body.Scope === 'swarm')) {
+    return exchange.send(201, { Id: await cluster.create(body), Warning: '' });
+  }
   const subnets = (body.IPAM?.Config ?? []).filter(({ Subnet }) => Subnet !== undefined && Subnet !== '');
   const network = await context.networks.createNetwork(
     defined({
@@ -215,7 +239,7 @@ async function remove({ networks, events }: ApiContext, { id, name, driver }: Ne
   events.emit('network', 'destroy', id, { name, type: driver });
 }
 
-async function prune(context: ApiContext, exchange: Exchange): Promise<void> {
+async function prune(context: ApiContext, exchange: Exchange, cluster?: ClusterNetworks): Promise<void> {
   const filters = exchange.filters(['label', 'label!', 'until']);
   const before = filters.moment('until', context.now()) ?? Infinity;
   const used = new Set(
@@ -231,5 +255,6 @@ async function prune(context: ApiContext, exchange: Exchange): Promise<void> {
     );
   for (const network of unused) await remove(context, network);
   context.events.emitPrune('network', 0);
-  exchange.send(200, { NetworksDeleted: unused.length === 0 ? null : unused.map(({ name }) => name) });
+  const names = [...unused.map(({ name }) => name), ...((await cluster?.prune(filters)) ?? [])];
+  exchange.send(200, { NetworksDeleted: names.length === 0 ? null : names });
 }

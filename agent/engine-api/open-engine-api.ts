@@ -31,10 +31,9 @@ export interface EngineApiOptions extends Omit<ApiContext, 'events' | 'now'> {
   readonly clusterRoutes?: (own: OwnApi) => readonly Route<Handler>[];
 }
 
-/** What this host answers by itself: the cluster's endpoints add to it. */
+/** What the cluster's endpoints need from this host. */
 export interface OwnApi {
-  readonly router: Router<Handler>;
-  readonly events: EventHub;
+  readonly context: ApiContext;
   /** Aborts when the API closes. */
   readonly signal: AbortSignal;
 }
@@ -48,8 +47,9 @@ export interface EngineApi {
 export async function openEngineApi(options: EngineApiOptions): Promise<EngineApi> {
   const events = new EventHub(options, Date.now);
   const closing = new AbortController();
-  const routes = engineRoutes({ ...options, events, now: Date.now });
-  const own = { router: new Router(routes), events, signal: closing.signal };
+  const context = { ...options, events, now: Date.now };
+  const routes = engineRoutes(context);
+  const own = { context, signal: closing.signal };
   const hostRoutes = [...(options.clusterRoutes?.(own) ?? []), ...routes];
   const router = new Router(hostRoutes);
   const addresses = [`unix://${options.socketPath}`, ...(options.hosts ?? [])].map(parseAddress);

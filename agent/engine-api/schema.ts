@@ -16,7 +16,9 @@ export const map = nil(
     nil(z.string()).transform((value) => value ?? ''),
   ),
 );
+/** Any JSON object; a mapping validates its keys. */
+export const object = z.record(z.string(), z.unknown());
 /** Go's way of writing a set. */
-export const set = nil(z.record(z.string(), z.unknown()));
+export const set = nil(object);
 /** Old clients send one string where a list is meant. */
 export const command = nil(z.union([z.string().transform((value) => [value]), z.array(z.string())]));

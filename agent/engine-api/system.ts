@@ -37,10 +37,10 @@ export function systemRoutes(context: ApiContext): Route<Handler>[] {
 }
 
 /** Clients learn here how to speak, before anything else. */
-function ping(exchange: Exchange): void {
+export function ping(exchange: Exchange, swarm = 'inactive'): void {
   const headers = {
     'Builder-Version': '2',
-    Swarm: 'inactive',
+    Swarm: swarm,
     'Cache-Control': 'no-cache, no-store, must-revalidate',
     Pragma: 'no-cache',
   };
@@ -80,7 +80,7 @@ function proxy(name: string): string {
   return value.replace(/\/\/[^/@]+@/, '//xxxxx:xxxxx@');
 }
 
-function showInfo({ runtime, images, host, now }: ApiContext, version: string): object {
+export function showInfo({ runtime, images, host, now }: ApiContext, version: string): object {
   const containers = runtime.list();
   const count = (accept: (status: string) => boolean): number =>
     containers.filter(({ status }) => accept(status)).length;

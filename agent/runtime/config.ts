@@ -55,8 +55,28 @@ export interface ContainerConfig extends SpecFields {
   readonly autoRemove?: boolean;
   readonly log?: LogConfig;
   readonly network?: NetworkWish;
-  /** The wish in the words of whoever made it, to be shown to them again; means nothing to the runtime. */
-  readonly request?: Readonly<Record<string, unknown>>;
+  /** Whether the user chose the log driver, rather than getting the host's default. */
+  readonly explicitLogDriver?: boolean;
+  /** Driver for the volumes that `-v` creates. */
+  readonly volumeDriver?: string;
+  /** `container[:ro|:rw]`; resolved into `mounts` at creation. */
+  readonly volumesFrom?: readonly string[];
+  /** `--gpus`; resolved into `cdiDevices` at creation. */
+  readonly deviceRequests?: readonly DeviceRequest[];
+  /** One of the names of the host's OCI runtime. */
+  readonly runtime?: string;
+  /** Windows options. As in Docker, they are reported but have no effect on Linux. */
+  readonly isolation?: 'default';
+  readonly cpuCount?: number;
+}
+
+export interface DeviceRequest {
+  readonly driver?: string;
+  /** -1 for all. */
+  readonly count?: number;
+  readonly ids?: readonly string[];
+  readonly capabilities?: readonly (readonly string[])[];
+  readonly options?: Readonly<Record<string, string>>;
 }
 
 export interface HealthCheck {
@@ -73,10 +93,19 @@ export interface HealthCheck {
 export const propagations = ['private', 'rprivate', 'shared', 'rshared', 'slave', 'rslave'] as const;
 export type Propagation = (typeof propagations)[number];
 
-export interface BindMount {
+interface BaseMount {
+  readonly target: string;
+  /** Set for mounts given with `-v` or `--tmpfs`: the option list, such as `ro,z`. */
+  readonly shortOptions?: string;
+  /** Inherited from another container. An anonymous volume is removed with the last container that uses it. */
+  readonly taken?: boolean;
+  /** A Docker Desktop option that has no effect on Linux. */
+  readonly consistency?: string;
+}
+
+export interface BindMount extends BaseMount {
   readonly type: 'bind';
   readonly source: string;
-  readonly target: string;
   readonly readOnly?: boolean;
   readonly propagation?: Propagation;
   /** Makes a missing source a directory, as `-v` does; `--mount` refuses instead. */
@@ -85,14 +114,11 @@ export interface BindMount {
   readonly nonRecursive?: boolean;
 }
 
-export interface VolumeMount {
+export interface VolumeMount extends BaseMount {
   readonly type: 'volume';
   /** Empty for an anonymous volume, which lives and dies with the container. */
   readonly source: string;
-  readonly target: string;
   readonly readOnly?: boolean;
-  /** Taken over from another container: one that is anonymous there goes with the last of them. */
-  readonly taken?: boolean;
   /** Does not fill an empty volume with what the image has at the target. */
   readonly noCopy?: boolean;
   /** A path inside the volume to mount instead of its root. */
@@ -103,9 +129,8 @@ export interface VolumeMount {
   readonly labels?: Readonly<Record<string, string>>;
 }
 
-export interface TmpfsMount {
+export interface TmpfsMount extends BaseMount {
   readonly type: 'tmpfs';
-  readonly target: string;
   readonly readOnly?: boolean;
   /** Default: no limit but memory. */
   readonly sizeBytes?: number;
@@ -116,11 +141,10 @@ export interface TmpfsMount {
 }
 
 /** The files of an image, read-only. */
-export interface ImageMount {
+export interface ImageMount extends BaseMount {
   readonly type: 'image';
   /** Reference or id; it must be present on the host already. */
   readonly source: string;
-  readonly target: string;
   /** A path inside the image to mount instead of its root. */
   readonly subpath?: string;
 }
@@ -215,6 +239,11 @@ export interface LogConfig {
   readonly options?: Readonly<Record<string, string>>;
 }
 
+export interface RequestedPort extends PortBinding {
+  /** `0.0.0.0` if the user named it; `hostIp` is then empty. */
+  readonly wildcard?: string;
+}
+
 /** How the container is joined to networks. Absent: one private namespace with nothing but loopback. */
 export interface NetworkWish {
   /** `networks` (with no attachments: loopback only), `host`, or the namespace of another container. */
@@ -224,7 +253,7 @@ export interface NetworkWish {
   readonly attachments?: readonly AttachmentRequest[];
   /** What the container itself was given, for one network: it counts again when the container leaves that and comes back. */
   readonly ownMac?: { readonly network: string; readonly mac: string };
-  readonly ports?: readonly PortBinding[];
+  readonly ports?: readonly RequestedPort[];
   /** `80/tcp`: documentation, and what `publishAll` publishes. The image's are added. */
   readonly exposedPorts?: readonly string[];
   readonly publishAll?: boolean;
@@ -233,7 +262,8 @@ export interface NetworkWish {
     readonly search?: readonly string[];
     readonly options?: readonly string[];
   };
-  /** `name:address` entries for legacy links. */
+  /** Legacy links as `container[:alias]`, and the `name:address` entries that they resolved to. */
+  readonly links?: readonly string[];
   readonly linkHosts?: readonly string[];
   /** `name:address`; the address `host-gateway` stands for the host. */
   readonly extraHosts?: readonly string[];

@@ -6,7 +6,8 @@ import type { Filters } from '../filters.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { parsePort } from './ports.ts';
 import type { Port } from './ports.ts';
-import { isRunning, networkModeOf, showMounts, showNetworks, statusText } from './show.ts';
+import { showNetworkMode } from '../mapping/network.ts';
+import { isRunning, showMounts, showNetworks, statusText } from './show.ts';
 
 export const containerFilters = [
   'ancestor',
@@ -29,17 +30,14 @@ export const containerFilters = [
 const statuses: readonly string[] = ['created', 'running', 'paused', 'restarting', 'removing', 'exited', 'dead'];
 
 /** `docker ps`: newest first, running ones only unless asked otherwise. */
-export async function listContainers(context: ApiContext, exchange: Exchange): Promise<void> {
+export async function listContainers(context: ApiContext, exchange: Exchange): Promise<object[]> {
   const filters = exchange.filters(containerFilters);
   const limit = exchange.number('limit') ?? 0;
   const wantsAll = exchange.flag('all') || limit > 0 || filters.has('status') || filters.has('exited');
   const sorted = selectContainers(context, filters).filter((container) => wantsAll || isRunning(container));
   const chosen = limit > 0 ? sorted.slice(0, limit) : sorted;
   const sizes = exchange.flag('size') ? await layerSizes(context) : undefined;
-  exchange.send(
-    200,
-    chosen.map((container) => showSummary(context, container, sizes)),
-  );
+  return chosen.map((container) => showSummary(context, container, sizes));
 }
 
 export function selectContainers(context: ApiContext, filters: Filters): Container[] {
@@ -118,7 +116,7 @@ function startsWith(all: readonly string[], start: readonly string[]): boolean {
 
 export function isIn({ networks }: ApiContext, { config, endpoints }: Container, reference: string): boolean {
   const idOf = (name: string): string => networks.inspectNetwork(name)?.id ?? name;
-  const wished = [networkModeOf(config), ...(config.network?.attachments ?? []).map((one) => one.network)];
+  const wished = [showNetworkMode(config.network), ...(config.network?.attachments ?? []).map((one) => one.network)];
   return [...wished.map(idOf), ...endpoints.map(({ networkId }) => networkId)].includes(idOf(reference));
 }
 
@@ -146,7 +144,7 @@ export function showSummary(context: ApiContext, container: Container, sizes?: R
     Labels: config.labels ?? {},
     State: container.status,
     Status: statusText(container, context.now()),
-    HostConfig: { NetworkMode: networkModeOf(config) },
+    HostConfig: { NetworkMode: showNetworkMode(config.network) },
     NetworkSettings: { Networks: showNetworks({ context, container }) },
     Mounts: showMounts(container),
   };

@@ -1,6 +1,11 @@
+import * as z from 'zod';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { PortBinding } from '../../network/types.ts';
-import type { PortMap } from './schema.ts';
+import type { RequestedPort } from '../../runtime/index.ts';
+import { nil, text } from '../schema.ts';
+
+export const portMap = z.record(z.string(), nil(z.array(z.object({ HostIp: text, HostPort: text }))));
+type PortMap = z.infer<typeof portMap>;
 
 export interface Port {
   readonly port: number;
@@ -19,8 +24,8 @@ export function parsePort(text: string): Port {
 }
 
 /** The API's map as a list. A host port may be a range, `9090-9092`, of which one will do. */
-export function toBindings(map: PortMap): PortBinding[] {
-  return Object.entries(map ?? {}).flatMap(([name, bindings]) => {
+export function toBindings(map: PortMap): RequestedPort[] {
+  return Object.entries(map).flatMap(([name, bindings]) => {
     const { port, protocol } = parsePort(name);
     return (bindings ?? []).map(({ HostIp = '', HostPort = '' }) => {
       const [first = '', last] = HostPort.split('-');
@@ -29,10 +34,19 @@ export function toBindings(map: PortMap): PortBinding[] {
         containerPort: port,
         hostPort: hostPort(first),
         ...(last === undefined ? {} : { lastHostPort: hostPort(last) }),
-        hostIp: HostIp === '0.0.0.0' ? '' : HostIp,
+        ...(HostIp === '0.0.0.0' ? { hostIp: '', wildcard: HostIp } : { hostIp: HostIp }),
       };
     });
   });
+}
+
+export function showBindings(ports: readonly RequestedPort[]): PortMap {
+  const map: PortMap = {};
+  for (const port of ports) {
+    const HostPort = [port.hostPort, port.lastHostPort].filter(Boolean).join('-');
+    (map[`${port.containerPort}/${port.protocol}`] ??= []).push({ HostIp: port.wildcard ?? port.hostIp, HostPort });
+  }
+  return map;
 }
 
 function hostPort(text: string): number {

@@ -1,20 +1,22 @@
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Container, Limits, StopOptions } from '../../runtime/index.ts';
-import { defined } from '../defined.ts';
+import { defined, isEmpty } from '../defined.ts';
 import { runtimeNames, type ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Route } from '../router.ts';
+import { object } from '../schema.ts';
 import type { Handler } from '../server.ts';
 import { atLeast } from '../version.ts';
 import { archiveRoutes } from './archive.ts';
 import { attachRoutes } from './attach.ts';
 import { execRoutes, sizeOf } from './exec.ts';
-import { toContainerConfig, toLimits, toRestartPolicy } from './from-request.ts';
+import { checkRestartPolicy, toContainerConfig, toLimits } from './from-request.ts';
 import { showContainer } from './inspect.ts';
 import { layerSizes, listContainers } from './list.ts';
 import { withOthers } from './others.ts';
-import { createBody, resources, restartPolicy } from './schema.ts';
-import { nil } from '../schema.ts';
+import { restartPolicy } from '../mapping/host-config.ts';
+import { key } from '../mapping/mapping.ts';
+import { word } from '../mapping/values.ts';
 import { isRunning } from './show.ts';
 import { streamStats } from './stats.ts';
 
@@ -35,10 +37,18 @@ export function containerRoutes(context: ApiContext): Route<Handler>[] {
     },
   });
   return [
-    { method: 'GET', pattern: '/containers/json', handler: (exchange) => listContainers(context, exchange) },
+    {
+      method: 'GET',
+      pattern: '/containers/json',
+      handler: async (exchange) => exchange.send(200, await listContainers(context, exchange)),
+    },
     { method: 'POST', pattern: '/containers/create', handler: (exchange) => create(context, exchange) },
     { method: 'POST', pattern: '/containers/prune', handler: (exchange) => prune(context, exchange) },
-    { method: 'GET', pattern: '/containers/{id}/json', handler: (exchange) => inspect(context, exchange) },
+    {
+      method: 'GET',
+      pattern: '/containers/{id}/json',
+      handler: async (exchange) => exchange.send(200, await inspectContainer(context, exchange)),
+    },
     { method: 'GET', pattern: '/containers/{id}/top', handler: (exchange) => top(context, exchange) },
     { method: 'GET', pattern: '/containers/{id}/changes', handler: (exchange) => changes(context, exchange) },
     { method: 'GET', pattern: '/containers/{id}/stats', handler: (exchange) => streamStats(context, exchange) },
@@ -99,14 +109,14 @@ const refused = {
 };
 
 async function create(context: ApiContext, exchange: Exchange): Promise<void> {
-  const body = await exchange.json(createBody, refused);
+  const body = await exchange.json(object, refused);
   const wish = toContainerConfig(exchange.text('name'), exchange.text('platform'), body);
   // Older clients count on it that others can join a container's IPC namespace.
   const usual = atLeast(exchange.version, '1.40') ? {} : { ipc: 'shareable' as const };
   const config = { ...wish, namespaces: { ...usual, ...wish.namespaces } };
-  checkRuntime(context, body.HostConfig?.Runtime ?? '');
-  const container = await context.runtime.create(withOthers(context, config, body.HostConfig ?? {}));
-  const lost = config.network?.mode === 'host' && Object.keys(body.HostConfig?.PortBindings ?? {}).length > 0;
+  checkRuntime(context, config.runtime ?? '');
+  const container = await context.runtime.create(withOthers(context, config));
+  const lost = config.network?.mode === 'host' && !isEmpty(config.network.ports);
   const warnings = lost ? ['Published ports are discarded when using host network mode'] : [];
   exchange.send(201, { Id: container.id, Warnings: [...warnings, ...weightWarnings(config.limits, container)] });
 }
@@ -121,13 +131,13 @@ function checkRuntime({ host }: ApiContext, name: string): void {
   throw new AppError('invalid', `unknown or invalid runtime name: ${name}`);
 }
 
-async function inspect(context: ApiContext, exchange: Exchange): Promise<void> {
+export async function inspectContainer(context: ApiContext, exchange: Exchange): Promise<object> {
   const container = context.runtime.get(exchange.parameter('id'));
   const { version } = exchange;
-  if (!exchange.flag('size')) return exchange.send(200, showContainer(context, container, { version }));
+  if (!exchange.flag('size')) return showContainer(context, container, { version });
   const own = (await layerSizes(context)).get(container.id) ?? 0;
   const all = own + (context.images.resolve(container.imageId)?.size ?? 0);
-  exchange.send(200, showContainer(context, container, { size: { own, all }, version }));
+  return showContainer(context, container, { size: { own, all }, version });
 }
 
 async function top(context: ApiContext, exchange: Exchange): Promise<void> {
@@ -164,26 +174,22 @@ async function wait(context: ApiContext, exchange: Exchange): Promise<void> {
   output.end(`${JSON.stringify({ StatusCode: exitCode })}\n`);
 }
 
-const updateBody = resources.extend({ RestartPolicy: nil(restartPolicy) });
-
 async function update(context: ApiContext, exchange: Exchange): Promise<void> {
-  const body = await exchange.json(updateBody);
+  const body = await exchange.json(object);
   const id = exchange.parameter('id');
   // Clients send every field, with 0 for "leave it"; only for processes it means "no limit".
   const limits = Object.fromEntries(
     Object.entries(toLimits(body, context.runtime.get(id).config.limits)).filter(
-      ([name, value]) => name === 'pids' || isSet(value),
+      ([name, value]) => name === 'pids' || !isEmpty(value),
     ),
   );
-  const restart = body.RestartPolicy?.Name ? { restart: toRestartPolicy(body.RestartPolicy) } : {};
-  const change = { ...restart, ...(Object.keys(limits).length === 0 ? {} : { limits }) };
+  const hasPolicy = key('RestartPolicy.Name', word).read(body, {}) !== undefined;
+  const restart = hasPolicy ? key('RestartPolicy', restartPolicy).read(body, {}) : undefined;
+  if (restart !== undefined) checkRestartPolicy(restart);
+  const change = defined({ restart, limits: isEmpty(limits) ? undefined : limits });
   await context.runtime.update(id, change);
   const warnings = weightWarnings(limits, context.runtime.get(id));
   exchange.send(200, { Warnings: warnings.length === 0 ? null : warnings });
-}
-
-function isSet(value: unknown): boolean {
-  return value !== 0 && value !== '' && value !== false && !(Array.isArray(value) && value.length === 0);
 }
 
 function remove({ runtime }: ApiContext) {

@@ -1,13 +1,14 @@
-import { nanosecondsPerMs } from '../../../proto/base/duration.ts';
 import type { HealthcheckConfig } from '../../image/index.ts';
 import type { AttachmentRequest, Endpoint } from '../../network/types.ts';
-import type { Container, ContainerConfig, Health, HealthCheck, MountPoint } from '../../runtime/index.ts';
+import type { Container, Health, HealthCheck, MountPoint } from '../../runtime/index.ts';
 import type { ApiContext } from '../context.ts';
-import { defined } from '../defined.ts';
+import { healthCheck, probeTime } from '../mapping/host-config.ts';
+import type { Mapping } from '../mapping/mapping.ts';
+import { endpointSettings } from '../mapping/network.ts';
 import { humanDuration, zeroTime } from '../times.ts';
 import { apiVersion, atLeast } from '../version.ts';
 import { toPortMap } from './ports.ts';
-import type { HostConfig } from './schema.ts';
+import { upgradeConfig } from './upgrade-config.ts';
 
 export function isRunning({ status }: Container): boolean {
   return status === 'running' || status === 'paused' || status === 'restarting';
@@ -45,68 +46,16 @@ function showHealth({ status, failingStreak, log }: Health): object {
 }
 
 export function showHealthCheck(check: HealthCheck): HealthcheckConfig {
-  const inNs = (ms = 0): number | undefined => ms * nanosecondsPerMs || undefined;
-  return defined({
-    Test: check.test,
-    Interval: inNs(check.intervalMs),
-    Timeout: inNs(check.timeoutMs),
-    StartPeriod: inNs(check.startPeriodMs),
-    StartInterval: inNs(check.startIntervalMs),
-    Retries: check.retries || undefined,
-  });
+  const mapping: Mapping<HealthCheck> = healthCheck(probeTime);
+  return mapping.write(check, {}) as HealthcheckConfig;
 }
 
-/** Go writes empty lists of these fields as null. */
-function listOrNull(list: readonly string[] | undefined): readonly string[] | null {
-  return list === undefined || list.length === 0 ? null : list;
-}
-
-/** The container's own settings, the image's included. */
-export function showConfig(config: ContainerConfig, id: string): object {
-  const exposed = config.network?.exposedPorts ?? [];
-  const volumes = config.declaredVolumes ?? [];
-  const mac = config.network?.ownMac?.mac;
-  return {
-    Hostname: config.hostname || id.slice(0, 12),
-    Domainname: config.domainname ?? '',
-    User: config.user ?? '',
-    AttachStdin: config.attachStdin ?? false,
-    AttachStdout: config.attachStdout ?? false,
-    AttachStderr: config.attachStderr ?? false,
-    ...(exposed.length === 0 ? {} : { ExposedPorts: Object.fromEntries(exposed.map((port) => [port, {}])) }),
-    Tty: config.tty ?? false,
-    OpenStdin: config.openStdin ?? false,
-    StdinOnce: config.stdinOnce ?? false,
-    Env: config.env ?? [],
-    Cmd: listOrNull(config.command),
-    ...(config.healthcheck === undefined ? {} : { Healthcheck: showHealthCheck(config.healthcheck) }),
-    Image: config.image,
-    Volumes: volumes.length === 0 ? null : Object.fromEntries(volumes.map((path) => [path, {}])),
-    WorkingDir: config.workingDir ?? '',
-    Entrypoint: listOrNull(config.entrypoint),
-    ...(mac === undefined ? {} : { MacAddress: mac }),
-    OnBuild: null,
-    Labels: config.labels ?? {},
-    ...(config.stopSignal === undefined ? {} : { StopSignal: config.stopSignal }),
-    ...(config.stopTimeoutMs === undefined ? {} : { StopTimeout: Math.round(config.stopTimeoutMs / 1000) }),
-  };
-}
-
-/** What the client wrote, to be shown again. */
-export function requestOf({ request }: ContainerConfig): Partial<HostConfig> {
-  const own = request?.['HostConfig'];
-  return typeof own === 'object' && own !== null ? own : {};
-}
-
-/** What `--tmpfs` asked for is no mount in Docker's lists. */
+/** Docker does not list the mounts of `--tmpfs`. */
 export function showMounts({ config, mounts }: Container): object[] {
-  const { Tmpfs = {}, Binds = [] } = requestOf(config);
-  const modeOf = ({ type, destination }: MountPoint): string => {
-    const [, , mode = type === 'volume' ? 'z' : ''] =
-      Binds.map((text) => text.split(':')).find(([, target]) => target === destination) ?? [];
-    return mode;
-  };
-  return mounts.filter(({ destination }) => !(destination in Tmpfs)).map((point) => showMount(point, modeOf(point)));
+  const options = new Map(upgradeConfig(config).mounts?.map(({ target, shortOptions }) => [target, shortOptions]));
+  return mounts
+    .filter(({ type, destination }) => type !== 'tmpfs' || options.get(destination) === undefined)
+    .map((point) => showMount(point, options.get(point.destination) || (point.type === 'volume' ? 'z' : '')));
 }
 
 /** `mode` are the options as the user wrote them, with Docker's default. */
@@ -123,33 +72,16 @@ function showMount(point: MountPoint, mode: string): object {
   };
 }
 
-/** The default network's name where the user named none. */
-export function networkModeOf({ network }: ContainerConfig): string {
-  if (network === undefined) return 'none';
-  if (network.mode === 'host') return 'host';
-  if (network.mode === 'container') return `container:${network.joins ?? ''}`;
-  return network.attachments?.[0]?.network ?? 'none';
-}
-
 function split(address: string): { address: string; prefix: number } {
   const [bare = '', prefix = '0'] = address.split('/');
   return { address: bare, prefix: Number(prefix) };
 }
 
-function showWish({ ipv4, ipv6 }: Partial<AttachmentRequest>): object | null {
-  if (ipv4 === undefined && ipv6 === undefined) return null;
-  return defined({ IPv4Address: ipv4, IPv6Address: ipv6 });
-}
-
 function showEndpoint(endpoint: Endpoint, wish: Partial<AttachmentRequest> = {}): object {
   const [v4, v6] = [split(endpoint.ipv4), split(endpoint.ipv6)];
   return {
-    IPAMConfig: showWish(wish),
-    Links: listOrNull(Object.entries(wish.links ?? {}).map(([alias, name]) => `${name}:${alias}`)),
-    Aliases: listOrNull(endpoint.aliases),
-    MacAddress: endpoint.mac,
-    DriverOpts: wish.driverOptions ?? null,
-    GwPriority: wish.gatewayPriority ?? 0,
+    IPAMConfig: null,
+    ...endpointSettings.write({ ...wish, aliases: endpoint.aliases, mac: endpoint.mac }, {}),
     NetworkID: endpoint.networkId,
     EndpointID: endpoint.endpointId,
     Gateway: endpoint.gatewayIpv4,
@@ -158,7 +90,7 @@ function showEndpoint(endpoint: Endpoint, wish: Partial<AttachmentRequest> = {})
     IPv6Gateway: endpoint.gatewayIpv6,
     GlobalIPv6Address: v6.address,
     GlobalIPv6PrefixLen: v6.prefix,
-    DNSNames: listOrNull(endpoint.dnsNames),
+    DNSNames: endpoint.dnsNames.length === 0 ? null : endpoint.dnsNames,
   };
 }
 

@@ -1,15 +1,14 @@
 import * as z from 'zod';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import { applyInstructions } from '../../build/index.ts';
-import { createBody } from '../containers/schema.ts';
 import type { ApiContext } from '../context.ts';
 import { defined } from '../defined.ts';
 import type { Exchange } from '../exchange.ts';
-import { toDefaults } from './defaults.ts';
+import { commitBody, toDefaults } from './defaults.ts';
 import { changesOf, referenceOf } from './request.ts';
 
 export async function commit(context: ApiContext, exchange: Exchange): Promise<void> {
-  const body = await exchange.json(z.union([createBody, z.null().transform(() => undefined)]));
+  const body = await exchange.json(z.union([commitBody, z.null().transform(() => undefined)]));
   const container = context.runtime.get(exchange.text('container'));
   const { id, config, status } = container;
   const pauses = exchange.flag('pause', true) && status === 'running' && (await pause(context, id));

@@ -1,11 +1,22 @@
+import * as z from 'zod';
 import type { ContainerDefaults } from '../../image/index.ts';
 import type { ContainerConfig } from '../../runtime/index.ts';
-import type { CreateBody } from '../containers/schema.ts';
 import { showHealthCheck } from '../containers/show.ts';
 import { defined } from '../defined.ts';
+import { command, map, text, texts } from '../schema.ts';
+
+export const commitBody = z.object({
+  User: text,
+  Env: texts,
+  Entrypoint: command,
+  Cmd: command,
+  WorkingDir: text,
+  Labels: map,
+  StopSignal: text,
+});
 
 /** A container's settings as those of an image, with what the client wants otherwise. */
-export function toDefaults(config: ContainerConfig, change: CreateBody | undefined): ContainerDefaults {
+export function toDefaults(config: ContainerConfig, change: z.infer<typeof commitBody> | undefined): ContainerDefaults {
   const exposed = config.network?.exposedPorts ?? [];
   const volumes = config.declaredVolumes ?? [];
   return defined({

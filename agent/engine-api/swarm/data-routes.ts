@@ -2,12 +2,13 @@ import type { Config, Secret } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Filters } from '../filters.ts';
+import { dataSpec } from '../mapping/cluster.ts';
 import type { Route } from '../router.ts';
+import { object } from '../schema.ts';
 import type { Handler } from '../server.ts';
 import type { Cluster } from './cluster.ts';
 import { versionOf } from './request.ts';
-import { dataSpec } from './schema.ts';
-import { omitEmpty, showMeta } from './shape.ts';
+import { showMeta } from './shape.ts';
 
 /** Secrets and configs: the same endpoints twice, but for the contents, which secrets keep to themselves. */
 
@@ -15,7 +16,7 @@ type DataKind = 'SECRET' | 'CONFIG';
 
 const refused = {
   Driver: 'the managers keep the contents themselves',
-  Templating: 'write the contents as they shall be',
+  'Templating.Options': 'the golang driver has no options',
 };
 
 export function dataRoutes(cluster: Cluster, kind: DataKind): Route<Handler>[] {
@@ -36,9 +37,8 @@ export function dataRoutes(cluster: Cluster, kind: DataKind): Route<Handler>[] {
 
 /** PURE: a secret without, a config with its contents. */
 export function showData(kind: DataKind, object: Secret | Config): object {
-  const { name, labels, data } = object.spec;
-  const contents = kind === 'SECRET' ? {} : omitEmpty({ Data: Buffer.from(data).toString('base64') });
-  return { ...showMeta(object), Spec: { Name: name, Labels: labels, ...contents } };
+  const spec = kind === 'SECRET' ? { ...object.spec, data: Buffer.alloc(0) } : object.spec;
+  return { ...showMeta(object), Spec: dataSpec.write(spec, {}) };
 }
 
 async function list(cluster: Cluster, kind: DataKind, exchange: Exchange): Promise<void> {
@@ -61,9 +61,8 @@ function fits({ id, spec }: Secret | Config, filters: Filters): boolean {
 
 async function create(cluster: Cluster, kind: DataKind, exchange: Exchange): Promise<void> {
   await cluster.ready();
-  const { Name: name = '', Labels: labels = {}, Data: data = '' } = await exchange.json(dataSpec, refused);
-  const spec = { name, labels, data: Buffer.from(data, 'base64') };
-  const { id } = await cluster.change<DataKind>(kind, name, { action: 'CREATE', object: wrap(kind, { spec }) });
+  const spec = dataSpec.read(await exchange.json(object, refused), {});
+  const { id } = await cluster.change<DataKind>(kind, spec.name, { action: 'CREATE', object: wrap(kind, { spec }) });
   // The reference has `Id`, Docker's own clients read `ID`.
   exchange.send(201, { ID: id, Id: id });
 }
@@ -75,8 +74,10 @@ function wrap<T>(kind: DataKind, object: T): { secret: T } | { config: T } {
 async function update(cluster: Cluster, kind: DataKind, exchange: Exchange): Promise<void> {
   const { id, spec: present } = await cluster.find<DataKind>(kind, exchange.parameter('id'));
   const version = versionOf(exchange, kind.toLowerCase());
-  const { Name: name = '', Labels: labels = {}, Data: data = '' } = await exchange.json(dataSpec, refused);
-  const spec = { name: name === '' ? present.name : name, labels, data: Buffer.from(data, 'base64') };
+  const written: Partial<typeof present> = dataSpec.read(await exchange.json(object, refused), {});
+  const spec = { ...present, labels: {}, ...written };
+  if (spec.templateDriver !== present.templateDriver)
+    throw new AppError('invalid', 'only updates to Labels are allowed');
   await cluster.change<DataKind>(kind, present.name, { action: 'UPDATE', object: wrap(kind, { id, version, spec }) });
   exchange.send(200);
 }

@@ -1,4 +1,5 @@
 import type { Availability } from '../../../proto/gen/tallship/v1/Availability.ts';
+import { networkRoutes } from '../networks.ts';
 import type { OwnApi } from '../open-engine-api.ts';
 import type { Route } from '../router.ts';
 import type { Handler } from '../server.ts';
@@ -6,21 +7,21 @@ import { Cluster, type ClusterOptions } from './cluster.ts';
 import { dataRoutes } from './data-routes.ts';
 import { tellEvents } from './events.ts';
 import { infoRoutes } from './info.ts';
-import { networkRoutes } from './network-routes.ts';
+import { clusterNetworks } from './networks.ts';
 import { nodeRoutes } from './node-routes.ts';
 import { serviceRoutes } from './service-routes.ts';
 import { swarmRoutes } from './swarm-routes.ts';
 import { taskRoutes } from './task-routes.ts';
 
 export type { ClusterOptions, SwarmMember } from './cluster.ts';
-export { swarmSpec } from './schema.ts';
+export { object as swarmSpec } from '../schema.ts';
 export { refusedSwarmKeys, toClusterSpec } from './swarm-spec.ts';
 
 /** The swarm half of the Docker Engine API, over the cluster that this host is a manager of. */
 export function openSwarmApi(options: ClusterOptions, own: OwnApi): Route<Handler>[] {
   const cluster = new Cluster(options);
   own.signal.addEventListener('abort', () => cluster.close(), { once: true });
-  void tellEvents(cluster, own.events, own.signal);
+  void tellEvents(cluster, own.context.events, own.signal);
   return [
     ...swarmRoutes(cluster),
     ...nodeRoutes(cluster),
@@ -28,8 +29,8 @@ export function openSwarmApi(options: ClusterOptions, own: OwnApi): Route<Handle
     ...taskRoutes(cluster),
     ...dataRoutes(cluster, 'SECRET'),
     ...dataRoutes(cluster, 'CONFIG'),
-    ...networkRoutes(cluster, own),
-    ...infoRoutes(cluster, own),
+    ...networkRoutes(own.context, clusterNetworks(cluster)),
+    ...infoRoutes(cluster, own.context),
   ];
 }
 

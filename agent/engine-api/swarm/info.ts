@@ -1,31 +1,23 @@
 import { AppError } from '../../../proto/rpc/error.ts';
-import type { OwnApi } from '../open-engine-api.ts';
+import type { ApiContext } from '../context.ts';
 import type { Route } from '../router.ts';
 import type { Handler } from '../server.ts';
+import { ping, showInfo } from '../system.ts';
 import type { Cluster } from './cluster.ts';
-import { askOwn, ownHandler } from './own-answer.ts';
 import { showCluster } from './swarm-spec.ts';
 import { describeRoot } from './trust.ts';
 
 /** What this host says of itself, with its place in the cluster. */
-export function infoRoutes(cluster: Cluster, own: OwnApi): Route<Handler>[] {
-  const ping: Handler = async (exchange) => {
-    const { status, headers, text } = await askOwn(ownHandler(own, 'GET', '/_ping'), exchange);
-    exchange.stream('text/plain; charset=utf-8', status, { ...headers, Swarm: stateOf(cluster) }).end(text);
-  };
+export function infoRoutes(cluster: Cluster, context: ApiContext): Route<Handler>[] {
   return [
-    { method: 'GET', pattern: '/_ping', handler: ping },
-    { method: 'HEAD', pattern: '/_ping', handler: ping },
+    { method: 'GET', pattern: '/_ping', handler: (exchange) => ping(exchange, stateOf(cluster)) },
+    { method: 'HEAD', pattern: '/_ping', handler: (exchange) => ping(exchange, stateOf(cluster)) },
     {
       method: 'GET',
       pattern: '/info',
       handler: async (exchange) => {
-        const [answer, swarm] = await Promise.all([
-          askOwn(ownHandler(own, 'GET', '/info'), exchange),
-          describe(cluster),
-        ]);
-        const info: unknown = JSON.parse(answer.text);
-        exchange.send(answer.status, Object.assign({}, info, swarm === undefined ? {} : { Swarm: swarm }));
+        const Swarm = await describe(cluster);
+        exchange.send(200, { ...showInfo(context, exchange.version), ...(Swarm && { Swarm }) });
       },
     },
   ];

@@ -1,4 +1,5 @@
 import type { Network } from '../../../proto/model/index.ts';
+import { ingressNetwork } from './ingress.ts';
 import { omitEmpty, showMeta, showTime } from './shape.ts';
 
 /** PURE: a cluster network, in the two forms that Docker has for it. */
@@ -30,6 +31,7 @@ export function showNetworkObject(network: Network): object {
       Labels: spec.labels,
       DriverConfiguration: { Name: spec.driver },
       ...omitEmpty({ IPv6Enabled: hasIpv6(network), Internal: spec.internal, Attachable: spec.attachable }),
+      ...omitEmpty({ Ingress: network === ingressNetwork }),
       IPAMOptions: { Driver: { Name: 'default' } },
       Scope: 'swarm',
     },
@@ -52,7 +54,7 @@ export function showNetwork(network: Network, containers: object | null): object
     IPAM: { Driver: 'default', Options: null, Config: showIpam(network) },
     Internal: spec.internal,
     Attachable: spec.attachable,
-    Ingress: false,
+    Ingress: network === ingressNetwork,
     ConfigFrom: { Network: '' },
     ConfigOnly: false,
     Containers: containers,

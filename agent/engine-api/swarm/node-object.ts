@@ -1,27 +1,16 @@
 import type { NodeSpec } from '../../../proto/gen/tallship/v1/NodeSpec.ts';
 import type { Node } from '../../../proto/model/index.ts';
+import { nodeSpec } from '../mapping/cluster.ts';
+import { genericResources } from '../mapping/service.ts';
 import { builtInDrivers } from '../plugins.ts';
-import type { NodeBody } from './schema.ts';
-import { fromEnum, omitEmpty, showMeta, toEnum } from './shape.ts';
-import { showArchitecture } from './task-spec.ts';
+import { omitEmpty, showMeta } from './shape.ts';
 import type { TlsInfo } from './trust.ts';
 
-/** PURE: nodes, both ways. */
+/** Docker reports the kernel's name of an architecture, while images use Go's. */
+const machines: Readonly<Record<string, string>> = { amd64: 'x86_64', arm64: 'aarch64' };
 
-const roles = { worker: 'WORKER', manager: 'MANAGER' } as const;
-const availabilities = { active: 'ACTIVE', pause: 'PAUSE', drain: 'DRAIN' } as const;
-
-export function toNodeSpec(body: NodeBody): NodeSpec {
-  return {
-    role: toEnum('Role', body.Role, roles),
-    availability: toEnum('Availability', body.Availability, availabilities),
-    labels: body.Labels ?? {},
-  };
-}
-
-export const showRole = (role: NodeSpec['role']): string => fromEnum(role, roles);
-export const showAvailability = (availability: NodeSpec['availability']): string =>
-  fromEnum(availability, availabilities);
+export const showRole = (role: NodeSpec['role']): string => role.toLowerCase();
+export const showAvailability = (availability: NodeSpec['availability']): string => availability.toLowerCase();
 
 const states = { NODE_UNKNOWN: 'unknown', READY: 'ready', DOWN: 'down' } as const;
 
@@ -36,11 +25,15 @@ export function showNode(node: Node, tls: TlsInfo): object {
   const { platform, resources } = description;
   return {
     ...showMeta(node),
-    Spec: { Labels: spec.labels, Role: showRole(spec.role), Availability: showAvailability(spec.availability) },
+    Spec: nodeSpec.write(spec, {}),
     Description: {
       Hostname: description.hostname,
-      Platform: { Architecture: showArchitecture(platform.architecture), OS: platform.os },
-      Resources: { NanoCPUs: resources.nanoCpus, MemoryBytes: resources.memoryBytes },
+      Platform: { Architecture: machines[platform.architecture] ?? platform.architecture, OS: platform.os },
+      Resources: {
+        NanoCPUs: resources.nanoCpus,
+        MemoryBytes: resources.memoryBytes,
+        ...genericResources.write(resources.generic, {}),
+      },
       Engine: { EngineVersion: description.version, ...omitEmpty({ Labels: description.labels }), Plugins: plugins },
       TLSInfo: tls,
     },

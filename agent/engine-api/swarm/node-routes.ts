@@ -1,12 +1,13 @@
 import type { Node } from '../../../proto/model/index.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Filters } from '../filters.ts';
+import { nodeSpec } from '../mapping/cluster.ts';
 import type { Route } from '../router.ts';
+import { object } from '../schema.ts';
 import type { Handler } from '../server.ts';
 import type { Cluster } from './cluster.ts';
-import { showNode, showRole, toNodeSpec } from './node-object.ts';
+import { showNode, showRole } from './node-object.ts';
 import { versionOf } from './request.ts';
-import { nodeSpec } from './schema.ts';
 import { describeRoot, type TlsInfo } from './trust.ts';
 
 const refused = { Name: 'nodes go by their hostnames' };
@@ -67,7 +68,7 @@ function fits({ id, spec, description }: Node, filters: Filters): boolean {
 async function update(cluster: Cluster, exchange: Exchange): Promise<void> {
   const { id, description } = await cluster.find('NODE', exchange.parameter('id'));
   const version = versionOf(exchange, 'node');
-  const spec = toNodeSpec(await exchange.json(nodeSpec, refused));
+  const spec = nodeSpec.read(await exchange.json(object, refused), {});
   await cluster.change('NODE', description.hostname, { action: 'UPDATE', object: { node: { id, version, spec } } });
   exchange.send(200);
 }

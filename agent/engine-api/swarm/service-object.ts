@@ -1,42 +1,58 @@
 import type { UpdateState } from '../../../proto/gen/tallship/v1/UpdateState.ts';
 import { isFinal, isGlobal, isJob, type Network, type Service, type Task } from '../../../proto/model/index.ts';
-import type { NameOf } from './container-to-docker.ts';
-import { showJobStatus } from './service-mode.ts';
-import { showEndpointSpec, showPort, showServiceSpec } from './service-spec.ts';
+import { ports } from '../mapping/service.ts';
+import { ingressAddresses, ingressNetwork } from './ingress.ts';
+import { showServiceSpec } from './service-spec.ts';
 import { omitEmpty, showMeta, showTime } from './shape.ts';
 
 /** What a service refers to, for those parts that Docker shows in words. */
 export interface Surroundings {
-  readonly nameOf: NameOf;
+  /** The name of a secret or config. */
+  readonly nameOf: (id: string) => string;
+  /** This node's address. */
+  readonly address: string;
   readonly networks: ReadonlyMap<string, Network>;
 }
 
 /** PURE: a service as Docker shows it. */
-export function showService(service: Service, { nameOf, networks }: Surroundings, withDefaults = false): object {
+export function showService(
+  service: Service,
+  { nameOf, networks, address: own }: Surroundings,
+  withDefaults = false,
+): object {
   const { spec, previousSpec, virtualAddresses } = service;
   const virtualIps = virtualAddresses.flatMap(({ networkId, ipv4, ipv6 }) =>
     [ipv4, ipv6]
       .filter((address) => address !== '')
       .map((address) => ({ NetworkID: networkId, Addr: withPrefix(address, networks.get(networkId)) })),
   );
+  const ingress = ingressAddresses(service, own).map((Addr) => ({ NetworkID: ingressNetwork.id, Addr }));
+  const Spec = showServiceSpec(spec, { nameOf }, withDefaults);
   return {
     ...showMeta(service),
-    Spec: showServiceSpec(spec, nameOf, withDefaults),
-    ...(previousSpec === undefined ? {} : { PreviousSpec: showServiceSpec(previousSpec, nameOf, withDefaults) }),
+    Spec,
+    ...(previousSpec === undefined ? {} : { PreviousSpec: showServiceSpec(previousSpec, { nameOf }, withDefaults) }),
     Endpoint: {
-      Spec: showEndpointSpec(spec),
-      ...omitEmpty({ Ports: service.ports.map(showPort), VirtualIPs: virtualIps }),
+      Spec: Spec['EndpointSpec'],
+      ...ports.write(service.ports, {}),
+      ...omitEmpty({ VirtualIPs: [...virtualIps, ...ingress] }),
     },
     ...showUpdate(service),
     ...showJobStatus(service),
   };
 }
 
+/** A job runs again with each spec, so the spec version identifies the run. */
+function showJobStatus({ spec, specVersion, updatedAtMs }: Service): object {
+  if (!isJob(spec.mode)) return {};
+  return { JobStatus: { JobIteration: { Index: specVersion }, LastExecution: showTime(updatedAtMs) } };
+}
+
 /** `10.0.1.5/24`: addresses are stored alone, the network knows its size. */
 export function withPrefix(address: string, network: Network | undefined): string {
-  const isSixth = address.includes(':');
-  const subnet = network?.subnets.find(({ cidr }) => cidr.includes(':') === isSixth);
-  return `${address}/${subnet?.cidr.split('/')[1] ?? (isSixth ? '128' : '32')}`;
+  const isIpv6 = address.includes(':');
+  const subnet = network?.subnets.find(({ cidr }) => cidr.includes(':') === isIpv6);
+  return `${address}/${subnet?.cidr.split('/')[1] ?? (isIpv6 ? '128' : '32')}`;
 }
 
 const updateStates: Readonly<Record<UpdateState, string>> = {

@@ -6,13 +6,13 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Filters } from '../filters.ts';
 import type { Route } from '../router.ts';
+import { object } from '../schema.ts';
 import type { Handler } from '../server.ts';
 import type { Cluster } from './cluster.ts';
 import { sendLogs } from './logs.ts';
 import { credentialsOf, versionOf } from './request.ts';
-import { serviceSpec } from './schema.ts';
 import { countTasks, showService } from './service-object.ts';
-import { keepUnsaid, refusedKeys, toServiceSpec } from './service-spec.ts';
+import { refusedKeys, toServiceSpec, updateServiceSpec } from './service-spec.ts';
 import { surroundingsOf } from './surroundings.ts';
 
 export function serviceRoutes(cluster: Cluster): Route<Handler>[] {
@@ -71,7 +71,7 @@ async function inspect(cluster: Cluster, exchange: Exchange): Promise<void> {
 
 async function create(cluster: Cluster, exchange: Exchange): Promise<void> {
   await cluster.ready();
-  const wanted = withCredentials(toServiceSpec(await exchange.json(serviceSpec, refusedKeys)), credentialsOf(exchange));
+  const wanted = withCredentials(toServiceSpec(await exchange.json(object, refusedKeys)), credentialsOf(exchange));
   const spec = { ...wanted, name: wanted.name === '' ? `service-${randomInt(2 ** 40).toString(36)}` : wanted.name };
   const { id } = await cluster.change('SERVICE', spec.name, { action: 'CREATE', object: { service: { spec } } });
   exchange.send(201, { ID: id, Warnings: null });
@@ -92,9 +92,16 @@ async function update(cluster: Cluster, exchange: Exchange): Promise<void> {
   if (!['', 'spec', 'previous-spec'].includes(authFrom)) {
     throw new AppError('invalid', `unsupported registryAuthFrom value: ${authFrom}`);
   }
-  const wanted = keepUnsaid(toServiceSpec(await exchange.json(serviceSpec, refusedKeys)), present);
+  const body = await exchange.json(object, refusedKeys);
+  const { nameOf, networks } = await surroundingsOf(cluster, [present.task, (previousSpec ?? present).task]);
+  const networkIdOf = (name: string): string | undefined =>
+    networks.values().find(({ spec, removing }) => spec.name === name && !removing)?.id;
+  const applyTo = (spec: ServiceSpec): ServiceSpec =>
+    updateServiceSpec(spec, body, { nameOf, networkIdOf, version: exchange.version });
   // Older clients put the previous spec back by themselves; its credentials come back with it only this way.
-  const isRollback = rollback === 'previous' || (authFrom === 'previous-spec' && isEqual(wanted, previousSpec));
+  const isRollback =
+    rollback === 'previous' ||
+    (authFrom === 'previous-spec' && previousSpec !== undefined && isEqual(applyTo(previousSpec), previousSpec));
   await cluster.change(
     'SERVICE',
     present.name,
@@ -102,7 +109,7 @@ async function update(cluster: Cluster, exchange: Exchange): Promise<void> {
       ? { action: 'ROLLBACK', object: { service: { id, version } } }
       : {
           action: 'UPDATE',
-          object: { service: { id, version, spec: withCredentials(wanted, credentialsOf(exchange)) } },
+          object: { service: { id, version, spec: withCredentials(applyTo(present), credentialsOf(exchange)) } },
         },
   );
   exchange.send(200, { Warnings: null });

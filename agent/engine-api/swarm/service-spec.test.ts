@@ -2,15 +2,15 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { overlay, type Json } from '../mapping/mapping.ts';
 import { refuseKeys } from '../refuse.ts';
-import { serviceSpec } from './schema.ts';
-import { refusedKeys, showServiceSpec, toServiceSpec } from './service-spec.ts';
+import { refusedKeys, showServiceSpec, toServiceSpec, updateServiceSpec } from './service-spec.ts';
 
-const nameOf = (id: string): string => `name-of-${id}`;
+const context = { nameOf: (id: string): string => `name-of-${id}` };
 
 function read(body: object): ReturnType<typeof toServiceSpec> {
   refuseKeys(body, refusedKeys);
-  return toServiceSpec(serviceSpec.parse(body));
+  return toServiceSpec(body);
 }
 
 function full(part: ServiceSpecInput): ReturnType<typeof toServiceSpec> {
@@ -69,7 +69,11 @@ const whole = {
     },
     Resources: {
       Limits: { NanoCPUs: 5e8, MemoryBytes: 1e8, Pids: 10 },
-      Reservations: { NanoCPUs: 1e8, MemoryBytes: 1e7 },
+      Reservations: {
+        NanoCPUs: 1e8,
+        MemoryBytes: 1e7,
+        GenericResources: [{ DiscreteResourceSpec: { Kind: 'gpu', Value: 2 } }],
+      },
     },
     RestartPolicy: { Condition: 'on-failure', Delay: 1e9, MaxAttempts: 3, Window: 2e9 },
     Placement: {
@@ -109,15 +113,15 @@ describe("Docker's service specs", () => {
   it('come back as they were written', () => {
     const spec = read(whole);
     assert.equal(spec.engineJson, '');
-    assert.deepEqual(showServiceSpec(spec, nameOf), whole);
-    assert.deepEqual(read(showServiceSpec(spec, nameOf)), spec);
+    assert.deepEqual(showServiceSpec(spec, context), whole);
+    assert.deepEqual(read(showServiceSpec(spec, context)), spec);
   });
 
-  it('mean what they mean to Swarm where they say nothing', () => {
+  it('take the defaults of Swarm', () => {
     const spec = read(small);
     assert.deepEqual([spec.mode, spec.replicas, spec.update.parallelism], ['REPLICATED', 1, 1]);
-    assert.equal(Object.hasOwn(showServiceSpec(spec, nameOf), 'UpdateConfig'), false);
-    const shown = showServiceSpec(spec, nameOf, true) as typeof whole;
+    assert.equal(Object.hasOwn(showServiceSpec(spec, context), 'UpdateConfig'), false);
+    const shown = showServiceSpec(spec, context, true) as typeof whole;
     assert.equal(shown.UpdateConfig.Monitor, 5e9);
     assert.equal(shown.TaskTemplate.ContainerSpec.StopGracePeriod, 10e9);
     assert.deepEqual(shown.TaskTemplate.RestartPolicy, { Condition: 'any', Delay: 5e9, MaxAttempts: 0 });
@@ -125,21 +129,21 @@ describe("Docker's service specs", () => {
 
   it('name jobs as Docker does', () => {
     for (const mode of [{ GlobalJob: {} }, { ReplicatedJob: { MaxConcurrent: 2, TotalCompletions: 5 } }]) {
-      assert.deepEqual((showServiceSpec(read({ ...small, Mode: mode }), nameOf) as typeof whole).Mode, mode);
+      assert.deepEqual((showServiceSpec(read({ ...small, Mode: mode }), context) as typeof whole).Mode, mode);
     }
     assert.throws(() => read({ ...small, Mode: { GlobalJob: {}, Replicated: {} } }), /only one service mode/);
   });
 
-  it('keep what is finer than our own, until somebody else changes it', () => {
+  it('keep fractions of a millisecond until the duration is changed', () => {
     const policy = { Condition: 'any', Delay: 5, MaxAttempts: 5 };
     const spec = read({ ...small, TaskTemplate: { ...small.TaskTemplate, RestartPolicy: policy } });
     assert.equal(spec.task.restart.delayMs, 1);
     for (const withDefaults of [false, true]) {
-      const shown = showServiceSpec(spec, nameOf, withDefaults) as typeof whole;
+      const shown = showServiceSpec(spec, context, withDefaults) as typeof whole;
       assert.deepEqual(shown.TaskTemplate.RestartPolicy, policy);
     }
     const changed = { ...spec, task: { ...spec.task, restart: { ...spec.task.restart, delayMs: 2000 } } };
-    const shown = showServiceSpec(changed, nameOf) as typeof whole;
+    const shown = showServiceSpec(changed, context) as typeof whole;
     assert.equal(shown.TaskTemplate.RestartPolicy.Delay, 2e9);
   });
 
@@ -151,7 +155,7 @@ describe("Docker's service specs", () => {
   });
 
   it('show services that others made', () => {
-    const shown = showServiceSpec(full({ name: 'x', mode: 'GLOBAL', update: { parallelism: 0 } }), nameOf);
+    const shown = showServiceSpec(full({ name: 'x', mode: 'GLOBAL', update: { parallelism: 0 } }), context);
     assert.deepEqual((shown as { Mode: object }).Mode, { Global: {} });
     assert.equal((shown as typeof whole).UpdateConfig.Parallelism, 0);
   });
@@ -164,6 +168,9 @@ describe("Docker's service specs", () => {
     ['Privileges.CredentialSpec', container({ Privileges: { CredentialSpec: { File: 'x' } } })],
     ['Mounts.Type: "npipe"', container({ Mounts: [{ Type: 'npipe', Target: '/x' }] })],
     ['Mounts.ClusterOptions', container({ Mounts: [{ Type: 'bind' }, { ClusterOptions: { a: 1 } }] })],
+    ['StopGracePeriod', container({ StopGracePeriod: -1 })],
+    ['ContainerSpec.Env', container({ Env: 'A=1' })],
+    ['Mode.Replicated.Replicas', { Mode: { Replicated: { Replicas: -1 } } }],
     ['Isolation', container({ Isolation: 'hyperv' })],
     ['Secrets.File.UID', container({ Secrets: [{ SecretID: 's', File: { UID: 'root' } }] })],
     ['Hosts: "one"', container({ Hosts: ['one'] })],
@@ -178,4 +185,78 @@ describe("Docker's service specs", () => {
       );
     });
   }
+});
+
+describe('an update through the Docker API', () => {
+  const stored = full({
+    ports: [{ targetPort: 80, publishedPort: 8080, hostIp: '127.0.0.1' }],
+    task: {
+      networks: [{ network: 'n1', ipv4: '10.0.0.9' }],
+      container: {
+        image: 'web:1',
+        securityOpt: ['apparmor=own', 'no-new-privileges:true'],
+        mounts: [
+          { type: 'BIND', source: '/z', target: '/z', project: { digest: 'd' } },
+          { source: 'a', target: '/a' },
+        ],
+      },
+    },
+  });
+  const edit = (change: Json, spec = stored): typeof stored =>
+    updateServiceSpec(spec, overlay(showServiceSpec(spec, context), change), { ...context, networkIdOf: () => 'n1' });
+  const container = (ContainerSpec: Json): Json => ({ TaskTemplate: { ContainerSpec } });
+
+  it('keeps the host address of an edited port, and gives none to a new one', () => {
+    const addresses = (...pairs: number[][]): string[] => {
+      const Ports = pairs.map(([PublishedPort, TargetPort]) => ({ PublishedPort, TargetPort }));
+      return edit({ EndpointSpec: { Ports } }).ports.map(({ hostIp, publishedPort }) => `${hostIp}:${publishedPort}`);
+    };
+    assert.deepEqual(addresses([9090, 80]), ['127.0.0.1:9090']);
+    assert.deepEqual(addresses([8080, 81]), ['127.0.0.1:8080']);
+    assert.deepEqual(addresses([9090, 80], [8080, 80]), [':9090', '127.0.0.1:8080']);
+    assert.deepEqual(addresses(), []);
+  });
+
+  it('keeps the fixed address of a network that is given by name', () => {
+    const { networks } = edit({ TaskTemplate: { Networks: [{ Target: 'lan', Aliases: ['x'] }] } }).task;
+    assert.partialDeepStrictEqual(networks, [{ network: 'n1', ipv4: '10.0.0.9', aliases: ['x'] }]);
+  });
+
+  it('keeps security options that have no Docker key', () => {
+    const Privileges = { NoNewPrivileges: false, Seccomp: { Mode: 'unconfined' } };
+    assert.deepEqual(edit(container({ Privileges })).task.container.securityOpt, [
+      'apparmor=own',
+      'seccomp=unconfined',
+    ]);
+  });
+
+  it('ignores the order of mounts, and drops project content when the source changes', () => {
+    const bind = { Type: 'bind', Source: '/z', Target: '/z' };
+    assert.equal(edit(container({ Mounts: [{ Source: 'a', Target: '/a' }, bind] })), stored);
+    const digest = (mount: Json): unknown =>
+      edit(container({ Mounts: [mount] })).task.container.mounts[0]?.project?.digest;
+    assert.equal(digest({ ...bind, ReadOnly: true }), 'd');
+    assert.equal(digest({ ...bind, Source: '/y' }), undefined);
+  });
+
+  it('can replace every value that Docker has a key for', () => {
+    assert.deepEqual(showServiceSpec(updateServiceSpec(read(small), whole, context), context), whole);
+    assert.deepEqual(updateServiceSpec(read(whole), small, context), read(small));
+  });
+
+  it('shows the JSON that an earlier version stored, and leaves its tasks alone', () => {
+    const legacy = container({
+      StopGracePeriod: 5,
+      Hosts: ['10.0.0.1 a b'],
+      Privileges: { SELinuxContext: { Disable: true } },
+    });
+    const task = { container: { stopGraceMs: 1, extraHosts: ['a:10.0.0.1', 'b:10.0.0.1'] } };
+    const old = full({ task, engineJson: JSON.stringify(legacy) });
+    assert.partialDeepStrictEqual(showServiceSpec(old, context), legacy);
+    const scaled = edit({ Mode: { Replicated: { Replicas: 2 } } }, old);
+    assert.deepEqual(scaled.task, old.task);
+    assert.partialDeepStrictEqual(showServiceSpec(scaled, context), legacy);
+    const change = container({ StopGracePeriod: 7 });
+    assert.partialDeepStrictEqual(showServiceSpec(edit(change, old), context), change);
+  });
 });

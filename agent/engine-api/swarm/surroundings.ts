@@ -13,6 +13,7 @@ export async function surroundingsOf(cluster: Cluster, specs: readonly TaskSpec[
   const names = new Map([...secrets, ...configs].map(({ id, spec }) => [id, spec.name]));
   return {
     nameOf: (id) => names.get(id) ?? '',
+    address: cluster.member?.advertiseAddress ?? '',
     networks: new Map(networks.map((network) => [network.id, network])),
   };
 }

@@ -1,10 +1,10 @@
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Route } from '../router.ts';
+import { object } from '../schema.ts';
 import type { Handler } from '../server.ts';
 import type { Cluster } from './cluster.ts';
 import { versionOf } from './request.ts';
-import { swarmSpec } from './schema.ts';
 import { refusedSwarmKeys, showCluster, toClusterSpec } from './swarm-spec.ts';
 import { describeRoot } from './trust.ts';
 
@@ -56,7 +56,7 @@ async function update(cluster: Cluster, exchange: Exchange): Promise<void> {
   if (exchange.flag('rotateManagerUnlockKey')) {
     throw new AppError('invalid', 'rotateManagerUnlockKey is not supported: managers do not lock themselves');
   }
-  const spec = toClusterSpec(await exchange.json(swarmSpec, refusedSwarmKeys), present);
+  const spec = toClusterSpec(await exchange.json(object, refusedSwarmKeys), present);
   await cluster.change('CLUSTER', spec.name, { action: 'UPDATE', object: { cluster: { id, version, spec } } });
   if (exchange.flag('rotateWorkerToken')) await cluster.control.rotateToken({ role: 'WORKER' });
   if (exchange.flag('rotateManagerToken')) await cluster.control.rotateToken({ role: 'MANAGER' });

@@ -1,9 +1,11 @@
 import type { ClusterSpec } from '../../../proto/gen/tallship/v1/ClusterSpec.ts';
+import { defaultDataPathPort } from '../../../proto/model/address-plan.ts';
 import type { Cluster } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { defined } from '../defined.ts';
-import type { SwarmBody } from './schema.ts';
-import { showMeta, toMs, toNanoseconds } from './shape.ts';
+import { clusterSpec } from '../mapping/cluster.ts';
+import { key, merge, overlay, type Json } from '../mapping/mapping.ts';
+import { number } from '../mapping/values.ts';
+import { showMeta } from './shape.ts';
 import type { TlsInfo } from './trust.ts';
 
 /** PURE: the whole cluster's settings, both ways. */
@@ -18,54 +20,27 @@ export const refusedSwarmKeys: Readonly<Record<string, string>> = {
   'TaskDefaults.LogDriver': 'set it for each service, or in the agents’ configuration',
 };
 
-/** The managers decide these themselves. Docker's clients send back what they were shown. */
-const raft = {
-  SnapshotInterval: 10_000,
-  KeepOldSnapshots: 0,
-  LogEntriesForSlowFollowers: 500,
-  ElectionTick: 10,
-  HeartbeatTick: 1,
+/** Settings that cannot be changed. Clients send back what they were shown. */
+const fixed = {
+  Labels: {},
+  Raft: { ElectionTick: 10, HeartbeatTick: 1 },
+  TaskDefaults: {},
+  EncryptionConfig: { AutoLockManagers: false },
 } as const;
 
-const defaults = { heartbeatPeriodMs: 1000, taskHistory: 5, certificateLifetimeMs: 90 * 24 * 3600_000 } as const;
-export const dataPathPort = 4789;
-
-/** What the request leaves open stays as it is. */
-export function toClusterSpec(body: Partial<SwarmBody>, present: ClusterSpec): ClusterSpec {
-  for (const [key, value] of Object.entries(body.Raft ?? {})) {
-    const own = new Map<string, number>(Object.entries(raft)).get(key);
-    if (value !== undefined && value !== 0 && value !== own) {
-      throw new AppError('invalid', `Raft.${key} is not supported: the managers see to it themselves`);
+/** Settings that the request omits or repeats keep their stored value. */
+export function toClusterSpec(body: unknown, stored: ClusterSpec): ClusterSpec {
+  for (const [name, value] of Object.entries(fixed.Raft)) {
+    if ((key(`Raft.${name}`, number).read(body, {}) || value) !== value) {
+      throw new AppError('invalid', `Raft.${name} is not supported: it is fixed at ${value}`);
     }
   }
-  const history = body.Orchestration?.TaskHistoryRetentionLimit;
-  if (history !== undefined && history < 0) {
-    throw new AppError('invalid', 'Orchestration.TaskHistoryRetentionLimit: tasks cannot be kept for ever');
-  }
-  const period = body.Dispatcher?.HeartbeatPeriod || undefined;
-  const lifetime = body.CAConfig?.NodeCertExpiry || undefined;
-  return {
-    ...present,
-    ...defined({
-      name: body.Name || undefined,
-      taskHistory: history,
-      heartbeatPeriodMs: period === undefined ? undefined : toMs(period),
-      certificateLifetimeMs: lifetime === undefined ? undefined : toMs(lifetime),
-    }),
-  };
+  const shown = clusterSpec.read(clusterSpec.write(stored, {}), {});
+  return merge(clusterSpec, stored, shown, { ...shown, ...clusterSpec.read(body, {}) });
 }
 
-function showClusterSpec(spec: ClusterSpec): object {
-  return {
-    Name: spec.name,
-    Labels: {},
-    Orchestration: { TaskHistoryRetentionLimit: spec.taskHistory ?? defaults.taskHistory },
-    Raft: raft,
-    Dispatcher: { HeartbeatPeriod: toNanoseconds(spec.heartbeatPeriodMs ?? defaults.heartbeatPeriodMs) },
-    CAConfig: { NodeCertExpiry: toNanoseconds(spec.certificateLifetimeMs ?? defaults.certificateLifetimeMs) },
-    TaskDefaults: {},
-    EncryptionConfig: { AutoLockManagers: false },
-  };
+export function showClusterSpec(spec: ClusterSpec): Json {
+  return overlay(clusterSpec.write(spec, {}), fixed);
 }
 
 /** Without the join tokens, which only `/swarm` gives. */
@@ -78,6 +53,6 @@ export function showCluster(cluster: Cluster, tls: TlsInfo): object {
     RootRotationInProgress: false,
     DefaultAddrPool: pools.length === 0 ? ['10.0.0.0/8'] : pools.map(({ cidr }) => cidr),
     SubnetSize: pools[0]?.subnetPrefix ?? 24,
-    DataPathPort: dataPathPort,
+    DataPathPort: cluster.spec.dataPathPort || defaultDataPathPort,
   };
 }

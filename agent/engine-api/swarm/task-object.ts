@@ -1,10 +1,17 @@
 import type { TaskState } from '../../../proto/gen/tallship/v1/TaskState.ts';
-import { compareTaskStates, isFinal, type Endpoint, type Task } from '../../../proto/model/index.ts';
+import {
+  compareTaskStates,
+  isFinal,
+  isJob,
+  type Endpoint,
+  type Service,
+  type Task,
+} from '../../../proto/model/index.ts';
+import { genericResources, ports, taskSpec } from '../mapping/service.ts';
+import { ingressAddresses, ingressNetwork } from './ingress.ts';
 import { showNetworkObject } from './network-object.ts';
 import { withPrefix, type Surroundings } from './service-object.ts';
-import { showPort } from './service-spec.ts';
 import { omitEmpty, showMeta, showTime } from './shape.ts';
-import { showTaskSpec } from './task-spec.ts';
 
 /** PURE: a state in Docker's words. */
 export function showTaskState(state: TaskState): string {
@@ -21,8 +28,10 @@ export function showTask(
   task: Task,
   { nameOf, networks }: Surroundings,
   endpoints: ReadonlyMap<string, Endpoint>,
-  ofJob: boolean,
+  service: Service | undefined,
+  nodeAddress: string | undefined,
 ): object {
+  const ofJob = service !== undefined && isJob(service.spec.mode);
   const attachments = task.endpointIds.flatMap((id) => {
     const endpoint = endpoints.get(id);
     const network = networks.get(endpoint?.networkId ?? '');
@@ -32,10 +41,13 @@ export function showTask(
       { Network: showNetworkObject(network), Addresses: addresses.map((address) => withPrefix(address, network)) },
     ];
   });
+  const ingress = isFinal(task.status.state) ? [] : ingressAddresses(service, nodeAddress);
+  if (ingress.length > 0) attachments.push({ Network: showNetworkObject(ingressNetwork), Addresses: ingress });
   return {
     ...showMeta(task),
     Labels: task.labels,
-    Spec: showTaskSpec(task.spec, nameOf, false),
+    Spec: taskSpec.write(task.spec, { nameOf }),
+    ...genericResources.write(task.genericResources, {}),
     ServiceID: task.serviceId,
     // Docker's command line counts the slots of jobs from 0.
     ...omitEmpty({ Slot: ofJob ? Math.max(0, task.slot - 1) : task.slot, NodeID: task.nodeId }),
@@ -63,6 +75,6 @@ function showStatus({ status }: Task): object {
     Message: isStuck ? 'pending task scheduling' : message,
     ...omitEmpty({ Err: isStuck ? message : status.error }),
     ...(containerId === '' ? {} : { ContainerStatus: { ContainerID: containerId, PID: pid, ExitCode: exitCode ?? 0 } }),
-    PortStatus: omitEmpty({ Ports: status.ports.map(showPort) }),
+    PortStatus: ports.write(status.ports, {}),
   };
 }

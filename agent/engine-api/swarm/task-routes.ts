@@ -1,4 +1,4 @@
-import { isJob, isUpToDate, type Service, type Task } from '../../../proto/model/index.ts';
+import { isUpToDate, type Service, type Task } from '../../../proto/model/index.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Filters } from '../filters.ts';
 import type { Route } from '../router.ts';
@@ -75,15 +75,19 @@ function fits(task: Task, filters: Filters): boolean {
 async function show(cluster: Cluster, tasks: readonly Task[]): Promise<object[]> {
   if (tasks.length === 0) return [];
   const isAttached = tasks.some((task) => task.endpointIds.length > 0);
-  const [surroundings, services, endpoints] = await Promise.all([
+  const [surroundings, services, nodes, endpoints] = await Promise.all([
     surroundingsOf(
       cluster,
       tasks.map(({ spec }) => spec),
     ),
     cluster.list('SERVICE'),
+    cluster.list('NODE'),
     isAttached ? cluster.list('ENDPOINT', { serviceIds: [...new Set(tasks.map((task) => task.serviceId))] }) : [],
   ]);
   const byId = new Map(endpoints.map((endpoint) => [endpoint.id, endpoint]));
-  const jobs = new Set(services.filter(({ spec }) => isJob(spec.mode)).map(({ id }) => id));
-  return tasks.map((task) => showTask(task, surroundings, byId, jobs.has(task.serviceId)));
+  const owners = new Map(services.map((service) => [service.id, service]));
+  const addresses = new Map(nodes.map(({ id, status }) => [id, status.address]));
+  return tasks.map((task) =>
+    showTask(task, surroundings, byId, owners.get(task.serviceId), addresses.get(task.nodeId)),
+  );
 }

@@ -1,12 +1,11 @@
-import { AppError } from '../../../proto/rpc/error.ts';
-import { containerFilters } from '../containers/list.ts';
+import { containerFilters, listContainers } from '../containers/list.ts';
+import { containerRoutes, inspectContainer } from '../containers/routes.ts';
 import { eventRoutes } from '../events.ts';
 import type { Exchange } from '../exchange.ts';
 import type { OwnApi } from '../index.ts';
 import type { Route } from '../router.ts';
 import type { Handler, ServerLog } from '../server.ts';
 import { Cluster, type ClusterOptions } from '../swarm/cluster.ts';
-import { askOwn, ownHandler } from '../swarm/own-answer.ts';
 import { humanDuration } from '../times.ts';
 import { ClusterView } from './cluster-view.ts';
 import { matchesFilters, presentDetails, presentSummary } from './documents.ts';
@@ -25,24 +24,24 @@ interface Context {
 
 /** The routes by which the tasks' socket differs from the node's own: it also shows the tasks that run on other nodes. */
 export function taskSocketRoutes(cluster: ClusterOptions, own: OwnApi, log: ServerLog): Route<Handler>[] {
-  const events = new TaskEvents(own.events);
+  const events = new TaskEvents(own.context.events);
   const view = new ClusterView(new Cluster(cluster), events.emitRemote, own.signal, log);
   const context: Context = { own, view, listedAtMs: 0 };
   const route = (
     method: string,
     pattern: string,
-    handle: (context: Context, exchange: Exchange, method: string) => Promise<void>,
+    handle: (context: Context, exchange: Exchange) => Promise<void>,
   ): Route<Handler> => ({
     method,
     pattern,
-    handler: (exchange) => handle(context, exchange, method),
+    handler: (exchange) => handle(context, exchange),
   });
   return [
     route('GET', '/containers/json', list),
     route('GET', '/containers/{id}/json', inspect),
-    route('DELETE', '/containers/{id}', dispatchContainer),
-    ...['GET', 'HEAD', 'POST', 'PUT'].map((method) => route(method, '/containers/{id}/{action...}', dispatchContainer)),
-    ...['GET', 'POST'].map((method) => route(method, '/exec/{id}/{action}', dispatchExec)),
+    ...containerRoutes(own.context).map((local) =>
+      local.pattern.includes('{id') ? forwarding(context, local) : local,
+    ),
     ...eventRoutes({ events, now: Date.now }).map(({ method, pattern, handler }) =>
       route(method, pattern, async ({ listedAtMs }, exchange) => {
         void view.start();
@@ -68,7 +67,7 @@ async function list(context: Context, exchange: Exchange): Promise<void> {
   exchange.query.set('filters', JSON.stringify(Object.fromEntries(early.map((name) => [name, filters.get(name)]))));
   exchange.query.delete('limit');
   if (limit > 0) exchange.query.set('all', '1');
-  const local = await readLocal<ContainerSummary[]>(own, '/containers/json', exchange);
+  const local = (await listContainers(own.context, exchange)) as ContainerSummary[];
   const remote = isLocal ? [] : view.containers.list().filter((container) => matchesFilters(container, filters));
   const all = [...local, ...remote.map(currentSummary)]
     .map((summary) => presentSummary(summary, view.containers.portsOf))
@@ -82,44 +81,29 @@ function currentSummary({ summary, details }: RemoteContainer): ContainerSummary
   return { ...summary, Status: `Up ${uptime}${/ \(.*\)$/.exec(summary.Status)?.[0] ?? ''}` };
 }
 
-async function inspect({ own, view }: Context, exchange: Exchange): Promise<void> {
-  const details = await readLocal<ContainerDetails>(own, '/containers/id/json', exchange).catch(
-    async (error: unknown) => (await findRemote(view, exchange, error)).details,
-  );
-  exchange.send(200, presentDetails(details, view.containers.portsOf));
+async function inspect(context: Context, exchange: Exchange): Promise<void> {
+  const remote = await findRemote(context, exchange.parameter('id'));
+  const details = remote?.details ?? ((await inspectContainer(context.own.context, exchange)) as ContainerDetails);
+  exchange.send(200, presentDetails(details, context.view.containers.portsOf));
 }
 
-async function dispatchContainer({ own, view }: Context, exchange: Exchange, method: string): Promise<void> {
-  const action = exchange.parameter('action');
-  const suffix = action === '' ? '' : `/${action}`;
-  const handler = ownHandler(own, method, `/containers/id${suffix}`);
-  // Local containers take precedence. Inspecting leaves the request body unread.
-  const remote = await readLocal(own, '/containers/id/json', exchange).then(
-    () => undefined,
-    (error: unknown) => findRemote(view, exchange, error),
-  );
-  if (remote === undefined) await handler(exchange);
-  else await view.nodes.forward(remote.nodeId, method, `/containers/${remote.summary.Id}${suffix}`, exchange);
+/** Sends the route's requests to another node when the container or exec instance is there. */
+function forwarding(context: Context, { method, pattern, handler }: Route<Handler>): Route<Handler> {
+  const { nodes } = context.view;
+  const isExec = pattern.startsWith('/exec/');
+  const dispatch: Handler = async (exchange) => {
+    const id = exchange.parameter('id');
+    const remote = isExec ? undefined : await findRemote(context, id);
+    const nodeId = isExec ? nodes.nodeOfExec(id) : remote?.nodeId;
+    if (nodeId === undefined) await handler(exchange);
+    else await nodes.forward(nodeId, method, pattern.replace(/\{id\.*\}/, remote?.summary.Id ?? id), exchange);
+  };
+  return { method, pattern, handler: dispatch };
 }
 
-async function dispatchExec({ own, view }: Context, exchange: Exchange, method: string): Promise<void> {
-  const [id, action] = [exchange.parameter('id'), exchange.parameter('action')];
-  const handler = ownHandler(own, method, `/exec/id/${action}`);
-  const nodeId = view.nodes.nodeOfExec(id);
-  if (nodeId === undefined) await handler(exchange);
-  else await view.nodes.forward(nodeId, method, `/exec/${id}/${action}`, exchange);
-}
-
-/** Rethrows the local lookup's error unless another node has the container. */
-async function findRemote(view: ClusterView, exchange: Exchange, localError: unknown): Promise<RemoteContainer> {
-  if (!(localError instanceof AppError) || localError.code !== 'notFound') throw localError;
+/** Local containers take precedence. */
+async function findRemote({ own, view }: Context, reference: string): Promise<RemoteContainer | undefined> {
+  if (own.context.runtime.find(reference) !== undefined) return undefined;
   await view.start();
-  const container = view.containers.find(exchange.parameter('id'));
-  if (container === undefined) throw localError;
-  return container;
-}
-
-/** `path` only selects the handler, which takes its parameters from the exchange. */
-async function readLocal<T>(own: OwnApi, path: string, exchange: Exchange): Promise<T> {
-  return JSON.parse((await askOwn(ownHandler(own, 'GET', path), exchange)).text) as T;
+  return view.containers.find(reference);
 }

@@ -1,0 +1,50 @@
+import { nanosecondsPerMs } from '../../../proto/base/duration.ts';
+import type { ClusterSpec } from '../../../proto/gen/tallship/v1/ClusterSpec.ts';
+import type { DataSpec } from '../../../proto/gen/tallship/v1/DataSpec.ts';
+import type { NodeSpec } from '../../../proto/gen/tallship/v1/NodeSpec.ts';
+import { convert, fields, key, sparse } from './mapping.ts';
+import { choice, count, invalid, map, number, text, toMs, uint32, word } from './values.ts';
+
+export const nodeSpec = fields<NodeSpec>({
+  labels: key('Labels', map),
+  role: key('Role', choice({ WORKER: 'worker', MANAGER: 'manager' })),
+  availability: key('Availability', choice({ ACTIVE: 'active', PAUSE: 'pause', DRAIN: 'drain' })),
+});
+
+const bytes = convert(
+  text,
+  (base64): Buffer => Buffer.from(base64, 'base64'),
+  (data) => Buffer.from(data).toString('base64'),
+);
+
+export const dataSpec = fields<DataSpec>({
+  name: key('Name', word),
+  labels: key('Labels', map),
+  data: sparse('Data', bytes),
+  templateDriver: sparse('Templating.Name', text),
+});
+
+/** Clients send 0 for a period that they do not set. */
+const period = convert(
+  number,
+  (ns) => toMs(ns) || undefined,
+  (ms) => ms * nanosecondsPerMs,
+);
+const history = convert(
+  number,
+  (limit, context) => (limit < 0 ? invalid(context, 'unlimited history is not supported') : limit),
+  Number,
+);
+
+export const clusterSpec = fields<ClusterSpec>({
+  name: key('Name', word),
+  taskHistory: key('Orchestration.TaskHistoryRetentionLimit', history, 5),
+  snapshotInterval: key('Raft.SnapshotInterval', count),
+  keepOldSnapshots: key('Raft.KeepOldSnapshots', uint32),
+  logEntriesForSlowFollowers: sparse('Raft.LogEntriesForSlowFollowers', count, 10_000),
+  heartbeatPeriodMs: key('Dispatcher.HeartbeatPeriod', period, 1e9),
+  certificateLifetimeMs: key('CAConfig.NodeCertExpiry', period, 90 * 24 * 3600e9),
+  // Docker has these two next to the spec, and only at creation.
+  addressPools: 'unmapped',
+  dataPathPort: 'unmapped',
+});

@@ -1,0 +1,209 @@
+import * as z from 'zod';
+import { isEqual } from '../../../proto/model/index.ts';
+import { isEmpty } from '../defined.ts';
+import { inShape } from '../known-case.ts';
+import { atLeast } from '../version.ts';
+
+/** Two-way mappings between the model and Docker's JSON. README.md in this directory explains them. */
+
+export type Json = Readonly<Record<string, unknown>>;
+
+export interface Context {
+  /** The Docker keys that lead to the current value. */
+  readonly path?: readonly string[];
+  /** When set, `write` leaves out the keys that a client of this API version does not know. */
+  readonly version?: string;
+  /** The name of a secret or config. */
+  readonly nameOf?: (id: string) => string;
+  /** The ID of a network that is given by name. */
+  readonly networkIdOf?: (name: string) => string | undefined;
+  /** `ServiceSpec.exactDurationsNs`; `read` adds to it. */
+  readonly exactNs?: Record<string, number>;
+}
+
+export interface Mapping<T> {
+  /** Throws `invalid` with the key's path. */
+  read(json: unknown, context: Context): T | undefined;
+  write(value: NoInfer<T>, context: Context): unknown;
+  /** Combines a value that the client changed with the stored one. The default takes `written` whole. */
+  merge?(stored: T, shown: T, written: T): T;
+}
+
+/** Maps one field of the model to keys of the enclosing JSON object. */
+export interface Field<T> extends Mapping<T> {
+  write(value: T | undefined, context: Context): Json;
+}
+
+export interface ObjectMapping<T> extends Field<T> {
+  /** Fields that the JSON does not set are absent. */
+  read(json: unknown, context: Context): T;
+}
+
+/** `unmapped`: Docker has no key for the field, so updates keep it. `computed`: mapped together with other fields. */
+type Table<T> = { readonly [Key in keyof Required<T>]: Field<NonNullable<T[Key]>> | 'unmapped' | 'computed' };
+
+export interface Computed<T> {
+  read(json: unknown, context: Context, others: T): Partial<T>;
+  write(value: T, context: Context): Json;
+}
+
+/** Three-way merge. `shown` is `stored` after a trip through Docker's JSON, so only what differs from it is the client's change. */
+export function merge<T>(mapping: Pick<Mapping<T>, 'merge'>, stored: T, shown: T, written: T): T {
+  if (isEqual(shown, written)) return stored;
+  if (shown === undefined || written === undefined) return written;
+  // An absent value may have been shown as its default.
+  const merged = mapping.merge?.(stored ?? shown, shown, written) ?? written;
+  return stored === undefined && isEqual(merged, shown) ? stored : merged;
+}
+
+/** Maps an object. The table must name every field of `T`, or it does not compile. */
+export function fields<T extends object>(table: Table<T>, computed?: Computed<T>): ObjectMapping<T> {
+  const all = Object.entries(table) as [keyof T, Field<unknown> | string][];
+  const mapped = all.flatMap(([name, field]) => (typeof field === 'string' ? [] : [{ name, field }]));
+  const build = (entries: [keyof T, unknown][]): T =>
+    Object.fromEntries(entries.filter(([, value]) => value !== undefined)) as T;
+  return {
+    read(json, context) {
+      const value = build(mapped.map(({ name, field }) => [name, field.read(json, context)]));
+      return { ...value, ...computed?.read(json, context, value) };
+    },
+    write: (value, context) =>
+      overlay(
+        ...mapped.map(({ name, field }) => field.write(value?.[name], context)),
+        value && computed?.write(value, context),
+      ),
+    merge: (stored, shown, written) =>
+      build(
+        all.map(([name, field]) => [
+          name,
+          merge<unknown>(typeof field === 'string' ? {} : field, stored[name], shown[name], written[name]),
+        ]),
+      ),
+  };
+}
+
+/** The value at a dotted path, whose case is ignored as in Go. An absent value is shown as `fallback`, if there is one. */
+export function key<T>(path: string, mapping: Mapping<T>, fallback?: unknown): Field<T> {
+  const names = path.split('.');
+  const inside = (context: Context, depth = names.length): Context => ({
+    ...context,
+    path: [...(context.path ?? []), ...names.slice(0, depth)],
+  });
+  return {
+    ...mapping,
+    read(json, context) {
+      let value = json;
+      for (const [depth, name] of names.entries()) {
+        const parent: Json = isObject(value) ? value : inShape(z.object({}), value, inside(context, depth).path);
+        value =
+          parent[name] ??
+          parent[Object.keys(parent).find((other) => other.toLowerCase() === name.toLowerCase()) ?? name];
+        if (value === undefined || value === null) return undefined;
+      }
+      return mapping.read(value, inside(context));
+    },
+    write(value, context) {
+      const json = (value === undefined ? undefined : mapping.write(value, inside(context))) ?? fallback;
+      return json === undefined ? {} : (names.reduceRight<unknown>((inner, name) => ({ [name]: inner }), json) as Json);
+    },
+  };
+}
+
+/** Like `key`, but an empty value counts as absent when it is shown, as with Go's `omitempty`. */
+export function sparse<T>(path: string, mapping: Mapping<T>, fallback?: unknown): Field<T> {
+  return key(path, unless(isEmpty, mapping), fallback);
+}
+
+/** Shows nothing when the JSON would only state the default. */
+export function unless<T>(isDefault: (json: unknown, value: T) => boolean, mapping: Mapping<T>): Mapping<T> {
+  const write = (value: T, context: Context): unknown => {
+    const json = mapping.write(value, context);
+    return isDefault(json, value) ? undefined : json;
+  };
+  return { ...mapping, write };
+}
+
+/** A key that Docker added in this API version. Older clients drop it, which must not clear the field. */
+export function since<T>(version: string, field: Field<T>): Field<T> {
+  return {
+    ...field,
+    write: (value, context) => (atLeast(context.version ?? version, version) ? field.write(value, context) : {}),
+  };
+}
+
+/** A key that must be present: the mapping reports its absence as a type error. */
+export function required<T>(name: string, mapping: Mapping<T>): Field<T> {
+  const field = key(name, mapping);
+  const missing = ({ path = [] }: Context): T | undefined => mapping.read(undefined, { path: [...path, name] });
+  return { ...field, read: (json, context) => field.read(json, context) ?? missing(context) };
+}
+
+export function withDefault<T>(fallback: NoInfer<T>, field: Field<T>): Field<T> {
+  return { ...field, read: (json, context) => field.read(json, context) ?? fallback };
+}
+
+export function convert<From, To>(
+  mapping: Mapping<From>,
+  toModel: (value: From, context: Context) => To | undefined,
+  toDocker: (value: To, context: Context) => NoInfer<From>,
+): Mapping<To> {
+  return {
+    read(json, context) {
+      const value = mapping.read(json, context);
+      return value === undefined ? undefined : toModel(value, context);
+    },
+    write: (value, context) => mapping.write(toDocker(value, context), context),
+  };
+}
+
+const array = z.array(z.unknown());
+
+/** `identities` recognize an edited item, best first, so that it keeps its unmapped fields. */
+export function list<T>(item: Mapping<T>, ...identities: readonly (readonly (keyof T)[])[]): Mapping<T[]> {
+  const tests = identities.map((names) => (a: T, b: T) => names.every((name) => a[name] === b[name]));
+  return {
+    read: (json, context) =>
+      inShape(array, json, context.path)
+        .map((each) => item.read(each, context))
+        .filter((each) => each !== undefined),
+    write: (values, context) => values.map((value) => item.write(value, context)),
+    merge(stored, shown, written) {
+      const free = new Map(shown.entries());
+      const merged: T[] = [];
+      for (const matches of [isEqual, ...tests]) {
+        for (const [at, value] of written.entries()) {
+          const found = at in merged ? undefined : free.entries().find(([, before]) => matches(before, value));
+          if (found === undefined) continue;
+          free.delete(found[0]);
+          merged[at] = merge(item, stored[found[0]] ?? value, found[1], value);
+        }
+      }
+      return written.map((value, at) => merged[at] ?? value);
+    },
+  };
+}
+
+/** For lists that the docker CLI sorts on every update: a new order alone must not restart tasks. */
+export function unordered<T>(mapping: Mapping<T[]>): Mapping<T[]> {
+  return {
+    ...mapping,
+    merge(stored, shown, written) {
+      const merged = merge(mapping, stored, shown, written);
+      return merged.length === stored.length && stored.every((item) => merged.includes(item)) ? stored : merged;
+    },
+  };
+}
+
+/** Deep merge of JSON objects; later values win. */
+export function overlay(...parts: readonly (Json | undefined)[]): Json {
+  const result = new Map<string, unknown>();
+  for (const [name, value] of parts.flatMap((part) => Object.entries(part ?? {}))) {
+    const below = result.get(name);
+    result.set(name, isObject(below) && isObject(value) ? overlay(below, value) : value);
+  }
+  return Object.fromEntries(result);
+}
+
+function isObject(value: unknown): value is Json {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

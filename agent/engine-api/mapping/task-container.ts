@@ -1,0 +1,116 @@
+import type { ContainerSpec } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
+import type { DnsConfig } from '../../../proto/gen/tallship/v1/DnsConfig.ts';
+import type { FileReference } from '../../../proto/gen/tallship/v1/FileReference.ts';
+import { splitSecurityOption } from '../../runtime/security-options.ts';
+import { familiarName } from '../images/names.ts';
+import { convert, fields, key, list, since, sparse, type Computed, type Mapping } from './mapping.ts';
+import { choice, flag, invalid, text, texts, uint32, word } from './values.ts';
+
+/** The parts of a service's `ContainerSpec` that need more than a new name. */
+
+export const image: Mapping<string> = {
+  ...convert(text, familiarName, String),
+  // Go's client adds the default tag on every update.
+  merge: (stored, shown, written) => (written === `${shown}:latest` ? stored : written),
+};
+
+export const dns = fields<DnsConfig>({
+  servers: sparse('Nameservers', texts),
+  search: sparse('Search', texts),
+  options: sparse('Options', texts),
+});
+
+/** Docker has lines of /etc/hosts, the model `name:address`. */
+export const hosts = convert<string[], string[]>(
+  texts,
+  (lines, context) =>
+    lines.flatMap((line) => {
+      const [address = '', ...names] = line.trim().split(/\s+/);
+      if (names.length === 0) invalid(context, `"${line}" must be an address followed by hostnames`);
+      return names.map((name) => `${name}:${address}`);
+    }),
+  (entries) => entries.map((entry) => entry.replace(/^([^:]*):(.*)$/, '$2 $1')),
+);
+
+const numericId = convert(
+  word,
+  (id, context) => (/^\d+$/.test(id) ? Number(id) : invalid(context, `"${id}" is not a number`)),
+  String,
+);
+
+export function files(kind: 'Secret' | 'Config'): Mapping<FileReference[]> {
+  const name = key(`${kind}Name`, text);
+  const file = fields<FileReference>(
+    {
+      target: key('File.Name', text),
+      uid: key('File.UID', numericId),
+      gid: key('File.GID', numericId),
+      mode: sparse('File.Mode', uint32, 0o444),
+      source: key(`${kind}ID`, text),
+    },
+    {
+      read: (json, context, { source }) => ({ source: source || (name.read(json, context) ?? '') }),
+      write: ({ source, target }, { nameOf = String }) => ({
+        [`${kind}Name`]: nameOf(source),
+        File: { Name: target || nameOf(source) },
+      }),
+    },
+  );
+  return list(file, ['source']);
+}
+
+export const isolation: Computed<ContainerSpec> = {
+  read(json, context) {
+    key('Isolation', choice({ default: 'default' })).read(json, context);
+    return {};
+  },
+  write: () => ({ Isolation: 'default' }),
+};
+
+const profile = fields<{ mode?: 'default' | 'unconfined' | 'custom'; base64?: string }>({
+  mode: key('Mode', choice({ default: 'default', unconfined: 'unconfined', custom: 'custom' })),
+  base64: key('Profile', text),
+});
+
+const seccomp = convert(
+  profile,
+  ({ mode, base64 = '' }): string | undefined => (mode === 'custom' ? Buffer.from(base64, 'base64').toString() : mode),
+  (value) =>
+    value === 'default' || value === 'unconfined'
+      ? ({ mode: value } as const)
+      : ({ mode: 'custom', base64: Buffer.from(value).toString('base64') } as const),
+);
+
+/** A security option that Docker has as a boolean; `values` mean true. */
+function toggle(...values: string[]): Mapping<string> {
+  return convert(
+    flag,
+    (on) => (on ? values[0] : undefined),
+    (value) => values.includes(value),
+  );
+}
+
+const securityOptions = fields<Record<string, string>>({
+  'no-new-privileges': since('1.44', sparse('NoNewPrivileges', toggle('', 'true'))),
+  seccomp: since('1.44', key('Seccomp', seccomp)),
+  apparmor: since('1.44', key('AppArmor.Mode', choice<string>({ default: 'default', unconfined: 'disabled' }))),
+  label: sparse('SELinuxContext.Disable', toggle('disable')),
+});
+
+const byName = (options: string[]): Record<string, string> => Object.fromEntries(options.map(splitSecurityOption));
+
+export const privileges: Mapping<string[]> = {
+  ...convert(
+    securityOptions,
+    (options) => Object.entries(options).map((pair) => pair.filter(Boolean).join('=')),
+    byName,
+  ),
+  // Option by option, so that those without a Docker key survive a change of the others.
+  merge(stored, shown, written) {
+    const isChanged = (option: string): boolean => {
+      const [name] = splitSecurityOption(option);
+      return byName(shown)[name] !== byName(written)[name];
+    };
+    return [...stored.filter((option) => !isChanged(option)), ...written.filter(isChanged)];
+  },
+};

@@ -1,0 +1,120 @@
+import type { Network } from '../../../proto/model/index.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import type { Filters } from '../filters.ts';
+import type { ClusterNetworks, NetworkBody } from '../networks.ts';
+import { refuseKeys } from '../refuse.ts';
+import type { Cluster } from './cluster.ts';
+import { ingressNetwork } from './ingress.ts';
+import { showNetwork } from './network-object.ts';
+
+/** A host's own networks are not kept waiting by managers that do not answer. */
+const brief = { timeoutMs: 3000 };
+
+/** Every host has these itself. */
+const builtIn = ['bridge', 'host', 'none'];
+
+export function clusterNetworks(cluster: Cluster): ClusterNetworks {
+  return {
+    isAvailable: () => cluster.member?.role === 'manager',
+    list: (filters) => list(cluster, filters),
+    inspect: async (reference, containers) => showNetwork(await find(cluster, reference), containers),
+    create: (body) => create(cluster, body),
+    remove: async (reference) => removeNetwork(cluster, await find(cluster, reference)),
+    prune: (filters) => prune(cluster, filters),
+  };
+}
+
+/** A user's own network named `ingress` takes precedence over the built-in one. */
+function find(cluster: Cluster, reference: string): Promise<Network> {
+  return cluster.find('NETWORK', reference).catch((error: unknown) => {
+    if (toAppError(error).code === 'notFound' && /^ingress0*$/.test(reference)) return ingressNetwork;
+    throw error;
+  });
+}
+
+async function list(cluster: Cluster, filters: Filters): Promise<object[] | undefined> {
+  const [networks, services] = await Promise.all([
+    cluster.list('NETWORK', {}, brief).catch(() => undefined),
+    filters.has('dangling') ? cluster.list('SERVICE') : [],
+  ]);
+  const used = new Set(services.flatMap(({ spec }) => spec.task.networks.map(({ network }) => network))).add(
+    ingressNetwork.id,
+  );
+  // Traefik lists by scope and dials a task's target port on any network it finds, which does not work on `ingress`.
+  const hidesIngress = filters.has('scope') || networks?.some(({ spec }) => spec.name === 'ingress');
+  return networks
+    ?.concat(hidesIngress ? [] : [ingressNetwork])
+    .filter((network) => isShown(network) && fits(network, filters, used))
+    .map((network) => showNetwork(network, {}));
+}
+
+function isShown({ spec, removing }: Network): boolean {
+  return !removing && !builtIn.includes(spec.name);
+}
+
+function fits(network: Network, filters: Filters, used: ReadonlySet<string>): boolean {
+  const { id, spec } = network;
+  const dangling = filters.flag('dangling');
+  return (
+    filters.matches('name', spec.name) &&
+    filters.any('id', (value) => id.startsWith(value)) &&
+    filters.any('driver', (value) => value === spec.driver) &&
+    filters.any('scope', (value) => value === 'swarm' || value === 'global') &&
+    filters.any('type', (value) => value === (network === ingressNetwork ? 'builtin' : 'custom')) &&
+    filters.labels(spec.labels) &&
+    (dangling === undefined || dangling !== used.has(id))
+  );
+}
+
+async function create(cluster: Cluster, body: NetworkBody): Promise<string> {
+  await cluster.ready();
+  refuseKeys(body, { 'IPAM.Config.AuxiliaryAddresses': 'exclude the addresses from IPRange instead' });
+  // Docker's users set it without a value.
+  if ((body.Options ?? {})['encrypted'] !== undefined) {
+    throw new AppError('invalid', 'Options.encrypted is not supported: overlay networks are not encrypted');
+  }
+  const name = body.Name ?? '';
+  const subnets = (body.IPAM?.Config ?? []).map(({ Subnet, Gateway, IPRange }) => ({
+    cidr: Subnet ?? '',
+    gateway: Gateway ?? '',
+    range: IPRange ?? '',
+  }));
+  const spec = {
+    name,
+    driver: body.Driver ?? '',
+    labels: body.Labels ?? {},
+    driverOptions: body.Options ?? {},
+    internal: body.Internal ?? false,
+    attachable: body.Attachable ?? false,
+    ipv6: body.EnableIPv6 ?? false,
+    subnets: subnets.filter(({ cidr }) => cidr !== ''),
+  };
+  const { id } = await cluster.change('NETWORK', name, { action: 'CREATE', object: { network: { spec } } });
+  return id;
+}
+
+async function removeNetwork(cluster: Cluster, { id, spec }: Network): Promise<void> {
+  if (id === ingressNetwork.id) throw new AppError('invalid', 'ingress is a pre-defined network and cannot be removed');
+  await cluster.change('NETWORK', spec.name, { action: 'DELETE', object: { network: { id } } });
+}
+
+async function prune(cluster: Cluster, filters: Filters): Promise<string[]> {
+  // Those whose age matters are left alone, and so is everything while the managers cannot decide.
+  const [networks, endpoints] = filters.has('until')
+    ? [[], []]
+    : await Promise.all([cluster.list('NETWORK', {}, brief), cluster.list('ENDPOINT', {}, brief)]).catch(() => [
+        [],
+        [],
+      ]);
+  const used = new Set(endpoints.filter(({ released }) => !released).map(({ networkId }) => networkId));
+  const removed: string[] = [];
+  for (const network of networks) {
+    if (!isShown(network) || used.has(network.id) || !filters.labels(network.spec.labels)) continue;
+    const isRemoved = await removeNetwork(cluster, network).then(
+      () => true,
+      () => false,
+    );
+    if (isRemoved) removed.push(network.spec.name);
+  }
+  return removed;
+}
