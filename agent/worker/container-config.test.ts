@@ -96,3 +96,42 @@ describe('containerConfigOf', () => {
     assert.throws(() => containerConfigOf(task({ pidMode: 'container:x' }), surroundings), { code: 'unsupported' });
   });
 });
+
+describe('a templated config or secret', () => {
+  function render(text: string | Buffer, templateDriver = 'golang', kind: 'secrets' | 'configs' = 'configs'): string {
+    const object = decode(
+      'Config',
+      encode('Config', { spec: { name: 'app', data: Buffer.from(text), templateDriver } }),
+    );
+    const container = {
+      env: ['A=b={{.Task.Slot}}'],
+      secrets: [{ source: 's1', target: 'db' }],
+      [kind]: [{ source: 'c1' }],
+    };
+    const { files } = containerConfigOf(task(container), { ...surroundings, [kind]: new Map([['c1', object]]) });
+    return String(files?.at(-1)?.content);
+  }
+
+  it('reads placeholders, the environment and the secrets of its task', () => {
+    assert.equal(render('é {{ .Node.Hostname }} {{ env "A" }} {{ secret "db" }}\\n'), 'é host1 b=2 x\\n');
+    assert.equal(render('{{ if eq .Task.Slot "1" }}primary{{ else -}}\n replica{{ end }}'), 'replica');
+    assert.equal(render('{{ join "-" "a" .Task.ID }}{{ env "NO" }}{{ index .Service.Labels "no" }}'), 'a-t1');
+    assert.equal(render('{{ .Task.ID }}', 'golang', 'secrets'), 't1');
+  });
+
+  it('is left alone without a template driver', () => {
+    assert.equal(render('{{ .Task.ID }}', ''), '{{ .Task.ID }}');
+  });
+
+  it('fails the task with the cause, without quoting a secret', () => {
+    assert.throws(
+      () => render('{{ secret "password" }}'),
+      /config app: the service has no secret with target "password"/,
+    );
+    assert.throws(() => render('{{ .Task.Nope }}'), /unknown field \.Task\.Nope/);
+    assert.throws(() => render(Buffer.from([0xff])), /app is not UTF-8 text/);
+    assert.throws(() => render('{{hunter2}}', 'golang', 'secrets'), {
+      message: 'cannot render secret app: the template is invalid',
+    });
+  });
+});

@@ -1,13 +1,13 @@
 import type { ContainerSpec } from '../../proto/gen/tallship/v1/ContainerSpec.ts';
-import type { FileReference } from '../../proto/gen/tallship/v1/FileReference.ts';
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { Config, Endpoint, Network, Secret, Task } from '../../proto/model/index.ts';
 import { genericResourceEnv } from '../../proto/model/generic-resources.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { gatewayNetworkName, type AttachmentRequest, type PortBinding } from '../network/index.ts';
 import { propagations, resolvedSpecFields } from '../runtime/config.ts';
-import type { ContainerConfig, DeviceSpec, FileSpec, Limits, MountSpec, Namespaces } from '../runtime/config.ts';
+import type { ContainerConfig, DeviceSpec, Limits, MountSpec, Namespaces } from '../runtime/config.ts';
 import { parseSecurityOptions } from '../runtime/security-options.ts';
+import { taskFiles } from './task-files.ts';
 import { expandName, expandText, templateValues } from './template.ts';
 
 /** What a task's container needs beside the task itself. */
@@ -34,6 +34,7 @@ export function containerConfigOf(task: Task, surroundings: TaskSurroundings): C
   const name = containerNameOf(task);
   const values = templateValues(task, name, surroundings.hostname);
   const expand = (text: string): string => expandName(text, values);
+  const env = [...spec.env.map((entry) => expandText(entry, values)), ...genericResourceEnv(task.genericResources)];
   const { privileged, capAdd, capDrop } = spec;
   return {
     ...setFields({ ...spec, hostname: expand(spec.hostname) }, resolvedSpecFields),
@@ -41,15 +42,12 @@ export function containerConfigOf(task: Task, surroundings: TaskSurroundings): C
     image: spec.image,
     ...(spec.command.length > 0 || spec.clearEntrypoint ? { entrypoint: spec.command } : {}),
     ...(spec.args.length > 0 || spec.clearCommand ? { command: spec.args } : {}),
-    env: [...spec.env.map((entry) => expandText(entry, values)), ...genericResourceEnv(task.genericResources)],
+    env,
     labels: { ...composeLabels(task), ...spec.labels, ...clusterLabels(task) },
     ...(spec.stopGraceMs === undefined ? {} : { stopTimeoutMs: spec.stopGraceMs }),
     ...(spec.healthCheck === undefined ? {} : { healthcheck: spec.healthCheck }),
     mounts: spec.mounts.map((mount) => mountOf(mount, expand)),
-    files: [
-      ...spec.secrets.map((reference) => fileOf(reference, surroundings.secrets, '/run/secrets')),
-      ...spec.configs.map((reference) => fileOf(reference, surroundings.configs, '/')),
-    ],
+    files: taskFiles({ ...spec, env }, surroundings, values),
     limits: limitsOf(task.spec),
     security: { privileged, capAdd, capDrop, ...parseSecurityOptions(spec.securityOpt) },
     readonlyRootfs: spec.readOnly,
@@ -59,7 +57,7 @@ export function containerConfigOf(task: Task, surroundings: TaskSurroundings): C
     restart: { name: 'no' },
     ...(task.spec.logDriver === undefined
       ? {}
-      : { log: { driver: task.spec.logDriver.name, options: task.spec.logDriver.options } }),
+      : { log: { driver: task.spec.logDriver.name, options: task.spec.logDriver.options }, explicitLogDriver: true }),
     network: {
       mode: task.spec.networks.some((wish) => driverOf(wish, surroundings) === 'host') ? 'host' : 'networks',
       attachments: spec.networkMode === 'none' ? [] : attachmentsOf(task, surroundings),
@@ -183,16 +181,6 @@ function mountOf(mount: Mount, expand: (text: string) => string): MountSpec {
       };
     }
   }
-}
-
-function fileOf(reference: FileReference, sources: ReadonlyMap<string, Secret | Config>, folder: string): FileSpec {
-  const source = sources.get(reference.source);
-  if (source === undefined)
-    throw new AppError('notFound', `secret or config ${reference.source} did not reach this node`);
-  const target = reference.target === '' ? source.spec.name : reference.target;
-  const path = target.startsWith('/') ? target : `${folder === '/' ? '' : folder}/${target}`;
-  const { uid, gid, mode } = reference;
-  return { path, content: source.spec.data, uid, gid, mode: mode === 0 ? 0o444 : mode };
 }
 
 function deviceOf(text: string): DeviceSpec {

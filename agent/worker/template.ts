@@ -13,6 +13,10 @@ export function templateValues(task: Task, taskName: string, hostname: string): 
   };
 }
 
+export function ownValue(parent: unknown, key: string): unknown {
+  return Object.getOwnPropertyDescriptor(parent ?? {}, key)?.value;
+}
+
 const placeholder = /\{\{-?\s*(?:\.((?:Service|Node|Task)[.\w]*)|index\s+\.Service\.Labels\s+"([^"]*)")\s*-?\}\}/g;
 
 /** Expands cluster placeholders. Other text in double braces is left as written: many programs take templates of their own. */
@@ -23,10 +27,7 @@ export function expandText(
 ): string {
   return text.replace(placeholder, (written, path?: string, label?: string) => {
     const keys = path?.split('.') ?? ['Service', 'Labels', label ?? ''];
-    const value = keys.reduce<unknown>(
-      (parent, key) => Object.getOwnPropertyDescriptor(parent ?? {}, key)?.value,
-      values,
-    );
+    const value = keys.reduce<unknown>(ownValue, values);
     if (typeof value === 'string') return value;
     return label === undefined ? onUnknown(written) : '';
   });

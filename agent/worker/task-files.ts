@@ -1,0 +1,74 @@
+import { isUtf8 } from 'node:buffer';
+import type { ContainerSpec } from '../../proto/gen/tallship/v1/ContainerSpec.ts';
+import type { FileReference } from '../../proto/gen/tallship/v1/FileReference.ts';
+import type { Config, Secret } from '../../proto/model/index.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { evaluate } from '../../proto/template/evaluate.ts';
+import { parseTemplate } from '../../proto/template/parse.ts';
+import type { FileSpec } from '../runtime/config.ts';
+import { ownValue, type TemplateValues } from './template.ts';
+
+type Kind = 'secret' | 'config';
+type Sources = Readonly<Record<`${Kind}s`, ReadonlyMap<string, Secret | Config>>>;
+
+interface TaskFile {
+  readonly kind: Kind;
+  readonly source: Secret['spec'];
+  readonly file: FileSpec;
+}
+
+/** A task's secrets and configs as files, with templates rendered. `spec.env` must be expanded already. */
+export function taskFiles(spec: ContainerSpec, sources: Sources, values: TemplateValues): FileSpec[] {
+  const files = (['secret', 'config'] as const).flatMap((kind) =>
+    spec[`${kind}s`].map((reference) => resolve(kind, reference, sources)),
+  );
+  const functions = {
+    // A template can only read what its own task mounts.
+    secret: (target: unknown) => contentOf(files, 'secret', String(target)),
+    config: (target: unknown) => contentOf(files, 'config', String(target)),
+    env: (name: unknown) =>
+      spec.env.findLast((entry) => entry.startsWith(`${String(name)}=`))?.replace(/^[^=]*=/, '') ?? '',
+    index: (map: unknown, key: unknown) => ownValue(map, String(key)) ?? '',
+    // Unlike in `--format`, the separator comes first.
+    join: (separator: unknown, ...words: readonly unknown[]) => words.join(String(separator)),
+  };
+  return files.map(({ kind, source, file }) => {
+    if (source.templateDriver === '') return file;
+    try {
+      return {
+        ...file,
+        content: Buffer.from(evaluate(parseTemplate(textOf(source)), values, { functions, strict: true })),
+      };
+    } catch (error) {
+      if (!(error instanceof AppError)) throw error;
+      // The message becomes the task's status, and the template engine's errors quote the template.
+      const reason = kind === 'secret' && error.code === 'invalid' ? 'the template is invalid' : error.message;
+      throw new AppError('invalid', `cannot render ${kind} ${source.name}: ${reason}`);
+    }
+  });
+}
+
+function resolve(kind: Kind, { source: id, target, uid, gid, mode }: FileReference, sources: Sources): TaskFile {
+  const source = sources[`${kind}s`].get(id)?.spec;
+  if (source === undefined) throw new AppError('notFound', `${kind} ${id} was not sent to this node`);
+  return {
+    kind,
+    source,
+    file: { path: pathOf(kind, target || source.name), content: source.data, uid, gid, mode: mode || 0o444 },
+  };
+}
+
+function pathOf(kind: Kind, target: string): string {
+  return target.startsWith('/') ? target : `${kind === 'secret' ? '/run/secrets' : ''}/${target}`;
+}
+
+function contentOf(files: readonly TaskFile[], kind: Kind, target: string): string {
+  const found = files.find((each) => each.kind === kind && each.file.path === pathOf(kind, target));
+  if (found === undefined) throw new AppError('notFound', `the service has no ${kind} with target "${target}"`);
+  return textOf(found.source);
+}
+
+function textOf({ name, data }: Secret['spec']): string {
+  if (!isUtf8(data)) throw new AppError('unsupported', `${name} is not UTF-8 text`);
+  return Buffer.from(data).toString();
+}
