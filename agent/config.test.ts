@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import * as z from 'zod';
+import { configReferencePath, renderConfigReference } from './config-reference.ts';
 import { parseConfig, schema } from './config.ts';
 
 describe('agent.yaml', () => {
@@ -19,7 +20,11 @@ describe('agent.yaml', () => {
     for (const name of settingNames()) assert.match(examples, new RegExp(`\\b${name}:\\s`));
   });
 
-  it('refuses what it does not know, by name', () => {
+  it('has a current reference page', () => {
+    assert.equal(readFileSync(configReferencePath, 'utf8'), renderConfigReference(), 'run `npm run docs`');
+  });
+
+  it('names the unknown or invalid key', () => {
     assert.throws(() => parseConfig('storageDrivr: overlay', 'agent.yaml'), /agent\.yaml: .*storageDrivr/);
     assert.throws(() => parseConfig('log: { driver: local, opts: { a: b } }', 'agent.yaml'), /opts/);
     assert.throws(() => parseConfig('storageDriver: zfs', 'agent.yaml'), /storageDriver/);

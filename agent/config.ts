@@ -4,79 +4,120 @@ import * as z from 'zod';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
 import { AppError } from '../proto/rpc/error.ts';
 
+const text = (description: string): z.ZodString => z.string().describe(description);
+const list = (description: string): z.ZodDefault<z.ZodArray<z.ZodString>> =>
+  z.array(z.string()).default([]).describe(description);
+
 const registry = z
   .strictObject({
-    /** Base URL of the registry's API where it is not `https://host[:port]`. */
-    url: z.string(),
-    mirrors: z.array(z.string()),
-    /** Plain HTTP and unverified certificates are accepted. */
-    insecure: z.boolean(),
-    /** Path of a PEM file with the private authority. */
-    caFile: z.string(),
+    url: text('Base URL of the registry API, if it is not `https://host[:port]`.'),
+    mirrors: z.array(z.string()).describe('URLs to try first when pulling. Mirrors receive no credentials.'),
+    insecure: z.boolean().describe('Allow plain HTTP and unverified certificates. Always true for loopback addresses.'),
+    caFile: text("PEM file with a CA to trust in addition to the host's trust store."),
   })
   .partial();
 
-/**
- * `/etc/tallship/agent.yaml`: what Docker's `daemon.json` does for its daemon. Every key may be left out. `deploy/agent.yaml` explains
- * them all to users.
- */
+/** The schema of `/etc/tallship/agent.yaml`. Its descriptions become the configuration reference (`npm run docs`). */
 export const schema = z.strictObject({
-  stateDirectory: z.string().default('/var/lib/tallship'),
-  runDirectory: z.string().default('/run/tallship'),
-  logLevel: z.enum(['debug', 'info', 'warn', 'error']).default('info'),
-  /** Group whose members may use the Docker-compatible socket; root alone when absent. */
-  socketGroup: z.string().optional(),
-  /** Where clients of Docker's API find the agent beside its own socket: `unix:///run/docker.sock`, `tcp://0.0.0.0:2376`. */
-  hosts: z.array(z.string()).default([]),
-  /** For `tcp://`: PEM files. Nobody is let in without a certificate that the authority has signed. */
-  tls: z.strictObject({ caFile: z.string(), certificateFile: z.string(), keyFile: z.string() }).optional(),
-  dockerSocketMounts: z.enum(['agent', 'host']).default('agent'),
-  storageDriver: z.enum(['overlay', 'btrfs', 'vfs']).default('overlay'),
-  /** `crun` or `runc`, by name or path. */
-  runtime: z.string().default('crun'),
-  /** `host[:port]` for image names that name no registry. */
-  defaultRegistry: z.string().optional(),
-  /** Path put before one-word names there, e.g. `library`. */
-  defaultNamespace: z.string().optional(),
-  registries: z.record(z.string(), registry).default({}),
-  /** `user[:group]`: containers get the ids that /etc/subuid and /etc/subgid set aside for that name, as by `userns-remap`. */
-  remapUsers: z.string().optional(),
-  /** Docker's `config.json` with logins for those who bring none, such as the cluster's tasks. */
-  credentialsFile: z.string().optional(),
-  /** For registries and downloads; those of the environment where absent. */
-  proxies: z.strictObject({ http: z.string(), https: z.string(), no: z.string() }).partial().default({}),
-  /** What layers of images may hold; absolute names lie below the container's root then. */
+  stateDirectory: text('Directory for images, containers, volumes and cluster state.').default('/var/lib/tallship'),
+  runDirectory: text('Directory for sockets and runtime state. It must be empty after a reboot.').default(
+    '/run/tallship',
+  ),
+  logLevel: z.enum(['debug', 'info', 'warn', 'error']).default('info').describe("Level of the agent's own log."),
+  socketGroup: text(
+    'Group that may use the API sockets, which is equivalent to root access. Only root may if unset.',
+  ).optional(),
+  hosts: list('Additional Engine API addresses, such as `unix:///run/docker.sock` or `tcp://0.0.0.0:2376`.'),
+  tls: z
+    .strictObject({
+      caFile: text('PEM file with the CA that must have signed client certificates.'),
+      certificateFile: text('PEM file with the server certificate.'),
+      keyFile: text("PEM file with the server's private key."),
+    })
+    .optional()
+    .describe('Mutual TLS, required for `tcp://` hosts. All three files must be set.'),
+  dockerSocketMounts: z
+    .enum(['agent', 'host'])
+    .default('agent')
+    .describe("What a bind mount of `/var/run/docker.sock` gets: this agent's API, or the host's file at that path."),
+  storageDriver: z
+    .enum(['overlay', 'btrfs', 'vfs'])
+    .default('overlay')
+    .describe('Driver for container root file systems. It cannot change after the first start.'),
+  runtime: text('OCI runtime, `crun` or `runc`, by name or path.').default('crun'),
+  defaultRegistry: text(
+    '`host[:port]` for short image names. Docker Hub if unset; an empty string keeps short names local.',
+  ).optional(),
+  defaultNamespace: text('Namespace of one-word names on `defaultRegistry`, such as `library`.').optional(),
+  registries: z
+    .record(z.string(), registry)
+    .default({})
+    .describe('Settings per registry, by `host[:port]`. Docker Hub is `docker.io`.'),
+  remapUsers: text("`user[:group]` whose subordinate IDs containers use, like Docker's `userns-remap`.").optional(),
+  credentialsFile: text(
+    'A Docker `config.json` with logins for requests that have none, and for services whose login has expired.',
+  ).optional(),
+  proxies: z
+    .strictObject({
+      http: text('Sets `HTTP_PROXY`.'),
+      https: text('Sets `HTTPS_PROXY`.'),
+      no: text('Sets `NO_PROXY`.'),
+    })
+    .partial()
+    .default({})
+    .describe("Proxies for registry access. The agent's environment applies if unset."),
   layers: z
-    .strictObject({ allowDevices: z.boolean().default(true), allowAbsoluteNames: z.boolean().default(false) })
-    .default({ allowDevices: true, allowAbsoluteNames: false }),
-  /** For containers that name no driver, or the same one without these options. */
+    .strictObject({
+      allowDevices: z.boolean().default(true).describe('Allow device nodes.'),
+      allowAbsoluteNames: z
+        .boolean()
+        .default(false)
+        .describe("Allow absolute paths, and unpack them under the container's root."),
+    })
+    .default({ allowDevices: true, allowAbsoluteNames: false })
+    .describe('What image layers may contain.'),
   log: z
-    .strictObject({ driver: z.string().default('local'), options: z.record(z.string(), z.string()).default({}) })
-    .default({ driver: 'local', options: {} }),
-  /** For containers that say nothing else: an init as process 1, the size of /dev/shm, and limits by name. */
+    .strictObject({
+      driver: text('`local`, `json-file`, `syslog`, `journald`, `gelf`, `fluentd` or `none`.').default('local'),
+      options: z.record(z.string(), z.string()).default({}).describe("The driver's options, as in Docker."),
+    })
+    .default({ driver: 'local', options: {} })
+    .describe('Default logging for containers.'),
   containers: z
     .strictObject({
-      init: z.boolean().optional(),
-      shmSizeBytes: z.int().positive().optional(),
-      ulimits: z.record(z.string(), z.strictObject({ soft: z.int(), hard: z.int() })).default({}),
+      init: z.boolean().optional().describe('Run an init process as PID 1.'),
+      shmSizeBytes: z.int().positive().optional().describe('Size of `/dev/shm`.'),
+      ulimits: z
+        .record(
+          z.string(),
+          z.strictObject({ soft: z.int().describe('Soft limit.'), hard: z.int().describe('Hard limit.') }),
+        )
+        .default({})
+        .describe('Resource limits by name, such as `nofile`.'),
     })
-    .default({ ulimits: {} }),
-  /** `engine.labels.X` in placement constraints. */
-  labels: z.record(z.string(), z.string()).default({}),
-  /** Resources that services can reserve: `kind=count`, or `kind=name` once for each unit. */
-  genericResources: z
-    .array(z.string())
-    .superRefine((entries, context) =>
-      parseNodeResources(entries).problems.forEach((problem) => context.addIssue(problem)),
+    .default({ ulimits: {} })
+    .describe('Defaults for containers.'),
+  labels: z
+    .record(z.string(), z.string())
+    .default({})
+    .describe('Labels for `engine.labels.NAME` placement constraints.'),
+  genericResources: list(
+    'Resources that services can reserve: `kind=count`, or `kind=name` once for each unit.',
+  ).superRefine((entries, context) =>
+    parseNodeResources(entries).problems.forEach((problem) => context.addIssue(problem)),
+  ),
+  addressPools: z
+    .array(
+      z.strictObject({
+        base: text('Address range in CIDR notation.'),
+        size: z.int().describe('Prefix length of each subnet.'),
+      }),
     )
-    .default([]),
-  /** Pools from which bridge networks take their subnets, with the prefix length of each. */
-  addressPools: z.array(z.strictObject({ base: z.string(), size: z.int() })).default([]),
-  /** Name servers for containers that set none; the host's when empty. */
-  dns: z.array(z.string()).default([]),
-  /** Domains that such containers try after short names, and options as in resolv.conf(5). */
-  dnsSearch: z.array(z.string()).default([]),
-  dnsOptions: z.array(z.string()).default([]),
+    .default([])
+    .describe("Pools for the subnets of bridge networks. Docker's default pools apply if empty."),
+  dns: list("Default DNS servers for containers. The host's apply if empty."),
+  dnsSearch: list('Default DNS search domains for containers.'),
+  dnsOptions: list('Default resolv.conf(5) options for containers.'),
 });
 
 export type AgentConfig = z.infer<typeof schema>;

@@ -1,57 +1,59 @@
-# Settings of this host's agent (/etc/tallship/agent.yaml). Every one may be left out: what stands here behind a # is an example or the default.
-# After a change: systemctl restart tsagent. Containers run on meanwhile.
-# "tsctl config import-docker /etc/docker/daemon.json" prints Docker's settings in this form.
+# Agent configuration (/etc/tallship/agent.yaml). Every setting is optional; commented values are examples or defaults.
+# Apply changes with "systemctl restart tsagent". Containers keep running.
+# "tsctl config import-docker /etc/docker/daemon.json" converts Docker's configuration to this format.
 
-# Who may speak to the agent beside root: members of this group, which is as good as being root.
+# Members of this group may use the API sockets, which is equivalent to root access.
 #socketGroup: docker
 
-# Where Docker's clients find the agent, beside /run/tallship/agent.sock. Over TCP each needs a certificate that caFile has signed.
+# Engine API addresses in addition to /run/tallship/agent.sock. TCP clients need a certificate signed by caFile.
 #hosts: [unix:///run/docker.sock, tcp://0.0.0.0:2376]
 #tls:
 #  caFile: /etc/tallship/ca.pem
 #  certificateFile: /etc/tallship/server.pem
 #  keyFile: /etc/tallship/server-key.pem
 
+# What containers get when they mount /var/run/docker.sock: this agent's API (agent), or the host's file at that path (host).
 #dockerSocketMounts: agent
 
-# Images whose names begin with no registry come from here; one-word names get the namespace in front.
+# The registry for short image names (default: Docker Hub), and its namespace for one-word names.
 #defaultRegistry: registry.example.org:5000
 #defaultNamespace: library
 #registries:
+#  docker.io: { mirrors: [https://hub-cache.example.org] }
 #  registry.example.org:5000:
 #    url: https://registry.example.org:5000
-#    mirrors: [https://mirror.example.org]  # asked first
-#    insecure: false                        # true: also plain HTTP and unknown certificates
+#    mirrors: [https://mirror.example.org]  # tried first
+#    insecure: false                        # true allows plain HTTP and unverified certificates
 #    caFile: /etc/tallship/registry-ca.pem
-# Logins, in the form of Docker's config.json, for those who bring none.
+# A Docker config.json with logins for requests that have none, and for services whose login has expired.
 #credentialsFile: /root/.docker/config.json
-# For registries and downloads; those of the environment otherwise.
+# Proxies for registry access (default: the agent's environment).
 #proxies: { http: 'http://proxy.example.org:3128', https: 'http://proxy.example.org:3128', no: 'localhost,10.0.0.0/8' }
-# What layers of images may hold. Absolute names would lie below the container's root.
+# What image layers may contain. Absolute paths are unpacked under the container's root.
 #layers: { allowDevices: true, allowAbsoluteNames: false }
 
-# Root in containers is a plain user on the host: one with the ids that /etc/subuid and /etc/subgid set aside for this name.
+# Run containers in a user namespace with this user's ranges from /etc/subuid and /etc/subgid.
 #remapUsers: dockremap
 # crun or runc, by name or path.
 #runtime: crun
-# overlay, btrfs or vfs. A host keeps the one that it began with.
+# overlay, btrfs or vfs. It cannot change after the first start.
 #storageDriver: overlay
 
-# For containers that name no log driver: local, json-file, syslog, journald, gelf, fluentd or none, with Docker's options.
+# The default log driver: local, json-file, syslog, journald, gelf, fluentd or none, with Docker's options.
 #log: { driver: local, options: { max-size: 20m, max-file: '5' } }
 
-# For containers that say nothing else: an init as process 1, the size of /dev/shm, and limits as ulimit has them.
+# Container defaults: an init process as PID 1, the size of /dev/shm, and ulimits.
 #containers: { init: true, shmSizeBytes: 134217728, ulimits: { nofile: { soft: 1024, hard: 65536 } } }
 
-# Pools from which bridge networks take their subnets, and the length of each subnet's prefix.
+# Address pools for bridge networks; size is the prefix length of each subnet.
 #addressPools: [{ base: 172.30.0.0/16, size: 24 }]
-# Name servers of containers that set none; the host's otherwise.
+# Default DNS servers for containers (default: the host's).
 #dns: [10.0.0.2]
-# Domains that they try after short names, and options as in resolv.conf.
+# Default DNS search domains and resolv.conf options.
 #dnsSearch: [example.org]
 #dnsOptions: ['timeout:1']
 
-# For placement: --constraint engine.labels.disk==ssd
+# Labels for placement constraints, such as --constraint engine.labels.disk==ssd
 #labels: { disk: ssd }
 
 # Resources that services reserve with --generic-resource: kind=count, or kind=name once for each unit.
