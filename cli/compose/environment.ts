@@ -17,16 +17,19 @@ import {
 } from './tree.ts';
 import { parseFlag } from './values/quantity.ts';
 
-/** Gives the names without a value in a service's `environment` the value of the variable, where it is set. */
+/** Gives the names without a value in a service's `environment` and `build.args` the value of the variable, if it is set. */
 export function inheritVariables(service: Table, lookup: Lookup, context: LoadContext): Table {
-  const environment = childOf(service, 'environment');
-  if (environment?.kind !== 'table') return service;
   const inherit = (name: string, value: Tree): Tree => {
     const text = isNull(value) ? lookup(name) : undefined;
     context.budget.spend(value.at, 0, text?.length ?? 0);
     return text === undefined ? value : textScalar(text, value.at);
   };
-  return withChild(service, 'environment', mapEntries(environment, inherit));
+  const fill = (table: Table, key: string): Table => {
+    const values = childOf(table, key);
+    return values?.kind === 'table' ? withChild(table, key, mapEntries(values, inherit)) : table;
+  };
+  const build = childOf(service, 'build');
+  return fill(build?.kind === 'table' ? withChild(service, 'build', fill(build, 'args')) : service, 'environment');
 }
 
 /** Folds `env_file` into `environment` and `label_file` into `labels`. Values in the Compose file win. */

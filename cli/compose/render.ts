@@ -1,36 +1,41 @@
-import { Document, visit } from 'yaml';
 import { childPattern } from './normalize.ts';
 import { isRemote, relativePath, resolvePath } from './paths.ts';
-import { plainValue } from './scalars.ts';
 import { childOf, textOf, type Scalar, type Table, type Tree } from './tree.ts';
 
-/** A merged project as YAML that loads to the same project from its `directory`. Interpolated values get their `$` escaped. */
+/**
+ * A merged project as YAML that loads to the same project from its `directory`. Interpolated values get their `$` escaped.
+ * The YAML library's writer quotes by other rules than Docker Compose reads by, and takes half as long as all of loading.
+ */
 export function renderProject(file: Table, directory: string, isInterpolated: boolean): string {
-  const dataOf = (tree: Tree, pattern: string): unknown => {
-    if (tree.kind === 'list') {
-      return tree.items.map((item) => dataOf(item, textOf(childOf(item, 'type')) === 'bind' ? 'bind' : pattern));
-    }
-    if (tree.kind === 'table') {
-      return new Map([...tree.entries].map(([key, { value }]) => [key, dataOf(value, childPattern(pattern, key))]));
-    }
-    // File modes such as 0440 and integers beyond 2^53 only survive as strings.
-    if (typeof tree.value === 'number' && /^0\d|\d{16}|e[+-]|^-0$/.test(tree.text)) return tree.text;
-    if (typeof tree.value !== 'string') return tree.value;
+  const scalar = (tree: Scalar, pattern: string): string => {
+    if (typeof tree.value !== 'string') return tree.value === null ? 'null' : tree.text;
     const text = rebased(tree, pattern, directory);
-    return isInterpolated ? text.split('$').join('$$') : text;
+    return quoted(isInterpolated ? text.split('$').join('$$') : text);
   };
-  const document = new Document(dataOf(file, ''), { aliasDuplicateObjects: false });
-  visit(document, {
-    Scalar(_key, node) {
-      if (typeof node.value === 'string' && needsQuotes(node.value)) node.type = 'QUOTE_DOUBLE';
-    },
-  });
-  return document.toString({ lineWidth: 0 });
+  // Returns what follows a colon or a dash.
+  const render = (tree: Tree, pattern: string, indent: string): string => {
+    if (tree.kind === 'scalar') return ` ${scalar(tree, pattern)}`;
+    const inner = `${indent}  `;
+    if (tree.kind === 'table') {
+      const lines = [...tree.entries].map(
+        ([key, { value }]) => `\n${indent}${quoted(key)}:${render(value, childPattern(pattern, key), inner)}`,
+      );
+      return lines.join('') || ' {}';
+    }
+    const items = tree.items.map((item) =>
+      render(item, textOf(childOf(item, 'type')) === 'bind' ? 'bind' : pattern, inner),
+    );
+    return items.map((item) => `\n${indent}- ${item.trimStart()}`).join('') || ' []';
+  };
+  return `${render(file, '', '').trimStart()}\n`;
 }
 
-/** Strings that Docker Compose would read as a number or a timestamp. */
-function needsQuotes(text: string): boolean {
-  return plainValue(text) !== text || /^\d{4}-\d/.test(text);
+/** Leaves a string bare only when every YAML version reads it as that string. */
+function quoted(text: string): string {
+  const isSimple = /^(?:[a-z_/$]|\.+\/)[\w./:@=${}-]*$/i.test(text) && !text.endsWith(':');
+  if (isSimple && !/^(?:y|n|yes|no|on|off|true|false|null)$/i.test(text)) return text;
+  const escape = (char: string): string => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
+  return JSON.stringify(text).replace(/[\u007F-\u009F\u2028\u2029\uFEFF\uFFFE\uFFFF]/g, escape);
 }
 
 const pathKeys =

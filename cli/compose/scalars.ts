@@ -22,7 +22,8 @@ export function canonicalText({ value, text }: Scalar): string {
 
 function numberOf(text: string): bigint | number | undefined {
   if (!/^[-+.\d]/.test(text)) return undefined;
-  const digits = text.replaceAll('_', '');
+  // After a leading dot, an underscore only counts between digits.
+  const digits = text.replace(text.startsWith('.') ? /(?<=\d)_(?=\d)/g : /_/g, '');
   const integer = digits === '-0' ? undefined : integerOf(digits);
   if (integer !== undefined) return integer;
   const isFloat = /^[-+]?(?:\.\d+|\d+(?:\.\d*)?)(?:e[-+]?\d+)?$/i.test(digits) && Number.isFinite(Number(digits));

@@ -56,9 +56,9 @@ function tokenize(text: string, placeAt: PlaceAt): string[] {
   const tokens: string[] = [];
   let entries = 0;
   let previous = '';
-  for (const [token, offset] of lenientTokens(text)) {
+  new LenientLexer().scan(text, (token, offset) => {
     tokens.push(token);
-    if (!entryIndicators.has(token)) continue;
+    if (!entryIndicators.has(token)) return;
     if (token !== ',' || previous !== ':') entries += 1;
     previous = token;
     if (entries > limits.fileEntries) {
@@ -67,34 +67,48 @@ function tokenize(text: string, placeAt: PlaceAt): string[] {
         `the file exceeds the limit of ${limits.fileEntries} keys and list items`,
       );
     }
-  }
+  });
   return tokens;
 }
 
 /**
  * Docker Compose ignores indentation inside quotes and brackets and reads the dash in `[wget, -O, -]` as a string. YAML 1.2 allows neither,
- * and the library has no option for them. So this suspends the lexer's required indentation there, which is private state: the version
- * of the library is pinned and parse.test.ts covers it.
+ * and the library has no option for them. So this overrides the lexer's required indentation, which is private state: the version
+ * of the library is pinned and resolve.test.ts covers it.
  */
-function* lenientTokens(text: string): Generator<readonly [token: string, end: number]> {
-  const lexer = new Lexer();
-  let offset = 0;
-  let suspended: unknown;
-  let previous = '';
-  for (const token of lexer.lex(text)) {
-    if (!markers.has(token)) offset += token.length;
-    const next = text.charAt(offset);
-    const inFlow = Reflect.get(lexer, 'flowLevel') !== 0;
-    const startsQuote = (next === '"' || next === "'") && /^[ \t]+$/.test(token);
-    if (inFlow || startsQuote || token === '[' || token === '{') {
-      suspended ??= Reflect.get(lexer, 'indentNext');
-      Reflect.set(lexer, 'indentNext', 0);
-    } else if (suspended !== undefined) {
-      Reflect.set(lexer, 'indentNext', suspended);
-      suspended = undefined;
+class LenientLexer extends Lexer {
+  requiredIndent = 0;
+  #atQuote = false;
+
+  static {
+    Object.defineProperty(this.prototype, 'indentNext', {
+      get(this: LenientLexer): number {
+        return this.#atQuote || this.#inFlow() ? 0 : this.requiredIndent;
+      },
+      set(this: LenientLexer, value: number): void {
+        this.requiredIndent = value;
+      },
+    });
+  }
+
+  scan(text: string, emit: (token: string, end: number) => void): void {
+    let offset = 0;
+    let previous = '';
+    let skip = 0;
+    for (const token of this.lex(text)) {
+      if (!markers.has(token)) offset += token.length;
+      const next = text.charAt(offset);
+      this.#atQuote = (next === '"' || next === "'") && /^[ \t]+$/.test(token);
+      const isDash = token === '-' && previous !== CST.SCALAR && this.#inFlow() && /[,\]}]/.test(next);
+      if (isDash) emit(CST.SCALAR, offset);
+      if (skip === 0) emit(token, offset);
+      // Between such a dash and a comma, the library emits a scalar marker and an empty scalar.
+      skip = isDash && next === ',' ? 2 : Math.max(0, skip - 1);
+      previous = token;
     }
-    if (inFlow && token === '-' && previous !== CST.SCALAR && /[,\]}]/.test(next)) yield [CST.SCALAR, offset];
-    yield [token, offset];
-    previous = token;
+  }
+
+  #inFlow(): boolean {
+    return Reflect.get(this, 'flowLevel') !== 0;
   }
 }
