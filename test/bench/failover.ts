@@ -87,7 +87,7 @@ async function listNodes(control: Control): Promise<Node[]> {
 /** Waits until all managers vote and answer; gives the hosts of the leader and of another one. */
 async function findManagers(control: Control): Promise<{ leader: string; other: string }> {
   let managers: Node[] = [];
-  await timeUntil('all managers are well', async () => {
+  await timeUntil('all managers are reachable', async () => {
     managers = (await listNodes(control)).filter(({ manager }) => manager !== undefined);
     return (
       managers.length === 3 && managers.every(({ manager }) => manager?.voter && manager.reachability === 'REACHABLE')
@@ -160,6 +160,10 @@ export async function run(): Promise<readonly Row[]> {
     await formCluster(lab);
     await pushImage(lab, box);
     console.log(`${hostNames(lab.spec).length} hosts, 3 managers, ${replicas} tasks`);
+    console.log(
+      'Default settings differ: Tallship sends a heartbeat every 1 s, Swarm every 5 s. The worker rows mostly reflect that.',
+    );
+    console.log('The Swarm column was recorded earlier (Docker 20.10, 3 hosts); it is not measured in this run.');
     return await measure(lab);
   } finally {
     await down(lab);

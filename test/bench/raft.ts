@@ -7,9 +7,8 @@ import { startEtcd, startOurs, type Member, type System } from './raft-systems.t
 import { quantile } from './samples.ts';
 
 /**
- * Three members of ours beside three of Debian's etcd, asked by the same client in turns, so that both meet the same
- * moods of the machine. Prints medians: writes and reads per second, their latency, the gap in writes after `kill -9`
- * of the leader, and memory. Takes some two minutes.
+ * Compares the Raft library over a plain map with Debian's etcd. One client alternates between them, so both see the same machine load.
+ * Prints medians of throughput, latency, the write gap after `kill -9` of the leader, and memory. Takes about two minutes.
  */
 
 interface Load {
@@ -120,7 +119,9 @@ async function measure(systems: readonly System[]): Promise<readonly Figures[]> 
 function print([ours = new Map(), etcd = new Map()]: readonly Figures[]): void {
   const line = (...cells: readonly string[]): void =>
     console.log(cells.map((cell, at) => (at === 0 ? cell.padEnd(28) : cell.padStart(10))).join(''));
-  line('', 'tallship', 'etcd', 'ratio');
+  console.log("Tallship's Raft library over a plain in-memory map, against a complete etcd server; 3 members each.");
+  console.log("This does not measure the managers' store or API. etcd also maintains its on-disk MVCC database.");
+  line('', 'Raft+map', 'etcd', 'ratio');
   for (const [name, values] of ours) {
     const [own, other] = [quantile(values, 0.5), quantile(etcd.get(name) ?? [], 0.5)];
     line(name, own.toFixed(1), other.toFixed(1), (own / other).toFixed(2));

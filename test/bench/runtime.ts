@@ -24,6 +24,9 @@ function print({ name, own, peer }: Comparison): void {
 export async function run(wanted: readonly string[]): Promise<void> {
   const engines = await openEngines();
   try {
+    if (wanted.length === 0 || wanted.includes('build')) {
+      console.log("The build rows compare with Docker's legacy builder (POST /build), not with BuildKit.");
+    }
     console.log(line('median', 'Tallship', 'Docker 20.10', 'ratio', 'CPU time'));
     // Both come to rest first.
     await sleep(2000);

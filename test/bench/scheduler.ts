@@ -6,19 +6,10 @@ import { startScheduler } from '../../manager/scheduler/index.ts';
 import { createMemoryStore, type Store } from '../../manager/store/index.ts';
 
 /**
- * Waiting tasks put on nodes, as SwarmKit's own benchmark does it: the scheduler and its store in memory, without Raft.
- * The plan alone shows what of it is deciding.
+ * Assigns pending tasks to nodes with an in-memory store and no Raft. Planning is also timed on its own.
  */
 
 type Measurement = { readonly name: string; readonly value: number; readonly unit: string };
-
-/** SwarmKit's figures on a machine of this kind, in seconds. */
-const swarmKit: Readonly<Record<string, string>> = {
-  '1000 x 1000': '0.26-0.34',
-  '1000 x 10000': '2.4-5.4',
-  '1000 x 100000': '37-65',
-  '100000 x 1000': '60',
-};
 
 async function fill(nodes: number, tasks: number): Promise<Store> {
   const store = createMemoryStore();
@@ -71,6 +62,7 @@ async function measure(nodes: number, tasks: number): Promise<{ plan: number; wh
 
 /** All measurements; the largest takes some seconds. */
 export async function run(): Promise<readonly Measurement[]> {
+  console.log('The scheduler over an in-memory store, without Raft, disk or agents. No peer is measured.');
   const results: Measurement[] = [];
   for (const [nodes, tasks] of [
     [1000, 1000],
@@ -79,10 +71,9 @@ export async function run(): Promise<readonly Measurement[]> {
     [100_000, 1000],
   ] as const) {
     const { plan, whole } = await measure(nodes, tasks);
-    const peer = swarmKit[`${nodes} x ${tasks}`] ?? '';
     const name = `${nodes} nodes x ${tasks} tasks`;
-    results.push({ name: `${name}: SwarmKit ${peer} s, here`, value: whole, unit: 's' });
-    results.push({ name: `${name}: the plan alone`, value: plan, unit: 's' });
+    results.push({ name: `${name}: plan and store`, value: whole, unit: 's' });
+    results.push({ name: `${name}: plan only`, value: plan, unit: 's' });
   }
   return results;
 }
