@@ -12,39 +12,40 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   'raft-core': () => import('./raft-core.ts'),
   raft: () => import('./raft.ts'),
   scheduler: () => import('./scheduler.ts'),
+  compose: () => import('./compose.ts'),
   cluster: () => import('./cluster.ts'),
   failover: () => import('./failover.ts'),
   network: () => import('./network.ts'),
   runtime: () => import('./runtime.ts'),
 };
 
-interface Wish {
+interface Selection {
   readonly name: string;
   readonly bench: Bench;
   readonly parts: string[];
 }
 
-async function readWishes(words: readonly string[]): Promise<Wish[]> {
-  const wishes: Wish[] = [];
+async function parseSelections(words: readonly string[]): Promise<Selection[]> {
+  const selections: Selection[] = [];
   for (const word of words) {
     const bench = await benches[word]?.();
-    const last = wishes.at(-1);
-    if (bench !== undefined) wishes.push({ name: word, bench, parts: [] });
+    const last = selections.at(-1);
+    if (bench !== undefined) selections.push({ name: word, bench, parts: [] });
     else if (last?.bench.parts?.includes(word) === true) last.parts.push(word);
     else {
       const parts = last?.bench.parts === undefined ? '' : `; parts of ${last.name} are ${last.bench.parts.join(', ')}`;
-      console.error(`no bench ${word}: there are ${Object.keys(benches).join(', ')}${parts}`);
+      console.error(`unknown benchmark ${word}: choose from ${Object.keys(benches).join(', ')}${parts}`);
       process.exit(2);
     }
   }
-  return wishes;
+  return selections;
 }
 
-for (const { name, bench, parts } of await readWishes(
+for (const { name, bench, parts } of await parseSelections(
   process.argv.length > 2 ? process.argv.slice(2) : Object.keys(benches),
 )) {
   console.log(`\n${name}`);
   const results = await bench.run(parts);
-  // Small benches give their figures back instead of printing them.
+  // Small benchmarks return their results instead of printing them.
   if (Array.isArray(results)) console.table(results);
 }
