@@ -71,13 +71,13 @@ function unknownKey({ params }: SchemaError): string {
 }
 
 const typeNames: Readonly<Record<string, string>> = {
-  object: 'a table',
+  object: 'a mapping',
   array: 'a list',
-  string: 'text',
-  integer: 'a whole number',
+  string: 'a string',
+  integer: 'an integer',
   number: 'a number',
   boolean: 'true or false',
-  null: 'nothing',
+  null: 'null',
 };
 
 function messageOf(group: readonly SchemaError[], path: readonly string[]): string {
@@ -88,19 +88,19 @@ function messageOf(group: readonly SchemaError[], path: readonly string[]): stri
       return unknownKeyMessage(String(params['additionalProperty']), path);
     case 'type': {
       const types = [...new Set(group.flatMap((one) => one.params['type'] as string | string[]))];
-      return `this must be ${types.map((type) => typeNames[type] ?? type).join(' or ')}`;
+      return `must be ${types.map((type) => typeNames[type] ?? type).join(' or ')}`;
     }
     case 'required':
-      return `'${String(params['missingProperty'])}' is missing`;
+      return `'${String(params['missingProperty'])}' is required`;
     case 'enum':
-      return `this must be one of ${(params['allowedValues'] as unknown[]).join(', ')}`;
+      return `must be one of ${(params['allowedValues'] as unknown[]).join(', ')}`;
     case 'minimum':
     case 'maximum':
-      return `this must be ${keyword === 'minimum' ? 'at least' : 'at most'} ${String(params['limit'])}`;
+      return `must be ${keyword === 'minimum' ? 'at least' : 'at most'} ${String(params['limit'])}`;
     case 'pattern':
-      return 'this has characters that are not allowed here, or not the right form';
+      return 'invalid characters or format';
     default:
-      return `this is not allowed (${keyword})`;
+      return `invalid value (${keyword})`;
   }
 }
 
@@ -110,10 +110,10 @@ function unknownKeyMessage(key: string, path: readonly string[]): string {
     .map((sibling) => ({ sibling, edits: distance(sibling, key.slice(0, 100)) }))
     .toSorted((a, b) => a.edits - b.edits);
   const [close] = ranked.filter(({ edits }) => edits <= Math.min(10, Math.ceil(key.length / 3)));
-  if (close !== undefined) return `there is no key '${key}'; is '${close.sibling}' meant?`;
+  if (close !== undefined) return `unknown key '${key}'; did you mean '${close.sibling}'?`;
   const [section] = path;
-  if (siblings.length === 0 && section !== undefined) return `'${key}' has characters that a name must not have`;
-  return `there is no key '${key}' here`;
+  if (siblings.length === 0 && section !== undefined) return `invalid name '${key}'`;
+  return `unknown key '${key}'`;
 }
 
 /** Keys that the schema knows at this place; names that users choose stand there as `*`. */

@@ -43,16 +43,16 @@ describe('malformed Compose files are refused where they are wrong', () => {
       'services:\n  web: {image: a}\n  web: {image: b}\n',
       "c.yaml:3:3: the key 'web' is already defined on line 2",
     ],
-    ['a list in place of a table', 'services:\n  - web\n', 'c.yaml:1:1: services: this must be a table'],
+    ['a list in place of a table', 'services:\n  - web\n', 'c.yaml:1:1: services: must be a mapping'],
     [
       'a misspelt key',
       'services:\n  web:\n    image: a\n    prots: ["80"]\n',
-      "c.yaml:4:5: services.web: there is no key 'prots'; is 'ports' meant?",
+      "c.yaml:4:5: services.web: unknown key 'prots'; did you mean 'ports'?",
     ],
     [
       'a wrong type deep inside',
       'services:\n  web:\n    image: a\n    deploy:\n      update_config: {parallelism: [1]}\n',
-      'c.yaml:5:23: services.web.deploy.update_config.parallelism: this must be a whole number or text',
+      'c.yaml:5:23: services.web.deploy.update_config.parallelism: must be an integer or a string',
     ],
     [
       'a port that is none',

@@ -96,7 +96,7 @@ export class Replicas {
     const wanted = { ...Spec, Mode: { Replicated: { Replicas: replicas } } };
     await this.#docker.call('POST', `/services/${this.#id}/update?version=${Version.Index}`, wanted);
     while (!(await this.#isSettled(replicas))) {
-      if (performance.now() - start > patienceMs) throw new Error(`${replicas} replicas did not come to run`);
+      if (performance.now() - start > patienceMs) throw new Error(`${replicas} replicas did not start in time`);
       await sleep(pollMs);
     }
     return performance.now() - start;

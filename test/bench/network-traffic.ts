@@ -113,7 +113,7 @@ function resolve(name: string): Promise<number> {
 async function names(): Promise<number> {
   const end = Date.now() + patienceMs;
   while ((await resolve(host)) !== Number(second)) {
-    if (Date.now() > end) throw new Error(`${host} did not come to ${second} addresses`);
+    if (Date.now() > end) throw new Error(`${host} did not resolve to ${second} addresses`);
     await sleep(3);
   }
   return Date.now();

@@ -19,7 +19,7 @@ async function compare(services: readonly NetworkService[]): Promise<Figures[]> 
   const systems = services.map((service) => ({ service, figures: new Map<string, number[]>() }));
   for (const { service, figures } of systems) {
     await service.create();
-    note(figures, 'a new task has its name: ms', await service.timeNewName());
+    note(figures, 'new task resolves in DNS: ms', await service.timeNewName());
   }
   for (let round = 0; round < rounds; round++)
     for (const { service, figures } of systems)

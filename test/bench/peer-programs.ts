@@ -36,6 +36,6 @@ function download(name: string): string {
     fetch();
   }
   const file = readdirSync(target).find((one) => one.startsWith(`${name}_`) && one.endsWith('.deb'));
-  if (file === undefined) throw new Error(`apt-get has not brought ${name}`);
+  if (file === undefined) throw new Error(`apt-get did not download ${name}`);
   return join(target, file);
 }

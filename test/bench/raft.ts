@@ -38,7 +38,7 @@ async function waitForLeader({ name, findLeader }: System): Promise<Member> {
     if (leader !== undefined) return leader;
     await sleep(100);
   }
-  throw new Error(`${name} has no leader, or not all members take part`);
+  throw new Error(`${name} has no leader, or a member is missing`);
 }
 
 /** So many clients that each wait for their answer before they ask again. Returns the milliseconds of each call. */

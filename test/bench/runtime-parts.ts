@@ -118,7 +118,7 @@ async function measureStart(engines: Engines): Promise<Comparison[]> {
     return sample;
   });
   const whole = compare('start by API', starts);
-  return [whole, { name: 'start by API, beside a bare crun run', own: whole.own, peer: bare }];
+  return [whole, { name: 'start by API, against a bare crun run', own: whole.own, peer: bare }];
 }
 
 async function startAndStop(docker: DockerClient): Promise<void> {
@@ -150,7 +150,7 @@ async function execOnce(docker: DockerClient, id: string): Promise<void> {
   const { Id } = await docker.call<{ Id: string }>('POST', `/containers/${id}/exec`, wish);
   await docker.read('POST', `/exec/${Id}/start`, { Detach: false, Tty: false });
   const { ExitCode } = await docker.call<{ ExitCode: number }>('GET', `/exec/${Id}/json`);
-  if (ExitCode !== 0) throw new Error(`a command ended with ${ExitCode}`);
+  if (ExitCode !== 0) throw new Error(`a command exited with ${ExitCode}`);
 }
 
 async function measureExec(engines: Engines): Promise<Comparison[]> {

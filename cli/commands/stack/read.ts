@@ -24,13 +24,11 @@ export interface ComposeFlags {
 
 export function withComposeFlags(command: Command): Command {
   return command
-    .addOption(
-      repeated('-c, --compose-file <file>', 'Compose file; several are laid over each other; - reads standard input'),
-    )
-    .addOption(repeated('-f, --file <file>', 'the same'))
-    .addOption(repeated('--env-file <file>', 'variables for ${NAME}, in place of .env'))
-    .addOption(repeated('--profile <name>', 'also the services of this profile'))
-    .option('--project-directory <folder>', 'folder to which paths are relative; that of the first file when absent');
+    .addOption(repeated('-c, --compose-file <file>', 'Compose file, or - for standard input; repeat to merge files'))
+    .addOption(repeated('-f, --file <file>', 'alias for --compose-file'))
+    .addOption(repeated('--env-file <file>', 'read variables from this file instead of .env'))
+    .addOption(repeated('--profile <name>', 'enable a profile'))
+    .option('--project-directory <directory>', 'base for relative paths (default: directory of the first file)');
 }
 
 export type FileRequest = ComposeRequest & { readonly readSource: ReadFile };

@@ -75,8 +75,8 @@ describe('tsctl stack', () => {
     const before = manager.transactions.length;
     const { code, err } = await tsctl('stack deploy -c bad.yaml shop');
     assert.equal(code, 2);
-    assert.match(err, /bad\.yaml:3:5: services\.web: there is no key 'imagee'; is 'image' meant\?/);
-    assert.match(err, /bad\.yaml:5:5: services\.db\.image: this must be text/);
+    assert.match(err, /bad\.yaml:3:5: services\.web: unknown key 'imagee'; did you mean 'image'\?/);
+    assert.match(err, /bad\.yaml:5:5: services\.db\.image: must be a string/);
     assert.equal(manager.transactions.length, before);
   });
 
