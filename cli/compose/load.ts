@@ -5,8 +5,6 @@ import type { Project, Surroundings } from './project.ts';
 import { resolveProject, type ProjectSettings } from './resolve.ts';
 import type { Table } from './tree.ts';
 
-export { startOrder } from './convert/project.ts';
-
 export interface ComposeRequest extends Surroundings, ProjectSettings {
   /** Reads Compose and env files; defaults to `read`. */
   readonly readSource?: ReadFile;

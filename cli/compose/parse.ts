@@ -105,9 +105,11 @@ function withInherited(own: ReadonlyMap<string, Entry>, sources: Tree): Map<stri
     for (const [key, entry] of source.entries) if (!entries.has(key)) entries.set(key, entry);
   }
   for (const [key, entry] of own) {
-    // `!reset` discards the values of earlier files, but not one that comes from an anchor.
-    const kept = entry.value.mergeBy === 'reset' ? entries.get(key) : undefined;
-    entries.set(key, kept === undefined ? entry : { ...kept, value: { mergeBy: 'override', ...kept.value } });
+    const inherited = entries.get(key);
+    // A tag on either side discards the values of earlier files. `!reset` does not discard the anchor's value.
+    const isTagged = (entry.value.mergeBy ?? inherited?.value.mergeBy) !== undefined;
+    const kept = entry.value.mergeBy === 'reset' ? (inherited ?? entry) : entry;
+    entries.set(key, isTagged ? { ...kept, value: { mergeBy: 'override', ...kept.value } } : kept);
   }
   return entries;
 }

@@ -110,6 +110,11 @@ describe('projects', () => {
     assert.deepEqual(valueAt(result, 'services.a'), { image: 'box', environment: { B: '2' } });
   });
 
+  it("applies an anchor's tag to a key that the service sets again", () => {
+    const override = 'x-a: &a {dns: !reset []}\nservices: {a: {<<: *a, dns: [new]}}';
+    assert.deepEqual(valueAt(resolve(`${service}    dns: [old]\n---\n${override}`), 'services.a.dns'), ['new']);
+  });
+
   it('takes files, name and profiles from .env', () => {
     const result = resolve({
       '.env': 'COMPOSE_FILE=a.yaml:b.yaml\nCOMPOSE_PROJECT_NAME=shop\nCOMPOSE_PROFILES=on',
@@ -117,7 +122,7 @@ describe('projects', () => {
       'b.yaml': 'services: {b: {profiles: [off], env_file: absent, secrets: [s]}}\nsecrets: {s: {file: absent}}',
     });
     assert.deepEqual(valueAt(result, 'secrets'), {});
-    assert.deepEqual(result.ok && result.inactiveServices, ['shop_b']);
+    assert.deepEqual(result.ok && result.inactiveServices, ['b']);
   });
 
   it('finds the file and its override in a parent directory', () => {
