@@ -10,8 +10,11 @@ export interface ImageRecipe {
   readonly name: string;
   /** Programs of this machine, taken over under the same path together with the libraries that they load. */
   readonly programs: readonly string[];
-  /** Folder whose content comes on top. Files below `bin` and `cgi-bin` become executable. */
+  /** Other files and directories of this machine, copied to the same path. */
+  readonly files?: readonly string[];
+  /** Directory that is copied over the result. Files below `bin` and `cgi-bin` become executable. */
   readonly overlay?: string;
+  readonly entrypoint?: readonly string[];
   readonly command: readonly string[];
   readonly environment?: readonly string[];
   readonly exposedPorts?: readonly string[];
@@ -51,6 +54,7 @@ async function fillRoot(root: string, recipe: ImageRecipe): Promise<void> {
   await writeFile(join(root, 'etc/passwd'), 'root:x:0:0:root:/root:/bin/sh\nnobody:x:65534:65534:nobody:/:/bin/sh\n');
   await writeFile(join(root, 'etc/group'), 'root:x:0:\nnogroup:x:65534:\n');
   for (const program of recipe.programs) await copyProgram(root, await which(program));
+  for (const path of recipe.files ?? []) await cp(path, join(root, path), { recursive: true, dereference: true });
   if (recipe.overlay === undefined) return;
   await cp(recipe.overlay, root, { recursive: true });
   await run('chmod', ['-R', 'a+rX,go-w', root]);
@@ -82,6 +86,7 @@ function renderConfig(recipe: ImageRecipe, layerDigest: string): string {
     created: '1970-01-01T00:00:00Z',
     config: {
       Env: [...environment, ...(recipe.environment ?? [])],
+      Entrypoint: recipe.entrypoint,
       Cmd: recipe.command,
       WorkingDir: '/',
       ExposedPorts: Object.fromEntries((recipe.exposedPorts ?? []).map((port) => [port, {}])),

@@ -58,6 +58,19 @@ export async function openCluster(): Promise<Cluster> {
   return mend(describeCluster(fresh));
 }
 
+/** A separate cluster, for a test that needs another size. The caller takes its lab down. */
+export async function openOwnCluster(
+  suffix: string,
+  size: { hostCount: number; managerCount: number },
+): Promise<Cluster> {
+  const name = `${process.env['TALLSHIP_TEST_LAB'] ?? 'e2e'}-${suffix}`;
+  const own = lab.describeLab({ ...spec, ...size, name }, undefined);
+  await lab.down(own);
+  await lab.up(own, 'agent');
+  await lab.formCluster(own);
+  return describeCluster(own);
+}
+
 /** Ends the cluster when this file was run by itself; the command that runs all files does it at their end. */
 export async function closeCluster(cluster: Cluster | undefined): Promise<void> {
   if (process.env['TALLSHIP_TEST_LAB'] !== undefined || process.env['TALLSHIP_TEST_KEEP'] !== undefined) return;
