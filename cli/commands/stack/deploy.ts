@@ -19,6 +19,7 @@ import { prepareContent } from './content.ts';
 import type { ImageFlags } from './images.ts';
 import { readCompose, withComposeFlags, type ComposeFlags } from './read.ts';
 import { withResolveFlags } from './resolve-image.ts';
+import { planVolumes } from './volume-plan.ts';
 
 interface DeployFlags extends ComposeFlags, WaitFlags, AuthFlags, ImageFlags {
   readonly prune?: boolean;
