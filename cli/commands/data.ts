@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { Readable } from 'node:stream';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { Config, Secret } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { pairsOf } from '../compose/values/pairs.ts';
@@ -49,6 +49,7 @@ function prettyData(kind: Kind, { id, spec, createdAtMs, updatedAtMs }: Secret |
     ID: id,
     Name: spec.name,
     Labels: pairLines(spec.labels),
+    'Template driver': spec.templateDriver,
     'Created at': timestamp(createdAtMs),
     'Updated at': timestamp(updatedAtMs),
   });
@@ -92,6 +93,11 @@ async function readData({ cwd, stdin }: Io, file: string): Promise<Buffer> {
   return Buffer.concat(chunks);
 }
 
+interface CreateFlags {
+  readonly label?: string[];
+  readonly templateDriver?: string;
+}
+
 function createCommand(context: Context, kind: Kind): Command {
   const command = new Command('create');
   if (kind === 'SECRET') withUnsupported(command, ['-d, --driver <driver>', 'secret plugins cannot be loaded']);
@@ -100,7 +106,10 @@ function createCommand(context: Context, kind: Kind): Command {
     .argument('<name>')
     .argument('[file]', 'file to read, or - for standard input', '-')
     .addOption(repeated('-l, --label <key=value>', 'add a label'))
-    .action(async (name: string, file: string, { label = [] }: { label?: string[] }) => {
+    .addOption(
+      new Option('--template-driver <driver>', 'expand the content as a template for each task').choices(['golang']),
+    )
+    .action(async (name: string, file: string, { label = [], templateDriver = '' }: CreateFlags) => {
       const data = await readData(context.io, file);
       const labels = pairsOf(label);
       const control = await context.control();
@@ -109,7 +118,7 @@ function createCommand(context: Context, kind: Kind): Command {
         // Names are unique: what appeared since we began is what we sent.
         const [present] = again ? await control.list(kind, { names: [name] }) : [];
         if (present !== undefined && present.createdAtMs >= startedAtMs - clockSkewMs) return [];
-        return [{ action: 'CREATE', object: { [words[kind]]: { spec: { name, labels, data } } } }];
+        return [{ action: 'CREATE', object: { [words[kind]]: { spec: { name, labels, data, templateDriver } } } }];
       });
       print(context.io, (await control.get(kind, name)).id);
     });

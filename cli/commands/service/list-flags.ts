@@ -153,6 +153,14 @@ function removePort(ports: PublishedPort[], value: string): void {
   if (ports.length === before) throw new AppError('notFound', `--publish-rm: port ${value} is not published`);
 }
 
+function addGenericResource({ task: { reservations } }: ServiceSpec, value: string): void {
+  const [, kind, count] = /^([^=\s]+)=([1-9]\d{0,8})$/.exec(value) ?? [];
+  if (kind === undefined)
+    throw new AppError('invalid', `--generic-resource ${value}: expected kind=count, such as gpu=2`);
+  removeWhere(reservations.generic, (resource) => resource.kind === kind);
+  reservations.generic.push({ kind, count: Number(count), name: '' });
+}
+
 function addNetwork(spec: ServiceSpec, value: string): void {
   const fields = value.includes('=') ? value.split(',').map((field) => pairOf(field)) : [{ name: value }];
   const wish = {
@@ -245,6 +253,14 @@ export const listFlags: readonly ServiceFlag[] = [
       container(spec).ulimits.push(limit);
     },
     remove: (spec, name) => removeWhere(container(spec).ulimits, (limit) => limit.name === name),
+  }),
+  ...listFlag({
+    name: 'generic-resource',
+    value: 'kind=count',
+    key: 'kind',
+    description: 'a reservation of a resource that nodes advertise, such as gpu=2',
+    add: addGenericResource,
+    remove: (spec, value) => removeWhere(spec.task.reservations.generic, ({ kind }) => kind === value.split('=')[0]),
   }),
   ...listFlag({
     name: 'placement-pref',
