@@ -1,5 +1,6 @@
 import type { Command } from 'commander';
 import type { Context } from '../context.ts';
+import { addExamples } from './examples.ts';
 
 export interface Verb {
   readonly summary: string;
@@ -142,6 +143,7 @@ export const namesAtDocker: Readonly<Record<string, string>> = {
 export async function commandOf({ load, onHost }: Verb, context: Context): Promise<Command> {
   const command = (await load())(context);
   if (onHost) addNodeOption(command);
+  addExamples(command);
   return command;
 }
 

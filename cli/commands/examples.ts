@@ -1,0 +1,59 @@
+import type { Command } from 'commander';
+
+/** Example arguments by command. A test parses each one. */
+export const examples: Readonly<Record<string, readonly string[]>> = {
+  'cluster init': ['--advertise-addr 10.0.0.1'],
+  'cluster join': ['--token TOKEN 10.0.0.1:2377'],
+  'cluster token': ['manager', '--rotate --quiet worker'],
+  'cluster update': ['--task-history-limit 10 --cert-expiry 720h'],
+  'cluster snapshot': ['/var/backups/cluster.snapshot'],
+  'node ls': ['--filter role=manager', '--filter node.label=zone=a --quiet'],
+  'node inspect': ['--pretty self', "--format '{{.Status.Addr}}' node2"],
+  'node update': ['--availability drain node2', '--label-add zone=a node2'],
+  'stack deploy': ['shop', '-c compose.yaml -c production.yaml --prune shop', '--dry-run shop'],
+  'stack ps': ['--filter desired-state=running shop'],
+  'stack config': ['-c compose.yaml -c production.yaml'],
+  'stack rm': ['shop'],
+  'service create': [
+    '--name web --replicas 3 -p 8080:80 nginx:1.27',
+    '--name api --env-file api.env --secret db-password example/api:2',
+    "--name report --mode replicated-job --schedule '0 3 * * *' example/api:2 make-report",
+  ],
+  'service ls': ["--format 'table {{.Name}}\\t{{.Replicas}}'"],
+  'service ps': ['--no-trunc web'],
+  'service inspect': ['--pretty web', "--format '{{.Spec.TaskTemplate.ContainerSpec.Image}}' web", '-o docker web'],
+  'service scale': ['web=5 api=2'],
+  'service update': [
+    '--image nginx:1.28 --update-order start-first web',
+    '--env-add LOG_LEVEL=debug --env-rm QUIET api',
+    '--force web',
+  ],
+  'service rollback': ['web'],
+  'service logs': ['--follow --tail 20 web', '--since 10m --timestamps web'],
+  'task exec': ['-it shop_web.1 sh'],
+  'task port-forward': ['shop_db 15432:5432'],
+  'secret create': ['db-password ./password.txt'],
+  'config create': ['site ./nginx.conf'],
+  'network create': ['--attachable --subnet 10.20.0.0/24 backend', '--local --driver bridge scratch'],
+  'network trace': ['shop_web api:8080'],
+  events: ['--filter type=node', '--local --since 10m'],
+  run: ['--rm -it alpine sh', '-d --name web -p 8080:80 nginx'],
+  exec: ['-it web sh'],
+  ps: ['--all --node node2'],
+  logs: ['--follow --tail 20 web'],
+  cp: ['web:/etc/nginx/nginx.conf .'],
+  build: ['-t example/api:2 .'],
+  'volume create': ['data'],
+  completion: ['bash'],
+};
+
+export function examplesOf(path: string): string[] {
+  return (examples[path] ?? []).map((args) => `tsctl ${path} ${args}`);
+}
+
+/** Appends the examples to the help of a top-level command and its subcommands. */
+export function addExamples(command: Command, path = command.name()): void {
+  const lines = examplesOf(path);
+  if (lines.length > 0) command.addHelpText('after', ['\nExamples:', ...lines].join('\n  '));
+  for (const child of command.commands) addExamples(child, `${path} ${child.name()}`);
+}
