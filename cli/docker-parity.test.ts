@@ -1,0 +1,117 @@
+import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
+import { test } from 'node:test';
+import { promisify } from 'node:util';
+import type { Command } from 'commander';
+import { findProgram, skipUnless } from '../proto/testing/requirements.ts';
+import { allCommands } from './reference/all-commands.ts';
+import { runTsctl } from './testing/run-tsctl.ts';
+
+const groups = ['service', 'stack', 'node', 'swarm', 'secret', 'config', 'network'];
+
+/** Everything in docker's help that tsctl deliberately refuses, by the reason that its error gives. */
+const exceptions: Readonly<Record<string, readonly string[]>> = {
+  'managers cannot be locked': ['swarm unlock', 'swarm unlock-key', 'swarm init --autolock', 'swarm update --autolock'],
+  'the root CA cannot be rotated': [
+    'swarm ca --rotate',
+    'swarm ca --ca-cert',
+    'swarm ca --ca-key',
+    'swarm ca --detach',
+  ],
+  'use `tsctl cluster update --cert-expiry`': ['swarm ca --cert-expiry'],
+  'the managers sign node certificates themselves': [
+    'swarm init --external-ca',
+    'swarm update --external-ca',
+    'swarm ca --external-ca',
+  ],
+  'it applies to Windows containers only': ['service create --credential-spec', 'service update --credential-spec'],
+  'Linux containers have only the default isolation': ['service create --isolation', 'service update --isolation'],
+  'stacks always run on the Tallship cluster': ['stack --orchestrator'],
+  'secret plugins cannot be loaded': ['secret create --driver'],
+  'IPAM plugins cannot be loaded': ['network create --ipam-driver'],
+  'the built-in IPAM driver has no options': ['network create --ipam-opt'],
+  'the routing mesh is built in': ['network create --ingress'],
+  'configuration-only networks do not exist': ['network create --config-only', 'network create --config-from'],
+  'use --ip or --ip6': ['network connect --link-local-ip'],
+};
+const excepted = Object.values(exceptions).flat();
+
+const commands = new Map([...(await allCommands())].map(([path, one]) => [path.replace(/^cluster/, 'swarm'), one]));
+const docker = findProgram('docker');
+const skip = skipUnless(docker, 'the docker CLI is not installed');
+
+/** Without a daemon to ask, docker hides nothing from its help. */
+async function dockerHelp(...words: string[]): Promise<string> {
+  const env = { DOCKER_HOST: 'unix:///nonexistent/docker.sock', DOCKER_CONFIG: '/nonexistent' };
+  return (await promisify(execFile)(docker ?? '', [...words, '--help'], { env })).stdout;
+}
+
+function flagsIn(help: string): RegExpExecArray[] {
+  return [...help.matchAll(/^ {2}(?:(-\w),| {3}) (--[\w-]+)(?: (\S+))?/gm)];
+}
+
+function namesOf(command: Command): string[] {
+  return [command.name(), ...command.aliases()];
+}
+
+function differences(help: string, command: Command): string[] {
+  const aliases = /^Aliases:\n(.*)/m.exec(help)?.[1]?.match(/[\w-]+(?=,|$)/g) ?? [];
+  const options = [...command.options, ...(command.parent?.options ?? [])];
+  return [
+    ...aliases.filter((alias) => !namesOf(command).includes(alias)).map((alias) => `alias ${alias} is missing`),
+    ...flagsIn(help).flatMap(([, short, long, type]) => {
+      const option = options.find((one) => one.long === long);
+      if (option === undefined) return `${long} is missing`;
+      if (short !== undefined && option.short !== short) return `${long} lacks ${short}`;
+      if (option.required !== (type !== undefined)) return `${long} differs in whether it takes a value`;
+      const isList = /^(list|strings|filter|map|mount|network|port|secret|config|pref|ulimit)$/.test(type ?? '');
+      return isList && !option.hidden && option.parseArg === undefined ? `${long} is not repeatable` : [];
+    }),
+  ];
+}
+
+for (const group of groups) {
+  test(`tsctl ${group} has docker's commands, aliases and flags`, { skip }, async () => {
+    const names = (await dockerHelp(group)).split('Commands:')[1]?.match(/(?<=^ {2})[\w-]+/gm) ?? [];
+    const problems: string[] = [];
+    let flagCount = 0;
+    for (const name of names.filter((one) => !excepted.includes(`${group} ${one}`))) {
+      const help = await dockerHelp(group, name);
+      const command = commands.get(group)?.commands.find((one) => namesOf(one).includes(name));
+      const found = command === undefined ? ['is missing'] : differences(help, command);
+      problems.push(...found.map((problem) => `${group} ${name} ${problem}`));
+      flagCount += flagsIn(help).length;
+    }
+    assert.ok(names.length >= 4 && flagCount >= 7, "docker's help was not understood");
+    assert.deepEqual(problems, []);
+  });
+}
+
+test('nothing but the listed exceptions is refused', () => {
+  const refused = [...commands].flatMap(([path, command]) => [
+    ...(command.description().startsWith('not supported') ? [path] : []),
+    ...command.options
+      .filter(({ description }) => description.startsWith('not supported'))
+      .map(({ long }) => `${path} ${long}`),
+  ]);
+  assert.deepEqual(refused.toSorted(), excepted.toSorted());
+});
+
+test('each exception fails with its reason before anything is contacted', async () => {
+  const env = {
+    TALLSHIP_AGENT_SOCKET: '/nonexistent/agent.sock',
+    TALLSHIP_MANAGER_SOCKET: '/nonexistent/manager.sock',
+  };
+  for (const [reason, lines] of Object.entries(exceptions)) {
+    for (const line of lines) {
+      const [path = '', flag] = line.split(/ (?=--)/);
+      const command = commands.get(path);
+      assert.ok(command, path);
+      const value = command.options.find(({ long }) => long === flag)?.required ? '=x' : '';
+      const args = command.commands.length > 0 ? ' ls' : ' x'.repeat(command.registeredArguments.length);
+      const { code, err } = await runTsctl(line + value + args, { env });
+      assert.equal(code, 2, line);
+      assert.ok(err.includes(`is not supported: ${reason}`), `${line}: ${err}`);
+    }
+  }
+});
