@@ -1,0 +1,188 @@
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import type { Command } from 'commander';
+import { parse } from 'yaml';
+import { verbs } from '../../cli/commands/verbs.ts';
+import { splitWords } from '../../cli/compose/values/words.ts';
+import { allCommands } from '../../cli/reference/all-commands.ts';
+import { registryAddress } from '../../deploy/lab/index.ts';
+import { skipUnless } from '../../proto/testing/requirements.ts';
+import { closeCluster, eventually, onHost, openCluster, patienceMs, tryTsctl, type Cluster } from './cluster.ts';
+
+/** The bundle loads commands and output formats lazily, so one that it breaks shows only when it is run. */
+
+type Step = readonly [line: string, output: RegExp];
+
+/** Creates one object of each kind, all named `all`. */
+const setUp: readonly Step[] = [
+  ['stack config -c $DIR/compose.yaml', /^services:/m],
+  ['stack deploy --detach=false -c $DIR/compose.yaml all', /all_web/],
+  ['secret create all $DIR/Dockerfile', /^\w{25}$/m],
+  ['config create all $DIR/Dockerfile', /^\w{25}$/m],
+  ['volume create all', /^all$/m],
+  ['pull $IMAGE', /box/],
+  ["run -d --init --name all -p 80 $IMAGE sh -c 'echo hello; touch /made; exec sleep 600'", /^\w{64}$/m],
+];
+
+const steps: readonly Step[] = [
+  ['cluster join-token worker', /--token TSTKN/],
+  ['node inspect -f {{.ManagerStatus.Reachability}} self', /^reachable$/m],
+  [
+    "service inspect -f '{{.Spec.Mode.Replicated.Replicas}} {{.Spec.TaskTemplate.ContainerSpec.Image}}' all_web",
+    /^1 .*box/,
+  ],
+  ['task exec all_web echo inside', /inside/],
+  [
+    "network inspect -v -f '{{.Scope}} {{range .Services.all_web.Tasks}}{{.Name}}{{end}}' all_default",
+    /^swarm all_web\.1\./,
+  ],
+  ['config import-docker $DIR/daemon.json', /logLevel: debug/],
+  ['events --since 10m --until 0s -o json', /"Action":"start"/],
+  ['exec all echo inside', /inside/],
+  ['ps --format {{.ID}}:{{.Names}}', /^\w{12}:all$/m],
+  ['logs all', /hello/],
+  ['cp all:/made -', /made/],
+  ['diff all', /A \/made/],
+  ['port all', /80\/tcp/],
+  ['top all', /sleep/],
+  ['stats --no-stream all', /all/],
+  ['update --pids-limit 99 all', /all/],
+  ['inspect -f {{.HostConfig.PidsLimit}} all', /^99$/m],
+  ['pause all', /all/],
+  ['unpause all', /all/],
+  ['export -o $DIR/files.tar all', /^$/],
+  ['import $DIR/files.tar all:imported', /sha256:/],
+  ['commit all all:committed', /sha256:/],
+  ['stop all', /all/],
+  ['restart all', /all/],
+  ['kill all', /all/],
+  ['wait all', /137/],
+  ['create -i --name reader $IMAGE head -n 1', /^\w{64}$/m],
+  ['start reader', /reader/],
+  ['attach reader', /password/],
+  ['rename reader renamed', /^$/],
+  ['container ls -a', /renamed/],
+  ['rm -f renamed', /renamed/],
+  ['build -q -t all:built $DIR', /sha256:/],
+  ['history all:built', /LABEL/],
+  ['tag all:built $REGISTRY/test/all:1', /^$/],
+  ['login -u user --password-stdin $REGISTRY', /log/i],
+  ['push $REGISTRY/test/all:1', /sha256:/],
+  ['logout $REGISTRY', /registry/],
+  ['search $REGISTRY/all', /test\/all/],
+  ['save -o $DIR/image.tar all:built', /^$/],
+  ['load -i $DIR/image.tar', /all:built/],
+  ['images', /committed/],
+  ['image rm all:imported', /all:imported/],
+  ['rmi all:built all:committed $REGISTRY/test/all:1', /all:built/],
+  ['system df', /Local Volumes/],
+  ['info', /Host: h1/],
+  ['version', /^tsagent \d/m],
+  ['completion bash', /complete -F/],
+];
+
+/** What to pass for a required argument, by its name. */
+const samples: Record<string, string> = {
+  node: 'self',
+  service: 'all_web',
+  network: 'all_default',
+  image: '$IMAGE',
+  from: 'all_web',
+  to: 'web:80',
+};
+
+/** Flags that make a streaming command finish. */
+const finishing: Readonly<Record<string, string>> = { events: '--since 10m --until 0s', stats: '--no-stream all' };
+
+const isObject = (value: unknown): boolean => typeof value === 'object' && Object.keys(value ?? {}).length > 0;
+const isJsonLines = (out: string): boolean =>
+  out
+    .trim()
+    .split('\n')
+    .every((line) => isObject(JSON.parse(line)));
+const isText = (out: string): boolean => /^[^[{].*\w/s.test(out);
+
+const formatChecks: Readonly<Record<string, (out: string) => boolean>> = {
+  '-o table': isText,
+  '-o wide': isText,
+  '-o picture': isText,
+  '-o dot': (out) => /^(di)?graph /.test(out),
+  '-o json': (out) => typeof JSON.parse(out) === 'object',
+  '-o docker': (out) => /"I[Dd]": "/.test(out) && isObject(JSON.parse(out)),
+  '-o yaml': (out) => isText(out) && isObject(parse(out)),
+  '--format json': (out) => isObject(JSON.parse(out)),
+  '--format yaml': (out) => isText(out) && isObject(parse(out)),
+  "--format '{{json .}}'": isJsonLines,
+  '--pretty': (out) => /^ID: +\w{25}$/m.test(out),
+};
+
+function formatsOf({ options }: Command): string[] {
+  return options.flatMap(({ long, argChoices }) => {
+    if (long === '--output') return (argChoices ?? []).map((choice) => `-o ${choice}`);
+    if (long === '--format') return (argChoices ?? ["'{{json .}}'"]).map((choice) => `--format ${choice}`);
+    return long === '--pretty' ? [long] : [];
+  });
+}
+
+it('has a step for every top-level command', () => {
+  const covered = new Set([...setUp, ...steps].map(([line]) => line.split(' ')[0]));
+  assert.deepEqual(
+    Object.keys(verbs).filter((name) => !covered.has(name)),
+    [],
+  );
+});
+
+const skip = skipUnless(process.env['TALLSHIP_TEST_BUNDLE'], 'TALLSHIP_TEST_BUNDLE is not set; use test/run e2e');
+
+describe('the bundled tsctl', { skip }, () => {
+  let cluster: Cluster;
+  let directory: string;
+
+  function run(line: string): Promise<string> {
+    const words = splitWords(
+      line.replaceAll('$DIR', directory).replaceAll('$IMAGE', cluster.image).replaceAll('$REGISTRY', registryAddress),
+    );
+    const script = 'cd "$0" && echo password | DOCKER_CONFIG="$0" tsctl "$@"';
+    return onHost(cluster, 'h1', ['sh', '-c', script, directory, ...(words ?? [])], { timeoutMs: patienceMs });
+  }
+
+  before(async () => {
+    directory = mkdtempSync(join(tmpdir(), 'tallship-e2e-'));
+    cluster = await openCluster();
+    writeFileSync(join(directory, 'compose.yaml'), `services: { web: { image: '${cluster.image}', init: true } }`);
+    writeFileSync(join(directory, 'Dockerfile'), `FROM ${cluster.image}\nLABEL a=b\n`);
+    writeFileSync(join(directory, 'daemon.json'), '{"debug":true}');
+    for (const [line, output] of setUp) assert.match(await run(line), output, line);
+    samples['task'] = (await run('service ps -q all_web')).trim();
+    await eventually('the network has converged', async () => isText(await run('network topology')));
+  });
+
+  after(async () => {
+    rmSync(directory, { recursive: true });
+    for (const line of ['rm -f all', 'volume rm all', 'stack rm all']) await tryTsctl(cluster, line.split(' '));
+    await closeCluster(cluster);
+  });
+
+  it('prints every output format of every command', async () => {
+    // `container ls` and the like repeat a top-level command.
+    const distinct = new Map([...(await allCommands())].map((entry) => [entry[1].description(), entry]));
+    for (const [path, command] of distinct.values()) {
+      const args = command.registeredArguments
+        .filter(({ required }) => required)
+        .map((one) => samples[one.name()] ?? 'all');
+      const check = async (format: string): Promise<void> => {
+        const line = [path, format, finishing[command.name()] ?? '', ...args].join(' ');
+        const out = await run(line);
+        assert.ok(formatChecks[format]?.(out), `tsctl ${line}:\n${out}`);
+      };
+      await Promise.all(formatsOf(command).map(check));
+    }
+  });
+
+  it('runs every top-level command', async (t) => {
+    for (const [line, output] of steps) await t.test(line, async () => assert.match(await run(line), output));
+  });
+});
