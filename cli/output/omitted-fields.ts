@@ -58,7 +58,7 @@ const omitted: Readonly<Record<string, Omitted>> = {
     text: 'User WorkingDir StopSignal MacAddress Gateway IPRange',
   },
   HostConfig: { nil: 'Init Mounts Tmpfs Sysctls Annotations StorageOpt' },
-  stored: { unset: 'manager' },
+  stored: { unset: 'manager', nil: 'previousSpec' },
   spec: { unset: 'rollback heartbeatPeriodMs taskHistory certificateLifetimeMs' },
   previousSpec: { unset: 'rollback' },
   task: { unset: 'logDriver' },
