@@ -175,7 +175,7 @@ export class Worker {
     const runner = this.#runners.get(taskId);
     if (runner === undefined) return;
     try {
-      await runner.stop();
+      await this.#options.storage.retire(taskId, runner.stop());
       await this.#logs.stop(taskId);
       await runner.remove();
       this.#runners.delete(taskId);

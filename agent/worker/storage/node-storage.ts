@@ -26,7 +26,7 @@ export interface NodeStorageOptions {
   readonly stateDirectory: string;
   readonly node: { readonly nodeId: string; readonly hostname: string };
   readonly volumes: VolumeStore;
-  readonly runtime: Pick<Runtime, 'find' | 'subscribe'>;
+  readonly runtime: Pick<Runtime, 'find' | 'subscribe' | 'wait'>;
   readonly images: Pick<ImageStore, 'inspect'>;
   readonly tasks: () => readonly Task[];
   /** The inventory has changed. It must reach the leader before any later task status. */
@@ -47,6 +47,7 @@ export class NodeStorage {
   readonly #inspector: StorageInspector;
   readonly #anonymous: AnonymousVolumes;
   readonly #entries = new Map<string, StorageEntry['state']>();
+  readonly #retired = new Set<string>();
   #anonymousSlots: string[] = [];
   #request: StorageRequest = { probePaths: [], removedServiceIds: [] };
   #cleanUps: readonly (() => void)[] = [];
@@ -119,6 +120,7 @@ export class NodeStorage {
 
   /** The last step before a task's container is created. Returns its configuration with the slot's anonymous volumes. */
   async attach(task: Task, config: ContainerConfig): Promise<ContainerConfig> {
+    await this.#waitForRetired(task);
     this.verify(task);
     const binds = this.#bindsOf(task);
     for (const bind of binds) this.#track(bind);
@@ -126,6 +128,30 @@ export class NodeStorage {
     if (!this.#anonymous.has(task)) return config;
     const declared = Object.keys(this.#options.images.inspect(config.image).config.config?.Volumes ?? {});
     return { ...config, mounts: this.#anonymous.reuse(task, config.mounts ?? [], declared) };
+  }
+
+  /** Notes that the leader no longer lists a task, until `stopped` settles. */
+  async retire(taskId: string, stopped: Promise<void>): Promise<void> {
+    this.#retired.add(taskId);
+    await stopped.finally(() => this.#retired.delete(taskId));
+  }
+
+  /**
+   * The leader orders the tasks of one slot, but not those that it has written off: after a long partition, or when a
+   * service is removed and created again, the old container may still be writing.
+   */
+  async #waitForRetired(task: Task): Promise<void> {
+    const { tasks, runtime } = this.#options;
+    const sources = new Set(dataMountsOf(task).map(({ source }) => source));
+    if (sources.size === 0 && !this.#anonymous.has(task)) return;
+    const sharesData = (other: Task): boolean =>
+      (other.serviceId === task.serviceId && other.slot === task.slot) ||
+      dataMountsOf(other).some(({ source }) => sources.has(source));
+    const retired = tasks().filter(({ id, desiredState }) => this.#retired.has(id) || desiredState === 'REMOVE');
+    for (const other of retired.filter(sharesData)) {
+      const container = runtime.find(containerNameOf(other));
+      if (container?.status === 'running' || container?.status === 'paused') await runtime.wait(container.id);
+    }
   }
 
   /** Includes disposable ones, because the label can be removed while the task runs. */

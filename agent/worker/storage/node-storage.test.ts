@@ -1,0 +1,146 @@
+import assert from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { createLog } from '../../../proto/base/index.ts';
+import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
+import type { Task } from '../../../proto/model/index.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
+import { blankContainer } from '../../runtime/create.ts';
+import type { Container } from '../../runtime/index.ts';
+import { openVolumeStore, type Volume, type VolumeRequest, type VolumeStore } from '../../volume/index.ts';
+import { NodeStorage, type NodeStorageOptions } from './node-storage.ts';
+
+const config = { name: 'db', image: 'db' };
+
+interface Host {
+  readonly root: string;
+  readonly volumes: VolumeStore;
+  readonly mounts: { mountPoint: string; type: string }[];
+  create(name: string, request?: Partial<VolumeRequest>): Promise<Volume>;
+  start(options?: Partial<NodeStorageOptions>): NodeStorage;
+}
+
+async function openHost(t: TestContext): Promise<Host> {
+  // Not in /tmp, where data is expected to vanish.
+  const root = mkdtempSync('/var/tmp/tallship-storage-');
+  mkdirSync(join(root, 'agent'));
+  const volumes = await openVolumeStore({ root: join(root, 'volumes') });
+  const mounts = [{ mountPoint: '/', type: 'ext4' }];
+  const started: NodeStorage[] = [];
+  t.after(async () => {
+    for (const storage of started) await storage.stop();
+    rmSync(root, { recursive: true });
+  });
+  return {
+    root,
+    volumes,
+    mounts,
+    create: (name, request) => volumes.ensure({ name, driver: 'local', driverOptions: {}, labels: {}, ...request }),
+    start(options) {
+      const storage = new NodeStorage({
+        stateDirectory: root,
+        node: { nodeId: 'first', hostname: 'h1' },
+        volumes,
+        runtime: { find: () => undefined, subscribe: () => () => undefined, wait: () => assert.fail() },
+        images: { inspect: () => assert.fail() },
+        tasks: () => [],
+        onChange: () => undefined,
+        log: createLog({ component: 'test' }),
+        listMounts: () => mounts,
+        ...options,
+      });
+      started.push(storage);
+      storage.start();
+      return storage;
+    },
+  };
+}
+
+function taskOf(mount: MountInput, required: string[] = []): Task {
+  const spec = { container: { mounts: [{ target: '/data', ...mount }] } };
+  return decode('Task', encode('Task', { id: 'new', serviceId: 'db', slot: 1, spec, storage: { required } }));
+}
+
+function statesOf(storage: NodeStorage): string[] {
+  return storage.inventory().entries.map(({ state }) => state.replace('STORAGE_', ''));
+}
+
+test('classifies volumes, and remembers removals and node ids across a rejoin', async (t) => {
+  const host = await openHost(t);
+  const before = host.start();
+  await host.create('');
+  await host.create('v1');
+  writeFileSync(join((await host.create('v2')).path, 'row'), '');
+  await host.create('v3', { driverOptions: { type: 'nfs', device: ':/export' } });
+  await host.create('v4', { labels: { 'tallship.disposable': 'true' } });
+  await host.volumes.remove((await host.create('v5')).name);
+  await before.stop();
+  const after = host.start({ node: { nodeId: 'second', hostname: 'h1' } });
+  assert.deepEqual(statesOf(after), ['EMPTY', 'USED', 'SHARED', 'DISPOSABLE', 'REMOVED']);
+  assert.deepEqual(after.inventory().formerNodeIds, ['first']);
+});
+
+test('classifies host paths while the scheduler asks for them', async (t) => {
+  const host = await openHost(t);
+  const path = (name: string): string => join(host.root, name);
+  for (const name of ['2', '3/content', 'nfs']) mkdirSync(path(name), { recursive: true });
+  writeFileSync(path('4'), '');
+  symlinkSync(path('nfs'), path('5'));
+  host.mounts.push({ mountPoint: path('nfs'), type: 'nfs4' });
+  const storage = host.start();
+  storage.handle({ probePaths: ['1', '2', '3', '4', '5/new'].map(path), removedServiceIds: [] });
+  assert.deepEqual(statesOf(storage), ['ABSENT', 'EMPTY', 'FOUND', 'SHARED', 'SHARED']);
+  storage.handle({ probePaths: [], removedServiceIds: [] });
+  assert.deepEqual(statesOf(storage), []);
+});
+
+test('rejects a task whose volume has vanished, until the volume is created again', async (t) => {
+  const host = await openHost(t);
+  const storage = host.start();
+  const task = taskOf({ source: 'db' }, ['db']);
+  await host.create('db');
+  rmSync(join(host.root, 'volumes/db'), { recursive: true });
+  assert.throws(() => storage.verify(task), /volume db is missing on h1/);
+  assert.deepEqual(statesOf(storage), ['ABSENT']);
+  await host.create('db');
+  assert.equal(await storage.attach(task, config), config);
+});
+
+for (const type of ['xfs', 'nfs']) {
+  test(`rejects a task when the ${type} file system under its directory is not mounted`, async (t) => {
+    const host = await openHost(t);
+    const source = join(host.root, 'disk');
+    mkdirSync(source);
+    host.mounts.push({ mountPoint: source, type });
+    const task = taskOf({ type: 'BIND', source });
+    await host.start().attach(task, config);
+    host.mounts.pop();
+    const rebooted = host.start();
+    assert.deepEqual(statesOf(rebooted), ['UNMOUNTED']);
+    assert.throws(() => rebooted.verify(task), /is missing on h1/);
+  });
+}
+
+test('a task waits until a container that the leader has written off stops using its volume', async (t) => {
+  const host = await openHost(t);
+  const task = taskOf({ source: 'db' });
+  const identity = { id: 'c', name: 'c', imageId: '', path: '', args: [], createdAt: '' };
+  const container: Container = { ...blankContainer, ...identity, config, status: 'running' };
+  const stopped = Promise.withResolvers<void>();
+  const storage = host.start({
+    tasks: () => [{ ...task, id: 'old', serviceId: 'removed' }],
+    runtime: {
+      find: () => container,
+      subscribe: () => () => undefined,
+      wait: () => stopped.promise.then(() => ({ exitCode: 0, error: '' })),
+    },
+  });
+  const retiring = storage.retire('old', stopped.promise);
+  const attaching = storage.attach(task, config);
+  assert.equal(await Promise.race([attaching, setImmediate('waiting')]), 'waiting');
+  stopped.resolve();
+  await retiring;
+  assert.equal(await attaching, config);
+});
