@@ -54,6 +54,31 @@ export async function printClusterVolumes(context: Context, flags: ListFlags & F
   await printList(context.io, listing, copies.filter(matches), flags);
 }
 
+const hintTimeoutMs = 2000;
+
+/** Runs a request for a volume of one node. If the volume is not there, the error says which nodes have it. */
+export async function withLocationHint<Answer>(
+  context: Context,
+  name: string,
+  request: Promise<Answer>,
+): Promise<Answer> {
+  try {
+    return await request;
+  } catch (error) {
+    if (!(error instanceof AppError) || error.code !== 'notFound' || !context.hasManager) throw error;
+    // The hint must not hide the error, nor wait for a quorum.
+    const { copies } = await context
+      .control()
+      .then(({ api }) => api.listVolumes({}, { timeoutMs: hintTimeoutMs }))
+      .catch(() => ({ copies: [] }));
+    const hostnames = copies.flatMap(({ source, status, hostname }) =>
+      source === name && status !== 'missing' ? hostname : [],
+    );
+    if (hostnames.length === 0) throw error;
+    throw new AppError('notFound', `${error.message}; it is on ${hostnames.join(', ')}: select the node with --node`);
+  }
+}
+
 export function forgetCommand(context: Context): Command {
   return copyCommand(context, 'forget').description("Give up a node's copy of a volume, so that its tasks start empty");
 }

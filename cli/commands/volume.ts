@@ -8,7 +8,7 @@ import { filtersOf, withFilters, type FilterFlags } from './filters.ts';
 import { inspectCommand } from './inspect.ts';
 import { pruneCommand } from './prune.ts';
 import { repeated } from './repeated.ts';
-import { adoptCommand, forgetCommand, printClusterVolumes } from './volume-cluster.ts';
+import { adoptCommand, forgetCommand, printClusterVolumes, withLocationHint } from './volume-cluster.ts';
 
 interface Volume {
   readonly Name: string;
@@ -40,7 +40,9 @@ export function volumeCommand(context: Context): Command {
     argument: '<volume...>',
     load: async (references) => {
       const engine = await context.engine();
-      return Promise.all(references.map((name) => engine.json('GET', `/volumes/${name}`)));
+      return Promise.all(
+        references.map((name) => withLocationHint(context, name, engine.json('GET', `/volumes/${name}`))),
+      );
     },
   });
   return new Command('volume')
@@ -102,7 +104,7 @@ function removeCommand(context: Context): Command {
     .action(async (names: string[], { force = false }: { force?: boolean }) => {
       const engine = await context.engine();
       for (const name of names) {
-        await engine.json('DELETE', `/volumes/${name}`, { query: { force } });
+        await withLocationHint(context, name, engine.json('DELETE', `/volumes/${name}`, { query: { force } }));
         print(context.io, name);
       }
     });
