@@ -39,7 +39,7 @@ export function affinityOf(task: Task, user: User, context: DataContext): Affini
   const pins = task.slot === 0 ? [] : mounts.map((mount) => pinOf(user, task.slot, mount, context));
   const obstacle = findObstacle(user, pins, locations);
   if (obstacle !== undefined) return wait(obstacle);
-  const sources = mounts.map(({ source }) => source);
+  const sources = [...new Set([...mounts, ...pins].map(({ source }) => source))];
   const own = withoutUnusable(requiredNodes(task, pins, locations), sources, pins, locations);
   if (own.nodes.length <= 1) return own;
   const group = users.groupOf(user, (source) => isLocal(source, locations));

@@ -127,10 +127,16 @@ class FirstPlacement {
   #existing(): Pin | undefined {
     const { copies } = this.#context.locations.get(this.#source);
     const global = copies.filter(({ isGlobal, state }) => isGlobal && state !== 'stale').map(({ nodeId }) => nodeId);
+    // Managers are often drained. A project directory on one is then seeded elsewhere, if its files were sent.
+    const { project } = this.#mount.mount;
+    const isActive = this.#context.locations.view.get('NODE', project?.nodeId ?? '')?.spec.availability === 'ACTIVE';
+    const found = this.#reporting('STORAGE_FOUND').filter(
+      (nodeId) => nodeId !== project?.nodeId || project.digest === '',
+    );
     return (
-      this.#pin('reachable', this.#projectNode()) ??
+      this.#pin('reachable', isActive ? this.#projectNode() : []) ??
       this.#pin('reachable', this.#eligible(global)) ??
-      this.#pin('reachable', this.#reporting('STORAGE_FOUND')) ??
+      this.#pin('reachable', found) ??
       this.#pin('prefer', this.#reporting('STORAGE_EMPTY'))
     );
   }
