@@ -270,6 +270,14 @@ export const mutations: readonly Mutation[] = [
     replace: 'runners: present.filter((task) => isWished(task) && isGood(task)),',
   },
   {
+    name: 'a volume is released when its node goes down',
+    world: 'cluster',
+    seed: 2,
+    file: 'manager/scheduler/data/reconcile.ts',
+    find: "if (node.status.state !== 'READY') return location;",
+    replace: "if (node.status.state !== 'READY') return discardCopy(location, copy);",
+  },
+  {
     name: 'term and vote are not written',
     world: 'raft',
     only: ['ballot', 'blackout'],

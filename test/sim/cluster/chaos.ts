@@ -3,7 +3,7 @@ import type { ChaosOptions, Outcome } from '../raft/chaos.ts';
 import { chooseFaults, type FaultName } from '../raft/faults.ts';
 import { Violation } from '../violation.ts';
 import type { Host } from './host.ts';
-import { becomeModest, wishes, wishForService, type Wish } from './users.ts';
+import { becomeModest, createStatefulService, wishes, wishForService, type Wish } from './users.ts';
 import { WholeCluster } from './whole.ts';
 
 type HostFault = (cluster: WholeCluster, host: Host) => string | undefined;
@@ -33,6 +33,21 @@ const hostFaults: readonly HostFault[] = [
   },
 ];
 
+/** Every manager and host loses power at once, and they boot in random order. */
+const powerCycle: HostFault = ({ managers, hosts }) => {
+  const { world } = managers;
+  world.tally.add('fault powerCycle');
+  for (const manager of managers.managers) {
+    managers.keepDown(manager, world.between(0, 5000));
+    manager.machine.powerOff();
+  }
+  for (const host of hosts) {
+    host.powerOff();
+    world.after(world.between(500, 20_000), () => host.powerOn());
+  }
+  return 'the whole cluster loses power';
+};
+
 const servicesAtFirst = 3;
 
 /** Damage that only costs time here: the worlds of Raft alone have it. */
@@ -46,14 +61,19 @@ export async function runWholeChaos({ seed, listener, only, troubleMs = 40_000 }
   await cluster.begin();
   managers.clients.start(2);
   cluster.failureRate = 0.003;
-  for (let service = 0; service < servicesAtFirst; service += 1) wish(cluster, wishForService);
+  // Pinned tasks cannot move, so most seeds stay stateless to keep exercising the rest of the scheduler.
+  const hasVolumes = seed % 3 === 2;
+  const create = hasVolumes ? createStatefulService : wishForService;
+  const requests = wishes.map((one) => (one === wishForService ? create : one));
+  const faults = hasVolumes ? [...hostFaults, powerCycle] : hostFaults;
+  for (let service = 0; service < servicesAtFirst; service += 1) wish(cluster, create);
   const likely = chooseFaults(only, (name) => !tooMuch.includes(name) && world.chance(0.3));
   const endMs = world.nowMs + troubleMs;
   while (world.nowMs < endMs && managers.violation === undefined) {
     await managers.run(world.between(0, 3000));
     const kind = world.random();
-    if (kind < 0.5) wish(cluster, world.pick(wishes));
-    else if (kind < 0.75) tell(cluster, world.pick(hostFaults)?.(cluster, world.pick(cluster.hosts) as Host));
+    if (kind < 0.5) wish(cluster, world.pick(requests));
+    else if (kind < 0.75) tell(cluster, world.pick(faults)?.(cluster, world.pick(cluster.hosts) as Host));
     else {
       const victim = (world.chance(0.5) ? managers.leader() : undefined) ?? world.pick(managers.managers);
       tell(cluster, victim && world.pick(likely)?.(managers, victim));

@@ -10,6 +10,7 @@ import type { UpdatePolicyInput } from '../../../proto/gen/tallship/v1/UpdatePol
 import { isJob, type Service, type Task } from '../../../proto/model/index.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { World } from '../machine/world.ts';
+import { singlePrefix } from './data-rule.ts';
 
 /** Where users are heard: at the manager that leads. */
 export interface Audience {
@@ -95,12 +96,31 @@ export const wishForService: Wish = async (audience) => {
   return `service ${name}, ${spec.mode}, with ${spec.replicas} tasks`;
 };
 
+/** Names and sources come from small pools, so that services share data and return to it after their removal. */
+export const createStatefulService: Wish = async (audience) => {
+  const { world, store } = audience;
+  const name = `${world.pick([singlePrefix, 'scaled'])}${world.pick([1, 2])}`;
+  if (store.view().count('SERVICE') >= servicesMax) return undefined;
+  const source = world.pick(['data', 'data', '/srv/data']) ?? 'data';
+  const mounts = [{ type: source.startsWith('/') ? 'BIND' : 'VOLUME', source, target: '/data' } as const];
+  const { task, replicas = 0, ...rest } = randomSpec(audience, name);
+  // Without ports and reservations, all users of a volume fit on its node.
+  const spec = { ...rest, ports: [], task: { ...task, reservations: {}, container: { ...task?.container, mounts } } };
+  await ask(audience, 'CREATE', { service: { spec: { ...spec, replicas: replicasFor(spec, replicas) } } });
+  return `service ${name}, ${spec.mode}, on ${source}`;
+};
+
+function replicasFor({ name = '', mode }: ServiceSpecInput, wanted: number): number {
+  if (mode === 'GLOBAL') return 0;
+  return name.startsWith(singlePrefix) ? Math.min(wanted, 1) : wanted;
+}
+
 export const wishes: readonly Wish[] = [
   wishForService,
   wishForService,
   async (audience) => {
     const replicas = Math.floor(audience.world.random() * 5);
-    const name = await change(audience, (spec) => ({ ...spec, replicas: spec.mode === 'GLOBAL' ? 0 : replicas }));
+    const name = await change(audience, (spec) => ({ ...spec, replicas: replicasFor(spec, replicas) }));
     return `${replicas} tasks for ${name}`;
   },
   async (audience) => {

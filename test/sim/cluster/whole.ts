@@ -5,6 +5,7 @@ import type { Line } from '../machine/network.ts';
 import type { Listener } from '../machine/world.ts';
 import { ManagerCluster } from '../raft/cluster.ts';
 import { bootManager, type WholeProgram } from './boot.ts';
+import { DataRule } from './data-rule.ts';
 import { Host } from './host.ts';
 import { Rules } from './rules.ts';
 import { fateOf, type Audience } from './users.ts';
@@ -24,6 +25,7 @@ export class WholeCluster {
   /** Of each container, whenever it is looked at. */
   failureRate = 0;
   readonly #stores = new Map<string, Store>();
+  readonly #data = new DataRule();
 
   constructor({ seed, managers, hosts, listener }: WholeOptions) {
     this.managers = new ManagerCluster({
@@ -46,7 +48,11 @@ export class WholeCluster {
       return new Host({
         machine: new Machine(network, { name: `h${at + 1}`, address, role: 'worker', clusterId: 'c' }),
         managers: this.managers.managers.map((manager) => manager.address),
-        fate: (task) => (world.chance(this.failureRate) ? 'FAILED' : fateOf(task)),
+        fate: (task) => {
+          const violation = this.#data.observeStart(task);
+          if (violation !== undefined) this.managers.report(violation);
+          return world.chance(this.failureRate) ? 'FAILED' : fateOf(task);
+        },
       });
     });
     this.rules = new Rules({

@@ -5,9 +5,18 @@ import type { AgentMessageInput } from '../../../proto/gen/tallship/v1/AgentMess
 import type { Assignments } from '../../../proto/gen/tallship/v1/Assignments.ts';
 import type { ManagerMessage } from '../../../proto/gen/tallship/v1/ManagerMessage.ts';
 import type { NetworkState, NetworkStateInput } from '../../../proto/gen/tallship/v1/NetworkState.ts';
+import type { NodeDescriptionInput } from '../../../proto/gen/tallship/v1/NodeDescription.ts';
 import type { TaskState } from '../../../proto/gen/tallship/v1/TaskState.ts';
-import { compareTaskStates, isFinal, meshNetworkId, type Endpoint, type Task } from '../../../proto/model/index.ts';
+import {
+  compareTaskStates,
+  isEqual,
+  isFinal,
+  meshNetworkId,
+  type Endpoint,
+  type Task,
+} from '../../../proto/model/index.ts';
 import { decode, encode, type CallContext, type Implementation } from '../../../proto/rpc/index.ts';
+import { SimulatedDisk } from './disk.ts';
 import { Pipe } from './pipe.ts';
 
 export interface AgentOptions {
@@ -30,8 +39,10 @@ const way: readonly TaskState[] = ['ACCEPTED', 'PREPARING', 'TASK_READY', 'START
 
 /** An agent without containers: it follows the protocol as the real one does, in virtual time. */
 export class SimulatedAgent {
-  readonly nodeId: string;
+  /** Changes when the host rejoins. Its first id remains its hostname. */
+  nodeId: string;
   readonly address: string;
+  readonly disk = new SimulatedDisk();
   /** Tasks as this host knows them, with its own statuses. */
   readonly tasks = new Map<string, Task>();
   readonly endpoints = new Map<string, Endpoint>();
@@ -43,6 +54,7 @@ export class SimulatedAgent {
   #stream: { readonly up: Pipe<AgentMessage>; readonly abort: AbortController } | undefined;
   /** Published ports that this host leads to its tasks. */
   #meshVersion = 0;
+  #described: NodeDescriptionInput = {};
   #isOn = false;
   #isCut = false;
   /** What TCP sends again until the link is back or the session has ended. */
@@ -134,11 +146,23 @@ export class SimulatedAgent {
       this.#later(reconnectMs, () => this.#connect());
     };
     this.#options.dispatcher().Session(stream, context).then(reconnect, reconnect);
-    const { nodeId, address } = this.#options;
+    const { address } = this.#options;
+    this.#described = this.#describe();
+    this.#send({ hello: { address, vtepAddress: address, description: this.#described } });
+    void this.#read(down);
+  }
+
+  #describe(): NodeDescriptionInput {
     const platform = { os: 'linux', architecture: 'amd64' };
     const resources = { nanoCpus: 4e9, memoryBytes: 4 * 2 ** 30 };
-    this.#send({ hello: { address, vtepAddress: address, description: { hostname: nodeId, platform, resources } } });
-    void this.#read(down);
+    return { hostname: this.#options.nodeId, platform, resources, storage: this.disk.inventory() };
+  }
+
+  /** Sends the inventory if the disk has changed. */
+  reportDisk(): void {
+    const description = this.#describe();
+    if (!isEqual(description, this.#described)) this.#send({ description });
+    this.#described = description;
   }
 
   #disconnect(): void {
@@ -187,6 +211,10 @@ export class SimulatedAgent {
         };
         beat();
         this.#send({ reports: [...this.tasks.values()].map(({ id, status }) => ({ taskId: id, status })) });
+      }
+      if (message.node?.storageRequest !== undefined) {
+        this.disk.handle(message.node.storageRequest);
+        this.reportDisk();
       }
       if (message.assignments !== undefined) this.#assign(message.assignments);
       for (const { networkId, version } of message.heartbeat?.networks ?? []) {
@@ -254,6 +282,11 @@ export class SimulatedAgent {
 
   #next(task: Task): TaskState | undefined {
     const { state } = task.status;
+    if (state === 'PREPARING') {
+      const isPrepared = task.spec.container.image !== 'unpullable' && this.disk.prepare(task, this.#options.nodeId);
+      this.reportDisk();
+      if (!isPrepared) return 'REJECTED';
+    }
     if (state === 'TASK_READY' && task.desiredState === 'TASK_READY') return undefined;
     if (state === 'STARTING' || state === 'RUNNING') return this.#options.fate(task);
     return way.find((one) => compareTaskStates(one, state) > 0);

@@ -1,0 +1,201 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { adoptVolume, forgetVolume } from '../../../manager/api/volumes.ts';
+import { planMoves } from '../../../manager/scheduler/index.ts';
+import { volumeLocations } from '../../../manager/store/index.ts';
+import { DataCluster } from './data-cluster.ts';
+
+// Data starts on node 3 throughout, because a task that nothing holds goes to node 1.
+
+for (const source of ['db', '/srv/db', 'db-{{.Task.Slot}}', 'db-{{ .Node.Hostname }}']) {
+  test(`a task stays with ${source} through updates, removal, drain and outage`, async (t) => {
+    const cluster = await DataCluster.start(t);
+    await cluster.deploy('db', [source], { on: 3 });
+    await cluster.deploy('db', [source], { update: { order: 'START_FIRST' } });
+    assert.deepEqual(cluster.nodesOf('db'), [3]);
+    await cluster.setAvailability(3, 'DRAIN');
+    cluster.assertWaits('db', /is on node3, which is drained; run `tsctl node update --availability active node3`/);
+    await cluster.setAvailability(3, 'ACTIVE');
+    await cluster.remove('db');
+    await cluster.sim.abdicate();
+    cluster.sim.lead();
+    await cluster.power(3, 'off');
+    await cluster.deploy('renamed', [source]);
+    cluster.assertWaits('renamed', /is on node3, which is down; .*`tsctl volume forget \S+ node3`/);
+    await cluster.power(3, 'on');
+    assert.deepEqual(cluster.nodesOf('renamed'), [3]);
+  });
+}
+
+test('scaling back to one replica ends on the original copy, even while its node is down', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.deploy('db', ['db'], { on: 3 });
+  await cluster.deploy('db', ['db'], { replicas: 3 });
+  assert.deepEqual(cluster.nodesOf('db'), [3, 1, 2]);
+  await cluster.power(3, 'off');
+  await cluster.deploy('db', ['db']);
+  cluster.assertWaits('db', /on node3, which is down/);
+  await cluster.power(3, 'on');
+  await cluster.deploy('db', ['db'], { replicas: 0 });
+  await cluster.deploy('db', ['db'], { replicas: 3 });
+  assert.deepEqual(cluster.nodesOf('db'), [3, 1, 2]);
+});
+
+for (const source of ['db', '']) {
+  test(`a start-first update stops first when the node of volume "${source}" has room for one task`, async (t) => {
+    const cluster = await DataCluster.start(t);
+    const options = { update: { order: 'START_FIRST' }, task: { reservations: { nanoCpus: 3e9 } } } as const;
+    await cluster.deploy('db', [source], { ...options, on: 3 });
+    await cluster.deploy('db', [source], { ...options, container: { image: 'new' } });
+    assert.deepEqual(cluster.nodesOf('db'), [3]);
+    assert.equal(cluster.agent(3).running()[0]?.spec.container.image, 'new');
+  });
+}
+
+test('a forgotten copy is never used again unless it is adopted', async (t) => {
+  const cluster = await DataCluster.start(t);
+  const { store } = cluster.sim;
+  const copy = { source: 'db', node: 'node3' };
+  await cluster.deploy('db', ['db'], { on: 3 });
+  await cluster.deploy('db', ['db']);
+  await assert.rejects(forgetVolume(store, copy), /in use on node3 by db/);
+  await assert.rejects(forgetVolume(store, { ...copy, node: 'node2' }), /has no copy on node2/);
+  await cluster.power(3, 'off');
+  await forgetVolume(store, copy);
+  await cluster.power(3, 'on');
+  assert.deepEqual(cluster.copies(), ['db node1 active', 'db node3 stale']);
+  await assert.rejects(adoptVolume(store, copy), /in use on node1/);
+  await cluster.power(1, 'off');
+  cluster.assertWaits('db', /on node1, which is down/);
+  await adoptVolume(store, copy);
+  await cluster.power(1, 'on');
+  assert.deepEqual(cluster.nodesOf('db'), [3]);
+  await cluster.setDisk(1, 'db', 'STORAGE_REMOVED');
+  assert.deepEqual(cluster.copies(), ['db node3 active']);
+});
+
+for (const source of ['db', '/srv/db']) {
+  test(`${source} is not recreated after it vanished, until it is forgotten`, async (t) => {
+    const cluster = await DataCluster.start(t);
+    await cluster.deploy('db', [source], { on: 3 });
+    cluster.agent(3).disk.states.delete(source);
+    await cluster.deploy('db', [source], { on: 3 });
+    cluster.assertWaits('db', /is missing on node3; restore it, or start empty/);
+    await forgetVolume(cluster.sim.store, { source, node: 'node3' });
+    await cluster.settle();
+    assert.deepEqual(cluster.nodesOf('db'), [3]);
+  });
+}
+
+test('after volume rm a service starts empty, not on a leftover copy', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.deploy('db', ['db'], { on: 3 });
+  await cluster.deploy('db', ['db'], { replicas: 2 });
+  await cluster.remove('db');
+  await cluster.setDisk(3, 'db', 'STORAGE_REMOVED');
+  await cluster.deploy('db', ['db']);
+  assert.deepEqual(cluster.copies(), ['db node1 active', 'db node2 active']);
+  assert.deepEqual(cluster.nodesOf('db'), [2]);
+});
+
+test('a task that never created its data pins nothing', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.deploy('db', ['db', '/srv/db'], { on: 3, container: { image: 'unpullable' } });
+  await cluster.deploy('db', ['db', '/srv/db'], { on: 2 });
+  assert.deepEqual(cluster.copies(), ['/srv/db node2 active', 'db node2 active']);
+});
+
+test('data that no service has used is found, and a user chooses between several copies', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.setDisk(3, '/srv/db', 'STORAGE_FOUND');
+  await cluster.deploy('bind', ['/srv/db']);
+  assert.deepEqual(cluster.nodesOf('bind'), [3]);
+  await cluster.setDisk(1, 'db', 'STORAGE_EMPTY');
+  for (const node of [2, 3]) await cluster.setDisk(node, 'db', 'STORAGE_USED');
+  await cluster.deploy('db', ['db']);
+  cluster.assertWaits('db', /volume db is on node2, node3, as separate copies/);
+  await adoptVolume(cluster.sim.store, { source: 'db', node: 'node3' });
+  await cluster.settle();
+  assert.deepEqual(cluster.nodesOf('db'), [3]);
+});
+
+test('a global service does not hide the original copy', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.setDisk(3, 'db', 'STORAGE_USED');
+  await cluster.deploy('backup', ['db'], { mode: 'GLOBAL', replicas: 0 });
+  await cluster.deploy('db', ['db']);
+  assert.deepEqual([cluster.nodesOf('backup'), cluster.nodesOf('db')], [[1, 2, 3], [3]]);
+});
+
+test('a new leader adopts data where tasks run, without restarting them', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.deploy('db', ['db'], { on: 3 });
+  await cluster.setDisk(1, 'db', 'STORAGE_USED');
+  const before = cluster.agent(3).running()[0]?.id;
+  await cluster.sim.abdicate();
+  await cluster.sim.store.update((tx) => volumeLocations.remove(tx, 'db'));
+  cluster.sim.lead();
+  await cluster.settle();
+  assert.equal(cluster.agent(3).running()[0]?.id, before);
+  assert.deepEqual(cluster.copies(), ['db node1 unassigned', 'db node3 active']);
+});
+
+test('data follows a host that rejoins under a new id', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.deploy('db', ['db'], { on: 3 });
+  await cluster.deploy('db', ['db']);
+  await cluster.power(3, 'off');
+  await cluster.sim.store.update((tx) => tx.remove('NODE', 'node3'));
+  await cluster.settle();
+  cluster.assertWaits('db', /on node3, which was removed from the cluster/);
+  await cluster.sim.store.update((tx) => tx.create('NODE', { id: 'rejoined' }));
+  cluster.agent(3).nodeId = 'rejoined';
+  cluster.agent(3).disk.formerNodeIds.push('node3');
+  await cluster.power(3, 'on');
+  assert.deepEqual([cluster.nodesOf('db'), cluster.copies()], [[3], ['db node3 active']]);
+});
+
+test('network file systems, host files and disposable data pin nothing', async (t) => {
+  const cluster = await DataCluster.start(t);
+  for (const node of [2, 3]) await cluster.setDisk(node, '/mnt/nfs', 'STORAGE_SHARED');
+  const mounts = [
+    '/mnt/nfs',
+    '/etc/localtime',
+    '/var/run/docker.sock',
+    '/srv/cache',
+    'scratch-{{.Task.ID}}',
+    { source: '/srv/static', readOnly: true },
+    { source: 'nfs', volumeOptions: { type: 'nfs', device: ':/export' } },
+    { source: 'cache', volumeLabels: { 'tallship.disposable': 'true' } },
+  ];
+  const labels = { 'tallship.disposable': '/srv/cache/' };
+  await cluster.deploy('web', mounts, { labels });
+  assert.deepEqual(cluster.nodesOf('web'), [2]);
+  await cluster.power(2, 'off');
+  assert.deepEqual([cluster.nodesOf('web'), cluster.copies()], [[3], []]);
+});
+
+test('anonymous volumes hold a task on a healthy node, and go with their service', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.deploy('busy', [], { on: 3, replicas: 2 });
+  await cluster.deploy('db', [''], { on: 3 });
+  await cluster.deploy('db', [''], { replicas: 0 });
+  await cluster.deploy('db', ['']);
+  assert.deepEqual(cluster.nodesOf('db'), [3]);
+  const view = cluster.sim.store.view();
+  assert.equal((await planMoves(view, view.list('SERVICE'), 0))[0]?.stays, 'it keeps data in an anonymous volume');
+  const watch = cluster.sim.store.watch();
+  await cluster.power(3, 'off');
+  assert.match(
+    JSON.stringify((await watch.next()).value?.events),
+    /moved to node1; its anonymous volumes stay on node3/,
+  );
+  await cluster.power(3, 'on');
+  await cluster.deploy('db', ['']);
+  assert.deepEqual(cluster.nodesOf('db'), [1]);
+  await cluster.remove('db');
+  assert.deepEqual(
+    cluster.sim.agents.flatMap(({ disk }) => [...disk.anonymousSlots]),
+    [],
+  );
+});
