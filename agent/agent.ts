@@ -56,14 +56,7 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
     return users.flatMap(({ id, mounts }) => (mounts.some(({ name }) => name === volume) ? [id] : []));
   };
   const volumes = await openVolumeStore({ root: join(stateDirectory, 'volumes'), log, usersOf });
-  const network = await openNetwork({
-    stateDirectory: join(stateDirectory, 'agent/network'),
-    runDirectory: join(runDirectory, 'network'),
-    nameServers: createNameServers(),
-    addressPools: config.addressPools,
-    dns: { servers: config.dns, search: config.dnsSearch, options: config.dnsOptions },
-    log,
-  });
+  const network = await openHostNetwork(config, log);
   const userNamespace = config.remapUsers === undefined ? {} : { userNamespace: subordinateIds(config.remapUsers) };
   const runtime = await openRuntime({
     root: join(stateDirectory, 'containers'),
@@ -169,4 +162,15 @@ function registrySettings(config: AgentConfig): RegistrySettings {
     credentialsFile,
     registries: Object.fromEntries(entries),
   };
+}
+
+export function openHostNetwork(config: AgentConfig, log: Log): Promise<HostNetwork> {
+  return openNetwork({
+    stateDirectory: join(config.stateDirectory, 'agent/network'),
+    runDirectory: join(config.runDirectory, 'network'),
+    nameServers: createNameServers(),
+    addressPools: config.addressPools,
+    dns: { servers: config.dns, search: config.dnsSearch, options: config.dnsOptions },
+    log,
+  });
 }

@@ -10,6 +10,7 @@ import { openEngineApi, type TlsIdentity } from './engine-api/index.ts';
 import { taskSocketRoutes } from './engine-api/task-socket/routes.ts';
 import { describeHost } from './host-description.ts';
 import { returnFreeMemory } from './host/index.ts';
+import { stopContainers } from './shutdown.ts';
 import { repairSocketMounts, socketPaths } from './socket-mounts.ts';
 
 /** `tsagent [--config FILE]`: runs this host's containers. SIGTERM ends the agent, not the containers. */
@@ -20,7 +21,11 @@ const returnMemoryPeriodMs = 60_000;
 setProcessName('tsagent');
 
 const { values } = parseArgs({
-  options: { config: { type: 'string', default: '/etc/tallship/agent.yaml' }, version: { type: 'boolean' } },
+  options: {
+    config: { type: 'string', default: '/etc/tallship/agent.yaml' },
+    version: { type: 'boolean' },
+    'stop-containers': { type: 'boolean' },
+  },
 });
 if (values.version === true) {
   console.log(`tsagent ${version}`);
@@ -36,6 +41,11 @@ function fail(error: unknown): never {
 }
 
 process.on('uncaughtException', fail);
+
+if (values['stop-containers'] === true) {
+  await stopContainers(config, log).catch(fail);
+  process.exit(0);
+}
 
 function readIdentity({ caFile, certificateFile, keyFile }: NonNullable<AgentConfig['tls']>): TlsIdentity {
   const read = (path: string): string => readFileSync(path, 'utf8');

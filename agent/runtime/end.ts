@@ -16,7 +16,8 @@ const unknownExitCode = 255;
  * time to wait before the next start, or undefined when the container stays down.
  */
 export async function endUnit(context: Context, unit: Unit): Promise<number | undefined> {
-  const exitCode = (await readExitCode(context.paths.exits, unit.id)) ?? unknownExitCode;
+  const { shutdownExit } = unit.hidden;
+  const exitCode = shutdownExit?.exitCode ?? (await readExitCode(context.paths.exits, unit.id)) ?? unknownExitCode;
   const oomKilled = existsSync(join(context.paths.bundle(unit.id), 'oom'));
   unit.health?.stop();
   if (oomKilled) context.events.emit(unit.container, 'oom');
@@ -27,7 +28,8 @@ export async function endUnit(context: Context, unit: Unit): Promise<number | un
   const ranMs = context.now() - Date.parse(unit.container.startedAt);
   const delayMs = restartDelay({
     policy: unit.container.config.restart ?? { name: 'no' },
-    exitCode,
+    // An interrupted container has not completed its work, even if it exited with 0.
+    exitCode: shutdownExit === undefined ? exitCode : unknownExitCode,
     stoppedByHand: unit.hidden.stoppedByHand,
     restartCount: unit.container.restartCount,
     ranMs,
@@ -35,6 +37,8 @@ export async function endUnit(context: Context, unit: Unit): Promise<number | un
   });
   const over = { pid: 0, exitCode, oomKilled, finishedAt: timestamp(context.now()), sandboxPath: '', endpoints: [] };
   unit.change({ ...over, status: delayMs === undefined ? 'exited' : 'restarting' }, { pidTicks: '' });
+  if (shutdownExit !== undefined)
+    unit.change({ ...shutdownExit, error: 'stopped by a host shutdown' }, { shutdownExit: undefined });
   await saveState(context, unit);
   const execDuration = String(Math.max(0, Math.floor(ranMs / 1000)));
   context.events.emit(unit.container, 'die', { execDuration, exitCode: String(exitCode) });

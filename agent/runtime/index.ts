@@ -2,6 +2,7 @@
 export { makeName } from './names.ts';
 export { openRuntime } from './open-runtime.ts';
 export type { RuntimeOptions } from './open-runtime.ts';
+export { stopContainersForShutdown } from './shutdown.ts';
 export { attributesOf } from './events.ts';
 export { maskedPaths, readonlyPaths } from './oci/defaults.ts';
 export { cgroupNamespace } from './oci/build-spec.ts';

@@ -17,12 +17,12 @@ export async function monitorLives(context: Context, id: string): Promise<boolea
 }
 
 /** Resolves when the container's conmon has ended; at once when there is none. */
-export async function monitorEnd(context: Context, id: string): Promise<void> {
+export async function monitorEnd(context: Pick<Context, 'paths'>, id: string): Promise<void> {
   const pid = await findMonitor(context, id);
   if (pid !== undefined) await processEnd(pid);
 }
 
-async function findMonitor(context: Context, id: string): Promise<number | undefined> {
+async function findMonitor(context: Pick<Context, 'paths'>, id: string): Promise<number | undefined> {
   try {
     const pid = (await readFile(join(context.paths.bundle(id), 'conmon.pid'), 'utf8')).trim();
     return (await readFile(`/proc/${pid}/cmdline`, 'utf8')).includes(id) ? Number(pid) : undefined;

@@ -61,21 +61,10 @@ async function makeContext(options: RuntimeOptions): Promise<Context> {
   const paths = new Paths(options.root, options.runDirectory);
   await mkdir(paths.exits, { recursive: true, mode: 0o710 });
   await mkdir(paths.root, { recursive: true, mode: 0o710 });
-  const runtime = programPath(options.runtimePath ?? 'crun');
   return {
     ...options,
     paths,
-    tools: {
-      conmon: programPath(options.conmonPath ?? 'conmon'),
-      runtime,
-      // runc writes to the control groups itself unless told otherwise, and has no such option.
-      runtimeArgs: [
-        `--root=${paths.runtimeState}`,
-        ...(basename(runtime) === 'runc' ? [] : ['--cgroup-manager=cgroupfs']),
-      ],
-      exitDirectory: paths.exits,
-      stateDirectory: paths.runtimeState,
-    },
+    tools: findTools(options, paths),
     seccompCache: new SeccompCache(paths.runtimeState),
     units: new Units(),
     events: new Events(Date.now),
@@ -86,6 +75,21 @@ async function makeContext(options: RuntimeOptions): Promise<Context> {
     cgroupParent: options.cgroupParent ?? '/tallship',
     defaults: options.defaults ?? { ulimits: [] },
     now: Date.now,
+  };
+}
+
+export function findTools(options: Pick<RuntimeOptions, 'runtimePath' | 'conmonPath'>, paths: Paths): Context['tools'] {
+  const runtime = programPath(options.runtimePath ?? 'crun');
+  return {
+    conmon: programPath(options.conmonPath ?? 'conmon'),
+    runtime,
+    // runc writes to the control groups itself unless told otherwise, and has no such option.
+    runtimeArgs: [
+      `--root=${paths.runtimeState}`,
+      ...(basename(runtime) === 'runc' ? [] : ['--cgroup-manager=cgroupfs']),
+    ],
+    exitDirectory: paths.exits,
+    stateDirectory: paths.runtimeState,
   };
 }
 

@@ -6,7 +6,7 @@ import { thaw } from './freeze.ts';
 import { startTicks } from './start.ts';
 import type { Unit } from './unit.ts';
 
-const defaultGraceMs = 10_000;
+export const defaultGraceMs = 10_000;
 
 /** The number of `SIGTERM`, `term`, `RTMIN+3` or `15`. Throws Docker's text for what is no signal. */
 export function signalNumber(text: string): number {
@@ -60,7 +60,7 @@ export async function stopUnit(context: Context, unit: Unit, options: StopOption
 }
 
 /** Whether the promise settled in time; a negative time waits for ever. */
-async function within(promise: Promise<void>, limitMs: number): Promise<boolean> {
+export async function within(promise: Promise<void>, limitMs: number): Promise<boolean> {
   if (limitMs < 0) return promise.then(() => true);
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<boolean>((resolve) => {

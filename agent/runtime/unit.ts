@@ -7,6 +7,8 @@ export interface Private {
   readonly stoppedByHand: boolean;
   /** Start time of process 1 in clock ticks since boot: with the number it names a process for ever. */
   readonly pidTicks: string;
+  /** Set from a host shutdown until the next agent handles the exit: conmon's exit file does not survive a reboot. */
+  readonly shutdownExit?: Pick<Container, 'exitCode' | 'finishedAt'> | undefined;
   /** Anonymous volumes, removed with the container. */
   readonly anonymousVolumes: readonly string[];
 }

@@ -200,7 +200,7 @@ export class TaskRunner {
     const wanted = compareTaskStates(this.#task.desiredState, 'RUNNING') > 0 || signal.aborted;
     if (this.#failure !== undefined) this.#set('FAILED', { exitCode, message: 'failed', error: this.#failure });
     else if (wanted) this.#set('SHUTDOWN', { exitCode, message: 'shut down' });
-    else if (exitCode === 0) this.#set('COMPLETE', { exitCode, message: 'finished' });
+    else if (exitCode === 0 && error === '') this.#set('COMPLETE', { exitCode, message: 'finished' });
     else
       this.#set('FAILED', {
         exitCode,
