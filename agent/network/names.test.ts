@@ -4,7 +4,7 @@ import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoin
 import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { balancesOf, planBalancer, retiredBackends } from './balancer-plan.ts';
-import { clusterNames } from './names.ts';
+import { clusterNames, resolveName } from './names.ts';
 
 const endpoint = (number: number, change: Partial<NetworkEndpoint> = {}): NetworkEndpoint => ({
   id: `e${number}`,
@@ -78,4 +78,30 @@ test('a change of tasks rewrites the rules of that service alone', () => {
     ['begin', 'add', 'add'],
   );
   assert.deepEqual(retiredBackends(before, after), ['10.0.0.10']);
+});
+
+const starting = { ready: false, starting: true };
+
+test('starting tasks get traffic only while no task is ready, and stopping ones never', () => {
+  const unready = [endpoint(10, { ...starting, names: ['shop-web-1'] }), endpoint(11, { ready: false })];
+  const reached = (endpoints: NetworkEndpoint[]): unknown[] => {
+    const state = stateOf([service], endpoints);
+    const { answers } = clusterNames(state);
+    return [balancesOf(state)[0]?.backends, answers.get('tasks.web')?.ipv4, answers.get('shop-web-1')?.ipv4];
+  };
+  assert.deepEqual(reached(unready), [['10.0.0.10'], ['10.0.0.10'], ['10.0.0.10']]);
+  assert.deepEqual(reached([...unready, endpoint(12, { names: ['shop-web-1'] })]), [
+    ['10.0.0.12'],
+    ['10.0.0.12'],
+    ['10.0.0.12'],
+  ]);
+});
+
+test('a starting or only task resolves its service alias to itself', () => {
+  const resolve = (name: string, ...endpoints: NetworkEndpoint[]): unknown =>
+    resolveName(clusterNames(stateOf([service], endpoints)), name, { ipv4: '10.0.0.10', ipv6: '' })?.ipv4;
+  assert.deepEqual(resolve('web', endpoint(10)), ['10.0.0.10']);
+  assert.deepEqual(resolve('web', endpoint(10, starting), endpoint(11)), ['10.0.0.10']);
+  assert.deepEqual(resolve('web', endpoint(10), endpoint(11)), ['10.0.0.2']);
+  assert.deepEqual(resolve('shop_web', endpoint(10)), ['10.0.0.2']);
 });

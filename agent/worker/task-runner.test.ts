@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
+import { describe, it, mock } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { createLog } from '../../proto/base/index.ts';
 import type { TaskState } from '../../proto/gen/tallship/v1/TaskState.ts';
@@ -88,6 +88,26 @@ function run(
 }
 
 describe('TaskRunner', () => {
+  it('stops the container and fails the task when a post_start hook fails', async () => {
+    const { runtime, runner, reached } = run('TASK_READY');
+    runtime.execCollect = async () => ({ exitCode: 2, output: 'no such table\n' });
+    const spec = decode('TaskSpec', encode('TaskSpec', { container: { postStart: [{ command: ['seed'] }] } }));
+    runner.update({ ...(await reached('TASK_READY')), spec, desiredState: 'RUNNING' });
+    const { error, exitCode } = (await reached('FAILED')).status;
+    assert.deepEqual([error, exitCode], ['post_start hook exited with code 2: no such table', 143]);
+  });
+
+  it('creates the container again when its namespace owner is gone before it starts', async () => {
+    const { runtime, runner, reached } = run('TASK_READY');
+    const network = { mode: 'container', joins: 'gone' };
+    const ready = await reached('TASK_READY');
+    Object.assign(runtime.container ?? {}, { config: { network } });
+    const create = mock.method(runtime, 'create');
+    runner.update({ ...ready, desiredState: 'RUNNING' });
+    await reached('RUNNING');
+    assert.equal(create.mock.callCount(), 1);
+  });
+
   it('takes a task through its states and reports how it ended', async () => {
     const { runtime, reached, states } = run('RUNNING');
     await reached('RUNNING');

@@ -127,9 +127,23 @@ export class TaskRunner {
     return joinSiblings(await this.#ports.prepare(task, signal), task, { ...this.#ports, onWaiting, signal });
   }
 
-  async #startContainer(container: Container): Promise<Container> {
+  /** Creates the container again if a namespace owner was replaced while the task waited for its turn. */
+  async #withLiveOwners(container: Container, signal: AbortSignal): Promise<Container> {
+    const { runtime } = this.#ports;
+    if (namespaceOwners(container.config).every((id) => runtime.find(id)?.status === 'running')) return container;
+    const config = await this.#prepare(this.#task, signal);
+    await runtime.remove(container.id);
+    const created = await runtime.create(config);
+    this.#set('TASK_READY', { containerId: created.id });
+    signal.throwIfAborted();
+    return created;
+  }
+
+  async #startContainer(prepared: Container): Promise<Container> {
     const { runtime } = this.#ports;
     const signal = AbortSignal.any([this.#shutdown.signal, this.#left.signal]);
+    const container = await this.#withLiveOwners(prepared, signal);
+    this.#set('STARTING', { containerId: container.id, message: 'starting' });
     await runInitContainers(this.#task, container, { runtime, signal, prepare: (task) => this.#prepare(task, signal) });
     const started = await runtime.start(container.id);
     if (this.#task.spec.container.postStart.length === 0 || signal.aborted) return started;
@@ -171,7 +185,6 @@ export class TaskRunner {
       await this.#wanted.promise;
       this.#shutdown.signal.throwIfAborted();
       this.#left.signal.throwIfAborted();
-      this.#set('STARTING', { message: 'starting' });
       current = await this.#startContainer(container);
     }
     if (isLive(current) && (current.health === undefined || current.health.status === 'healthy'))
