@@ -46,6 +46,8 @@ export interface Surroundings {
   readonly digest: (data: Uint8Array, kind: 'secret' | 'config') => string;
   /** The user's home folder, for `~`. */
   readonly home: string;
+  /** Only warn when a secret or config cannot be read. The result must not be deployed. */
+  readonly allowMissingData?: boolean;
 }
 
 /** What all converters need. */

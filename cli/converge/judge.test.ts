@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Service, Task } from '../../proto/model/index.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
-import { judge } from './judge.ts';
+import { hasStoppedByFailure, judge, restartingAfterSuccess } from './judge.ts';
 
 type TaskFields = Parameters<typeof encode<'Task'>>[1];
 type ServiceFields = Parameters<typeof encode<'Service'>>[1];
@@ -71,4 +71,24 @@ test('a job is done when it has ended well', () => {
   assert.equal(judge(job, [ended], job, 'completed').state, 'done');
   assert.equal(judge(job, [task(1)], job, 'completed').state, 'working');
   assert.equal(judge(job, [task(1, failed)], job, 'completed').state, 'failed');
+});
+
+test('service_started does not wait for the health check', () => {
+  const tasks = [task(1), task(2, { status: { state: 'STARTING', pid: 7 } })];
+  assert.equal(judge(service(), tasks, service(), 'started').state, 'done');
+  assert.equal(judge(service(), tasks, service(), 'healthy').state, 'working');
+});
+
+test('a task that exits 0 and restarts is noticed, and does not hold up a stack', () => {
+  const tasks = [task(1), task(2, { status: { state: 'COMPLETE' } }), task(2, { status: { state: 'TASK_READY' } })];
+  const inStack = service({ spec: { ...service().spec, labels: { 'com.docker.stack.namespace': 's' } } });
+  assert.deepEqual([...restartingAfterSuccess(service(), tasks)], [2]);
+  assert.equal(judge(service(), tasks, service()).state, 'working');
+  assert.equal(judge(inStack, tasks, inStack).state, 'done');
+});
+
+test('a service has stopped by failure only if nothing came after the failure', () => {
+  assert.ok(hasStoppedByFailure([task(1, failed)]));
+  assert.ok(!hasStoppedByFailure([task(1, failed), task(1)]));
+  assert.ok(!hasStoppedByFailure([task(1, { status: { state: 'COMPLETE', atMs: 5 } }), task(1, failed)]));
 });

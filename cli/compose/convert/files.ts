@@ -117,7 +117,8 @@ export function convertReferences(
     if (definition === undefined) {
       conversion.report(item.at, `${service.path}.${kind}s: no ${kind} '${source}' in the section ${kind}s`);
     }
-    for (const { at, message } of definition?.problems?.splice(0) ?? []) conversion.report(at, message);
+    const report = conversion.allowMissingData ? conversion.warn : conversion.report;
+    for (const { at, message } of definition?.problems?.splice(0) ?? []) report(at, message);
     return [reference];
   });
 }

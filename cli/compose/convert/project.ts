@@ -108,6 +108,8 @@ export function startOrder(services: readonly ProjectService[]): ProjectService[
   const edges = nodes.flatMap((node) => node.service.dependsOn.map(({ service }) => ({ node, needs: service })));
   const dependents = Map.groupBy(edges, ({ needs }) => needs);
   const groups: ProjectService[][] = [];
+  // These wait for health or completion, which may itself need the others to run, so they go last.
+  const waiting: ProjectService[] = [];
   let ready = services.filter(({ dependsOn }) => dependsOn.length === 0);
   while (ready.length > 0) {
     groups.push(ready);
@@ -115,8 +117,10 @@ export function startOrder(services: readonly ProjectService[]): ProjectService[
     ready = [];
     for (const { node } of met) {
       node.unmet -= 1;
-      if (node.unmet === 0) ready.push(node.service);
+      if (node.unmet > 0) continue;
+      (node.service.dependsOn.every(({ condition }) => condition === 'started') ? ready : waiting).push(node.service);
     }
+    if (ready.length === 0) ready = waiting.splice(0);
   }
   return nodes.some(({ unmet }) => unmet > 0) ? undefined : groups;
 }

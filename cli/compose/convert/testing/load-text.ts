@@ -1,8 +1,8 @@
-import { loadCompose, type ComposeResult } from '../../load.ts';
+import { loadCompose, type ComposeRequest, type ComposeResult } from '../../load.ts';
 import { bad, good } from '../../values/parsed.ts';
 
 /** Loads one Compose file as stack `s`. Every other file contains `A=b`, except those named `missing`. */
-export function loadText(text: string): ComposeResult {
+export function loadText(text: string, more: Partial<ComposeRequest> = {}): ComposeResult {
   return loadCompose({
     paths: ['c.yaml'],
     folder: '/project',
@@ -15,5 +15,6 @@ export function loadText(text: string): ComposeResult {
       path.endsWith('missing')
         ? bad('no such file')
         : good(new TextEncoder().encode(path.endsWith('c.yaml') ? text : 'A=b')),
+    ...more,
   });
 }
