@@ -4,7 +4,7 @@ import type { AttachmentRequest, PortBinding } from '../network/types.ts';
 
 /** Spec fields that the worker acts on itself or resolves into a field below. Every other field reaches the runtime unchanged. */
 export const resolvedSpecFields = [
-  ...(['command', 'args', 'clearEntrypoint', 'clearCommand', 'stopGraceMs', 'healthCheck'] as const),
+  ...(['command', 'args', 'clearCommand', 'stopGraceMs', 'healthCheck'] as const),
   ...(['mounts', 'volumesFrom', 'secrets', 'configs', 'devices', 'readOnly'] as const),
   ...(['privileged', 'capAdd', 'capDrop', 'ulimits', 'cgroupLimits'] as const),
   ...(['networkMode', 'exposedPorts', 'extraHosts', 'dns', 'pidMode', 'ipcMode', 'utsMode', 'cgroupnsMode'] as const),

@@ -3,7 +3,8 @@ import type { ContainerConfig, HealthCheck, MountSpec } from './config.ts';
 
 /** The wish completed with what the image says, by Docker's rules. */
 export function mergeImage(config: ContainerConfig, image: ContainerDefaults): ContainerConfig {
-  const command = config.command ?? (config.entrypoint === undefined ? (image.Cmd ?? []) : []);
+  const keepsCommand = config.entrypoint === undefined || (config.clearEntrypoint && config.entrypoint.length === 0);
+  const command = config.command ?? (keepsCommand ? (image.Cmd ?? []) : []);
   const user = config.user || image.User;
   const workingDir = config.workingDir || image.WorkingDir;
   const stopSignal = config.stopSignal ?? image.StopSignal;
