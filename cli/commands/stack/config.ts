@@ -35,7 +35,7 @@ function merged(io: Io, request: FileRequest): Table {
 }
 
 function resolved(io: Io, request: FileRequest): Table {
-  const { file, project } = reported(io, loadCompose(request));
+  const { file, project } = reported(io, loadCompose({ ...request, allowMissingData: true }));
   const { at } = file;
   return tableOf(
     [['name', { at, value: textScalar(project.name, at) }], ...withChild(file, 'name', undefined).entries],
