@@ -2,23 +2,35 @@ import { createHash, randomUUID } from 'node:crypto';
 import {
   closeSync,
   constants,
-  createReadStream,
+  fchmodSync,
+  fchownSync,
+  fsync,
   lchownSync,
   lstatSync,
   mkdirSync,
   openSync,
+  readFileSync,
   readlinkSync,
   renameSync,
   rmdirSync,
   rmSync,
   symlinkSync,
   unlinkSync,
+  writeFileSync,
   type Stats,
 } from 'node:fs';
-import { open, writeFile } from 'node:fs/promises';
-import type { TreeEntry } from '../../proto/model/content.ts';
+import { copyFile, open } from 'node:fs/promises';
+import { promisify } from 'node:util';
+import type { ContentBlob, TreeEntry } from '../../proto/model/content.ts';
+import { smallFileBytes } from './disk.ts';
 
-const { O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK } = constants;
+export interface WriteOptions {
+  readonly blobPath: (digest: string) => string;
+  /** The tree is discarded after a crash, so its files need not be synced one by one. */
+  readonly isScratch?: boolean;
+}
+
+const { COPYFILE_FICLONE, O_DIRECTORY, O_NOFOLLOW, O_NONBLOCK } = constants;
 
 /**
  * One name in a directory that a container may be changing at the same time. The parent is held by descriptor and no symlink is
@@ -90,8 +102,8 @@ export class EntryHandle implements Disposable {
   }
 
   /** Puts the entry in place, a file atomically. False in the same cases as `remove`. */
-  async replace(entry: TreeEntry, blobPath: (digest: string) => string): Promise<boolean> {
-    if (entry.type === 'file') return this.#replaceFile(entry, blobPath(entry.digest));
+  async replace(entry: TreeEntry, options: WriteOptions): Promise<boolean> {
+    if (entry.type === 'file') return this.#replaceFile(entry, options);
     if (!this.remove()) return false;
     if (entry.type === 'directory') mkdirSync(this.#path, 0o700);
     else symlinkSync(entry.target, this.#path);
@@ -106,19 +118,24 @@ export class EntryHandle implements Disposable {
     await file.chmod(mode);
   }
 
-  async #replaceFile({ uid, gid, mode }: TreeEntry, source: string): Promise<boolean> {
+  async #replaceFile(
+    { uid, gid, mode, digest, size }: TreeEntry & ContentBlob,
+    { blobPath, isScratch }: WriteOptions,
+  ): Promise<boolean> {
     const temporary = pathAt(this.#parent, `.tallship-${randomUUID()}`);
+    const file = openSync(temporary, 'wx', 0o600);
     try {
-      await using file = await open(temporary, 'wx', 0o600);
-      await writeFile(file, createReadStream(source));
-      await file.chown(uid, gid);
-      await file.chmod(mode);
+      if (size <= smallFileBytes) writeFileSync(file, readFileSync(blobPath(digest)));
+      else await copyFile(blobPath(digest), `/proc/self/fd/${file}`, COPYFILE_FICLONE);
+      fchownSync(file, uid, gid);
+      fchmodSync(file, mode);
       // A file truncated by a power cut would look like a container's write, and never be repaired.
-      await file.sync();
+      if (isScratch !== true) await promisify(fsync)(file);
       if (!(this.stats?.isDirectory() === true ? this.remove() : this.#isUnchanged())) return false;
       renameSync(temporary, this.#path);
       return true;
     } finally {
+      closeSync(file);
       rmSync(temporary, { force: true });
     }
   }

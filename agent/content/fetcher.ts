@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ByteReader } from '../../proto/base/byte-reader.ts';
+import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { FetchContentRequest } from '../../proto/gen/tallship/v1/FetchContentRequest.ts';
 import { manifestBytesMax } from '../../proto/model/content.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
@@ -22,6 +23,7 @@ const stallMs = 20_000;
 /** Brings content from other nodes: only the blobs that are missing, and once for all tasks that wait for it. */
 export class ContentFetcher {
   readonly #options: FetcherOptions;
+  readonly #lock = new KeyedLock();
   readonly #running = new Map<string, Promise<void>>();
 
   constructor(options: FetcherOptions) {
@@ -45,7 +47,9 @@ export class ContentFetcher {
       }),
     );
     await using ingest = store.ingest(body);
-    await this.#retry((attempt) => this.#fetchBlobs(ingest, attempt));
+    // Images on the same base take turns, so that the base is transferred once.
+    const [largest = { digest }] = ingest.missing().toSorted((a, b) => b.size - a.size);
+    await this.#lock.run(largest.digest, () => this.#retry((attempt) => this.#fetchBlobs(ingest, attempt)));
     await ingest.commit();
   }
 

@@ -1,8 +1,10 @@
 import type { Stats } from 'node:fs';
 import { join } from 'node:path';
+import { setImmediate as yieldToEvents } from 'node:timers/promises';
 import { isWithin, type TreeEntry } from '../../proto/model/content.ts';
 import { isEqual } from '../../proto/model/index.ts';
-import { EntryHandle } from './entry-handle.ts';
+import { fileBatchMax } from './disk.ts';
+import { EntryHandle, type WriteOptions } from './entry-handle.ts';
 
 /** The root of a tree: `path` below `anchor`, a directory that no container can change. */
 export interface TreeLocation {
@@ -15,7 +17,7 @@ export interface MergeRequest extends TreeLocation {
   readonly base: readonly TreeEntry[];
   readonly wanted: readonly TreeEntry[];
   /** Absent for a dry run. */
-  readonly blobPath?: (digest: string) => string;
+  readonly write?: WriteOptions;
 }
 
 export interface MergeResult {
@@ -23,9 +25,6 @@ export interface MergeResult {
   readonly base: readonly TreeEntry[];
   readonly conflicts: readonly string[];
 }
-
-/** Lets the file system commit several fsyncs together. */
-const parallelFilesMax = 16;
 
 /**
  * A three-way merge by whole files: applies the changes from `base` to `wanted`, except where the file on disk has changed too.
@@ -39,38 +38,42 @@ export async function mergeTree(request: MergeRequest): Promise<MergeResult> {
   const replaced: string[] = [];
   const merge = async (path: string): Promise<void> => {
     const entry = wanted.get(path);
-    if (request.blobPath === undefined && replaced.some((parent) => isWithin(path, parent))) return;
+    if (request.write === undefined && replaced.some((parent) => isWithin(path, parent))) return;
     if (entry?.type === 'directory' && (base.get(path) ?? entry).type !== 'directory') replaced.push(path);
     if (!(await mergeEntry(request, path, base.get(path), entry))) conflicts.push(path);
     else if (entry === undefined) base.delete(path);
     else base.set(path, entry);
   };
   const removed = [...base.keys()].filter((path) => !wanted.has(path));
-  for (const path of removed.toSorted().toReversed()) await merge(path);
+  for (const path of removed.toSorted().toReversed()) await merge(path).then(yieldToEvents);
   const changed = request.wanted.filter((entry) => !isEqual(entry, base.get(entry.path)));
   for (const { path, type } of changed) if (type !== 'file') await merge(path);
   const files = changed.filter(({ type }) => type === 'file');
-  while (files.length > 0) await Promise.all(files.splice(-parallelFilesMax).map(({ path }) => merge(path)));
+  while (files.length > 0) {
+    // The file system commits the fsyncs of a batch together.
+    await Promise.all(files.splice(-fileBatchMax).map(({ path }) => merge(path)));
+    await yieldToEvents();
+  }
   return { base: [...base.values()], conflicts: conflicts.toSorted() };
 }
 
 /** False for a conflict. */
 async function mergeEntry(
-  { anchor, path: root, blobPath }: MergeRequest,
+  { anchor, path: root, write }: MergeRequest,
   path: string,
   base: TreeEntry | undefined,
   wanted: TreeEntry | undefined,
 ): Promise<boolean> {
-  const opened = EntryHandle.open(anchor, join(root, path), blobPath !== undefined && wanted !== undefined);
+  const opened = EntryHandle.open(anchor, join(root, path), write !== undefined && wanted !== undefined);
   if (typeof opened === 'string') return opened === 'missing' || wanted === undefined;
   using handle = opened;
   const isCurrent = await handle.matches(wanted);
   if (!isCurrent && handle.stats !== undefined && !(await handle.matches(base))) return hasSameContent(base, wanted);
-  if (blobPath === undefined) return true;
+  if (write === undefined) return true;
   // A directory stays for as long as it holds files of a container.
   if (wanted === undefined) return handle.remove() || base?.type === 'directory';
   const entry = mergeAttributes(base, wanted, handle.stats);
-  if (!isCurrent) return hasSameContent(base, wanted) || (await handle.replace(entry, blobPath));
+  if (!isCurrent) return hasSameContent(base, wanted) || (await handle.replace(entry, write));
   if (base !== undefined || isUnclaimed(handle.stats)) await handle.setAttributes(entry);
   return true;
 }

@@ -62,6 +62,13 @@ describe('project files on a node (needs root)', () => {
     assert.equal(statSync(join(path, '..')).mode & 0o777, 0o700);
   });
 
+  it('unpacks large files and many small ones', async () => {
+    const small = Array.from({ length: 100 }, (_, index) => [`f${index}`, String(index)] as const);
+    const tree = { large: 'x'.repeat(300_000), ...Object.fromEntries(small) };
+    const path = await resolve(tree, {}, true);
+    assert.deepEqual(Object.fromEntries(readdirSync(path).map((name) => [name, read(path, name)])), tree);
+  });
+
   it('binds the real path on the deploying node, except after a rollback', async () => {
     mkdirSync(source, { recursive: true });
     await files.recordOrigin('shop/site', await storeTree(store, { a: 'new' }));

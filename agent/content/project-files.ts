@@ -8,6 +8,7 @@ import type { ProjectSource } from '../../proto/gen/tallship/v1/ProjectSource.ts
 import { isWithin, managedPathOf, type SyncPreview, type TreeEntry } from '../../proto/model/content.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { writeFileAtomic } from '../host/index.ts';
+import { flush } from './disk.ts';
 import { digestOf, fileNameOf, requireTree } from './manifest.ts';
 import { mergeTree, type TreeLocation } from './merge.ts';
 import type { ContentStore } from './store.ts';
@@ -77,15 +78,14 @@ export class ProjectFiles {
     }
     const managed = managedPathOf(this.projectsDirectory, project.key);
     const isOrigin = project.nodeId === context.nodeId && project.dataRoot !== managed && existsSync(source);
-    if (project.dataRoot === '') {
-      // After a rollback the project's own path holds newer files than the task is to see.
-      if (isOrigin && (await this.#read('origins', project.key)) === project.digest) return source;
-      if (mount.readOnly) return this.#unpack(project.digest, context);
-    } else if (isOrigin) {
-      await this.#recordBase(source, project.digest);
+    const isData = project.dataRoot !== '';
+    // After a rollback the project's own path holds newer content than the task is to see.
+    if (isOrigin && (isData || (await this.#read('origins', project.key)) === project.digest)) {
+      if (isData || !mount.readOnly) await this.#recordBase(source, project.digest);
       return source;
     }
-    const path = project.dataRoot === '' || project.dataRoot === managed ? managed : source;
+    if (!isData && mount.readOnly) return this.#unpack(project.digest, context);
+    const path = !isData || project.dataRoot === managed ? managed : source;
     await this.#sync(path, project, context);
     return path;
   }
@@ -118,8 +118,9 @@ export class ProjectFiles {
         path: basename(scratch),
         base: [],
         wanted,
-        blobPath: (blob) => store.blobPath(blob),
+        write: { blobPath: (blob) => store.blobPath(blob), isScratch: true },
       });
+      await flush(wanted.filter(({ type }) => type !== 'symlink').map(({ path }) => join(scratch, path)));
       await rename(scratch, tree);
       return tree;
     });
@@ -148,7 +149,7 @@ export class ProjectFiles {
         ...location,
         base: isSeeding ? [] : state.base,
         wanted,
-        blobPath: (blob) => store.blobPath(blob),
+        write: { blobPath: (blob) => store.blobPath(blob) },
       });
       await this.#save(path, { digest: conflicts.length === 0 ? digest : '', base });
       if (conflicts.length > 0) log.warn({ path, conflicts }, 'kept files that changed both here and in the project');

@@ -1,12 +1,13 @@
 import { createHash, randomUUID } from 'node:crypto';
-import { createReadStream, existsSync, readFileSync, rmSync } from 'node:fs';
-import { link, mkdir, open, readdir, readFile, rename, rm } from 'node:fs/promises';
+import { createReadStream, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { link, mkdir, open, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setImmediate as yieldToEvents } from 'node:timers/promises';
 import { ByteReader } from '../../proto/base/byte-reader.ts';
 import { blobsOf, type ContentBlob, type ContentManifest } from '../../proto/model/content.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { fsyncDirectory, writeFileAtomic } from '../host/index.ts';
+import { writeFileAtomic } from '../host/index.ts';
+import { fileBatchMax, flush, smallFileBytes } from './disk.ts';
 import { digestOf, fileNameOf, parseManifest } from './manifest.ts';
 
 /** A manifest whose blobs are arriving. They are safe from collection until it is disposed. */
@@ -17,9 +18,6 @@ export interface Ingest extends AsyncDisposable {
   /** Makes the content durable. Throws `conflict` if a blob is missing. */
   commit(): Promise<void>;
 }
-
-const chunkBytes = 256 * 1024;
-const parallelSyncsMax = 16;
 
 /** Verified blobs, and the manifests that keep them. A manifest is written only once all its blobs are on disk. */
 export class ContentStore {
@@ -88,16 +86,17 @@ export class ContentStore {
 
   /** Stores concatenated blobs of an ingest. Throws `invalid` at the first that does not match its digest. */
   async receive(blobs: readonly ContentBlob[], reader: ByteReader): Promise<void> {
-    for (const { digest, size } of blobs) {
+    for (const [index, { digest, size }] of blobs.entries()) {
+      if (index % fileBatchMax === 0) await yieldToEvents();
       const temporary = join(this.#root, 'blobs', randomUUID());
       try {
-        if ((await writeHashed(temporary, reader.take(size))) !== digest) {
+        if ((await writeHashed(temporary, reader, size)) !== digest) {
           throw new AppError('invalid', `the received data does not match digest ${digest}`);
         }
         // Replacing a blob that arrived meanwhile would undo its fsync.
         if (existsSync(this.blobPath(digest))) continue;
         this.#unsynced.add(digest);
-        await rename(temporary, this.blobPath(digest));
+        renameSync(temporary, this.blobPath(digest));
       } finally {
         rmSync(temporary, { force: true });
       }
@@ -116,11 +115,12 @@ export class ContentStore {
   /** Concatenates the requested blobs. Only the manifest itself and what it lists may be read. */
   async *read(digest: string, requested: readonly string[]): AsyncGenerator<Buffer> {
     const sizes = new Map(blobsOf(this.manifest(digest)).map((blob) => [blob.digest, blob.size]));
-    for (const one of requested) {
+    for (const [index, one] of requested.entries()) {
+      if (index % fileBatchMax === 0) await yieldToEvents();
       if (one !== digest && !sizes.has(one)) throw new AppError('forbidden', `${one} is not part of ${digest}`);
       const path = one === digest ? this.#manifestPath(one) : this.blobPath(one);
-      if ((sizes.get(one) ?? Infinity) <= chunkBytes) yield await readFile(path);
-      else yield* createReadStream(path, { highWaterMark: chunkBytes });
+      if ((sizes.get(one) ?? Infinity) <= smallFileBytes) yield readFileSync(path);
+      else yield* createReadStream(path, { highWaterMark: smallFileBytes });
     }
   }
 
@@ -159,23 +159,22 @@ export class ContentStore {
   }
 
   async #sync(blobs: readonly ContentBlob[]): Promise<void> {
-    const queue = blobs.filter(({ digest }) => this.#unsynced.has(digest));
-    const drain = async (): Promise<void> => {
-      for (let blob = queue.pop(); blob !== undefined; blob = queue.pop()) {
-        await using file = await open(this.blobPath(blob.digest));
-        await file.sync();
-        this.#unsynced.delete(blob.digest);
-      }
-    };
-    await Promise.all(Array.from({ length: parallelSyncsMax }, drain));
-    await fsyncDirectory(join(this.#root, 'blobs'));
+    const digests = blobs.map(({ digest }) => digest).filter((digest) => this.#unsynced.has(digest));
+    if (digests.length === 0) return;
+    await flush([...digests.map((digest) => this.blobPath(digest)), join(this.#root, 'blobs')]);
+    for (const digest of digests) this.#unsynced.delete(digest);
   }
 }
 
-async function writeHashed(path: string, chunks: AsyncIterable<Uint8Array>): Promise<string> {
+async function writeHashed(path: string, reader: ByteReader, size: number): Promise<string> {
+  if (size <= smallFileBytes) {
+    const data = await reader.read(size);
+    writeFileSync(path, data, { flag: 'wx', mode: 0o600 });
+    return digestOf(data);
+  }
   await using file = await open(path, 'wx', 0o600);
   const hash = createHash('sha256');
-  for await (const chunk of chunks) {
+  for await (const chunk of reader.take(size)) {
     hash.update(chunk);
     await file.writeFile(chunk);
   }

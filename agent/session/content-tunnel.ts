@@ -1,3 +1,4 @@
+import { batchBytes } from '../../proto/base/batch-bytes.ts';
 import { contentTunnelPrefix } from '../../proto/model/content.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
 import type { DispatcherClient } from './session.ts';
@@ -12,7 +13,8 @@ export async function serveContentTunnel(
   const stream = client.acceptTunnel({ metadata: { 'ts-tunnel': tunnelId } });
   const send = async (blobs: readonly string[]): Promise<void> => {
     try {
-      for await (const data of read(address.slice(contentTunnelPrefix.length), blobs)) await stream.write({ data });
+      const chunks = batchBytes(read(address.slice(contentTunnelPrefix.length), blobs));
+      for await (const data of chunks) await stream.write({ data });
       await stream.write({ end: true });
     } catch (error) {
       await stream.write({ error: toAppError(error).message });

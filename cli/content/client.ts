@@ -1,7 +1,8 @@
-import { createReadStream, existsSync, readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { batchBytes } from '../../proto/base/batch-bytes.ts';
 import type { ReplicationStatus } from '../../proto/gen/tallship/v1/ReplicationStatus.ts';
 import { blobsOf, type ContentHost, type SyncPreview } from '../../proto/model/content.ts';
 import type { Node } from '../../proto/model/index.ts';
@@ -71,7 +72,7 @@ export class ContentClient {
     const engine = await this.#context.engine();
     const { body, digest, root } = snapshot;
     const missing = await engine.json<string[]>('POST', '/content/missing', { stream: Readable.from([body]) });
-    const stream = Readable.from(uploadOf(snapshot, new Set(missing)));
+    const stream = Readable.from(batchBytes(uploadOf(snapshot, new Set(missing))));
     await engine
       .json('POST', '/content/upload', { query: { manifestsize: body.length }, stream })
       .catch((error: unknown) => {
@@ -143,7 +144,6 @@ async function* uploadOf({ root, body, manifest }: Snapshot, missing: ReadonlySe
   yield body;
   yield Buffer.from(blobs.map(({ digest }) => Number(missing.has(digest))));
   for (const { digest, size } of blobs) {
-    if (missing.has(digest) && size > 0)
-      yield* createReadStream(join(root, paths.get(digest) ?? ''), { end: size - 1 });
+    if (missing.has(digest)) yield readFileSync(join(root, paths.get(digest) ?? '')).subarray(0, size);
   }
 }

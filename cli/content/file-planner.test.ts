@@ -141,6 +141,14 @@ describe('planning project files', () => {
     assert.deepEqual(await deploy('n2', 'state:/state'), pinned);
   });
 
+  it('keeps a live file that a container has written to when another machine deploys', async () => {
+    write('state');
+    await deploy('n1', 'state:/state');
+    write('state', 'edited');
+    onNode = { ...onNode, isModifiedFile: true };
+    assert.equal((await deploy(laptop, 'state:/state'))[0]?.project?.dataRoot, join(directory, 'state'));
+  });
+
   it('refuses a missing file, and announces a new directory', async () => {
     await assert.rejects(
       deploy('n1', 'nginx.conf:/etc/nginx/nginx.conf'),

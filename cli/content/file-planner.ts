@@ -74,12 +74,25 @@ export class FilePlanner {
     const before = previous.delivery;
     const delivery =
       before.digest === fresh.digest && before.dataRoot === '' && before.nodeId !== fresh.nodeId ? before : fresh;
-    if (!source.isWritable) return delivery;
-    // A file that a container has written to is data from now on.
+    return source.isWritable ? this.#pinIfWritten(source, snapshot, previous, delivery) : delivery;
+  }
+
+  /** A file that a container has written to is data from now on. */
+  async #pinIfWritten(
+    source: Source,
+    snapshot: Snapshot,
+    { delivery: before, nodeIds }: Previous,
+    delivery: Delivery,
+  ): Promise<Delivery> {
+    const findWriter = async (ids: readonly string[], path: string): Promise<string | undefined> => {
+      const previews = await this.#previews(source, ids, path, snapshot);
+      this.#reportConflicts(source, path, previews);
+      return ids.find((id) => previews.get(id)?.isModifiedFile);
+    };
+    const liveElsewhere = nodeIds.filter((id) => id === before.nodeId && id !== this.#options.originId);
+    if ((await findWriter(liveElsewhere, before.source)) !== undefined) return { ...before, dataRoot: before.source };
     const dataRoot = this.#managedPath(source);
-    const previews = await this.#previews(source, previous.nodeIds, dataRoot, snapshot);
-    this.#reportConflicts(source, dataRoot, previews);
-    const [nodeId] = [...previews].find(([, { isModifiedFile }]) => isModifiedFile) ?? [];
+    const nodeId = await findWriter(nodeIds, dataRoot);
     return nodeId === undefined ? delivery : { ...delivery, dataRoot, nodeId };
   }
 

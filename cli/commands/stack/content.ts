@@ -10,6 +10,7 @@ import type { Snapshot } from '../../content/snapshot.ts';
 import { findSources, type Source } from '../../content/sources.ts';
 import type { Context } from '../../context.ts';
 import { note } from '../../io.ts';
+import { listVolumeCopies } from '../volume-cluster.ts';
 import { prepareImages, type ImageFlags } from './images.ts';
 
 /**
@@ -83,5 +84,6 @@ async function loadHistory(control: Control, services: readonly Service[]): Prom
     const current = all.filter(({ desiredState }) => compareTaskStates(desiredState, 'RUNNING') <= 0);
     return (current.length > 0 ? current : all).map(({ nodeId }) => nodeId);
   };
-  return { services: services.map(({ id, spec }) => ({ spec, nodeIds: nodesOf(id) })), copies: [] };
+  const copies = (await listVolumeCopies(control)).filter(({ status }) => status !== 'stale');
+  return { services: services.map(({ id, spec }) => ({ spec, nodeIds: nodesOf(id) })), copies };
 }

@@ -1,0 +1,22 @@
+import { open } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import { runOrThrow } from '../host/index.ts';
+
+/** Files up to this size are read and written synchronously: trips through the thread pool would cost more than the I/O. */
+export const smallFileBytes: number = 256 * 1024;
+
+/** The most files that are handled between two turns of the event loop, or synced one by one. */
+export const fileBatchMax = 32;
+
+/** Makes files and directories of one file system durable. */
+export async function flush(paths: readonly string[]): Promise<void> {
+  if (paths.length > fileBatchMax) {
+    await runOrThrow('sync', ['-f', dirname(paths[0] ?? '')]);
+    return;
+  }
+  const sync = async (path: string): Promise<void> => {
+    await using file = await open(path);
+    await file.sync();
+  };
+  await Promise.all(paths.map(sync));
+}
