@@ -28,6 +28,7 @@ export async function makeImage(recipe: ImageRecipe, archive: string): Promise<v
   try {
     const root = join(folder, 'root');
     await fillRoot(root, recipe);
+    await chmod(join(root, 'tmp'), 0o1777);
     await packTar(root, join(folder, 'layer.tar'));
     const config = renderConfig(recipe, sha256(await readFile(join(folder, 'layer.tar'))));
     const configName = `${sha256(config)}.json`;
@@ -45,7 +46,6 @@ async function fillRoot(root: string, recipe: ImageRecipe): Promise<void> {
   for (const name of ['bin', 'etc', 'proc', 'sys', 'dev', 'run', 'root', 'tmp', 'data']) {
     await mkdir(join(root, name), { recursive: true });
   }
-  await chmod(join(root, 'tmp'), 0o1777);
   const busybox = await which('busybox');
   await copyFile(busybox, join(root, 'bin/busybox'));
   for (const command of (await run(busybox, ['--list'])).split('\n')) {

@@ -26,6 +26,7 @@ export function officialImages(traefik: string): ImageRecipe[] {
       command: ['sh', '-c', 'mkdir -p /var/lib/nginx && exec nginx -g "daemon off;"'],
       exposedPorts: ['80/tcp'],
     },
-    { name: 'library/traefik:v3', programs: [traefik], entrypoint: [traefik], command: [], exposedPorts: ['80/tcp'] },
+    // Traefik needs the dynamic loader, which ldd lists only for programs that also have libraries.
+    { name: 'library/traefik:v3', programs: [traefik, '/usr/bin/env'], entrypoint: [traefik], command: [], exposedPorts: ['80/tcp'] },
   ];
 }
