@@ -10,7 +10,7 @@ export async function mountDevice(name: string, device: VolumeDevice, target: st
   const args = await argumentsFor(device);
   const { code, stderr } = await run('mount', [...args, device.device, target], { timeoutMs: mountMsMax });
   if (code === 0) return;
-  const reason = stderr.trim().replace(/^mount: /, '') || `mount ended with ${code}`;
+  const reason = stderr.trim().replace(/^mount: /, '') || `mount exited with code ${code}`;
   throw new AppError(
     'failedPrecondition',
     `failed to mount volume "${name}" (${device.type} ${device.device}): ${reason}`,

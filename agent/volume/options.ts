@@ -25,7 +25,7 @@ export function checkOptions(options: Readonly<Record<string, string>>): void {
   if (hasDevice && (options['type'] ?? '') === '') throw new AppError('invalid', 'missing type in volume options');
   const { size } = options;
   if (size === undefined || options['type'] === 'tmpfs') return;
-  if (hasDevice) throw new AppError('invalid', 'the option size goes with the type tmpfs, or with no device at all');
+  if (hasDevice) throw new AppError('invalid', 'the size option requires type tmpfs or no device');
   if (!parseSize(size)) throw new AppError('invalid', `invalid size: '${size}'`);
 }
 

@@ -58,7 +58,7 @@ class LocalVolumes implements VolumeStore {
         this.#volumes.set(name, volume);
         this.#mounts.restore(volume, folder);
       } else if (name.startsWith(temporaryPrefix)) await rm(folder, { recursive: true, force: true });
-      else this.#log.warn({ folder }, 'this folder has no volume.json and is left alone');
+      else this.#log.warn({ folder }, 'ignoring a directory without volume.json');
     }
   }
 

@@ -36,7 +36,7 @@ const listing: Listing<Volume> = {
 export function volumeCommand(context: Context): Command {
   const inspect = inspectCommand(context, {
     name: 'inspect',
-    description: 'Show volumes whole',
+    description: 'Show details of volumes as JSON',
     argument: '<volume...>',
     load: async (references) => {
       const engine = await context.engine();
@@ -46,7 +46,7 @@ export function volumeCommand(context: Context): Command {
     },
   });
   return new Command('volume')
-    .description('Manage the volumes of a host')
+    .description('Manage volumes')
     .addCommand(createCommand(context))
     .addCommand(listCommand(context))
     .addCommand(inspect)
@@ -64,11 +64,11 @@ interface CreateFlags {
 
 function createCommand(context: Context): Command {
   return new Command('create')
-    .description('Make a volume')
-    .argument('[name]', 'made up when absent')
-    .option('-d, --driver <driver>', 'where the data lies', 'local')
-    .addOption(repeated('-o, --opt <key=value>', 'option of the driver'))
-    .addOption(repeated('--label <key=value>', 'label'))
+    .description('Create a volume')
+    .argument('[name]', 'volume name (default: random)')
+    .option('-d, --driver <driver>', 'volume driver', 'local')
+    .addOption(repeated('-o, --opt <key=value>', 'set a driver option'))
+    .addOption(repeated('--label <key=value>', 'set a label'))
     .action(async (name: string | undefined, { driver, opt = [], label = [] }: CreateFlags) => {
       const body = {
         Name: name ?? '',
@@ -98,9 +98,9 @@ function listCommand(context: Context): Command {
 
 function removeCommand(context: Context): Command {
   return new Command('rm')
-    .description('Remove volumes with their data')
+    .description('Remove volumes and their data')
     .argument('<volume...>')
-    .option('-f, --force', 'no error for a volume that does not exist')
+    .option('-f, --force', 'ignore volumes that do not exist')
     .action(async (names: string[], { force = false }: { force?: boolean }) => {
       const engine = await context.engine();
       for (const name of names) {

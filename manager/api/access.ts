@@ -10,11 +10,11 @@ export function requireOperator({ peer }: CallContext, view: View): void {
   if (peer === undefined) {
     throw new AppError(
       'unauthenticated',
-      'this needs a certificate of the cluster; on a manager, root can use its socket',
+      'a cluster certificate is required; on a manager, root can use the local socket',
     );
   }
   if (peer.role === 'operator') return;
   const node = view.get('NODE', peer.nodeId);
   if (peer.role === 'manager' && (node?.spec.role === 'MANAGER' || node?.manager !== undefined)) return;
-  throw new AppError('forbidden', `node ${peer.nodeId} is no manager; only managers may do this`);
+  throw new AppError('forbidden', `node ${peer.nodeId} is not a manager; only managers may do this`);
 }

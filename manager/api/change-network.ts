@@ -48,7 +48,7 @@ function problemsWithOthers(view: View, spec: NetworkSpec): string[] {
       ...(node === undefined
         ? []
         : [
-            `subnet ${text} holds the address ${node.status.address} of node ${node.description.hostname}; choose another one`,
+            `subnet ${text} contains the address ${node.status.address} of node ${node.description.hostname}; choose another one`,
           ]),
     ];
   });
@@ -60,7 +60,7 @@ export function updateNetwork(tx: Transaction, network: Network, { object }: Wis
   refuse(problemsOfLabels(labels));
   if (!isEqual({ ...object.spec, labels: {} }, { ...network.spec, labels: {} })) {
     refuse([
-      `network ${network.spec.name} cannot be changed but for its labels; make a new one and move the services there`,
+      `network ${network.spec.name} is immutable except for its labels; create a new one and move the services to it`,
     ]);
   }
   if (!isEqual(labels, network.spec.labels)) tx.patch('NETWORK', network.id, { spec: { ...network.spec, labels } });
@@ -70,7 +70,7 @@ export function updateNetwork(tx: Transaction, network: Network, { object }: Wis
 export function removeNetwork(tx: Transaction, network: Network): void {
   const { name, driver } = network.spec;
   if (builtIn.includes(name) && name === driver) {
-    throw new AppError('failedPrecondition', `network ${name} belongs to every cluster and cannot be removed`);
+    throw new AppError('failedPrecondition', `network ${name} is predefined and cannot be removed`);
   }
   refuseUsed(tx, 'NETWORK', network);
   if (isIdle(tx.view, network.id)) tx.remove('NETWORK', network.id);

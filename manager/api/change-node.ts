@@ -25,13 +25,13 @@ function refuseLostQuorum(tx: Transaction, node: Node, raft: RaftStatus, force: 
       joining.length === 0
         ? 'promote another node first'
         : `wait until ${joining.map(nameOf).join(' or ')} has joined: tsctl node ls`;
-    throw new AppError('failedPrecondition', `${name} is the last manager that votes; ${way}`);
+    throw new AppError('failedPrecondition', `${name} is the last voting manager; ${way}`);
   }
   const answering = staying.filter((member) => isAnswering(member, raft));
   if (!force && answering.length * 2 <= staying.length) {
     throw new AppError(
       'failedPrecondition',
-      `without ${name} only ${answering.length} of ${staying.length} managers would answer, and the cluster could decide nothing; bring them back first, or force it`,
+      `without ${name} only ${answering.length} of ${staying.length} managers would be reachable, which is not a quorum; bring the others back first, or use --force`,
     );
   }
   // Two that are decided at once could each count on the other's manager. So they meet in an object, and the second is decided anew.
@@ -59,13 +59,13 @@ export function removeNode(tx: Transaction, node: Node, { force }: Wish<'NODE'>,
   const former = isUp ? formerSelves(tx, node) : '';
   if (isManager && (isUp || !force)) {
     const demote = `demote it first: tsctl node demote ${name}`;
-    const remove = isUp ? '' : `; or, if it is lost for good, remove it by force: tsctl node rm --force ${name}`;
+    const remove = isUp ? '' : `; or, if it is lost permanently, force its removal: tsctl node rm --force ${name}`;
     throw new AppError('failedPrecondition', `node ${name} is a manager; ${demote}${remove}${former}`);
   }
   if (isUp && !force) {
     throw new AppError(
       'failedPrecondition',
-      `node ${name} is up; run \`tsctl cluster leave\` on it first, or remove it by force${former}`,
+      `node ${name} is up; run \`tsctl cluster leave\` on it first, or use --force${former}`,
     );
   }
   if (isManager) refuseLostQuorum(tx, node, raft, force);
@@ -77,7 +77,7 @@ function formerSelves(tx: Transaction, { id, description }: Node): string {
   const namesakes = tx.view.nodesWithHostname(description.hostname);
   const former = namesakes.filter((other) => other.id !== id && other.status.state === 'DOWN');
   if (former.length === 0) return '';
-  return `. The one that is down: tsctl node rm ${former.map((other) => other.id).join(' ')}`;
+  return `. To remove its old entry, which is down: tsctl node rm ${former.map((other) => other.id).join(' ')}`;
 }
 
 export function updateCluster(tx: Transaction, cluster: Cluster, { object }: Wish<'CLUSTER'>): void {

@@ -34,16 +34,16 @@ function problemsOfNetworks(spec: ServiceSpec, networks: readonly Network[]): st
   const problems: string[] = [];
   const alone = networks.find(({ spec: { driver } }) => driver === 'host' || driver === 'none');
   if (alone !== undefined && networks.length > 1) {
-    problems.push(`service ${spec.name} cannot join network ${alone.spec.name} together with others`);
+    problems.push(`service ${spec.name} cannot join network ${alone.spec.name} together with other networks`);
   }
   const isReachable = networks.length === 0 || networks.some(({ spec: { driver } }) => !unpublishable.includes(driver));
   if (!isReachable && spec.ports.length > 0) {
     const names = networks.map((network) => `${network.spec.name} (${network.spec.driver})`).join(', ');
-    const way = alone === undefined ? 'add an overlay network' : 'leave the ports out';
-    problems.push(`service ${spec.name} publishes ports, which network ${names} does not carry; ${way}`);
+    const way = alone === undefined ? 'add an overlay network' : 'remove the ports';
+    problems.push(`service ${spec.name} publishes ports, which network ${names} does not support; ${way}`);
   }
   if (new Set(networks.map((network) => network.id)).size < networks.length) {
-    problems.push(`service ${spec.name} names one network twice`);
+    problems.push(`service ${spec.name} lists the same network twice`);
   }
   return problems;
 }
@@ -72,16 +72,16 @@ export function updateService(
   if (object.version !== 0 && object.version < service.specVersion) {
     throw new AppError(
       'conflict',
-      `service ${service.spec.name} was changed in the meantime: read it again and repeat your change`,
+      `service ${service.spec.name} was modified concurrently; reload it and try again`,
     );
   }
   const spec = keepCredentials(prepare(object.spec, references), service.spec);
   if (spec.name !== service.spec.name) {
-    refuse([`service ${service.spec.name} cannot be renamed to ${spec.name}; make a new one and remove the old one`]);
+    refuse([`service ${service.spec.name} cannot be renamed to ${spec.name}; create a new service and remove the old one`]);
   }
   if (spec.mode !== service.spec.mode) {
     refuse([
-      `service ${service.spec.name} is ${service.spec.mode.toLowerCase()} for ever; make a new one for the other mode`,
+      `service ${service.spec.name} is ${service.spec.mode.toLowerCase()} and its mode cannot be changed; remove it and create it again`,
     ]);
   }
   if (isEqual(spec, service.spec)) return;
@@ -92,14 +92,14 @@ export function updateService(
 export function rollBackService(tx: Transaction, service: Service, references: References): void {
   const { previousSpec } = service;
   if (previousSpec === undefined || service.removing) {
-    throw new AppError('failedPrecondition', `service ${service.spec.name} has no previous spec to go back to`);
+    throw new AppError('failedPrecondition', `service ${service.spec.name} has no previous spec to roll back to`);
   }
   replaceSpec(tx, service, prepare(previousSpec, references), askedRollback);
 }
 
 const noUpdate: UpdateStatus = { state: 'UPDATE_NONE', startedAtMs: 0, completedAtMs: 0, message: '', specVersion: 0 };
 /** Tells the orchestrator that what it finds is no update. */
-const askedRollback: UpdateStatus = { ...noUpdate, state: 'ROLLING_BACK', message: 'rollback asked for by a user' };
+const askedRollback: UpdateStatus = { ...noUpdate, state: 'ROLLING_BACK', message: 'manually requested rollback' };
 
 function replaceSpec(tx: Transaction, service: Service, spec: ServiceSpec, update: UpdateStatus): void {
   // 0: the store puts this transaction's version there.

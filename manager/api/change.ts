@@ -128,12 +128,12 @@ function stored<K extends KnownKind>(tx: Transaction, { kind, action, object }: 
   if (kind !== 'SERVICE' && action === 'UPDATE' && object.version !== 0 && object.version !== present.version) {
     throw new AppError(
       'conflict',
-      `${kind.toLowerCase()} ${object.id} was changed in the meantime: read it again and repeat your change`,
+      `${kind.toLowerCase()} ${object.id} was modified concurrently; reload it and try again`,
     );
   }
   return present;
 }
 
 function notForUsers({ kind, action }: { kind: KnownKind; action: string }): AppError {
-  return new AppError('invalid', `a ${kind.toLowerCase()} cannot be changed by ${action}`);
+  return new AppError('invalid', `a ${kind.toLowerCase()} does not support ${action}`);
 }

@@ -140,7 +140,7 @@ describe('control', () => {
       const task = { ...image.task, networks: names.map((network) => ({ network })) };
       return change({ action: 'CREATE', object: { service: { spec: { name: 'web', task, ports } } } });
     };
-    await assert.rejects(create(['host'], [{ targetPort: 80 }]), /leave the ports out/);
+    await assert.rejects(create(['host'], [{ targetPort: 80 }]), /remove the ports/);
     await assert.rejects(create(['host', 'bridge'], []), /cannot join network host together/);
     await create(['bridge'], [{ targetPort: 80 }]);
   });
@@ -184,7 +184,7 @@ describe('control', () => {
       object: { node: { id, spec: { role: 'WORKER' } } },
     });
     const isForced = (id: string): boolean | undefined => store.view().get('NODE', id)?.demotedByForce;
-    await assert.rejects(change(demote('m2')), { message: /only 1 of 2 managers would answer/ });
+    await assert.rejects(change(demote('m2')), { message: /only 1 of 2 managers would be reachable/ });
     await change(demote('m3'));
     assert.equal(isForced('m3'), false);
     // It still waits to leave Raft: saying it again, by force, is no empty change.
@@ -192,16 +192,16 @@ describe('control', () => {
     assert.equal(isForced('m3'), true);
     await change({ ...demote('m2'), force: true });
     assert.equal(isForced('m2'), true);
-    await assert.rejects(change({ ...demote('m1'), force: true }), /last manager that votes; promote another/);
+    await assert.rejects(change({ ...demote('m1'), force: true }), /last voting manager; promote another/);
     await store.update((tx) => tx.create('NODE', { id: 'm4', spec: { role: 'MANAGER' } }));
-    await assert.rejects(change(demote('m1')), /last manager that votes; wait until m4 has joined/);
+    await assert.rejects(change(demote('m1')), /last voting manager; wait until m4 has joined/);
     await change({ action: 'UPDATE', object: { node: { id: 'm2', spec: { role: 'MANAGER' } } } });
     assert.equal(isForced('m2'), false);
     const former = { id: 'former', status: { state: 'DOWN' }, description: { hostname: 'w' } } as const;
     await store.update((tx) => tx.create('NODE', former));
     await assert.rejects(
       change({ action: 'DELETE', object: { node: { id: 'w' } } }),
-      /node w is up.*\. The one that is down: tsctl node rm former$/,
+      /node w is up.*\. To remove its old entry, which is down: tsctl node rm former$/,
     );
     await change({ action: 'DELETE', object: { node: { id: 'w' } }, force: true });
   });
@@ -229,7 +229,7 @@ describe('control', () => {
       (await control.Get({ kind: 'NODE', reference }, local)).node?.id;
     assert.deepEqual([await get('two'), await get('abcd1')], ['abcd2', 'abcd1']);
     await assert.rejects(get('abcd'), { code: 'invalid', message: /abcd1, abcd2/ });
-    await assert.rejects(get('three'), { code: 'notFound', message: 'there is no node three' });
+    await assert.rejects(get('three'), { code: 'notFound', message: 'node three not found' });
   });
 
   it('lets workers and strangers do nothing', async () => {

@@ -61,7 +61,7 @@ export class Control implements Implementation<'Control'> {
   async Change({ changes }: ChangeRequest, context: CallContext): Promise<{ objects: StoredObject[] }> {
     await this.#enter(context);
     if (changes.length > changesMax) {
-      throw new AppError('invalid', `${changes.length} changes are too many at once; send up to ${changesMax}`);
+      throw new AppError('invalid', `too many changes in one request: ${changes.length} (limit ${changesMax})`);
     }
     const wishes = changes.map(parseWish);
     const { store, raft } = this.#options;
@@ -178,5 +178,5 @@ function idOf(view: View, kind: 'SERVICE' | 'TASK', reference: string): string {
 
 function knownKind(kind: Kind): KnownKind {
   if (Object.hasOwn(fieldOfKind, kind)) return kind as KnownKind;
-  throw new AppError('invalid', 'the request names no kind of object');
+  throw new AppError('invalid', 'the request does not specify a known object kind');
 }

@@ -19,7 +19,7 @@ export function startEvents({ store, raft, clock, log, publish }: EventsOptions)
   return follow({
     source: store.watch(),
     clock,
-    onError: (error) => log.warn({ err: error }, 'events were not published'),
+    onError: (error) => log.warn({ err: error }, 'cannot publish events'),
     follower: {
       observe: (batch: Batch) => waiting.push(batch.events),
       async work() {

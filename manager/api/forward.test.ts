@@ -148,7 +148,7 @@ describe('a manager that does not lead', () => {
     assert.deepEqual(seen, ['CREATED', 'CREATED', 'CREATED', 'CAUGHT_UP']);
     await assert.rejects(client.get({ kind: 'NODE', reference: 'nobody' }), {
       code: 'notFound',
-      message: 'there is no node nobody',
+      message: 'node nobody not found',
     });
   });
 
@@ -202,7 +202,7 @@ describe('a manager that does not lead', () => {
     addresses[0] = address;
     const leader = { raftId: 2, nodeId: 'm1', address: addresses[1] ?? '' };
     for (const listener of listeners) listener({ term: 2, leading: true, leader });
-    await assert.rejects(asked, { code: 'unavailable', message: /another manager leads now/ });
+    await assert.rejects(asked, { code: 'unavailable', message: /the leader changed/ });
     socket.destroy();
     dead.close();
   });

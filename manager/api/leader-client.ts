@@ -38,7 +38,7 @@ export class LeaderClient {
       this.#open?.closing.abort(
         new AppError(
           'unavailable',
-          'another manager leads now; what was asked for may be done or not: look before you try again',
+          'the leader changed and the request may or may not have been applied; check before retrying',
         ),
       );
       this.#disconnect();

@@ -52,10 +52,10 @@ export function find<K extends KnownKind>(view: View, kind: K, reference: string
   const found = named.length > 0 || reference.length < idPrefixMin ? named : view.withIdPrefix(kind, reference);
   const [only, ...others] = found.filter((object) => !isRecord(object));
   const what = kind.toLowerCase();
-  if (only === undefined) throw new AppError('notFound', `there is no ${what} ${reference}`);
+  if (only === undefined) throw new AppError('notFound', `${what} ${reference} not found`);
   if (others.length > 0) {
     const ids = found.slice(0, 5).map((object) => object.id);
-    throw new AppError('invalid', `${what} ${reference} may be any of ${ids.join(', ')}; give the id`);
+    throw new AppError('invalid', `${what} ${reference} is ambiguous (${ids.join(', ')}); use the ID`);
   }
   return only;
 }
@@ -98,6 +98,6 @@ function missing(kind: Named, reference: string, user: string): AppError {
   const what = kind.toLowerCase();
   return new AppError(
     'invalid',
-    `${user} uses ${what} ${reference}, which does not exist; make it first: tsctl ${what} create`,
+    `${user} uses ${what} ${reference}, which does not exist; create it first: tsctl ${what} create`,
   );
 }

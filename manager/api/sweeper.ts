@@ -16,7 +16,7 @@ export function startSweeper({ store, clock, log }: SweeperOptions): Running {
   return follow({
     source: store.watch(),
     clock,
-    onError: (error) => log.warn({ err: error }, 'a removed network could not be taken away; trying again'),
+    onError: (error) => log.warn({ err: error }, 'cannot delete a removed network; retrying'),
     follower: {
       observe: () => undefined,
       async work() {

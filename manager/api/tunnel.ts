@@ -13,7 +13,7 @@ export async function joinTunnel(store: Store, open: OpenTunnel, client: Frames,
   const frames = client[Symbol.asyncIterator]();
   const first = await frames.next();
   const target = first.done === true ? undefined : first.value.target;
-  if (target === undefined) throw new AppError('invalid', 'a tunnel begins with a frame that names its target');
+  if (target === undefined) throw new AppError('invalid', 'the first frame of a tunnel must specify its target');
   const agent = await open(find(store.view(), 'NODE', target.node).id, target.address);
   const close = (): void => agent.close();
   // A client that vanishes leaves no half of a tunnel behind.

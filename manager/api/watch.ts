@@ -33,7 +33,7 @@ export async function* watchObjects(
     }
     yield { action: 'CAUGHT_UP', version: view.version };
     for await (const batch of watch) {
-      if (batch.overflow) throw new AppError('unavailable', 'the watch fell behind the changes; begin it anew');
+      if (batch.overflow) throw new AppError('unavailable', 'the watch fell too far behind; restart it');
       for (const event of batch.events) {
         if (kinds.includes(event.kind) && isVisible(event) && isInScope(event.kind, event.object, request))
           yield toWatchEvent(event, raft());

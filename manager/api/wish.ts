@@ -15,7 +15,7 @@ export type AnyWish = { [K in KnownKind]: Wish<K> }[KnownKind];
 
 export function parseWish({ action, object, force }: Change): AnyWish {
   const content = unwrap(object);
-  if (content === undefined) throw new AppError('invalid', 'a change names no object');
+  if (content === undefined) throw new AppError('invalid', 'a change has no object');
   return { ...content, action, force } as AnyWish;
 }
 

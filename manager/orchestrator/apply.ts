@@ -27,7 +27,7 @@ export function applyAction(tx: Transaction, planned: Service, action: Action, n
       return withTask(tx, action.taskId, (task) => {
         const isNodeKnown = tx.get('NODE', task.nodeId) !== undefined;
         const message = isNodeKnown
-          ? 'its node has been down for too long to say what became of it'
+          ? 'its node has been down for too long; its state is unknown'
           : 'its node was removed';
         tx.patch('TASK', task.id, { status: { ...task.status, state: 'ORPHANED', atMs: nowMs, message } });
       });
@@ -62,7 +62,7 @@ function withTask(tx: Transaction, id: string, change: (task: Task) => void): vo
 function expectSameSpec(tx: Transaction, planned: Service): Service {
   const service = tx.get('SERVICE', planned.id);
   if (service === undefined || service.removing !== planned.removing || service.specVersion !== planned.specVersion) {
-    throw new AppError('conflict', `service ${planned.spec.name} was changed in the meantime`);
+    throw new AppError('conflict', `service ${planned.spec.name} was modified concurrently`);
   }
   return service;
 }

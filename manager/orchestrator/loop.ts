@@ -24,7 +24,7 @@ export function startOrchestrator({ store, clock, log }: OrchestratorOptions): R
   return follow({
     source: watcher,
     clock,
-    onError: (error) => log.warn({ err: error }, 'a plan could not be stored; trying again'),
+    onError: (error) => log.warn({ err: error }, 'cannot store a service plan; retrying'),
     follower: {
       observe: (batch: Batch) => services.observe(batch, store.view()),
       async work() {

@@ -26,7 +26,7 @@ export function findObstacle(tx: Transaction, serviceId: string, { ports, task }
       .filter(isOnEveryNode)
       .map(keyOf)
       .find((key) => wanted.has(key));
-    if (taken !== undefined) return `port ${taken} is published by service ${other.spec.name} now`;
+    if (taken !== undefined) return `port ${taken} is now published by service ${other.spec.name}`;
   }
   return undefined;
 }

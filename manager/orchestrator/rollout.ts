@@ -167,7 +167,7 @@ function fail(service: Service, update: UpdateStatus, policy: UpdatePolicy, reas
     update.state === 'UPDATING' &&
     service.previousSpec !== undefined
   ) {
-    const message = `update failed and is rolled back: ${reason}`;
+    const message = `update failed, rolling back: ${reason}`;
     plan.add({ type: 'rollBack', update: { ...update, state: 'ROLLING_BACK', message } });
     return stopped;
   }

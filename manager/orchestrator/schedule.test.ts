@@ -13,15 +13,15 @@ test('the next time follows crontab, also in other zones and over a change of th
   assert.equal(next('CRON_TZ=Europe/Berlin 0 9 * * *', '2026-03-28T09:00:00Z'), '2026-03-29T07:00:00.000Z');
 });
 
-test('what is no schedule, never comes, or stands at a service that is no job, is refused', () => {
+test('rejects an invalid schedule, one that never matches, and one on a service that is not a job', () => {
   const problems = (schedule: string, mode: ServiceSpec['mode'] = 'REPLICATED_JOB'): string =>
     problemsOfSchedule(
       decode('ServiceSpec', encode('ServiceSpec', { name: 'backup', mode, labels: { 'tallship.schedule': schedule } })),
       at('2026-01-01'),
     ).join();
   assert.equal(problems('@daily'), '');
-  assert.match(problems('every day'), /"every day" is no schedule/);
-  assert.match(problems('CRON_TZ=Nowhere/Land 0 3 * * *'), /is no schedule/);
-  assert.match(problems('0 0 31 2 *'), /never comes/);
-  assert.match(problems('0 3 * * *', 'REPLICATED'), /backup is no job/);
+  assert.match(problems('every day'), /"every day" is not a cron expression/);
+  assert.match(problems('CRON_TZ=Nowhere/Land 0 3 * * *'), /is not a cron expression/);
+  assert.match(problems('0 0 31 2 *'), /never matches/);
+  assert.match(problems('0 3 * * *', 'REPLICATED'), /backup is not a job/);
 });

@@ -16,12 +16,12 @@ export function problemsOfSchedule(spec: ServiceSpec, nowMs: number): string[] {
   const schedule = scheduleOf(spec);
   if (schedule === undefined) return [];
   if (!isJob(spec.mode))
-    return [`${scheduleLabel}: service ${spec.name} is no job; use the mode replicated-job or global-job`];
+    return [`${scheduleLabel}: service ${spec.name} is not a job; use mode replicated-job or global-job`];
   try {
-    return timeAfter(schedule, nowMs) === undefined ? [`${scheduleLabel}: "${schedule}" never comes`] : [];
+    return timeAfter(schedule, nowMs) === undefined ? [`${scheduleLabel}: "${schedule}" never matches a date`] : [];
   } catch (error) {
     return [
-      `${scheduleLabel}: "${schedule}" is no schedule such as "0 3 * * *" (${error instanceof Error ? error.message : 'unreadable'})`,
+      `${scheduleLabel}: "${schedule}" is not a cron expression such as "0 3 * * *" (${error instanceof Error ? error.message : 'unreadable'})`,
     ];
   }
 }

@@ -8,7 +8,7 @@ import type { Decision } from './decision.ts';
 export function applyDecision(tx: Transaction, decision: Decision, nowMs: number): void {
   const task = tx.get('TASK', decision.task.id);
   if (task?.status.state !== 'PENDING' || !isWanted(task)) {
-    throw new AppError('conflict', `task ${decision.task.id} waits for no node any more`);
+    throw new AppError('conflict', `task ${decision.task.id} is no longer pending`);
   }
   if (decision.type === 'explain') {
     tx.patch('TASK', task.id, { status: { ...task.status, message: decision.message } });
@@ -18,7 +18,7 @@ export function applyDecision(tx: Transaction, decision: Decision, nowMs: number
   const { nodeId, message = 'assigned', copies = [], stranded = [] } = decision;
   const node = tx.get('NODE', nodeId);
   if (node?.status.state !== 'READY' || node.spec.availability !== 'ACTIVE') {
-    throw new AppError('conflict', `node ${nodeId} takes no tasks any more`);
+    throw new AppError('conflict', `node ${nodeId} no longer accepts tasks`);
   }
   tx.patch('TASK', task.id, {
     nodeId,

@@ -48,7 +48,7 @@ function lackingCapability(node: Node, { capabilities }: Needs): Reason | undefi
   // An agent that says nothing of its host is believed to serve everything.
   const missing = known.length === 0 ? undefined : capabilities.find((name) => !known.includes(name));
   if (missing === undefined) return undefined;
-  return { one: `cannot serve ${missing} networks`, many: `cannot serve ${missing} networks` };
+  return { one: `does not support ${missing} networks`, many: `do not support ${missing} networks` };
 }
 
 /** What the tasks already placed leave: judged again for every task. */
@@ -71,7 +71,7 @@ export function lackingNow(load: NodeLoad, node: Node, { task, placement }: Need
   }
   const most = placement.maxReplicasPerNode;
   if (most === 0 || load.countOf(task.serviceId) < most) return undefined;
-  const replicas = `${most} ${most === 1 ? 'replica' : 'replicas'} of the service, as many as it allows`;
+  const replicas = `${most} ${most === 1 ? 'replica' : 'replicas'} of the service, the maximum per node`;
   return { one: `has ${replicas}`, many: `have ${replicas}` };
 }
 
@@ -89,6 +89,6 @@ export class Reasons {
   describe(): string {
     const sorted = [...this.#counts.values()].toSorted((a, b) => b.count - a.count);
     const parts = sorted.map(({ reason, count }) => `${count} ${count === 1 ? reason.one : reason.many}`);
-    return `no suitable node (${parts.length === 0 ? 'the cluster has none' : parts.join(', ')})`;
+    return `no suitable node (${parts.length === 0 ? 'the cluster has no nodes' : parts.join(', ')})`;
   }
 }

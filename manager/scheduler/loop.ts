@@ -16,7 +16,7 @@ export function startScheduler({ store, clock, log }: SchedulerOptions): Running
   return follow({
     source: store.watch(),
     clock,
-    onError: (error) => log.warn({ err: error }, 'tasks could not be assigned; trying again'),
+    onError: (error) => log.warn({ err: error }, 'cannot assign tasks; retrying'),
     follower: {
       observe: (batch: Batch) => projection.note(batch),
       async work() {

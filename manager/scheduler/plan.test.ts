@@ -68,7 +68,7 @@ describe('a task that finds no node', () => {
       { task: { placement: { platforms: [{ os: 'linux', architecture: 'arm64' }] } } },
     ],
     [
-      '1 cannot serve macvlan networks',
+      '1 does not support macvlan networks',
       { description: { capabilities: ['vxlan'] } },
       { task: { networks: [{ network: 'lan' }] } },
     ],
@@ -80,7 +80,7 @@ describe('a task that finds no node', () => {
     ],
     ['1 has port 8080/tcp in use', {}, { ports: [port] }, [placed('a', { hostPorts: [port] })]],
     [
-      '1 has 1 replica of the service, as many as it allows',
+      '1 has 1 replica of the service, the maximum per node',
       {},
       { task: { placement: { maxReplicasPerNode: 1 } } },
       [placed('a')],
@@ -110,7 +110,7 @@ describe('a task that finds no node', () => {
 
   it('says that there are no nodes at all', async () => {
     const [decision] = await plan({ nodes: [], tasks: [{}] });
-    assert.equal(decision?.type === 'explain' && decision.message, 'no suitable node (the cluster has none)');
+    assert.equal(decision?.type === 'explain' && decision.message, 'no suitable node (the cluster has no nodes)');
   });
 });
 

@@ -32,7 +32,7 @@ export function applyActions(view: View, actions: readonly StoreAction[]): Appli
   const events: ChangeEvent[] = [];
   for (const action of actions) {
     const content = unwrap(action.object);
-    if (content === undefined) throw new AppError('invalid', 'a transaction names no object');
+    if (content === undefined) throw new AppError('invalid', 'a transaction action has no object');
     const table = tables[content.kind] as Table<KnownKind>;
     if (action.kind === 'STORE_EXPECT') {
       expectPresent(table, content.object.id);
@@ -50,7 +50,7 @@ export function applyActions(view: View, actions: readonly StoreAction[]): Appli
 function expectPresent(table: Table<KnownKind>, id: string): void {
   const object = table.byId.get(id);
   if (object === undefined || ('removing' in object && object.removing)) {
-    throw new AppError('conflict', `${table.kind.toLowerCase()} ${id} was removed in the meantime`);
+    throw new AppError('conflict', `${table.kind.toLowerCase()} ${id} was removed concurrently`);
   }
 }
 
@@ -96,11 +96,11 @@ function expectVersion(
 ): void {
   const name = `${kind.toLowerCase()} ${wanted.id}`;
   if (action === 'STORE_CREATE') {
-    if (previous !== undefined) throw new AppError('alreadyExists', `${name} exists already`);
+    if (previous !== undefined) throw new AppError('alreadyExists', `${name} already exists`);
   } else if (previous === undefined) {
-    throw new AppError('conflict', `${name} was removed in the meantime`);
+    throw new AppError('conflict', `${name} was removed concurrently`);
   } else if (previous.version !== wanted.version) {
-    throw new AppError('conflict', `${name} was changed in the meantime: read it again and repeat your change`);
+    throw new AppError('conflict', `${name} was modified concurrently; reload it and try again`);
   }
 }
 
@@ -117,5 +117,5 @@ function describeTaken(table: Table<KnownKind>, { key, owner }: { key: string; o
   const name = spec !== undefined && 'name' in spec ? spec.name : owner;
   if (what === 'port')
     return `port ${rest.toReversed().join('/').toLowerCase()} is already published by service ${name}; choose another one`;
-  return `a ${table.kind.toLowerCase()} with the name ${rest.join(' ')} exists already`;
+  return `a ${table.kind.toLowerCase()} with the name ${rest.join(' ')} already exists`;
 }

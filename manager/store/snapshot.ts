@@ -61,7 +61,7 @@ export async function decodeView(chunks: AsyncIterable<Uint8Array>, options?: Sn
     version = storeVersion;
     for (const stored of objects) {
       const content = unwrap(stored);
-      if (content === undefined) throw new AppError('invalid', 'the snapshot holds an object of no kind');
+      if (content === undefined) throw new AppError('invalid', 'the snapshot contains an object of an unknown kind');
       tables[content.kind] = put(tables[content.kind] as Table<KnownKind>, freeze(content.object));
     }
   }

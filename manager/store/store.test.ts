@@ -76,7 +76,7 @@ describe('store', () => {
     await ready;
     await assert.rejects(
       store.update((tx) => tx.create('SERVICE', { spec: { name: 'a' } })),
-      { code: 'alreadyExists', message: 'a service with the name a exists already' },
+      { code: 'alreadyExists', message: 'a service with the name a already exists' },
     );
     const publish = (name: string): Promise<number> =>
       store.update((tx) =>

@@ -117,7 +117,7 @@ export class Store {
     }
     const { outcome } = pending;
     if (outcome === undefined) {
-      throw new AppError('unavailable', 'nobody can say whether the change was stored: look before you repeat it');
+      throw new AppError('unavailable', 'the change may or may not have been stored; check before retrying');
     }
     if ('error' in outcome) throw outcome.error;
     return outcome.version;

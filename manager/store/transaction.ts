@@ -54,7 +54,7 @@ export class Transaction {
     const object = { ...complete(kind, content), version: 0, createdAtMs: nowMs, updatedAtMs: nowMs };
     if (object.id === '') object.id = this.#surroundings.newId();
     if (this.get(kind, object.id) !== undefined) {
-      throw new AppError('alreadyExists', `${kind.toLowerCase()} ${object.id} exists already`);
+      throw new AppError('alreadyExists', `${kind.toLowerCase()} ${object.id} already exists`);
     }
     this.#plan({ kind, action: 'STORE_CREATE', object });
     return object;
@@ -64,7 +64,7 @@ export class Transaction {
   update<K extends KnownKind>(kind: K, object: ObjectOfKind[K]): void {
     const present = this.get(kind, object.id);
     if (present === undefined || present.version !== object.version) {
-      throw new AppError('conflict', `${kind.toLowerCase()} ${object.id} was changed in the meantime`);
+      throw new AppError('conflict', `${kind.toLowerCase()} ${object.id} was modified concurrently`);
     }
     this.#replace(kind, object);
   }
@@ -92,7 +92,7 @@ export class Transaction {
   /** Stores all this only if the object still exists by then, as what refers to it needs. */
   expect<K extends KnownKind>(kind: K, id: string): void {
     const object = this.get(kind, id);
-    if (object === undefined) throw new AppError('conflict', `${kind.toLowerCase()} ${id} was removed in the meantime`);
+    if (object === undefined) throw new AppError('conflict', `${kind.toLowerCase()} ${id} was removed concurrently`);
     const isPlanned = this.#planned.has(kind + id);
     if (!isPlanned) this.#plan({ kind, action: 'STORE_EXPECT', object });
   }

@@ -34,7 +34,7 @@ describe('an update', () => {
     await cluster.create({ name: 'heir', replicas: 1, task: image('heir'), ...at(80) });
     await cluster.clock.advance(20_000);
     assert.equal(updateOf(id)?.state, 'UPDATE_PAUSED');
-    assert.match(updateOf(id)?.message ?? '', /port 80\/tcp is published by service heir now/);
+    assert.match(updateOf(id)?.message ?? '', /port 80\/tcp is now published by service heir/);
     const other = await cluster.create({ name: 'other', replicas: 2, task: image('other') });
     await cluster.clock.advance(5000);
     assert.deepEqual(cluster.spread(other), [1, 1]);
