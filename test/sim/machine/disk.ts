@@ -98,8 +98,8 @@ export class Disk {
     return names.map((path) => path.slice(prefix.length)).toSorted();
   }
 
-  create(path: string): Inode {
-    const inode = new Inode();
+  /** With an existing inode, this makes a hard link. */
+  create(path: string, inode = new Inode()): Inode {
     this.#change((names) => names.set(path, inode));
     return inode;
   }

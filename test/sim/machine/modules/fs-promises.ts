@@ -140,6 +140,14 @@ export async function rename(from: string, to: string): Promise<void> {
   disk.rename(from, to);
 }
 
+export async function link(from: string, to: string): Promise<void> {
+  const { disk } = await operate(quick);
+  const inode = disk.find(from);
+  if (inode === undefined) throw failure('ENOENT', from);
+  if (disk.find(to) !== undefined) throw failure('EEXIST', to);
+  disk.create(to, inode);
+}
+
 export async function rm(path: string, { force = false }: { force?: boolean } = {}): Promise<void> {
   const { disk } = await operate(quick);
   if (disk.find(path) !== undefined) disk.remove(path);
