@@ -143,7 +143,7 @@ export class NetworkSync {
         await step();
         return;
       } catch (error) {
-        this.#ports.log.warn({ err: error }, `${what} could not be programmed; trying again`);
+        this.#ports.log.warn({ err: error }, `failed to apply ${what}; retrying`);
         await sleep(delayMs, undefined, { signal }).catch(() => undefined);
       }
     }

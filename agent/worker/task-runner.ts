@@ -113,7 +113,7 @@ export class TaskRunner {
   async #create(): Promise<Container> {
     const signal = AbortSignal.any([this.#shutdown.signal, this.#left.signal]);
     if (compareTaskStates(this.#task.status.state, 'TASK_READY') >= 0) {
-      throw new AppError('notFound', 'the container vanished from the host');
+      throw new AppError('notFound', 'the container no longer exists on this node');
     }
     signal.throwIfAborted();
     this.#set('PREPARING', { message: 'preparing image and networks' });

@@ -57,17 +57,17 @@ describe('malformed Compose files are refused where they are wrong', () => {
     [
       'a port that is none',
       'services:\n  web:\n    image: a\n    ports:\n      - "80:8o"\n',
-      "c.yaml:5:9: services.web.ports: '80:8o' is no port: write it as 8080:80 or 8080:80/udp ('8o' is no port from 1 to 65535)",
+      "c.yaml:5:9: services.web.ports: invalid port '80:8o': use 8080:80 or 8080:80/udp ('8o' is not a port from 1 to 65535)",
     ],
     [
       'a network that is not there',
       'services:\n  web:\n    image: a\n    networks: [back]\n',
-      "c.yaml:4:16: services.web.networks: no network 'back' in the section networks",
+      "c.yaml:4:16: services.web.networks: undefined network 'back'",
     ],
     [
       'a volume that is not there',
       'services:\n  web:\n    image: a\n    volumes: ["data:/data"]\n',
-      "c.yaml:4:15: no volume 'data': name it in the section volumes, or write ./data for a folder",
+      "c.yaml:4:15: undefined volume 'data': declare it under volumes, or use ./data for a directory",
     ],
     [
       'a file that is not there',
@@ -87,7 +87,7 @@ describe('malformed Compose files are refused where they are wrong', () => {
     [
       'services that wait for each other',
       'services:\n  a: {image: a, depends_on: [b]}\n  b: {image: a, depends_on: [a]}\n',
-      'c.yaml:1:1: services: these services depend on each other in a circle (depends_on)',
+      'c.yaml:1:1: services: dependency cycle detected',
     ],
     [
       'a service that extends itself',
@@ -97,13 +97,13 @@ describe('malformed Compose files are refused where they are wrong', () => {
     [
       'a duration without a unit',
       'services:\n  web: {image: a, stop_grace_period: "10"}\n',
-      "c.yaml:2:38: services.web.stop_grace_period: '10' is no duration: write it as 30s, 1m30s or 500ms",
+      "c.yaml:2:38: services.web.stop_grace_period: invalid duration '10': use a value such as 30s, 1m30s or 500ms",
     ],
     ['nothing at all', '', 'c.yaml:1:1: the Compose file is empty'],
     [
       'several mistakes at once',
       'services:\n  web:\n    container_name: one\n    privileged: maybe\n',
-      'c.yaml:2:3: services.web.image: name the image to run',
+      'c.yaml:2:3: services.web.image: image or build is required',
       "c.yaml:4:17: services.web.privileged: 'maybe' is neither true nor false",
     ],
   ];

@@ -92,7 +92,7 @@ const logsMsMax = 3000;
 async function showLastWords(io: Io, control: Control, { id, serviceName }: Task): Promise<void> {
   const signal = AbortSignal.any([io.signal, AbortSignal.timeout(logsMsMax)]);
   try {
-    let title = `${serviceName} wrote at the end:\n`;
+    let title = `last log lines of ${serviceName}:\n`;
     for await (const { line } of control.api.logs({ taskIds: [id], tail: lastLinesMax }, { signal })) {
       note(io, `${title}  ${line.toString()}`);
       title = '';
@@ -154,7 +154,7 @@ class Outcome {
   throwIfFailed(): void {
     if (this.#failure !== undefined) throw this.#failure;
     if (this.#interrupted.aborted) {
-      throw new AppError('cancelled', 'interrupted; the cluster goes on by itself, see `tsctl service ls`');
+      throw new AppError('cancelled', 'interrupted; the operation continues in the background, see `tsctl service ls`');
     }
   }
 

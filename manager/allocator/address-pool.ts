@@ -16,7 +16,7 @@ export class AddressPool {
   /** The subnet has been validated and has its gateway. Promised addresses go only to those who ask for them. */
   constructor(subnet: Subnet, isPromised: (address: string) => boolean) {
     const cidr = parseCidr(subnet.cidr);
-    if (cidr === undefined) throw new RangeError(`"${subnet.cidr}" is no subnet`);
+    if (cidr === undefined) throw new RangeError(`"${subnet.cidr}" is not a valid subnet`);
     this.subnet = subnet;
     this.family = cidr.family;
     this.#cidr = cidr;

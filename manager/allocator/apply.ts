@@ -54,7 +54,7 @@ function placeService(tx: Transaction, { id, ports, virtualAddresses }: Action &
 function placeTask(tx: Transaction, { id, endpoints }: Action & { type: 'task' }, nowMs: number): void {
   const task = tx.get('TASK', id);
   if (task?.status.state !== 'NEW' || compareTaskStates(task.desiredState, 'RUNNING') > 0) {
-    throw new AppError('conflict', `task ${id} wants no addresses any more`);
+    throw new AppError('conflict', `task ${id} no longer needs addresses`);
   }
   const created = endpoints.map(({ aliases, ...endpoint }) =>
     tx.create('ENDPOINT', { ...endpoint, aliases: [...aliases], taskId: id, serviceId: task.serviceId }),

@@ -22,7 +22,7 @@ export function startAllocator({ store, clock, log, random, acknowledged }: Allo
   return follow({
     source: store.watch(),
     clock,
-    onError: (error) => log.warn({ err: error }, 'addresses could not be given out; trying again'),
+    onError: (error) => log.warn({ err: error }, 'address allocation failed; retrying'),
     follower: {
       observe: (batch: Batch) => projection.note(batch),
       async work() {

@@ -41,9 +41,9 @@ export class NetworkAddresses {
     if (address === '') return undefined;
     const answers = this.#pools.map((pool) => pool.isUsed(address)).filter((isUsed) => isUsed !== undefined);
     const subnets = this.#pools.map((pool) => pool.subnet.cidr).join(', ');
-    if (answers.length === 0) return `address ${address} is in no subnet of network ${this.name} (${subnets})`;
+    if (answers.length === 0) return `address ${address} is not in a subnet of network ${this.name} (${subnets})`;
     if (!answers.includes(true)) return undefined;
-    return `address ${address} of network ${this.name} is in use, or was a moment ago; choose fixed ones outside of the network's ip_range`;
+    return `address ${address} of network ${this.name} is in use or was just released; choose fixed addresses outside the network's ip_range`;
   }
 
   reserve({ ipv4, ipv6 }: Place): void {

@@ -190,7 +190,7 @@ describe('the allocator', () => {
     const second = await world.task(await world.service({ name: 'two', ...asks('10.1.0.7') }));
     assert.match(second.status.message, /10\.1\.0\.7 of network a is in use/);
     const stray = await world.task(await world.service({ name: 'three', ...asks('10.2.0.7') }));
-    assert.match(stray.status.message, /10\.2\.0\.7 is in no subnet of network a/);
+    assert.match(stray.status.message, /10\.2\.0\.7 is not in a subnet of network a/);
     await world.change((tx) => tx.patch('TASK', first.id, { status: { ...first.status, state: 'FAILED' } }));
     world.acknowledged = Infinity;
     for (let round = 0; round < 3; round += 1) await world.allocate();

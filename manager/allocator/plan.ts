@@ -229,7 +229,7 @@ function planHandOver(wish: NetworkWish, view: View): Action[] {
 
 function planEndpoints(task: Task, view: View, model: AllocatorModel, random: Random): NewEndpoint[] | string {
   const missing = task.spec.networks.find((wish) => view.get('NETWORK', wish.network) === undefined);
-  if (missing !== undefined) return `there is no network ${missing.network} any more; update the service`;
+  if (missing !== undefined) return `network ${missing.network} no longer exists; update the service`;
   const endpoints: NewEndpoint[] = [];
   for (const network of coordinatedNetworks(task.spec.networks, view)) {
     const wishes = task.spec.networks.filter((wish) => wish.network === network.id);

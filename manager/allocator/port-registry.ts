@@ -42,7 +42,7 @@ export class PortRegistry {
       const [old] = before < 0 ? [] : kept.splice(before, 1);
       const publishedPort = port.publishedPort || old?.publishedPort || (port.mode === 'HOST' ? 0 : this.#pick(port));
       if (publishedPort === undefined) {
-        return `all ports from ${firstDynamic} to ${lastDynamic} are in use; publish port ${port.targetPort} as a number of your choice`;
+        return `all ports from ${firstDynamic} to ${lastDynamic} are in use; publish port ${port.targetPort} on an explicit port`;
       }
       completed.push({ ...port, publishedPort });
     }

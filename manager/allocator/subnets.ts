@@ -45,7 +45,7 @@ export function chooseSubnets(network: Network, surroundings: Surroundings): Sub
   const subnets: Subnet[] = [];
   for (const wanted of spec.subnets) {
     const cidr = parseCidr(wanted.cidr);
-    if (cidr === undefined) return `"${wanted.cidr}" is no subnet`;
+    if (cidr === undefined) return `"${wanted.cidr}" is not a valid subnet`;
     const conflict = spec.driver === 'overlay' ? occupied.find((other) => overlaps(other.cidr, cidr)) : undefined;
     if (conflict !== undefined) {
       return `subnet ${wanted.cidr} overlaps ${formatCidr(conflict.cidr)} of ${conflict.owner}; choose another one`;
@@ -55,7 +55,7 @@ export function chooseSubnets(network: Network, surroundings: Surroundings): Sub
   for (const family of missingFamilies(network)) {
     const cidr = freeSubnet(family, surroundings.cluster, occupied);
     if (cidr === undefined) {
-      return `the cluster's IPv${family} address pools are used up; remove networks or add a pool to the cluster`;
+      return `the cluster's IPv${family} address pools are exhausted; remove networks or add a pool to the cluster`;
     }
     subnets.push(withGateway(cidr));
   }

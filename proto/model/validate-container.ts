@@ -14,11 +14,11 @@ const volumeShape = /^[a-zA-Z0-9][a-zA-Z0-9_.-]*$/;
 
 /** What is wrong with a reference to an image; the grammar is that of the distribution project. */
 export function problemsOfImage(image: string): string[] {
-  if (image === '') return ['no image is given'];
+  if (image === '') return ['an image is required'];
   if (image.length <= 1024 && imageShape.test(image)) return [];
   const isUpper = image.toLowerCase() !== image && imageShape.test(image.toLowerCase());
   return [
-    `"${image}" is no image reference${isUpper ? ': image names are lower case' : ' of the form registry/name:tag'}`,
+    `"${image}" is not a valid image reference${isUpper ? ': image names are lower case' : ' of the form registry/name:tag'}`,
   ];
 }
 
@@ -39,7 +39,7 @@ export function problemsOfContainer(container: ContainerSpec): string[] {
       .map((line) => `extra host "${line}" is not name:address`),
     ...container.dns.servers
       .filter((server) => parseAddress(server) === undefined)
-      .map((server) => `name server "${server}" is no IP address`),
+      .map((server) => `name server "${server}" is not an IP address`),
     ...container.ulimits
       .filter(({ soft, hard }) => hard >= 0 && (soft > hard || soft < 0))
       .map(({ name, soft, hard }) => `ulimit ${name}: the soft limit ${soft} is above the hard limit ${hard}`),
@@ -53,7 +53,7 @@ function problemsOfMount({ type, source, target }: Mount): string[] {
   else if (/^\/+$/.test(target)) problems.push('nothing can be mounted over / of a container');
   if (type === 'BIND' && !source.startsWith('/')) problems.push(`bind source "${source}" is not an absolute path`);
   if (type === 'VOLUME' && source !== '' && !volumeShape.test(source.replaceAll(/\{\{[^}]*\}\}/g, 'x'))) {
-    problems.push(`"${source}" is no name for a volume: use letters, digits, _, . and -`);
+    problems.push(`"${source}" is not a valid volume name: use letters, digits, _, . and -`);
   }
   if (type === 'IMAGE' && source === '') problems.push(`the image to mount at ${target} is not named`);
   if (type === 'TMPFS' && source !== '') problems.push(`the tmpfs at ${target} takes no source`);
@@ -63,7 +63,7 @@ function problemsOfMount({ type, source, target }: Mount): string[] {
 function problemsOfHealthCheck({ test }: HealthCheck): string[] {
   const [kind, ...words] = test;
   if (kind === undefined || kind === 'NONE') return [];
-  if (kind !== 'CMD' && kind !== 'CMD-SHELL') return [`health check "${kind}" is none of CMD, CMD-SHELL and NONE`];
+  if (kind !== 'CMD' && kind !== 'CMD-SHELL') return [`health check "${kind}" must be CMD, CMD-SHELL or NONE`];
   return words.length === 0 ? [`the health check ${kind} has no command`] : [];
 }
 

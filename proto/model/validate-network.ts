@@ -21,10 +21,10 @@ export function problemsOfNetwork(spec: NetworkSpec): string[] {
 
 function problemsOfDriver({ name, driver, driverOptions }: NetworkSpec): string[] {
   if (driver === 'host' || driver === 'none') {
-    return [`there is one ${driver} network, made with the cluster: use the network ${driver}`];
+    return [`only one ${driver} network is allowed: use the predefined network ${driver}`];
   }
   if (!drivers.some((known) => known === driver)) {
-    return [`network ${name} asks for driver "${driver}"; there are ${drivers.join(', ')}`];
+    return [`network ${name} has unsupported driver "${driver}"; use one of ${drivers.join(', ')}`];
   }
   if ((driverOptions['encrypted'] ?? 'false') !== 'false') {
     return [
@@ -32,23 +32,23 @@ function problemsOfDriver({ name, driver, driverOptions }: NetworkSpec): string[
     ];
   }
   if (driver === 'macvlan' && (driverOptions['parent'] ?? '') === '') {
-    return [`macvlan network ${name} needs the hosts' device that it joins: driver option parent=eth0`];
+    return [`macvlan network ${name} needs a parent interface: set a driver option such as parent=eth0`];
   }
   return [];
 }
 
 function problemsOfSubnet({ cidr: text, gateway, range }: Subnet): string[] {
   const cidr = parseCidr(text);
-  if (cidr === undefined) return [`"${text}" is no subnet${hint(text)}`];
+  if (cidr === undefined) return [`"${text}" is not a valid subnet${hint(text)}`];
   if (bitsOf(cidr.family) - cidr.prefix < hostBitsMin) return [`subnet ${text} has no room for containers`];
   const problems: string[] = [];
   const address = parseAddress(gateway);
   if (gateway !== '' && (address === undefined || !containsAddress(cidr, address))) {
-    problems.push(`gateway "${gateway}" is no address of subnet ${text}`);
+    problems.push(`gateway "${gateway}" is not in subnet ${text}`);
   }
   const part = parseCidr(range);
   if (range !== '' && (part === undefined || part.prefix < cidr.prefix || !overlaps(part, cidr))) {
-    problems.push(`range "${range}" is no part of subnet ${text}`);
+    problems.push(`range "${range}" is not within subnet ${text}`);
   }
   return problems;
 }

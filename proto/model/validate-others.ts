@@ -40,13 +40,13 @@ export function problemsOfCluster(spec: ClusterSpec): string[] {
     problems.push(`data path port ${spec.dataPathPort} is not between 1024 and 49151`);
   }
   if (lifetime !== undefined && lifetime < certificateLifetimeMsMin) {
-    problems.push(`certificates must live for at least ${certificateLifetimeMsMin} ms`);
+    problems.push(`the certificate lifetime must be at least ${certificateLifetimeMsMin} ms`);
   }
   for (const [at, { cidr: text, subnetPrefix }] of addressPools.entries()) {
     const cidr = parseCidr(text);
-    if (cidr === undefined) problems.push(`address pool "${text}" is no subnet of the form 10.0.0.0/8`);
+    if (cidr === undefined) problems.push(`address pool "${text}" is not a valid subnet of the form 10.0.0.0/8`);
     else if (subnetPrefix < cidr.prefix || subnetPrefix > bitsOf(cidr.family) - 2) {
-      problems.push(`address pool ${text} cannot be cut into subnets of /${subnetPrefix}`);
+      problems.push(`address pool ${text} cannot be divided into subnets of /${subnetPrefix}`);
     }
     const other = addressPools.slice(0, at).find((earlier) => subnetsOverlap(earlier.cidr, text));
     if (other !== undefined) problems.push(`address pools ${other.cidr} and ${text} overlap`);

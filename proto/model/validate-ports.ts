@@ -39,10 +39,12 @@ function problemsOfPort(port: PublishedPort): string[] {
   }
   if (port.publishedPort > portMax) return [`published port ${port.publishedPort} is above ${portMax}`];
   const { hostIp, mode } = port;
-  if (hostIp !== '' && parseAddress(hostIp) === undefined) return [`"${hostIp}" is no address to publish on`];
+  if (hostIp !== '' && parseAddress(hostIp) === undefined) return [`"${hostIp}" is not a valid host IP address`];
   if (hostIp === '::1' && mode === 'INGRESS')
-    return ['the kernel leads nobody from ::1 to another host; publish on 127.0.0.1, or with mode=host'];
+    return ['the kernel cannot route from ::1 to another host; publish on 127.0.0.1, or with mode=host'];
   const owner = ownPorts[keyOf(port)];
   if (owner === undefined) return [];
-  return [`port ${port.publishedPort}/${port.protocol.toLowerCase()} belongs to ${owner}; publish another one`];
+  return [
+    `port ${port.publishedPort}/${port.protocol.toLowerCase()} is reserved for ${owner}; publish a different port`,
+  ];
 }

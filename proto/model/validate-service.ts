@@ -56,9 +56,9 @@ function problemsOfAddresses({ mode, replicas, update, rollback, task }: Service
   if (first === undefined) return [];
   const problems = fixed
     .filter((address) => parseAddress(address) === undefined)
-    .map((address) => `"${address}" is no address`);
+    .map((address) => `"${address}" is not an IP address`);
   if (isGlobal(mode) || replicas > 1)
-    problems.push(`only a service of one task can have the fixed address ${first}; others are reached by name`);
+    problems.push(`only a single-replica service can have the fixed address ${first}; others are reached by name`);
   for (const [name, policy] of Object.entries({ update, rollback }))
     if (policy?.order === 'START_FIRST')
       problems.push(`with the fixed address ${first} the old task must stop first; use ${name} order stop-first`);
@@ -68,7 +68,7 @@ function problemsOfAddresses({ mode, replicas, update, rollback, task }: Service
 function problemsOfResources({ limits, reservations }: TaskSpec): string[] {
   const problems: string[] = [];
   if (limits.memoryBytes !== 0 && limits.memoryBytes < memoryBytesMin) {
-    problems.push(`the memory limit ${limits.memoryBytes} is below the least possible of ${memoryBytesMin} bytes`);
+    problems.push(`the memory limit ${limits.memoryBytes} is below the minimum of ${memoryBytesMin} bytes`);
   }
   if (limits.memoryBytes !== 0 && reservations.memoryBytes > limits.memoryBytes) {
     problems.push(`${reservations.memoryBytes} bytes of memory are reserved, but only ${limits.memoryBytes} allowed`);
@@ -83,7 +83,7 @@ function problemsOfPlacement({ mode, replicas, maxConcurrent, task: { placement 
   const problems = placement.constraints.map(parseConstraint).filter((result) => typeof result === 'string');
   for (const label of placement.spread) {
     if (!/^(node|engine)\.labels\../.test(label)) {
-      problems.push(`tasks cannot be spread over "${label}"; name a label, as node.labels.zone`);
+      problems.push(`tasks cannot be spread over "${label}"; use a label such as node.labels.zone`);
     }
   }
   if (isGlobal(mode) && replicas !== 0) problems.push('a global service has one task per node and takes no replicas');

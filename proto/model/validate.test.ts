@@ -23,10 +23,10 @@ describe('rules for specs', () => {
   it('name the thing and the way out', () => {
     assert.match(service({ name: 'a b' }).join(), /service name "a b" must begin/);
     assert.match(service({ ports: [{ targetPort: 0 }] }).join(), /target port 0/);
-    assert.match(service({ ports: [{ targetPort: 80, publishedPort: 2377 }] }).join(), /belongs to the managers/);
+    assert.match(service({ ports: [{ targetPort: 80, publishedPort: 2377 }] }).join(), /is reserved for the managers/);
     assert.match(service({ ports: [{ targetPort: 80, hostIp: '::1' }] }).join(), /publish on 127\.0\.0\.1/);
     const task = { networks: [{ network: 'a', ipv4: '10.0.0.5' }] };
-    assert.match(service({ replicas: 2, task }).join(), /only a service of one task can have the fixed address/);
+    assert.match(service({ replicas: 2, task }).join(), /only a single-replica service can have the fixed address/);
     const start = { rollback: { order: 'START_FIRST' } } as const;
     assert.match(service({ replicas: 1, ...start, task }).join(), /rollback order stop-first/);
     assert.match(service({ replicas: 1e9 }).join(), /1000000000 replicas are too many/);
@@ -51,7 +51,7 @@ describe('rules for specs', () => {
   it('check subnets of both families alike', () => {
     assert.deepEqual(network({ subnets: [{ cidr: '10.1.0.0/24', gateway: '10.1.0.1' }, { cidr: 'fd00:1::/64' }] }), []);
     assert.deepEqual(network({ subnets: [{ cidr: '10.1.0.1/24' }] }), [
-      '"10.1.0.1/24" is no subnet: its first address is 10.1.0.0, so write 10.1.0.0/24',
+      '"10.1.0.1/24" is not a valid subnet: its first address is 10.1.0.0, so write 10.1.0.0/24',
     ]);
     assert.match(network({ subnets: [{ cidr: 'fd00::/64', gateway: 'fd01::1' }] }).join(), /gateway "fd01::1"/);
     assert.match(network({ subnets: [{ cidr: '10.0.0.0/8' }, { cidr: '10.2.0.0/16' }] }).join(), /overlap/);
@@ -69,6 +69,6 @@ describe('rules for specs', () => {
       'ClusterSpec',
       encode('ClusterSpec', { addressPools: [{ cidr: '10.0.0.0/16', subnetPrefix: 8 }] }),
     );
-    assert.match(problemsOfCluster(pools).join(), /cannot be cut/);
+    assert.match(problemsOfCluster(pools).join(), /cannot be divided/);
   });
 });

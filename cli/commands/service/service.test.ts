@@ -79,6 +79,6 @@ describe('tsctl service', () => {
     assert.deepEqual([missing.code, missing.err], [3, 'tsctl: no service nothing\n']);
     const wrong = await tsctl('service create --limit-memory much nginx');
     assert.equal(wrong.code, 2);
-    assert.match(wrong.err, /--limit-memory: 'much' is no size/);
+    assert.match(wrong.err, /--limit-memory: invalid size 'much'/);
   });
 });

@@ -83,7 +83,7 @@ function joinedNetworks(
     const network = definitions.get(key);
     const options = service.tableOf(value.kind === 'table' ? value : empty, `networks.${key}`);
     if (network !== undefined) return [{ network, options }];
-    report(at, `${service.path}.networks: no network '${key}' in the section networks`);
+    report(at, `${service.path}.networks: undefined network '${key}'`);
     return [];
   });
 }

@@ -104,7 +104,7 @@ function convertHealthCheck(fields: Fields | undefined): HealthCheckInput | unde
   };
   const [kind] = check.test;
   if (kind !== undefined && !['CMD', 'CMD-SHELL', 'NONE'].includes(kind)) {
-    fields.refuse('test', `a list begins with CMD, CMD-SHELL or NONE, not with '${kind}'`);
+    fields.refuse('test', `the list must start with CMD, CMD-SHELL or NONE, not '${kind}'`);
   }
   fields.finish();
   return isOff ? { test: ['NONE'] } : check;

@@ -35,7 +35,7 @@ export function convertData(section: Table | undefined, kind: Kind, conversion: 
 
 function convertOne(key: string, { at, value }: Entry, kind: Kind, conversion: Conversion): DataDefinition {
   if (value.kind !== 'table') {
-    conversion.report(at, `${kind}s.${key}: say where the data comes from with file, environment or external`);
+    conversion.report(at, `${kind}s.${key}: one of file, environment or external is required`);
     return { name: key, spec: undefined };
   }
   const fields = new Fields(value, `${kind}s.${key}`, conversion.report);
@@ -77,10 +77,7 @@ function dataOf(
   const content = fields.text('content');
   const sources = [path, variable, content].filter((source) => source !== undefined);
   if (sources.length !== 1) {
-    conversion.report(
-      fields.at,
-      `${fields.path}: say where the data comes from with one of file, environment or external`,
-    );
+    conversion.report(fields.at, `${fields.path}: exactly one of file, environment or external is required`);
     return undefined;
   }
   if (content !== undefined) return new TextEncoder().encode(content);
@@ -115,7 +112,7 @@ export function convertReferences(
     };
     fields?.finish();
     if (definition === undefined) {
-      conversion.report(item.at, `${service.path}.${kind}s: no ${kind} '${source}' in the section ${kind}s`);
+      conversion.report(item.at, `${service.path}.${kind}s: undefined ${kind} '${source}'`);
     }
     const report = conversion.allowMissingData ? conversion.warn : conversion.report;
     for (const { at, message } of definition?.problems?.splice(0) ?? []) report(at, message);

@@ -13,7 +13,7 @@ export function convertImage(
   conversion: Conversion,
 ): { readonly container: ContainerSpecInput; readonly platforms: Platform[] } {
   const image = service.text('image') || (service.has('build') ? `${conversion.stack}-${key}`.toLowerCase() : '');
-  if (image === '') service.refuse('image', 'name the image to run');
+  if (image === '') service.refuse('image', 'image or build is required');
   const platform = service.optional('platform', parsePlatform) ?? '';
   const [os = '', architecture] = platform.split('/');
   return {

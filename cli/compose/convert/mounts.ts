@@ -74,7 +74,10 @@ function withDefinition(mount: MountInput, volumes: Volumes, at: Place, { report
   if (mount.type !== 'VOLUME' || mount.source === undefined || mount.source === '') return mount;
   const definition = volumes.get(mount.source);
   if (definition === undefined) {
-    report(at, `no volume '${mount.source}': name it in the section volumes, or write ./${mount.source} for a folder`);
+    report(
+      at,
+      `undefined volume '${mount.source}': declare it under volumes, or use ./${mount.source} for a directory`,
+    );
     return mount;
   }
   const { name, driver, options, labels } = definition;
@@ -88,7 +91,7 @@ function withDefinition(mount: MountInput, volumes: Volumes, at: Place, { report
 }
 
 const unsupportedTypes: Readonly<Record<string, string>> = {
-  cluster: 'there are no volumes of the whole cluster; use type volume with a driver that reaches shared storage',
+  cluster: 'cluster volumes are not supported; use type volume with a shared storage driver',
   npipe: 'named pipes are for Windows',
 };
 
@@ -106,8 +109,8 @@ function longForm(service: Fields, table: Table, conversion: Conversion): MountI
   // What cannot be had needs no second complaint about its source.
   const source = unsupported === undefined ? (fields.text('source') ?? '') : '';
   const target = fields.text('target') ?? '';
-  if (!target.startsWith('/')) fields.refuse('target', 'the path in the container must begin with /');
-  if (type === 'BIND' && source === '') fields.refuse('source', 'name the folder of the host');
+  if (!target.startsWith('/')) fields.refuse('target', 'the container path must be absolute');
+  if (type === 'BIND' && source === '') fields.refuse('source', 'a host path is required');
   const mount: MountInput = {
     type,
     source:
@@ -173,7 +176,7 @@ function tmpfsOptions(fields: Fields | undefined): Partial<MountInput> {
 /** `/run` or `/run:size=64m,mode=1777`. */
 function parseTmpfs(text: string): Parsed<MountInput> {
   const [target = '', options = ''] = text.split(':');
-  if (!target.startsWith('/')) return bad(`'${text}': the path in the container must begin with /`);
+  if (!target.startsWith('/')) return bad(`'${text}': the container path must be absolute`);
   const mount: MountInput = { type: 'TMPFS', target };
   for (const option of options.split(',').filter((part) => part !== '')) {
     const [key = '', value = ''] = option.split('=');

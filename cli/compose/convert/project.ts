@@ -28,13 +28,13 @@ export function convertProject(source: Table, options: Conversion): Project {
     configs: convertData(sectionOf('configs'), 'config', conversion),
     services: namesOf(entries, conversion),
   };
-  if (entries.length === 0) conversion.report(file.at, 'there is no service to run');
+  if (entries.length === 0) conversion.report(file.at, 'no services are defined');
   const at = file.entries.get('services')?.at ?? file.at;
   const services = entries.map(([key, value]) => convertService(key, value, sections, conversion));
   letJobsEnd(services, (message) => conversion.warn(at, message));
   makeIpcShareable(services);
   if (startOrder(services) === undefined) {
-    conversion.report(at, 'services: these services depend on each other in a circle (depends_on)');
+    conversion.report(at, 'services: dependency cycle detected');
   }
   // Compose creates only the networks that a service uses.
   const used = new Set(services.flatMap(({ spec }) => (spec.task?.networks ?? []).map(({ network }) => network)));

@@ -12,10 +12,10 @@ export function parseFileReference(text: string, kind: string): Parsed<FileRefer
     }),
   );
   const source = fields.get('source') ?? fields.get('src');
-  if (source === undefined) return bad(`'${text}': name the ${kind} with source=`);
+  if (source === undefined) return bad(`'${text}': source= is required`);
   const known = ['source', 'src', 'target', 'dst', 'uid', 'gid', 'mode'];
   const unknown = [...fields.keys()].find((field) => !known.includes(field));
-  if (unknown !== undefined) return bad(`'${text}': no field ${unknown}; use source, target, uid, gid or mode`);
+  if (unknown !== undefined) return bad(`'${text}': unknown field ${unknown}; use source, target, uid, gid or mode`);
   const uid = parseCount(fields.get('uid') ?? '0');
   const gid = parseCount(fields.get('gid') ?? '0');
   const mode = parseMode(fields.get('mode') ?? '0');

@@ -15,10 +15,10 @@ type IgnoreOption = (option: string) => void;
 export function parseVolume(text: string, resolve: ResolvePath, ignore?: IgnoreOption): Parsed<MountInput> {
   const parts = text.split(':');
   if (parts.length > 3 || parts.includes('')) {
-    return bad(`'${text}' is no volume: write it as name:/path, ./folder:/path or /path, with :ro for read-only`);
+    return bad(`invalid volume '${text}': use name:/path, ./directory:/path or /path, with :ro for read-only`);
   }
   const [source, target, options = ''] = parts.length === 1 ? ['', parts[0] ?? ''] : parts;
-  if (target?.startsWith('/') !== true) return bad(`'${text}': the path in the container must begin with /`);
+  if (target?.startsWith('/') !== true) return bad(`'${text}': the container path must be absolute`);
   const isPath = source !== undefined && /^[./~]/.test(source);
   const mount: MountInput = isPath
     ? { type: 'BIND', source: resolve(source), target, createHostPath: true }
@@ -34,10 +34,12 @@ function withOptions(mount: MountInput, options: string, text: string, ignore?: 
     else if (propagations.has(option) && mount.type === 'BIND') result.propagation = option;
     else if (ignore !== undefined && option !== 'rw') ignore(option);
     else if (option === 'z' || option === 'Z')
-      return bad(`'${text}': SELinux labels (${option}) are not set; leave it out`);
+      return bad(`'${text}': SELinux labels (${option}) are not supported; remove the option`);
     // `rw` is the default; the others only say how Docker Desktop keeps a copy on a Mac.
     else if (!['rw', 'cached', 'delegated', 'consistent'].includes(option)) {
-      return bad(`'${text}': no option '${option}' for a ${mount.type === 'BIND' ? 'bind' : 'volume'}; use ro or rw`);
+      return bad(
+        `'${text}': invalid option '${option}' for a ${mount.type === 'BIND' ? 'bind' : 'volume'}; use ro or rw`,
+      );
     }
   }
   return good(result);
@@ -52,7 +54,7 @@ export function parseMount(text: string, resolve: ResolvePath): Parsed<MountInpu
     const problem = setField(mount, key, equals < 0 ? 'true' : field.slice(equals + 1));
     if (problem !== undefined) return bad(`'${text}': ${problem}`);
   }
-  if (mount.target === undefined) return bad(`'${text}': say where it goes with target=/path`);
+  if (mount.target === undefined) return bad(`'${text}': target=/path is required`);
   if (mount.type !== 'BIND') return good(mount);
   if (mount.source === undefined) return bad(`'${text}': a bind needs source=/path`);
   return good({ ...mount, source: resolve(mount.source) });
@@ -69,7 +71,7 @@ function setField(mount: MountInput, key: string, value: string): string | undef
   switch (key) {
     case 'type': {
       const type = Object.entries(mountTypes).find(([name]) => name === value)?.[1];
-      if (type === undefined) return `no type ${value}: choose volume, bind, tmpfs or image`;
+      if (type === undefined) return `invalid type ${value}: use volume, bind, tmpfs or image`;
       mount.type = type;
       return undefined;
     }
@@ -118,6 +120,6 @@ function setField(mount: MountInput, key: string, value: string): string | undef
       return undefined;
     }
     default:
-      return `no field ${key}`;
+      return `unknown field ${key}`;
   }
 }

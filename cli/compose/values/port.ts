@@ -15,11 +15,11 @@ export function parsePorts(text: string): Parsed<readonly PortMapping[]> {
   const [, front = '', target = '', protocol = 'tcp'] = /^(?:(.*):)?([^:/]+)(?:\/(\w+))?$/.exec(text) ?? [];
   const { hostIp, published } = splitHost(front);
   const targets = parseRange(target);
-  if (!targets.ok) return bad(`'${text}' is no port: write it as 8080:80 or 8080:80/udp (${targets.reason})`);
+  if (!targets.ok) return bad(`invalid port '${text}': use 8080:80 or 8080:80/udp (${targets.reason})`);
   const kind = protocol.toLowerCase();
-  if (kind !== 'tcp' && kind !== 'udp' && kind !== 'sctp') return bad(`'${protocol}' is no protocol: use tcp or udp`);
+  if (kind !== 'tcp' && kind !== 'udp' && kind !== 'sctp') return bad(`invalid protocol '${protocol}': use tcp or udp`);
   const hosts = published === '' ? undefined : parseRange(published);
-  if (hosts?.ok === false) return bad(`'${text}' is no port: write it as 8080:80 or 8080:80/udp (${hosts.reason})`);
+  if (hosts?.ok === false) return bad(`invalid port '${text}': use 8080:80 or 8080:80/udp (${hosts.reason})`);
   return pairUp(text, targets.value, hosts?.value, { protocol: kind, hostIp });
 }
 
@@ -41,7 +41,7 @@ function pairUp(
 ): Parsed<readonly PortMapping[]> {
   const count = last - first + 1;
   if (host !== undefined && host[1] - host[0] + 1 !== count) {
-    return bad(`'${text}': the ranges of ports have different lengths`);
+    return bad(`'${text}': the port ranges have different lengths`);
   }
   const mappings = Array.from({ length: count }, (_, index) => ({
     ...rest,
@@ -57,7 +57,7 @@ export function parseRange(text: string): Parsed<Range> {
   const first = Number(from);
   const last = to === undefined ? first : Number(to);
   if (from === undefined || first > 65_535 || last > 65_535 || last < first) {
-    return bad(`'${text}' is no port from 1 to 65535`);
+    return bad(`'${text}' is not a port from 1 to 65535`);
   }
   return good([first, last]);
 }

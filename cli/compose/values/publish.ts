@@ -46,7 +46,7 @@ function parseLong(text: string): Parsed<readonly PublishedPort[]> {
     const reason = setField(port, key, value);
     if (reason !== undefined) return bad(`'${text}': ${reason}`);
   }
-  return port.targetPort === 0 ? bad(`'${text}': name the container's port with target=`) : good([port]);
+  return port.targetPort === 0 ? bad(`'${text}': target= is required`) : good([port]);
 }
 
 function setField(port: PublishedPort, key: string, value: string): string | undefined {
@@ -55,15 +55,15 @@ function setField(port: PublishedPort, key: string, value: string): string | und
     if (!number.ok) return number.reason;
     port[key === 'target' ? 'targetPort' : 'publishedPort'] = number.value;
   } else if (key === 'protocol') {
-    if (value !== 'tcp' && value !== 'udp') return `no protocol ${value}; use tcp or udp`;
+    if (value !== 'tcp' && value !== 'udp') return `invalid protocol ${value}; use tcp or udp`;
     port.protocol = value === 'tcp' ? 'TCP' : 'UDP';
   } else if (key === 'mode') {
-    if (value !== 'ingress' && value !== 'host') return `no mode ${value}; use ingress or host`;
+    if (value !== 'ingress' && value !== 'host') return `invalid mode ${value}; use ingress or host`;
     port.mode = value === 'ingress' ? 'INGRESS' : 'HOST';
   } else if (key === 'host_ip') {
     port.hostIp = addressOf(value);
   } else {
-    return `no field ${key}; use published, target, protocol, mode or host_ip`;
+    return `unknown field ${key}; use published, target, protocol, mode or host_ip`;
   }
   return undefined;
 }
