@@ -2,6 +2,7 @@ import { arch, availableParallelism, hostname, networkInterfaces, totalmem } fro
 import type { NodeDescriptionInput } from '../proto/gen/tallship/v1/NodeDescription.ts';
 import { version } from '../proto/base/version.ts';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
+import { contentCapability } from '../proto/model/content.ts';
 import { createLink, hostFacts, linkDump, Netlink, parseLink, removeLink, type LinkKind } from './host/index.ts';
 
 /** OCI's names for what Node calls otherwise. */
@@ -30,7 +31,7 @@ export function describeNode(
     version,
     kernel: facts.kernelRelease,
     labels,
-    capabilities: [...capabilities],
+    capabilities: capabilities.length === 0 ? [] : [...capabilities, contentCapability],
     addresses: addressesBeside(vtepAddress),
   };
 }

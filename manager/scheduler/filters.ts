@@ -1,4 +1,5 @@
 import { architectureOf, unmetConstraints, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import { canFetchContent, imageContentOf } from '../../proto/model/content.ts';
 import { portKey, type NodeLoad } from './node-load.ts';
 
 /** What a node must have for the tasks of one group. */
@@ -43,7 +44,10 @@ export function lackingPlacement(node: Node, { placement }: Pick<Needs, 'placeme
   return { one: `is not ${wanted}`, many: `are not ${wanted}` };
 }
 
-function lackingCapability(node: Node, { capabilities }: Needs): Reason | undefined {
+function lackingCapability(node: Node, { task, capabilities }: Needs): Reason | undefined {
+  if (!canFetchContent(node) && imageContentOf(task.spec.container) !== undefined) {
+    return { one: 'needs an upgrade to fetch built images', many: 'need an upgrade to fetch built images' };
+  }
   const known = node.description.capabilities;
   // An agent that says nothing of its host is believed to serve everything.
   const missing = known.length === 0 ? undefined : capabilities.find((name) => !known.includes(name));

@@ -1,4 +1,5 @@
 import type { ContainerSpec } from '../gen/tallship/v1/ContainerSpec.ts';
+import type { Node } from '../gen/tallship/v1/Node.ts';
 
 /**
  * Content is a built image or a snapshot of project files: a JSON manifest that lists blobs, all addressed by their SHA-256 digest.
@@ -94,4 +95,11 @@ export function managedPathOf(projectsDirectory: string, key: string): string {
 /** Whether a normalized path is `directory` itself or lies below it. */
 export function isWithin(path: string, directory: string): boolean {
   return directory !== '' && (path === directory || path.startsWith(`${directory}/`));
+}
+
+export const contentCapability = 'content';
+
+/** False for an agent of an earlier release. One that reports no capabilities is assumed to have them all. */
+export function canFetchContent({ description: { capabilities } }: Node): boolean {
+  return capabilities.length === 0 || capabilities.includes(contentCapability);
 }

@@ -29,7 +29,11 @@ export function attributesOf(exchange: Exchange): Attributes {
     'image-resolve-mode': exchange.flag('pull') ? 'pull' : undefined,
     'cache-from': jsonOf(exchange, 'cachefrom', texts)?.join(',') || undefined,
     'force-network-mode': text('networkmode'),
-    'add-hosts': exchange.query.getAll('extrahosts').join(',').replace(/:/g, '=') || undefined,
+    'add-hosts':
+      exchange.query
+        .getAll('extrahosts')
+        .map((host) => host.replace(/[:=]/, '='))
+        .join(',') || undefined,
     'shm-size': exchange.number('shmsize') ? text('shmsize') : undefined,
     'cgroup-parent': text('cgroupparent'),
   });

@@ -1,4 +1,5 @@
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { canFetchContent } from '../../../proto/model/content.ts';
 import { compareTaskStates, type Service } from '../../../proto/model/index.ts';
 import type { Control } from '../../client/control.ts';
 import type { LoadedCompose } from '../../compose/load.ts';
@@ -57,6 +58,9 @@ async function planFiles(
       originId,
       host: { projectsDirectory },
     } = client;
+    const outdated = nodes.filter((node) => !canFetchContent(node)).map(({ description }) => description.hostname);
+    if (outdated.length > 0)
+      warn(`built images and project files cannot reach these nodes until they are upgraded: ${outdated.join(', ')}`);
     return new FilePlanner({
       ...project,
       nodes,
