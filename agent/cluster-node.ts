@@ -64,7 +64,7 @@ export class ClusterNode {
       network,
       fetch: async (networkId) => {
         if (this.#client === undefined)
-          throw new AppError('unavailable', 'no leader to ask for the state of a network');
+          throw new AppError('unavailable', 'cannot fetch the network state: not connected to the leader');
         return this.#client.getNetworkState({ networkId }, { timeoutMs: networkStateTimeoutMs });
       },
       subscribe: (networkId, listener) => this.#bus.subscribe(`ts.net.${networkId}`, listener),
@@ -84,7 +84,7 @@ export class ClusterNode {
       },
       onDisconnected: () => options.content.setSession(undefined),
       onRefused: (error) =>
-        log.error({ err: error }, 'the cluster does not know this node any more; `tsctl cluster leave` forgets it'),
+        log.error({ err: error }, 'this node is no longer a member of the cluster; run `tsctl cluster leave`'),
       log,
     });
     const node = { nodeId: member.nodeId, hostname: hostname() };
@@ -153,7 +153,7 @@ export class ClusterNode {
     if (message.managers.length > 0) {
       membership
         .learnManagers(message.managers)
-        .catch((error: unknown) => log.warn({ err: error }, 'managers could not be stored'));
+        .catch((error: unknown) => log.warn({ err: error }, 'failed to save the manager addresses'));
     }
     if (message.welcome !== undefined) this.#bus.use(message.welcome.busAddresses);
     // Networks first: tasks wait for theirs.

@@ -60,7 +60,7 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
       maxReconnectAttempts: -1,
       reconnectDelayHandler: () => {
         // Nothing else ends a client that waits for its first connection.
-        if (!isWanted(wanted)) throw new AppError('cancelled', 'the bus is not wanted any more');
+        if (!isWanted(wanted)) throw new AppError('cancelled', 'the bus connection was closed');
         return reconnectWaitMs * (1 + 2 * Math.random());
       },
       waitOnFirstConnect: true,
@@ -124,7 +124,7 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
         if (addresses.length > 0) await open(addresses, wanted);
       };
       reopen().catch((error: unknown) => {
-        if (isWanted(wanted)) log.warn({ err: error }, 'the bus cannot be reached; going on without it');
+        if (isWanted(wanted)) log.warn({ err: error }, 'cannot connect to the bus; continuing without it');
       });
     },
     async close() {

@@ -66,7 +66,7 @@ describe('Session', () => {
       }
     });
     follower = await start(() => {
-      throw new NotLeaderError('this manager does not lead', `127.0.0.1:${leader.port}`);
+      throw new NotLeaderError('this manager is not the leader', `127.0.0.1:${leader.port}`);
     });
   });
 

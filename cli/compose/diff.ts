@@ -129,7 +129,7 @@ function differencesOf(before: unknown, after: unknown, path: string): string[] 
   if (Array.isArray(before) && Array.isArray(after)) {
     const gone = before.filter((item) => !after.some((other) => isEqual(item, other)));
     const added = after.filter((item) => !before.some((other) => isEqual(item, other)));
-    if (gone.length + added.length === 0) return [`${path}: another order`];
+    if (gone.length + added.length === 0) return [`${path}: reordered`];
     return [...gone.map((item) => `${path}: - ${textOf(item)}`), ...added.map((item) => `${path}: + ${textOf(item)}`)];
   }
   return [`${path}: ${textOf(before)} -> ${textOf(after)}`];
@@ -141,7 +141,7 @@ function isTable(value: unknown): value is Record<string, unknown> {
 
 /** Values as people write them; what is empty in an item says nothing. */
 function textOf(value: unknown): string {
-  if (value === undefined || value === '') return '(nothing)';
+  if (value === undefined || value === '') return '(none)';
   if (!isTable(value)) return Array.isArray(value) ? JSON.stringify(value) : String(value as string | number | boolean);
   const parts = Object.entries(value).filter(([, item]) => !isEmpty(item));
   return parts.map(([key, item]) => `${key}=${textOf(item)}`).join(' ');

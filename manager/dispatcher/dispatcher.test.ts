@@ -179,6 +179,6 @@ describe('the dispatcher over gRPC', () => {
     committed.resolve();
     await assert.rejects(async () => {
       for await (const _ of session) assert.fail('no message was due');
-    }, /this manager leads no more/);
+    }, /this manager is no longer the leader/);
   });
 });

@@ -102,7 +102,7 @@ export class Dispatcher implements Running {
     this.#running = follow({
       source: watcher,
       clock,
-      onError: (error) => log.error({ err: error }, 'changes could not be passed on to the agents'),
+      onError: (error) => log.error({ err: error }, 'failed to send changes to the agents'),
       follower: { observe: (batch: Batch) => this.#note(batch), work: async () => this.#passOn() },
     });
     this.#drains = new Drains(
@@ -151,7 +151,8 @@ export class Dispatcher implements Running {
     this.#silence.stop();
     this.#content.stop();
     this.#cancelReview();
-    for (const session of this.#sessions.values()) session.end(new NotLeaderError('this manager leads no more'));
+    for (const session of this.#sessions.values())
+      session.end(new NotLeaderError('this manager is no longer the leader'));
     await Promise.all([this.#running.stop(), this.#statuses.stop()]);
   }
 
@@ -191,7 +192,7 @@ export class Dispatcher implements Running {
     if (!touched.heartbeats) return;
     // Agents learn of it when they begin anew.
     for (const session of this.#sessions.values())
-      session.end(new AppError('unavailable', 'the time between heartbeats was changed'));
+      session.end(new AppError('unavailable', 'the heartbeat period changed'));
   }
 
   #refresh(concerns: (session: AgentSession) => boolean): void {
@@ -205,7 +206,7 @@ export class Dispatcher implements Running {
       this.#liveness.forget(nodeId);
       this.#sessions.get(nodeId)?.end(removedError(nodeId));
     } else if (node.status.state === 'DOWN') {
-      const reason = new AppError('unavailable', 'the node was silent for too long; it has to begin anew');
+      const reason = new AppError('unavailable', 'the node missed too many heartbeats and must reconnect');
       this.#sessions.get(nodeId)?.end(reason);
     }
   }
@@ -215,17 +216,17 @@ export class Dispatcher implements Running {
     const messages = stream[Symbol.asyncIterator]();
     const first = await messages.next();
     const hello = first.done === true ? undefined : first.value.hello;
-    if (hello === undefined) throw new AppError('invalid', 'a session begins with hello');
+    if (hello === undefined) throw new AppError('invalid', 'the first message of a session must be hello');
     await this.#welcome(nodeId, hello);
     // Also where the lead was lost while the node's state was on its way: nobody would end this session any more.
-    if (this.#isStopped) throw new NotLeaderError('this manager leads no more');
+    if (this.#isStopped) throw new NotLeaderError('this manager is no longer the leader');
     const view = (): ReturnType<Store['view']> => this.#options.store.view();
     const session = new AgentSession(nodeId, stream, {
       view,
       common: () => this.#common,
       isHeld: (task) => this.#drains.isHeld(task, view()),
     });
-    this.#sessions.get(nodeId)?.end(new AppError('cancelled', 'the node began a newer session'));
+    this.#sessions.get(nodeId)?.end(new AppError('cancelled', 'the node opened a newer session'));
     this.#sessions.set(nodeId, session);
     this.#content.disconnect(nodeId);
     try {
@@ -300,9 +301,9 @@ export class Dispatcher implements Running {
   ): ReturnType<Implementation<'Dispatcher'>['GetNetworkState']> {
     const session = this.#sessions.get(nodeIdOf(context));
     const state = this.#book.state(networkId);
-    if (state === undefined) throw new AppError('notFound', `there is no network ${networkId}`);
+    if (state === undefined) throw new AppError('notFound', `network ${networkId} not found`);
     if (session?.uses('networks', networkId) !== true) {
-      throw new AppError('forbidden', `no task of this node is in network ${networkId}`);
+      throw new AppError('forbidden', `no task on this node is attached to network ${networkId}`);
     }
     return state;
   }
@@ -327,12 +328,12 @@ function usesAny(session: AgentSession, { networks, secrets, configs }: Touched)
 }
 
 function removedError(nodeId: string): AppError {
-  return new AppError('forbidden', `node ${nodeId} is not part of the cluster any more; let it leave and join again`);
+  return new AppError('forbidden', `node ${nodeId} is no longer a member of the cluster; it must leave and rejoin`);
 }
 
 function nodeIdOf({ peer }: CallContext): string {
   if (peer === undefined || peer === 'local') {
-    throw new AppError('unauthenticated', "only a node's agent may do this, with the node's certificate");
+    throw new AppError('unauthenticated', 'this call requires a node certificate');
   }
   return peer.nodeId;
 }

@@ -16,7 +16,7 @@ export interface Leadership {
 export function dispatcherService({ dispatcher, leader }: Leadership): Implementation<'Dispatcher'> {
   const current = (): Implementation<'Dispatcher'> => {
     const service = dispatcher()?.service;
-    if (service === undefined) throw new NotLeaderError('this manager does not lead', leader());
+    if (service === undefined) throw new NotLeaderError('this manager is not the leader', leader());
     return service;
   };
   return {

@@ -98,7 +98,7 @@ describe('a session with an agent', () => {
     for (const commit of underway.splice(0)) commit();
     await setImmediate();
     assert.equal(store.view().get('NODE', 'a')?.status.state, 'DOWN');
-    assert.match(String(await Promise.race([ended, setImmediate('it goes on')])), /begin anew/);
+    assert.match(String(await Promise.race([ended, setImmediate('it goes on')])), /must reconnect/);
   });
 
   it('does not begin any more when the dispatcher has stopped in the meantime', async () => {
@@ -109,7 +109,7 @@ describe('a session with an agent', () => {
     void dispatcher.stop();
     for (const commit of underway.splice(0)) commit();
     await setImmediate();
-    assert.match(String(await Promise.race([ended, setImmediate('it goes on')])), /leads no more/);
+    assert.match(String(await Promise.race([ended, setImmediate('it goes on')])), /is no longer the leader/);
   });
 
   it('says nothing about what the host has in its kernel before the host does', async () => {

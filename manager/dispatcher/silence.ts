@@ -49,9 +49,7 @@ export class SilenceWatch {
         return;
       }
       this.#declareDown(silent)
-        .catch((error: unknown) =>
-          log.warn({ err: error, nodes: silent }, 'nodes could not be marked as down; trying again'),
-        )
+        .catch((error: unknown) => log.warn({ err: error, nodes: silent }, 'failed to mark nodes as down; retrying'))
         .finally(next);
     });
   }

@@ -25,7 +25,7 @@ export class StatusWriter {
     this.#running = follow({
       source: { next: () => this.#next(), return: () => this.#end() },
       clock,
-      onError: (error) => log.warn({ err: error }, 'task statuses could not be stored; trying again'),
+      onError: (error) => log.warn({ err: error }, 'failed to store task statuses; retrying'),
       follower: { observe: () => undefined, work: () => this.#write() },
     });
   }

@@ -31,7 +31,7 @@ export class Tunnels {
     const tunnelId = this.#newId();
     const { promise, resolve, reject } = Promise.withResolvers<Tunnel>();
     const cancel = this.#clock.after(openTimeoutMs, () =>
-      reject(new AppError('timeout', `node ${nodeId} did not open the tunnel; look at its agent`)),
+      reject(new AppError('timeout', `node ${nodeId} did not open the tunnel; check its agent's log`)),
     );
     this.#expected.set(tunnelId, { nodeId, opened: resolve });
     try {
@@ -51,7 +51,7 @@ export class Tunnels {
     signal: AbortSignal,
   ): Promise<void> {
     const expected = this.#expected.get(tunnelId);
-    if (expected?.nodeId !== nodeId) throw new AppError('notFound', 'nobody waits for this tunnel');
+    if (expected?.nodeId !== nodeId) throw new AppError('notFound', 'unknown or expired tunnel');
     const closed = Promise.withResolvers<void>();
     signal.addEventListener('abort', () => closed.resolve(), { once: true });
     if (signal.aborted) closed.resolve();

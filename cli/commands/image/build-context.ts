@@ -36,7 +36,7 @@ export async function openBuildContext(
   const inside = relative(root, path);
   const isInside = file !== '-' && !inside.startsWith('..');
   if (isInside && statSync(path, { throwIfNoEntry: false }) === undefined) {
-    throw new AppError('notFound', `there is no ${path}: name the Dockerfile with -f`);
+    throw new AppError('notFound', `Dockerfile ${path} does not exist; set its path with -f or build.dockerfile`);
   }
   if (!isInside) return withOwnDockerfile(root, file === '-' ? await readAll(io) : readNamed(path));
   const archive = packFiles({ folder: root, names: filesOf(root, inside), exact: true });

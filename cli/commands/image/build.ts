@@ -25,19 +25,25 @@ interface BuildFlags {
 export function buildCommand(context: Context): Command {
   return new Command('build')
     .description('Build an image from a Dockerfile')
-    .argument('[folder]', 'what the build may read; - reads an archive or a Dockerfile from standard input', '.')
-    .option('-f, --file <path>', 'the Dockerfile; - reads it from standard input')
-    .addOption(repeated('-t, --tag <name>', 'name of the image'))
-    .addOption(repeated('--build-arg <NAME=value>', 'value for ARG; a name alone takes it from the environment'))
-    .addOption(repeated('--label <key=value>', 'label of the image'))
+    .argument(
+      '[context]',
+      'build context directory or URL; - reads an archive or a Dockerfile from standard input',
+      '.',
+    )
+    .option('-f, --file <path>', 'path to the Dockerfile; - reads it from standard input')
+    .addOption(repeated('-t, --tag <name>', 'image name and optional tag'))
+    .addOption(
+      repeated('--build-arg <NAME=value>', 'set a build argument; without a value, read it from the environment'),
+    )
+    .addOption(repeated('--label <key=value>', 'set an image label'))
     .option('--target <stage>', 'build up to this stage')
-    .option('--no-cache', 'run every step anew')
-    .option('--pull', 'ask for newer base images')
-    .option('--squash', 'make one layer of the new ones')
-    .option('--platform <platform>', 'as linux/arm64')
-    .option('--network <mode>', 'default, host or none, for RUN')
-    .option('--iidfile <file>', "write the image's id there")
-    .option('-q, --quiet', 'print only the id')
+    .option('--no-cache', 'do not use the build cache')
+    .option('--pull', 'always check for newer base images')
+    .option('--squash', 'squash the new layers into one')
+    .option('--platform <platform>', 'target platform, such as linux/arm64')
+    .option('--network <mode>', 'network mode for RUN instructions: default, host or none')
+    .option('--iidfile <file>', 'write the image ID to a file')
+    .option('-q, --quiet', 'print only the image ID')
     .action((folder: string, flags: BuildFlags) => build(context, folder, flags));
 }
 

@@ -62,10 +62,10 @@ export function planLines(plan: StackPlan, prunes: boolean): string[] {
       const kind = fields[section];
       const isOldData = kind === 'secret' || kind === 'config';
       const extra = isOldData
-        ? 'remove when no service can go back to it'
+        ? 'remove once no rollback needs it'
         : prunes
           ? 'remove'
-          : 'keep, though it is not in the file (--prune removes it)';
+          : 'keep (not in the file; --prune removes it)';
       const words = { create: 'create', update: 'update', unchanged: 'unchanged', extra }[step.action];
       const differences = step.action === 'update' ? step.differences.map((line) => `      ${line}`) : [];
       return [`  ${signs[step.action]} ${kind} ${step.name}: ${words}`, ...differences];

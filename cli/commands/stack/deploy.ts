@@ -71,7 +71,7 @@ async function deploy(context: Context, project: Project, specs: StackSpecs, fla
   const control = await context.control();
   const groups = startOrder(project.services) ?? [];
   if (flags.detach && groups.length > 1) {
-    note(context.io, 'warning: with --detach nobody waits for depends_on: all services start at once');
+    note(context.io, 'warning: --detach ignores depends_on: all services start at once');
   }
   const options = {
     ...defaultWait,
@@ -133,6 +133,6 @@ async function servicesNamed(control: Control, names: readonly string[]): Promis
   const services = await control.list('SERVICE', { names: [...names] });
   const missing = names.find((name) => !services.some(({ spec }) => spec.name === name));
   if (missing !== undefined)
-    throw new AppError('conflict', `${missing} was removed by somebody else during the deployment`);
+    throw new AppError('conflict', `${missing} was removed by another client during the deployment`);
   return services;
 }
