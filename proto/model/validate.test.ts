@@ -57,7 +57,7 @@ describe('rules for specs', () => {
     assert.match(network({ subnets: [{ cidr: '10.0.0.0/8' }, { cidr: '10.2.0.0/16' }] }).join(), /overlap/);
     assert.match(network({ subnets: [{ cidr: '10.0.0.0/31' }] }).join(), /no room/);
     assert.match(network({ driver: 'macvlan' }).join(), /parent=eth0/);
-    assert.match(network({ driver: 'weave' }).join(), /there are overlay/);
+    assert.match(network({ driver: 'weave' }).join(), /use one of overlay/);
   });
 
   it('bound the size of secrets and the pools of the cluster', () => {
