@@ -75,7 +75,7 @@ async function openServer(
 ): Promise<() => Promise<void>> {
   const { log, host, tls, socketGroup } = options;
   if (address.kind === 'tcp' && tls === undefined) {
-    throw new AppError('invalid', 'clients that come over TCP need certificates: set tls in agent.yaml');
+    throw new AppError('invalid', 'a tcp:// host requires TLS: set tls in agent.yaml');
   }
   const server = makeServer(router, log, host.version, address.kind === 'tcp' ? tls : undefined);
   // Node forgets connections that have become streams, and then waits for them for ever.

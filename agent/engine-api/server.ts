@@ -78,7 +78,7 @@ async function serve(router: Router<Handler>, log: ServerLog, call: Call): Promi
 
 function fail(error: AppError, { request, answer, signal }: Call, log: ServerLog): void {
   if (signal.aborted) return;
-  if (error.code === 'internal') log.warn({ url: request.url, error }, 'a request failed');
+  if (error.code === 'internal') log.warn({ url: request.url, error }, 'API request failed');
   // Too late for a status: the broken connection is the only way left to say so.
   if (answer.begun) request.socket.destroy();
   else sendError(answer, error);

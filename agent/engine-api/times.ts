@@ -17,7 +17,7 @@ export function parseMoment(text: string, nowMs: number): string | undefined {
   }
   const ago = parseDuration(text);
   const ms = ago === undefined ? Date.parse(text) : nowMs - ago / nanosecondsPerMs;
-  if (Number.isNaN(ms)) throw new AppError('invalid', `invalid value for a time: ${text}`);
+  if (Number.isNaN(ms)) throw new AppError('invalid', `invalid timestamp: ${text}`);
   return new Date(ms).toISOString().replace('Z', '000000Z');
 }
 

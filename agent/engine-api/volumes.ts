@@ -26,7 +26,10 @@ export function volumeRoutes(context: ApiContext): Route<Handler>[] {
       pattern: '/volumes/{name}',
       handler: (exchange) => {
         const { name } = volumes.inspect(exchange.parameter('name'));
-        throw new AppError('invalid', `volume ${name} cannot be updated: only cluster volumes can, and there are none`);
+        throw new AppError(
+          'invalid',
+          `volume ${name} cannot be updated: updates apply only to CSI cluster volumes, which are not supported`,
+        );
       },
     },
     {

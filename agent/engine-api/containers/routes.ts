@@ -105,7 +105,7 @@ function stopOptions(exchange: Exchange): StopOptions {
 }
 
 const refused = {
-  'HostConfig.Mounts.BindOptions.ReadOnlyNonRecursive': 'what is mounted below a read-only mount is read-only too',
+  'HostConfig.Mounts.BindOptions.ReadOnlyNonRecursive': 'read-only bind mounts are always recursive',
 };
 
 async function create(context: ApiContext, exchange: Exchange): Promise<void> {
@@ -194,7 +194,8 @@ async function update(context: ApiContext, exchange: Exchange): Promise<void> {
 
 function remove({ runtime }: ApiContext) {
   return async (id: string, exchange: Exchange): Promise<void> => {
-    if (exchange.flag('link')) throw new AppError('unsupported', 'containers have no links to remove here');
+    if (exchange.flag('link'))
+      throw new AppError('unsupported', 'removing a link is not supported; recreate the container without it');
     await runtime.remove(id, { force: exchange.flag('force'), volumes: exchange.flag('v') });
   };
 }

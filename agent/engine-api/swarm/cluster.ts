@@ -127,7 +127,7 @@ export class Cluster {
       throw toDocker(error, kind, name);
     });
     const object = objects[0]?.[fieldOfKind[kind]];
-    if (object === undefined) throw new AppError('internal', `the manager did not say what became of ${name}`);
+    if (object === undefined) throw new AppError('internal', `the manager returned no result for ${name}`);
     return object as ObjectOfKind[K];
   }
 }

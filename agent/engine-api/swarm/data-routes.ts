@@ -15,7 +15,7 @@ import { showMeta } from './shape.ts';
 type DataKind = 'SECRET' | 'CONFIG';
 
 const refused = {
-  Driver: 'the managers keep the contents themselves',
+  Driver: 'secrets are stored by the managers',
   'Templating.Options': 'the golang driver has no options',
 };
 

@@ -59,6 +59,6 @@ async function describe(cluster: Cluster): Promise<object | undefined> {
       Cluster: showCluster(stored, await describeRoot(stored.rootCertificate)),
     };
   } catch (error) {
-    return { ...base, Error: error instanceof AppError ? error.message : 'the managers do not answer' };
+    return { ...base, Error: error instanceof AppError ? error.message : 'the managers are not responding' };
   }
 }

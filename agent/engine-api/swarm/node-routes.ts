@@ -10,7 +10,7 @@ import { showNode, showRole } from './node-object.ts';
 import { versionOf } from './request.ts';
 import { describeRoot, type TlsInfo } from './trust.ts';
 
-const refused = { Name: 'nodes go by their hostnames' };
+const refused = { Name: 'a node is named by its hostname' };
 
 export function nodeRoutes(cluster: Cluster): Route<Handler>[] {
   return [

@@ -54,7 +54,7 @@ async function update(cluster: Cluster, exchange: Exchange): Promise<void> {
   const { id, spec: present } = await cluster.find('CLUSTER', '');
   const version = versionOf(exchange, 'swarm');
   if (exchange.flag('rotateManagerUnlockKey')) {
-    throw new AppError('invalid', 'rotateManagerUnlockKey is not supported: managers do not lock themselves');
+    throw new AppError('invalid', 'rotateManagerUnlockKey is not supported: autolock is not available');
   }
   const spec = toClusterSpec(await exchange.json(object, refusedSwarmKeys), present);
   await cluster.change('CLUSTER', spec.name, { action: 'UPDATE', object: { cluster: { id, version, spec } } });

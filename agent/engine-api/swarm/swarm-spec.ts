@@ -12,12 +12,12 @@ import type { TlsInfo } from './trust.ts';
 
 export const refusedSwarmKeys: Readonly<Record<string, string>> = {
   Labels: '',
-  'EncryptionConfig.AutoLockManagers': 'keep the state of managers on an encrypted disk',
-  'CAConfig.ExternalCAs': 'the managers sign certificates themselves',
-  'CAConfig.SigningCACert': 'the root certificate lasts as long as the cluster',
-  'CAConfig.SigningCAKey': 'the root certificate lasts as long as the cluster',
-  'CAConfig.ForceRotate': 'the root certificate lasts as long as the cluster',
-  'TaskDefaults.LogDriver': 'set it for each service, or in the agents’ configuration',
+  'EncryptionConfig.AutoLockManagers': 'store manager state on an encrypted disk',
+  'CAConfig.ExternalCAs': 'certificates are issued by the built-in CA',
+  'CAConfig.SigningCACert': 'the root CA cannot be rotated',
+  'CAConfig.SigningCAKey': 'the root CA cannot be rotated',
+  'CAConfig.ForceRotate': 'the root CA cannot be rotated',
+  'TaskDefaults.LogDriver': 'set the log driver per service or in agent.yaml',
 };
 
 /** Settings that cannot be changed. Clients send back what they were shown. */
