@@ -145,6 +145,13 @@ if (inOwnMounts(import.meta.filename)) {
     assert.equal(output, '7\n/tmp\nbox1\nb\n');
   });
 
+  test("a task's container is found by its Compose container_name", async () => {
+    const named = { Image: 'box', Labels: { 'tallship.container-name': 'shop-db' } };
+    await docker.createContainer(named);
+    const newest = await docker.createContainer(named);
+    assert.equal((await docker.getContainer('shop-db').inspect()).Id, newest.id);
+  });
+
   test('states answer with 304 when nothing is to be done', async () => {
     const { id } = await docker.createContainer({ Image: 'box', Cmd: ['sleep', '1000'], name: 'states' });
     const statuses: number[] = [];

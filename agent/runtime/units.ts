@@ -48,13 +48,21 @@ export class Units {
   /** By full id, name, or the start of an id that fits only one. */
   find(ref: string): Unit | undefined {
     const name = ref.startsWith('/') ? ref.slice(1) : ref;
-    const exact = this.#byId.get(ref) ?? this.#byId.get(this.#idOfName.get(name) ?? '');
+    const exact = this.#byId.get(ref) ?? this.#byId.get(this.#idOfName.get(name) ?? '') ?? this.#byComposeName(name);
     if (exact !== undefined || !/^[0-9a-f]+$/.test(ref)) return exact;
     const matches = this.all().filter(({ id }) => id.startsWith(ref));
     if (matches.length > 1) {
       throw new AppError('invalid', `multiple IDs found with provided prefix: ${ref}`);
     }
     return matches[0];
+  }
+
+  /** A task's container also answers to its `container_name`: the running one, or else the newest. */
+  #byComposeName(name: string): Unit | undefined {
+    const named = this.all()
+      .filter(({ container }) => container.config.labels?.['tallship.container-name'] === name)
+      .toSorted((a, b) => b.container.createdAt.localeCompare(a.container.createdAt));
+    return named.find(({ container }) => container.status === 'running') ?? named[0];
   }
 
   get(ref: string): Unit {
