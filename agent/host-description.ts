@@ -20,6 +20,7 @@ export async function describeHost(config: AgentConfig): Promise<HostDescription
     logDriver: log.driver,
     labels: Object.entries(labels).map(([name, value]) => `${name}=${value}`),
     runtime,
+    genericResources: config.genericResources,
     cgroupVersion: hostFacts().cgroupMode === 'v2' ? '2' : '1',
     ...(canonicalRegistry(config.defaultRegistry ?? dockerHub.name) === dockerHub.name
       ? { indexServer: dockerHub.credentialsKey }

@@ -23,6 +23,8 @@ export interface HostDescription {
   readonly storageDriver: string;
   readonly logDriver: string;
   readonly labels: readonly string[];
+  /** As in agent.yaml. */
+  readonly genericResources?: readonly string[];
   /** `crun`. */
   readonly runtime: string;
   readonly cgroupVersion: '1' | '2';

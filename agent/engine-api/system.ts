@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { availableParallelism, hostname, machine, release, totalmem, version as kernelVersion } from 'node:os';
 import * as z from 'zod';
+import { parseNodeResources } from '../../proto/model/generic-resources.ts';
 import { hostPlatform } from '../build/index.ts';
 import type { BuildCacheEntry } from '../build/types.ts';
 import { parseRegistryAuth } from '../image/index.ts';
@@ -12,6 +13,7 @@ import type { Exchange } from './exchange.ts';
 import { familiarName } from './images/names.ts';
 import { fromRegistry } from './images/registry.ts';
 import { showImageSummary } from './images/show.ts';
+import { genericResources } from './mapping/service.ts';
 import { builtInDrivers, pluginRoutes } from './plugins.ts';
 import type { Route } from './router.ts';
 import { text } from './schema.ts';
@@ -130,6 +132,7 @@ export function showInfo({ runtime, images, host, now }: ApiContext, version: st
     NCPU: availableParallelism(),
     MemTotal: totalmem(),
     GenericResources: null,
+    ...genericResources.write(parseNodeResources(host.genericResources ?? []).resources, {}),
     DockerRootDir: host.rootDirectory,
     HttpProxy: proxy('HTTP_PROXY'),
     HttpsProxy: proxy('HTTPS_PROXY'),
