@@ -28,7 +28,10 @@ export async function commitContainer(parts: Parts, containerId: string, options
   const root = requireRoot(parts, containerId);
   const base = parts.catalog.get(root.imageId);
   if (base === undefined)
-    throw new AppError('notFound', `the image of container ${containerId} is gone: commit is not possible`);
+    throw new AppError(
+      'notFound',
+      `the image of container ${containerId} was removed, so the container cannot be committed`,
+    );
   return await about(`cannot commit container ${containerId.slice(0, 12)}:`, () =>
     parts.pins.during(async (pin) => {
       for (const { chainId } of base.layers) pin(chainId);

@@ -54,8 +54,8 @@ test('refuses archives that would write outside of their root', async () => {
   mkdirSync(outside);
   const up = '../'.repeat(12);
   const cases: [string, TestFile[], RegExp][] = [
-    ['dots', [{ path: `${up}${outside.slice(1)}/x`, content: 'x' }], /leads out of the root/],
-    ['dots inside', [{ path: 'a/../../x', content: 'x' }], /leads out of the root/],
+    ['dots', [{ path: `${up}${outside.slice(1)}/x`, content: 'x' }], /escapes the root/],
+    ['dots inside', [{ path: 'a/../../x', content: 'x' }], /escapes the root/],
     ['absolute', [{ path: `${outside}/x`, content: 'x' }], /absolute name/],
     [
       'absolute link',
@@ -83,8 +83,12 @@ test('refuses archives that would write outside of their root', async () => {
       ],
       /writes through the link "m"/,
     ],
-    ['hard link', [{ path: 'h', type: 'hardlink', linkPath: `${up}etc/passwd` }], /leads out of the root/],
-    ['hard link to nothing', [{ path: 'h', type: 'hardlink', linkPath: 'etc/passwd' }], /which is no file of it/],
+    ['hard link', [{ path: 'h', type: 'hardlink', linkPath: `${up}etc/passwd` }], /escapes the root/],
+    [
+      'hard link to nothing',
+      [{ path: 'h', type: 'hardlink', linkPath: 'etc/passwd' }],
+      /which is not a file in the archive/,
+    ],
     [
       'hard link through a link',
       [
@@ -99,9 +103,9 @@ test('refuses archives that would write outside of their root', async () => {
         { path: 'a', type: 'symlink', linkPath: 'a' },
         { path: 'a/x', content: 'x' },
       ],
-      /links in a circle/,
+      /a symlink loop/,
     ],
-    ['bad whiteout', [{ path: 'd/.wh...' }], /bad whiteout/],
+    ['bad whiteout', [{ path: 'd/.wh...' }], /invalid whiteout/],
   ];
   for (const [name, files, reason] of cases) {
     await refuses(imageOf([good, tarOf(files)]), reason).catch((error: unknown) => {
@@ -114,7 +118,10 @@ test('refuses archives that would write outside of their root', async () => {
 test('refuses archives that would fill the host', async () => {
   const many = Array.from({ length: 1001 }, (_, index): TestFile => ({ path: `f${index}` }));
   await refuses(imageOf([tarOf(many)]), /more than 1000 entries/);
-  await refuses(imageOf([tarOf([{ path: 'zeros', content: Buffer.alloc(3 << 20) }])]), /holds more than 1048576 bytes/);
+  await refuses(
+    imageOf([tarOf([{ path: 'zeros', content: Buffer.alloc(3 << 20) }])]),
+    /contains more than 1048576 bytes/,
+  );
 });
 
 test('refuses data that is not what the manifest promises', async () => {
@@ -156,14 +163,14 @@ test('refuses data that is not what the manifest promises', async () => {
 test('refuses damaged and huge manifests', async () => {
   const image = imageOf([good]);
   const text = image.manifest.toString();
-  await refuses({ ...image, manifest: Buffer.from(text.slice(0, 50)) }, /its manifest is no valid JSON/);
+  await refuses({ ...image, manifest: Buffer.from(text.slice(0, 50)) }, /its manifest is not valid JSON/);
   await refuses(
     { ...image, manifest: Buffer.from(text.replace('sha256:', 'sha1:')) },
     /its manifest is damaged: config.digest/,
   );
   await refuses(
     { ...image, manifest: Buffer.from('{"schemaVersion":1,"fsLayers":[]}') },
-    /old schema 1/,
+    /unsupported schema 1/,
     'unsupported',
   );
   await refuses({ ...image, manifest: Buffer.concat([image.manifest, Buffer.alloc(5 << 20, 32)]) }, /longer than/);
@@ -171,7 +178,7 @@ test('refuses damaged and huge manifests', async () => {
   const manifest = Buffer.from(text.replaceAll(digestOf(image.config), digestOf(empty)));
   await refuses(
     { ...image, manifest, blobs: new Map([...image.blobs, [digestOf(empty), empty]]) },
-    /names 1 layers, its configuration 0/,
+    /lists 1 layers, but its configuration lists 0/,
   );
 });
 

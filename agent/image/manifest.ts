@@ -74,7 +74,7 @@ function parse<T>(schema: z.ZodType<T>, body: Buffer, what: string): T {
   try {
     value = JSON.parse(body.toString('utf8'));
   } catch (error) {
-    throw new AppError('invalid', `${what} is no valid JSON`, error);
+    throw new AppError('invalid', `${what} is not valid JSON`, error);
   }
   const result = schema.safeParse(value);
   if (result.success) return result.data;
@@ -90,7 +90,10 @@ export function parseManifest(body: Buffer, what: string): Manifest | Index {
     what,
   );
   if (value.schemaVersion === 1) {
-    throw new AppError('unsupported', `${what} has the old schema 1: push the image again with a current tool`);
+    throw new AppError(
+      'unsupported',
+      `${what} uses the unsupported schema 1: push the image again with a current tool`,
+    );
   }
   return value.manifests === undefined ? parse(manifestSchema, body, what) : parse(indexSchema, body, what);
 }

@@ -104,7 +104,7 @@ async function fetchConfig({ parts, client, location, options, pin }: Pull, conf
   pin(config.digest);
   if (parts.blobs.has(config.digest)) return parts.blobs.read(config.digest);
   if (config.size > configBytesMax)
-    throw new AppError('invalid', `its configuration has ${config.size} bytes, too many`);
+    throw new AppError('invalid', `its configuration is too large (${config.size} bytes)`);
   const { signal } = options;
   return await withRetry({ attempts: attemptsMax, signal }, async () => {
     const { body } = await client.openBlob(location.repository, config.digest, 0, signal);
@@ -128,7 +128,10 @@ function checkPlatform({ options, report }: Pull, config: ImageConfig): void {
       `image was found but does not match the specified platform: wanted ${platformText(wanted)}, actual: ${found}`,
     );
   }
-  report({ id: '', status: `WARNING: the image's platform (${found}) is not this host's (${platformText(wanted)})` });
+  report({
+    id: '',
+    status: `WARNING: the image's platform (${found}) does not match the host platform (${platformText(wanted)})`,
+  });
 }
 
 async function fetchLayers(pull: Pull, manifest: Manifest, config: ImageConfig): Promise<void> {
@@ -136,7 +139,7 @@ async function fetchLayers(pull: Pull, manifest: Manifest, config: ImageConfig):
   if (diffIds.length !== manifest.layers.length) {
     throw new AppError(
       'invalid',
-      `its manifest names ${manifest.layers.length} layers, its configuration ${diffIds.length}`,
+      `its manifest lists ${manifest.layers.length} layers, but its configuration lists ${diffIds.length}`,
     );
   }
   const chain = chainIds(diffIds);

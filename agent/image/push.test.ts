@@ -152,7 +152,7 @@ test('gets a token where the registry wants one', async () => {
   try {
     guarded.add('1', imageOf([tarOf([{ path: 'a', content: 'x' }])]));
     const name = `${guarded.host}/x/y:1`;
-    await assert.rejects(store.pull(name), { code: 'unauthenticated', message: /check user name and password/ });
+    await assert.rejects(store.pull(name), { code: 'unauthenticated', message: /check the username and password/ });
     assert.equal((await store.pull(name, { auth: { username: 'me', password: 'pw' } })).size, 1);
     assert.deepEqual(new Set(scopes), new Set(['repository:x/y:pull']));
   } finally {

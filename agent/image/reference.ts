@@ -49,13 +49,13 @@ export function parseReference(text: string): Reference {
 
   if (name === '') throw refuse(text, 'has no name');
   if (name.length > nameLengthMax) throw refuse(text, `has a name of more than ${nameLengthMax} characters`);
-  if (domain !== '' && !domainPattern.test(domain)) throw refuse(text, `has a bad registry address "${domain}"`);
+  if (domain !== '' && !domainPattern.test(domain)) throw refuse(text, `has an invalid registry address "${domain}"`);
   if (!pathPattern.test(path)) {
     const lower = pathPattern.test(path.toLowerCase());
-    throw refuse(text, lower ? `: repository name (${path}) must be lowercase` : `has a bad name "${path}"`);
+    throw refuse(text, lower ? `: repository name (${path}) must be lowercase` : `has an invalid name "${path}"`);
   }
-  if (hasTag && !tagPattern.test(tag)) throw refuse(text, `has a bad tag "${tag}"`);
-  if (at >= 0 && !digestPattern.test(digest)) throw refuse(text, `has a bad digest "${digest}"`);
+  if (hasTag && !tagPattern.test(tag)) throw refuse(text, `has an invalid tag "${tag}"`);
+  if (at >= 0 && !digestPattern.test(digest)) throw refuse(text, `has an invalid digest "${digest}"`);
   return { domain, path, tag, digest };
 }
 
@@ -121,7 +121,7 @@ export function locate(written: Reference, settings: RegistrySettings): Location
   if (registry === '') {
     throw new AppError(
       'failedPrecondition',
-      `image "${taggedName(reference)}" names no registry: write host/${reference.path}, ` +
+      `image "${taggedName(reference)}" has no registry: use host/${reference.path}, ` +
         'or set defaultRegistry in agent.yaml',
     );
   }

@@ -28,7 +28,7 @@ async function withClient<T>(
 function chosenRegistry(settings: RegistrySettings, registry: string): string {
   const host = canonicalRegistry(registry) || defaultRegistryOf(settings);
   if (host !== '') return host;
-  throw new AppError('failedPrecondition', 'name a registry, or set defaultRegistry in agent.yaml');
+  throw new AppError('failedPrecondition', 'specify a registry, or set defaultRegistry in agent.yaml');
 }
 
 /** Throws `unauthenticated` when the registry refuses the user. */

@@ -15,7 +15,7 @@ export async function squashImage(parts: Parts, image: string, onto: string): Pr
   const base = onto === '' ? undefined : requireImage(parts, onto);
   const below = base?.layers ?? [];
   if (below.some(({ chainId }, index) => whole.layers[index]?.chainId !== chainId)) {
-    throw new AppError('invalid', `image ${image} is not made from ${onto}: there is nothing to merge`);
+    throw new AppError('invalid', `image ${image} is not based on ${onto}, so it cannot be squashed`);
   }
   const lower = below
     .map(({ chainId }) => parts.layers.folder({ folder: parts.layers.get(chainId)?.folder ?? '' }))

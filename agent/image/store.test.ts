@@ -183,14 +183,14 @@ test('exports a whole root file system', async () => {
 
 test('refuses archives that are no images, and leaves nothing', async () => {
   const cases: [string, Buffer, RegExp][] = [
-    ['no archive', Buffer.from('x'.repeat(1000)), /wrong checksum|bad number/],
+    ['no archive', Buffer.from('x'.repeat(1000)), /wrong checksum|invalid number/],
     ['not an image', tarOf([{ path: 'a', content: 'x' }]), /neither manifest.json nor index.json/],
     [
       'missing file',
       tarOf([{ path: 'manifest.json', content: '[{"Config":"c.json","Layers":[]}]' }]),
-      /lacks the file "c.json"/,
+      /is missing the referenced file "c.json"/,
     ],
-    ['bad JSON', tarOf([{ path: 'manifest.json', content: '[{' }]), /no valid JSON/],
+    ['bad JSON', tarOf([{ path: 'manifest.json', content: '[{' }]), /not valid JSON/],
     ['damaged gzip', gzipSync(Buffer.alloc(5000)).subarray(0, 30), /damaged compressed data/],
   ];
   for (const [name, data, reason] of cases) {
@@ -200,7 +200,7 @@ test('refuses archives that are no images, and leaves nothing', async () => {
       name,
     );
   }
-  await assert.rejects(store.import(Readable.from([tarOf([{ path: '../x', content: 'x' }])])), /leads out of the root/);
+  await assert.rejects(store.import(Readable.from([tarOf([{ path: '../x', content: 'x' }])])), /escapes the root/);
   assert.deepEqual(leftovers(), []);
 });
 
@@ -227,7 +227,7 @@ test('only one process may open a store, and it opens again with all that was in
   assert.deepEqual(store.inspect('kept:1'), { ...image });
   await assert.rejects(
     store.close().then(() => openImageStore({ root, driver: 'vfs' })),
-    /made with the overlay driver/,
+    /created with the overlay driver/,
   );
   store = await openImageStore({ root });
   await store.prune({ all: true });

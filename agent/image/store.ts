@@ -134,7 +134,7 @@ async function chooseDriver(
   if (stored !== undefined && stored !== name) {
     throw new AppError(
       'failedPrecondition',
-      `image store ${root} was made with the ${stored} driver: set that, or another folder`,
+      `image store ${root} was created with the ${stored} driver: set storageDriver to match, or use another stateDirectory`,
     );
   }
   const driver = driverOf(name, root, helpers);

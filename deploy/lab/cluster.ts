@@ -22,9 +22,11 @@ export async function waitForAgent(lab: Lab, host: string): Promise<void> {
     said = result.stderr;
     return result.code === 0 ? true : undefined;
   };
-  await until(`the agent of ${host} answers`, answers, { timeoutMs: 120_000, pauseMs: 200 }).catch((error: unknown) => {
-    throw new Error(`the agent of ${host} does not answer: ${said}`, { cause: error });
-  });
+  await until(`the agent on ${host} responds`, answers, { timeoutMs: 120_000, pauseMs: 200 }).catch(
+    (error: unknown) => {
+      throw new Error(`the agent on ${host} is not responding: ${said}`, { cause: error });
+    },
+  );
 }
 
 /** Whether the first host belongs to a cluster already, with all hosts in it. */
@@ -39,9 +41,9 @@ export async function formCluster(lab: Lab, report: (step: string) => void = () 
   const [first, ...others] = hostNames(lab.spec);
   if (first === undefined || lab.spec.managerCount === 0) return;
   await Promise.all([first, ...others].map((host) => waitForAgent(lab, host)));
-  report('all agents answer');
+  report('all agents are ready');
   await exec(lab, first, ['tsctl', 'cluster', 'init', '--advertise-addr', mainAddress(first)]);
-  report(`${first} has begun the cluster`);
+  report(`${first} has initialized the cluster`);
   const tokens = { manager: await joinToken(lab, first, 'manager'), worker: await joinToken(lab, first, 'worker') };
   const managers = others.slice(0, lab.spec.managerCount - 1);
   // Managers one by one: each changes who may vote. Workers change nothing for each other.

@@ -21,7 +21,7 @@ function hostGroup(lab: Lab, host: string): string {
 
 /** Boots a host: new namespaces, an empty /run, its cable plugged in; what it kept on disk is still there. */
 export async function powerOn(lab: Lab, host: string, role: HostRole): Promise<void> {
-  if ((await initOf(lab, host)) !== undefined) throw new Error(`${host} is on already`);
+  if ((await initOf(lab, host)) !== undefined) throw new Error(`${host} is already running`);
   const folder = hostFolder(lab, host);
   for (const part of ['etc', 'lib', 'log']) await mkdir(join(folder, part), { recursive: true });
   await writeFile(join(folder, 'hosts'), renderEtcHosts(lab.spec, host));
@@ -30,7 +30,7 @@ export async function powerOn(lab: Lab, host: string, role: HostRole): Promise<v
   await makeGroup(hostGroup(lab, host));
   const boot = await startBoot(lab, host, role);
   try {
-    const init = await until(`${host} has a first process`, () => boot.firstChild());
+    const init = await until(`${host} has an init process`, () => boot.firstChild());
     await writeFile(join(folder, 'init'), `${init} ${await startTime(init)}`);
     await plugIn(lab, host, init);
     boot.go();
@@ -102,7 +102,7 @@ export async function powerOff(lab: Lab, host: string): Promise<void> {
   const init = await initOf(lab, host);
   if (init !== undefined) process.kill(init, 'SIGKILL');
   // Only what entered the control group from outside can outlive PID 1; it has no business without its host.
-  await until(`all processes of ${host} have ended`, async () => {
+  await until(`all processes on ${host} have exited`, async () => {
     const left = await living(await processesOf(group));
     for (const pid of left) killQuietly(pid);
     return left.length === 0 ? true : undefined;

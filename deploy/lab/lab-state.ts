@@ -19,7 +19,7 @@ export function defaultRoot(name: string): string {
 
 export function describeLab(spec: LabSpec, root: string | undefined): Lab {
   if (!/^[a-z0-9][a-z0-9-]{0,30}$/.test(spec.name)) {
-    throw new Error(`"${spec.name}" is no name for a lab: use up to 31 of a-z, 0-9 and "-"`);
+    throw new Error(`"${spec.name}" is not a valid lab name: use up to 31 of a-z, 0-9 and "-"`);
   }
   return { spec, root: resolve(root ?? defaultRoot(spec.name)), project: resolve(import.meta.dirname, '../..') };
 }
@@ -39,7 +39,7 @@ export async function saveLab(lab: Lab): Promise<void> {
 export async function loadLab(name: string, root?: string): Promise<Lab> {
   const lab = describeLab({ name, hostCount: 0, managerCount: 0 }, root);
   const file = join(lab.root, 'lab.json');
-  if (!existsSync(file)) throw new Error(`there is no lab "${name}" in ${lab.root}: "lab up" makes one`);
+  if (!existsSync(file)) throw new Error(`there is no lab "${name}" in ${lab.root}: create it with "lab up"`);
   return { ...lab, spec: parseSpec(await readFile(file, 'utf8'), file) };
 }
 

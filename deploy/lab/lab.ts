@@ -16,7 +16,7 @@ import { configureRegistry } from './registry.ts';
 /** Boots the router and every host of a new lab. Throws when a lab of that name is there; a failure leaves nothing behind. */
 export async function up(lab: Lab, role: HostRole): Promise<void> {
   if (existsSync(join(lab.root, 'lab.json'))) {
-    throw new Error(`lab "${lab.spec.name}" is up already: "lab down" ends it`);
+    throw new Error(`lab "${lab.spec.name}" is already running: remove it with "lab down"`);
   }
   await saveLab(lab);
   try {
@@ -37,7 +37,7 @@ export async function down(lab: Lab): Promise<void> {
   await removeGroup(`tslab-${lab.spec.name}`);
   await rm(lab.root, { recursive: true, force: true });
   const left = await findLeftovers(lab);
-  if (left.length > 0) throw new Error(`lab "${lab.spec.name}" left something behind:\n  ${left.join('\n  ')}`);
+  if (left.length > 0) throw new Error(`lab "${lab.spec.name}" was not fully removed:\n  ${left.join('\n  ')}`);
 }
 
 /** Cuts the path between two hosts, or all paths of one; with a loss below 100 only so many packets are dropped. */

@@ -9,19 +9,19 @@ import { describeLab, loadFaults, loadLab } from './lab-state.ts';
 import type { Lab } from './lab-state.ts';
 import { addressesOf, hostCountMax, hostNames, routerName } from './plan.ts';
 
-const usage = `usage: lab [--name NAME] [--root FOLDER] VERB …
+const usage = `usage: lab [--name NAME] [--root DIR] COMMAND …
 
-  up [--hosts N] [--managers M] [--bare]   boot N hosts (5) and make a cluster of them with M managers (3)
-  down                                     end the lab and leave nothing behind
-  status                                   hosts, addresses, what is off or cut
-  exec HOST [COMMAND…]                     run a command on a host as root; a shell without one
-  cut A [B] [--loss PERCENT]               cut A off, or only its path to B; or lose some of the packets
-  heal [A] [B]                             take cuts back
-  pause HOST, resume HOST                  stop all processes of a host where they are; let them go on
-  power-off HOST, power-on HOST            pull the plug; boot again with what is on disk
-  restart-agent HOST                       kill the agent; it is started again, from the sources as they are now
+  up [--hosts N] [--managers M] [--bare]   boot N hosts (5) and form a cluster with M managers (3)
+  down                                     stop and remove the lab
+  status                                   show hosts, addresses and network faults
+  exec HOST [COMMAND…]                     run a command on a host as root (default: a shell)
+  cut A [B] [--loss PERCENT]               partition A from B or from all hosts, or add packet loss
+  heal [A] [B]                             remove network faults
+  pause HOST, resume HOST                  freeze or resume all processes on a host
+  power-off HOST, power-on HOST            simulate a power failure; boot again from the same disk
+  restart-agent HOST                       kill the agent; it restarts with the current code
 
---bare starts no agent on the hosts; --programs FOLDER runs a bundle (deploy/bundle.ts) in place of the sources. Several labs can live beside each other under different names.
+--bare starts no agent on the hosts; --programs DIR runs a bundle (deploy/bundle.ts) in place of the sources. Labs with different names can run at the same time.
 `;
 
 async function main(args: string[]): Promise<number> {
@@ -117,7 +117,7 @@ async function status(lab: Lab): Promise<number> {
 const emptySpec = (name: string) => ({ name, hostCount: 0, managerCount: 0 });
 
 function host(lab: Lab, name: string | undefined): string {
-  if (name === undefined) throw new Error('name a host, for example h1');
+  if (name === undefined) throw new Error('specify a host, for example h1');
   if (name !== routerName) requireHost(lab, name);
   return name;
 }

@@ -33,7 +33,7 @@ export function runResult(file: string, args: readonly string[], options: RunOpt
         ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
       },
       (error, stdout, stderr) => {
-        const note = error !== null && error.killed === true ? `\n${file}: ended after its time limit` : '';
+        const note = error !== null && error.killed === true ? `\n${file}: timed out` : '';
         resolve({ code: exitCode(error, child.exitCode), stdout, stderr: stderr + note });
       },
     );
@@ -79,7 +79,7 @@ export async function until<T>(
   for (;;) {
     const value = await attempt();
     if (value !== undefined) return value;
-    if (performance.now() > deadline) throw new Error(`gave up waiting until ${what}`);
+    if (performance.now() > deadline) throw new Error(`timed out waiting until ${what}`);
     await new Promise((resolve) => setTimeout(resolve, options.pauseMs ?? 20));
   }
 }

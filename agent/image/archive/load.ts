@@ -37,8 +37,7 @@ class OpenArchive {
 
   find(name: string): Member {
     const member = this.#members.get(name);
-    if (member === undefined)
-      throw new AppError('invalid', `lacks the file "${name.slice(0, 200)}" that it names itself`);
+    if (member === undefined) throw new AppError('invalid', `is missing the referenced file "${name.slice(0, 200)}"`);
     return member;
   }
 
@@ -83,7 +82,7 @@ export async function loadImages(
       const packed = archive.has('manifest.json')
         ? dockerImages(archive)
         : ociImages(archive, platform ?? hostPlatform());
-      if (packed.length === 0) throw new AppError('invalid', 'holds no image');
+      if (packed.length === 0) throw new AppError('invalid', 'contains no image');
       const names: string[] = [];
       for (const image of packed) names.push(...(await loadImage(parts, archive, image)));
       return names;
@@ -112,7 +111,7 @@ function parseJson(body: Buffer): unknown {
   try {
     return JSON.parse(body.toString('utf8'));
   } catch (error) {
-    throw new AppError('invalid', 'has a manifest.json that is no valid JSON', error);
+    throw new AppError('invalid', 'has a manifest.json that is not valid JSON', error);
   }
 }
 
@@ -121,9 +120,9 @@ const blobName = (digest: Digest): string => `blobs/sha256/${hexOf(digest)}`;
 /** The index of a layout lists images; an entry may itself be an index of platforms. */
 function ociImages(archive: OpenArchive, platform: Platform): Packed[] {
   if (!archive.has('index.json'))
-    throw new AppError('invalid', 'is no image archive: it has neither manifest.json nor index.json');
+    throw new AppError('invalid', 'is not an image archive: it has neither manifest.json nor index.json');
   const index = parseManifest(archive.read('index.json'), 'index.json');
-  if (!('manifests' in index)) throw new AppError('invalid', 'has an index.json that is no index');
+  if (!('manifests' in index)) throw new AppError('invalid', 'has an index.json that is not an image index');
   return index.manifests.flatMap((entry) => {
     const found = manifestAt(archive, entry.digest, platform);
     if (found === undefined) return [];
@@ -170,9 +169,9 @@ async function loadImage(parts: Parts, archive: OpenArchive, image: Packed): Pro
 }
 
 async function loadLayers(parts: Parts, archive: OpenArchive, image: Packed, pin: Pin): Promise<void> {
-  const diffIds = parseConfig(image.config, 'a configuration in it').rootfs.diff_ids;
+  const diffIds = parseConfig(image.config, 'an image configuration').rootfs.diff_ids;
   if (diffIds.length !== image.layers.length) {
-    throw new AppError('invalid', `has ${image.layers.length} layers for an image of ${diffIds.length}`);
+    throw new AppError('invalid', `has ${image.layers.length} layers, but its configuration lists ${diffIds.length}`);
   }
   const chain = chainIds(diffIds);
   for (const chainId of chain) pin(chainId);

@@ -40,7 +40,7 @@ function wantedImages(parts: Parts, references: readonly string[]): Map<Image, s
   const want = (image: Image, tags: readonly string[]): void => {
     wanted.set(image, [...new Set([...(wanted.get(image) ?? []), ...tags])]);
   };
-  if (references.length === 0) throw new AppError('invalid', 'no image was named to save');
+  if (references.length === 0) throw new AppError('invalid', 'specify at least one image to save');
   for (const text of references) {
     const repository = repositoryTags(parts, text);
     if (repository.length > 0) {

@@ -11,11 +11,11 @@ const turnMsMax = 10;
 
 /** Writes an archive to a stream no faster than that takes it, and ends it. The event loop goes on meanwhile. */
 export async function sendArchive(parts: Iterable<ArchivePart>, output: NodeJS.WritableStream): Promise<void> {
-  if ('destroyed' in output && output.destroyed === true) throw new Error('the reader went away');
+  if ('destroyed' in output && output.destroyed === true) throw new Error('the client closed the connection');
   const failed = once(output, 'error').then(([error]) =>
     Promise.reject(error instanceof Error ? error : new Error(String(error))),
   );
-  const closed = once(output, 'close').then(() => Promise.reject(new Error('the reader went away')));
+  const closed = once(output, 'close').then(() => Promise.reject(new Error('the client closed the connection')));
   const broken = Promise.race([failed, closed]);
   broken.catch(() => undefined);
   const send = async (chunk: Buffer): Promise<void> => {

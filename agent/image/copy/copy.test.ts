@@ -184,7 +184,7 @@ test('unpacks a build context', async () => {
   assert.deepEqual(readdirSync(target).toSorted(), ['Dockerfile', 'a']);
   await assert.rejects(
     store.unpackArchive(Readable.from([tarOf([{ path: '../x', content: 'c' }])]), target),
-    /leads out of the root/,
+    /escapes the root/,
   );
 });
 

@@ -28,7 +28,7 @@ export function btrfsDriver(root: string, helpers: Helpers): RootDriver {
         const reason = error instanceof Error ? error.message : String(error);
         throw new AppError(
           'failedPrecondition',
-          `the btrfs storage driver needs btrfs and its tool in ${root}: ${reason}`,
+          `the btrfs storage driver needs btrfs-progs and a btrfs file system at ${root}: ${reason}`,
           error,
         );
       }

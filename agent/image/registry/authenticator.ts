@@ -63,7 +63,7 @@ export class Authenticator {
   async #token({ parameters }: Challenge, scope: string): Promise<string> {
     const realm = URL.parse(parameters['realm'] ?? '');
     if (realm === null)
-      throw new AppError('unavailable', 'the registry asks for a token but names no place to get one');
+      throw new AppError('unavailable', 'the registry requires a token, but its challenge has no valid realm');
     const query = new URLSearchParams();
     if (parameters['service'] !== undefined) query.set('service', parameters['service']);
     for (const part of scope.split(' ').filter(Boolean)) query.append('scope', part);
@@ -80,7 +80,7 @@ export class Authenticator {
     if (response.status !== 200) {
       throw new AppError(
         'unauthenticated',
-        `${realm.host} refuses a token (HTTP ${response.status}): check user name and password`,
+        `${realm.host} rejected the token request (HTTP ${response.status}): check the username and password`,
       );
     }
     return `Bearer ${tokenOf(body, realm.host)}`;
@@ -114,7 +114,7 @@ export class Authenticator {
 function tokenOf(body: Buffer, host: string): string {
   const answer = parseObject(body);
   const token = answer['token'] ?? answer['access_token'];
-  if (typeof token !== 'string' || token === '') throw new AppError('unavailable', `${host} answers without a token`);
+  if (typeof token !== 'string' || token === '') throw new AppError('unavailable', `${host} returned no token`);
   return token;
 }
 

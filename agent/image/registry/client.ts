@@ -66,7 +66,7 @@ export class RegistryClient {
         if (tagOrDigest.startsWith('sha256:') && digest !== tagOrDigest) {
           throw new AppError(
             'unavailable',
-            `${response.url.host} sent other data than asked for: expected ${tagOrDigest}, got ${digest}`,
+            `${response.url.host} returned a manifest with the wrong digest: expected ${tagOrDigest}, got ${digest}`,
           );
         }
         return { body, digest, mediaType: response.headers['content-type'] ?? '' };
@@ -110,7 +110,7 @@ export class RegistryClient {
     );
     if (response.status === 201) return undefined;
     const location = response.headers.location;
-    if (location === undefined) throw new AppError('unavailable', `${this.#registry} does not say where to upload`);
+    if (location === undefined) throw new AppError('unavailable', `${this.#registry} returned no upload location`);
     return new URL(location, response.url).href;
   }
 

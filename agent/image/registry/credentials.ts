@@ -46,7 +46,7 @@ function readFile(path: string): z.infer<typeof fileSchema> {
 
 /** The protocol of `docker-credential-*` programs: the registry's name on standard input, JSON on standard output. */
 async function askHelper(helper: string, registry: string): Promise<RegistryAuth | undefined> {
-  if (!/^[\w.-]+$/.test(helper)) throw new AppError('invalid', `bad name of a credential helper: "${helper}"`);
+  if (!/^[\w.-]+$/.test(helper)) throw new AppError('invalid', `invalid credential helper name: "${helper}"`);
   const program = `docker-credential-${helper}`;
   const { code, stdout } = await run(program, ['get'], { input: registry, timeoutMs: helperMsMax });
   if (code !== 0 && /credentials not found/i.test(stdout)) return undefined;
@@ -54,7 +54,7 @@ async function askHelper(helper: string, registry: string): Promise<RegistryAuth
   if (!answer.success)
     throw new AppError(
       'unauthenticated',
-      `${program} gives no credentials for ${registry}: ${stdout.trim().slice(0, 300)}`,
+      `${program} returned no credentials for ${registry}: ${stdout.trim().slice(0, 300)}`,
     );
   const { Username, Secret } = answer.data;
   return Username === '<token>' ? { token: Secret } : { username: Username, password: Secret };

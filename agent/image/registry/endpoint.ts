@@ -96,7 +96,7 @@ export class Endpoint {
         failure ??= error;
       }
     }
-    throw failure ?? new Error('the server does not speak the registry protocol');
+    throw failure ?? new Error('the server does not implement the registry API');
   }
 }
 

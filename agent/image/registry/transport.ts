@@ -58,7 +58,7 @@ export class Transport {
       const redirected = [301, 302, 303, 307, 308].includes(status) && location !== undefined;
       if (!redirected || !['GET', 'HEAD'].includes(request.method)) return { status, headers: body.headers, body, url };
       body.destroy();
-      if (redirects === redirectsMax) throw new Error(`${request.url.host} redirects too often`);
+      if (redirects === redirectsMax) throw new Error(`${request.url.host} returned too many redirects`);
       const next = new URL(location, url);
       if (next.host !== url.host) headers = withoutCredentials(headers);
       url = next;
@@ -87,7 +87,7 @@ export class Transport {
       request.on('error', reject);
       // It counts from the connection on: until then the limit above holds.
       request.setTimeout(silenceMsMax, () => {
-        const text = `${url.host} does not answer`;
+        const text = `${url.host} did not respond in time`;
         request.destroy(request.socket?.connecting === true ? new AppError('timeout', text) : new Error(text));
       });
       if (body === undefined || body instanceof Uint8Array) request.end(body);
@@ -138,7 +138,7 @@ export async function readBody(body: Readable, bytesMax: number): Promise<Buffer
   let bytes = 0;
   for await (const chunk of body as AsyncIterable<Buffer>) {
     bytes += chunk.length;
-    if (bytes > bytesMax) throw new AppError('invalid', `the answer is longer than ${bytesMax} bytes`);
+    if (bytes > bytesMax) throw new AppError('invalid', `the response is longer than ${bytesMax} bytes`);
     chunks.push(chunk);
   }
   return Buffer.concat(chunks);

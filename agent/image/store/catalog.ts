@@ -66,7 +66,7 @@ export class Catalog {
         const record: ImageRecord = JSON.parse(readFileSync(path, 'utf8'));
         this.#remember(record);
       } catch (error) {
-        log.warn({ file: path, error }, 'an image lost a part and is dropped');
+        log.warn({ file: path, error }, 'removing an incomplete image');
         rmSync(path, { force: true });
       }
     }

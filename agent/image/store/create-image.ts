@@ -53,7 +53,7 @@ export async function createImage(parts: Parts, pin: Pin, { config, parent, hidd
   parts.blobs.write(body);
   parts.catalog.add({ id, manifest: '', parent: parent === id ? '' : parent, hidden, lastTaggedMs: 0 });
   const image = parts.catalog.get(id);
-  if (image === undefined) throw new AppError('conflict', `image ${id} was removed while it was being made`);
+  if (image === undefined) throw new AppError('conflict', `image ${id} was removed while it was being created`);
   return image;
 }
 

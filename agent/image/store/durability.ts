@@ -86,7 +86,7 @@ export class Durability {
       // Whoever wrote meanwhile has armed the timer again.
       if (this.#running === 0 && this.#generation === generation) rmSync(this.#marker, { force: true });
     } catch (error) {
-      this.#log.warn({ error }, 'cannot sync the image store to its disk');
+      this.#log.warn({ error }, 'cannot sync the image store to disk');
     }
   }
 }

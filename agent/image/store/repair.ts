@@ -15,7 +15,7 @@ export async function repairAfterPowerCut(parts: Parts, sinceMs: number): Promis
   const since = sinceMs - slackMs;
   for (const digest of blobs.digests()) {
     if (blobs.modifiedMs(digest) < since || (await isWhole(parts, digest))) continue;
-    log.warn({ digest }, 'a blob was damaged by a power cut and is deleted');
+    log.warn({ digest }, 'deleting a blob that was corrupted by a power failure');
     await blobs.remove(digest);
   }
   for (const layer of lowestFirst(layers.all())) {
@@ -35,10 +35,7 @@ async function unpackAgain(parts: Parts, layer: LayerRecord, parent: LayerRecord
   try {
     await unpackBlob(parts, layer, parent);
   } catch (error) {
-    parts.log.warn(
-      { chainId: layer.chainId, error },
-      'a layer was damaged by a power cut and cannot be unpacked again',
-    );
+    parts.log.warn({ chainId: layer.chainId, error }, 'cannot restore a layer that was corrupted by a power failure');
   }
 }
 

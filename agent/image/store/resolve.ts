@@ -46,7 +46,7 @@ function byIdStart(parts: Parts, text: string): Image | undefined {
   const start = idStartPattern.exec(text)?.[1];
   if (start === undefined) return undefined;
   const found = parts.catalog.all().filter(({ id }) => id.startsWith(`sha256:${start}`));
-  if (found.length > 1) throw new AppError('invalid', `image id "${text}" is ambiguous: write more digits`);
+  if (found.length > 1) throw new AppError('invalid', `image id "${text}" is ambiguous: use a longer prefix`);
   return found[0];
 }
 

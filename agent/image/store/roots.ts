@@ -76,11 +76,14 @@ export class RootStore {
 
   async prepare(record: RootRecord): Promise<string> {
     const { containerId } = record;
-    if (!idPattern.test(containerId)) throw new AppError('invalid', `bad container id "${containerId}"`);
+    if (!idPattern.test(containerId)) throw new AppError('invalid', `invalid container id "${containerId}"`);
     return await this.#lock.run(containerId, async () => {
       const known = this.#records.get(containerId);
       if (known !== undefined && known.imageId !== record.imageId) {
-        throw new AppError('conflict', `container ${containerId} has a root of another image: remove that first`);
+        throw new AppError(
+          'conflict',
+          `container ${containerId} already has a root file system from another image: remove it first`,
+        );
       }
       if (known === undefined) this.#write(record);
       const { path } = await this.driver.prepare(this.place(known ?? record));

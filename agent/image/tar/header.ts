@@ -27,7 +27,7 @@ export function numberField(block: Buffer, offset: number, length: number): numb
   if ((first & 0x80) !== 0) return binaryField(block, offset, length);
   const text = textField(block, offset, length).trim();
   if (text === '') return 0;
-  if (!/^[0-7]+$/.test(text)) throw new Error(`has a bad number "${text}" in a header`);
+  if (!/^[0-7]+$/.test(text)) throw new Error(`has an invalid number "${text}" in a header`);
   return Number.parseInt(text, 8);
 }
 

@@ -27,7 +27,7 @@ export function paxNumber(records: PaxRecords, keyword: string, fallback: number
   const value = records.get(keyword);
   if (value === undefined) return fallback;
   const number = Number(value.toString('latin1'));
-  if (!Number.isFinite(number)) throw new Error(`has a bad ${keyword} in an extended header`);
+  if (!Number.isFinite(number)) throw new Error(`has an invalid ${keyword} in an extended header`);
   return number;
 }
 

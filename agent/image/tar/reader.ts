@@ -77,7 +77,7 @@ export class TarReader {
     if (this.#state === 'ended') return;
     // Some writers leave out the closing blocks, and the last entry's blanks.
     const complete = (this.#state === 'header' && this.#partialBytes === 0) || this.#state === 'padding';
-    if (!complete || this.#longName !== undefined || this.#records.size > 0) throw new Error('ends too early');
+    if (!complete || this.#longName !== undefined || this.#records.size > 0) throw new Error('is truncated');
   }
 
   /** Takes what it can from the chunk and says how much that was. */
@@ -154,7 +154,7 @@ export class TarReader {
 
   #startEntry(raw: RawHeader, block: Buffer): void {
     const header = { ...raw, size: paxNumber(this.#records, 'size', raw.size) };
-    if (!Number.isSafeInteger(header.size) || header.size < 0) throw new Error('has an entry with a bad size');
+    if (!Number.isSafeInteger(header.size) || header.size < 0) throw new Error('has an entry with an invalid size');
     this.#header = header;
     this.#left = types[header.typeFlag] === 'file' ? header.size : 0;
     this.#padding = paddingOf(this.#left);
@@ -186,7 +186,7 @@ export class TarReader {
 
   #mapBlock(block: Buffer): void {
     this.#left -= blockSize;
-    if (this.#left < 0) throw new Error('has a damaged map of a sparse file');
+    if (this.#left < 0) throw new Error('has a corrupt sparse file map');
     this.#leadingMap.add(block);
     if (this.#leadingMap.numbers !== undefined) this.#announce(this.#leadingMap.numbers, undefined);
   }
@@ -196,7 +196,7 @@ export class TarReader {
     const entry = this.#makeEntry(sparseNumbers, sparseSize);
     this.#ranges = entry.ranges;
     const stored = entry.ranges?.reduce((sum, { length }) => sum + length, 0);
-    if (stored !== undefined && stored !== this.#left) throw new Error('has a damaged map of a sparse file');
+    if (stored !== undefined && stored !== this.#left) throw new Error('has a corrupt sparse file map');
     this.#rangeIndex = 0;
     this.#position = entry.ranges?.[0]?.offset ?? 0;
     this.#records = new Map();
@@ -219,7 +219,7 @@ export class TarReader {
     const path = bytes('GNU.sparse.name') ?? bytes('path') ?? this.#longName ?? header.name;
     const realSize = paxNumber(records, 'GNU.sparse.realsize', paxNumber(records, 'GNU.sparse.size', header.size));
     const size = type === 'file' ? (sparseSize ?? realSize) : 0;
-    if (!Number.isSafeInteger(size) || size < 0) throw new Error('has an entry with a bad size');
+    if (!Number.isSafeInteger(size) || size < 0) throw new Error('has an entry with an invalid size');
     return {
       // Before `ustar`, a folder was a file whose name ends in a slash.
       type: type === 'file' && path.endsWith('/') && size === 0 ? 'directory' : type,

@@ -11,7 +11,7 @@ export function checkedRanges(numbers: readonly number[], size: number): DataRan
   for (let index = 0; index + 1 < numbers.length; index += 2) {
     const [offset = -1, length = -1] = numbers.slice(index, index + 2);
     const valid = Number.isSafeInteger(offset) && Number.isSafeInteger(length) && offset >= end && length >= 0;
-    if (!valid || offset + length > size) throw new Error('has a damaged map of a sparse file');
+    if (!valid || offset + length > size) throw new Error('has a corrupt sparse file map');
     end = offset + length;
     if (length > 0) ranges.push({ offset, length });
   }
@@ -51,7 +51,7 @@ export class LeadingMap {
     const lines = this.#text.split('\n');
     const count = Number(lines[0]);
     if (lines.length > 1 && !(Number.isInteger(count) && count >= 0 && count <= rangesMax)) {
-      throw new Error('has a damaged map of a sparse file');
+      throw new Error('has a corrupt sparse file map');
     }
     if (lines.length > 1 && lines.length >= 2 * count + 2) this.numbers = lines.slice(1, 2 * count + 1).map(Number);
   }

@@ -97,11 +97,11 @@ test('GNU tar reads what the writer wrote', () => {
 
 test('refuses damaged archives', () => {
   const whole = Buffer.concat([fileEntry('a', Buffer.alloc(2000, 1)), archiveEnd()]);
-  assert.throws(() => read(whole.subarray(0, 1500)), /ends too early/);
-  assert.throws(() => read(whole.subarray(0, 300)), /ends too early/);
+  assert.throws(() => read(whole.subarray(0, 1500)), /is truncated/);
+  assert.throws(() => read(whole.subarray(0, 300)), /is truncated/);
   const changed = Buffer.from(whole);
   changed.write('b', 0);
   assert.throws(() => read(changed), /wrong checksum/);
   const huge = Buffer.from(entryHeader(makeEntry({ path: 'x', size: 1000 })));
-  assert.throws(() => read(Buffer.concat([huge, padding(1)])), /ends too early/);
+  assert.throws(() => read(Buffer.concat([huge, padding(1)])), /is truncated/);
 });

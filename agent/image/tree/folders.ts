@@ -61,14 +61,14 @@ export class Folders {
       return place;
     }
     if (stat.isDirectory()) return place;
-    if (!stat.isSymbolicLink()) throw new Error(`has "${shown(place)}" both as a file and as a folder`);
-    if (links >= linksMax) throw new Error(`has links in a circle at "${shown(place)}"`);
+    if (!stat.isSymbolicLink()) throw new Error(`has "${shown(place)}" both as a file and as a directory`);
+    if (links >= linksMax) throw new Error(`has a symlink loop at "${shown(place)}"`);
     return this.#follow(place, readlinkSync(path, 'latin1'), links + 1);
   }
 
   /** In a layer only into folders that are there: a link to a place that the archive lacks is an attempt to write elsewhere. */
   #follow(place: ByteString, target: ByteString, links: number): ByteString {
-    const refusal = (): Error => new Error(`writes through the link "${shown(place)}" that leads out of it`);
+    const refusal = (): Error => new Error(`writes through the link "${shown(place)}" that escapes the root`);
     const parts = target.startsWith('/') ? [] : parentOf(place).split('/').filter(Boolean);
     for (const part of target.split('/')) {
       if (part === '' || part === '.') continue;

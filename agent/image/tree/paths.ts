@@ -15,7 +15,7 @@ export function cleanPath(path: ByteString, allowAbsolute: boolean): ByteString 
   for (const part of path.split('/')) {
     if (part === '' || part === '.') continue;
     if (part !== '..') parts.push(part);
-    else if (parts.pop() === undefined) throw new Error(`has a name that leads out of the root: "${shown(path)}"`);
+    else if (parts.pop() === undefined) throw new Error(`has a path that escapes the root: "${shown(path)}"`);
   }
   return parts.join('/');
 }

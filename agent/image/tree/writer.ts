@@ -85,7 +85,7 @@ export class TreeWriter implements TarSink {
       return;
     }
     const place = name === '' ? '' : joinPath(this.#folders.parent(name), baseName(name));
-    if (entry.size > this.#limits.bytesMax) throw new Error(`holds more than ${this.#limits.bytesMax} bytes`);
+    if (entry.size > this.#limits.bytesMax) throw new Error(`contains more than ${this.#limits.bytesMax} bytes`);
     this.#path = place === '' ? this.#root : `${this.#root}/${place}`;
     this.#current = entry;
     this.#create(entry, place);
@@ -93,7 +93,7 @@ export class TreeWriter implements TarSink {
 
   data(chunk: Buffer, position: number): void {
     this.#bytes += chunk.length;
-    if (this.#bytes > this.#limits.bytesMax) throw new Error(`holds more than ${this.#limits.bytesMax} bytes`);
+    if (this.#bytes > this.#limits.bytesMax) throw new Error(`contains more than ${this.#limits.bytesMax} bytes`);
     if (this.#descriptor !== -1) writeWhole(this.#descriptor, chunk, position);
   }
 
@@ -126,7 +126,7 @@ export class TreeWriter implements TarSink {
 
   #create(entry: TarEntry, place: ByteString): void {
     if (entry.type === 'directory') return this.#createFolder(entry, place);
-    if (place === '') throw new Error('replaces the root by something that is no folder');
+    if (place === '') throw new Error('replaces the root with a non-directory');
     if (entry.type === 'file') {
       this.#descriptor = this.#replacing(() => openSync(fsPath(this.#path), createNew, 0o600));
       return;
@@ -164,7 +164,9 @@ export class TreeWriter implements TarSink {
     const target = `${this.#root}/${joinPath(this.#folders.parent(name), baseName(name))}`;
     const stat = lstatSync(fsPath(target), { throwIfNoEntry: false });
     if (stat === undefined || stat.isDirectory()) {
-      throw new Error(`has a hard link "${shown(entry.path)}" to "${shown(entry.linkPath)}", which is no file of it`);
+      throw new Error(
+        `has a hard link "${shown(entry.path)}" to "${shown(entry.linkPath)}", which is not a file in the archive`,
+      );
     }
     if (target !== this.#path) this.#replacing(() => linkSync(fsPath(target), fsPath(this.#path)));
   }
@@ -198,7 +200,7 @@ export class TreeWriter implements TarSink {
     // Other names of this kind are leftovers of aufs.
     if (marker.startsWith(whiteoutPrefix + whiteoutPrefix)) return;
     const hidden = marker.slice(whiteoutPrefix.length);
-    if (hidden === '' || hidden === '.' || hidden === '..') throw new Error(`has a bad whiteout "${shown(name)}"`);
+    if (hidden === '' || hidden === '.' || hidden === '..') throw new Error(`has an invalid whiteout "${shown(name)}"`);
     const path = `${this.#root}/${joinPath(folder, hidden)}`;
     const existing = lstatSync(fsPath(path), { throwIfNoEntry: false });
     // Whiteouts speak of lower layers only: what this layer itself brings stays.

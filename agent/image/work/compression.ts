@@ -101,7 +101,7 @@ async function* through(source: ChunkSource, transform: Transform): AsyncGenerat
   yield* transform as AsyncIterable<Buffer>;
 }
 
-/** Asks for the next chunk while the last is being worked on, and never holds more than these two. */
+/** Asks for the next chunk while the last is being worked on, and never contains more than these two. */
 async function feed(source: ChunkSource, transform: Transform): Promise<void> {
   for (let next = await source.next(); next.done !== true;) {
     const following = source.next();

@@ -102,7 +102,7 @@ export class Helpers {
       this.#rest(helper);
     });
     worker.on('error', (error) => this.#lose(helper, error));
-    worker.on('exit', () => this.#lose(helper, new AppError('internal', 'a helper thread ended too early')));
+    worker.on('exit', () => this.#lose(helper, new AppError('internal', 'a worker thread exited unexpectedly')));
     this.#helpers.push(helper);
     return helper;
   }

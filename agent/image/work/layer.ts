@@ -128,7 +128,7 @@ class ArchiveTap {
 
 function check(what: string, expected: string, found: string): void {
   if (expected !== '' && expected !== found) {
-    throw new AppError('invalid', `is not what its manifest promises: ${what} is ${found}, expected ${expected}`);
+    throw new AppError('invalid', `does not match its manifest: ${what} is ${found}, expected ${expected}`);
   }
 }
 

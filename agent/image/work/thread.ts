@@ -32,7 +32,7 @@ const handlers: Handlers = {
 /** Often enough for a progress bar. */
 const progressPeriodMs = 100;
 
-assert(parentPort !== null, 'this file runs as a worker thread');
+assert(parentPort !== null, 'this file must run as a worker thread');
 const port = parentPort;
 const running = new Map<number, AbortController>();
 const report = (message: Report): void => port.postMessage(message);

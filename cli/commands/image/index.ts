@@ -10,7 +10,7 @@ import { importCommand, loadCommand, pushCommand, removeCommand, saveCommand, ta
 export function imageCommand(context: Context): Command {
   const inspect = inspectCommand(context, {
     name: 'inspect',
-    description: 'Show images whole',
+    description: 'Show details of images as JSON',
     argument: '<image...>',
     load: async (references) => {
       const engine = await context.engine();
@@ -18,7 +18,7 @@ export function imageCommand(context: Context): Command {
     },
   });
   return new Command('image')
-    .description('Manage the images of a host')
+    .description('Manage images')
     .addCommand(listCommand(context, 'ls'))
     .addCommand(pullCommand(context))
     .addCommand(pushCommand(context))

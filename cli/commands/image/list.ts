@@ -70,9 +70,9 @@ type Flags = ListFlags & FilterFlags & { readonly all?: boolean; readonly digest
 export function listCommand(context: Context, name = 'images'): Command {
   const command = new Command(name)
     .description('List images')
-    .argument('[name]', 'only those of this name, as web or web:1.*')
-    .option('-a, --all', 'also the images between build steps')
-    .option('--digests', 'with digests');
+    .argument('[name]', 'filter by name, such as web or web:1.*')
+    .option('-a, --all', 'include intermediate images')
+    .option('--digests', 'show digests');
   return withFilters(withListFlags(command)).action(async (reference: string | undefined, flags: Flags) => {
     const filter = [...(flags.filter ?? []), ...(reference === undefined ? [] : [`reference=${reference}`])];
     const query = { all: flags.all ?? false, ...filtersOf({ filter }) };
@@ -107,7 +107,7 @@ const historyListing: Listing<HistoryRow> = {
 };
 
 export function historyCommand(context: Context): Command {
-  const command = new Command('history').description('Show how an image was made').argument('<image>');
+  const command = new Command('history').description('Show the history of an image').argument('<image>');
   return withListFlags(command).action(async (image: string, flags: ListFlags) => {
     const rows = await (await context.engine()).json<HistoryRow[]>('GET', `/images/${image}/history`);
     await printList(context.io, historyListing, rows, flags);
@@ -116,9 +116,9 @@ export function historyCommand(context: Context): Command {
 
 export function searchCommand(context: Context): Command {
   return new Command('search')
-    .description('Look for images in a registry that has a catalogue')
-    .argument('<term>', 'as registry.example/web')
-    .option('--limit <count>', 'at most so many', '25')
+    .description('Search the catalog of a registry')
+    .argument('<term>', 'search term, such as registry.example/web')
+    .option('--limit <count>', 'maximum number of results', '25')
     .action(async (term: string, { limit }: { limit: string }) => {
       const found = await (
         await context.engine()

@@ -59,9 +59,9 @@ export async function showProgress(
 
 export function pullCommand(context: Context): Command {
   return new Command('pull')
-    .description('Get images from a registry')
+    .description('Pull images from a registry')
     .argument('<image...>')
-    .option('--platform <platform>', 'as linux/arm64')
+    .option('--platform <platform>', 'image platform, such as linux/arm64')
     .option('-q, --quiet', 'print only the name')
     .action(async (images: string[], flags: PullFlags) => {
       for (const image of images) {

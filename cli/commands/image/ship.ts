@@ -18,9 +18,9 @@ import { showProgress, type ProgressLine } from './pull.ts';
 
 export function pushCommand(context: Context): Command {
   return new Command('push')
-    .description('Send images to their registries')
+    .description('Push images to a registry')
     .argument('<image...>')
-    .option('-a, --all-tags', 'all tags of the repository')
+    .option('-a, --all-tags', 'push all tags of the repository')
     .option('-q, --quiet', 'print only the name')
     .action(async (images: string[], flags: { allTags?: boolean; quiet?: boolean }) => {
       for (const image of images) {
@@ -45,7 +45,7 @@ export async function pushImage(context: Context, image: string, quiet = false):
 
 export function tagCommand(context: Context): Command {
   return new Command('tag')
-    .description('Give an image one more name')
+    .description('Add a tag to an image')
     .argument('<image>')
     .argument('<name>')
     .action(async (image: string, name: string) => {
@@ -58,8 +58,8 @@ export function removeCommand(context: Context, name = 'rmi'): Command {
   return new Command(name)
     .description('Remove images')
     .argument('<image...>')
-    .option('-f, --force', 'also when stopped containers use it, or it has several names')
-    .option('--no-prune', 'keep parents without a name')
+    .option('-f, --force', 'remove even if the image has several tags or stopped containers use it')
+    .option('--no-prune', 'keep untagged parent images')
     .action(async (images: string[], { force = false, prune }: { force?: boolean; prune: boolean }) => {
       const engine = await context.engine();
       for (const image of images) {
@@ -76,9 +76,9 @@ export function removeCommand(context: Context, name = 'rmi'): Command {
 
 export function saveCommand(context: Context): Command {
   return new Command('save')
-    .description('Write images with all their layers as an archive')
+    .description('Save images to a tar archive')
     .argument('<image...>')
-    .option('-o, --output <file>', 'standard output when absent')
+    .option('-o, --output <file>', 'write to a file (default: standard output)')
     .action(async (images: string[], { output }: { output?: string }) => {
       const archive = await (await context.engine()).stream('GET', '/images/get', { query: { names: images } });
       await writeArchive(context, archive, output);
@@ -87,16 +87,16 @@ export function saveCommand(context: Context): Command {
 
 function inputOf({ stdin, cwd }: Io, file: string | undefined): Readable {
   if (file !== undefined && file !== '-') return createReadStream(resolve(cwd, file));
-  if (isTerminal(stdin)) throw new AppError('invalid', 'name the archive, or send it through a pipe');
+  if (isTerminal(stdin)) throw new AppError('invalid', 'specify an archive file, or pipe one to standard input');
   return Readable.from(stdin);
 }
 
 export function loadCommand(context: Context): Command {
   return new Command('load')
-    .description('Read images from an archive of `save`')
-    .option('-i, --input <file>', 'standard input when absent')
-    .option('--platform <platform>', 'as linux/arm64')
-    .option('-q, --quiet', 'no progress')
+    .description('Load images from a tar archive')
+    .option('-i, --input <file>', 'read from a file (default: standard input)')
+    .option('--platform <platform>', 'image platform, such as linux/arm64')
+    .option('-q, --quiet', 'suppress progress output')
     .action(async (flags: { input?: string; platform?: string; quiet?: boolean }) => {
       const stream = inputOf(context.io, flags.input);
       const query = { quiet: flags.quiet ?? false, platform: flags.platform };
@@ -113,12 +113,12 @@ interface ImportFlags {
 
 export function importCommand(context: Context): Command {
   return new Command('import')
-    .description('Make an image of an archive of files')
-    .argument('<file>', '- reads standard input')
+    .description('Create an image from a file system archive')
+    .argument('<file>', 'tar archive, or - for standard input')
     .argument('[image]', 'name of the image')
-    .addOption(repeated('-c, --change <instruction>', 'Dockerfile instruction, as \'CMD ["web"]\''))
-    .option('-m, --message <text>')
-    .option('--platform <platform>', 'as linux/arm64')
+    .addOption(repeated('-c, --change <instruction>', 'apply a Dockerfile instruction, such as \'CMD ["web"]\''))
+    .option('-m, --message <text>', 'commit message')
+    .option('--platform <platform>', 'image platform, such as linux/arm64')
     .action(async (file: string, image: string | undefined, { change, message, platform }: ImportFlags) => {
       const [repo, tag] = splitTag(image ?? '');
       const query = { fromSrc: '-', repo, tag, message, changes: change, platform };
@@ -135,10 +135,10 @@ interface LoginFlags {
 
 export function loginCommand(context: Context): Command {
   return new Command('login')
-    .description('Log in to a registry; Docker shares the login')
+    .description('Log in to a registry (the login is shared with Docker)')
     .argument('[registry]', "registry address (default: Docker Hub, or the agent's defaultRegistry)")
-    .option('-u, --username <name>')
-    .option('-p, --password <password>', 'others on this host can read it: better use --password-stdin')
+    .option('-u, --username <name>', 'username')
+    .option('-p, --password <password>', 'password; visible to other users, so prefer --password-stdin')
     .option('--password-stdin', 'read the password from standard input')
     .action(async (registry: string | undefined, flags: LoginFlags) => {
       const { io } = context;
@@ -164,7 +164,7 @@ async function defaultLoginKey(context: Context): Promise<string> {
 
 async function ask(io: Io, question: string, isSecret: boolean): Promise<string> {
   if (!isTerminal(io.stdin))
-    throw new AppError('invalid', 'name the user with -u and the password with --password-stdin');
+    throw new AppError('invalid', 'specify the username with -u and the password with --password-stdin');
   // Readline echoes what it gets through its output: a secret gets none.
   if (isSecret) io.stderr.write(question);
   const reader = createInterface({ input: io.stdin, ...(isSecret ? {} : { output: io.stderr }), terminal: true });
@@ -176,7 +176,7 @@ async function ask(io: Io, question: string, isSecret: boolean): Promise<string>
 
 export function logoutCommand(context: Context): Command {
   return new Command('logout')
-    .description('Forget the login to a registry')
+    .description('Log out of a registry')
     .argument('[registry]', "registry address (default: Docker Hub, or the agent's defaultRegistry)")
     .action((registry: string | undefined) => {
       const candidates = registry === undefined ? [defaultRegistryKey, dockerHub.name] : [registry];
