@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { closeSync, writeSync } from 'node:fs';
-import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
 import { createPipe, spawnDetached, streamOf } from '../host/index.ts';
@@ -82,6 +82,8 @@ export function execDirectory(context: Context, session: ExecSession): string {
   return join(context.paths.bundle(session.unit.id), 'execs', session.id);
 }
 
+const runtimeLog = (directory: string): string => join(directory, 'runtime.log');
+
 /** Starts the process under a conmon of its own. The streams are connected before it runs, so that nothing is missed. */
 export async function runExec(context: Context, session: ExecSession): Promise<ProcessStreams> {
   session.claim();
@@ -136,6 +138,7 @@ function spawnExecMonitor(context: Context, session: ExecSession, directory: str
     keepStdinOpen: config.tty === true,
   };
   const own = ['--exec', '--exec-attach', '--exec-process-spec', join(directory, 'process.json'), '--log-path', 'none'];
+  own.push('--runtime-arg', `--log=${runtimeLog(directory)}`);
   const messages = streamOf(sync.read, 'read');
   const ready = firstLine(attach.read);
   try {
@@ -188,6 +191,11 @@ async function follow(
     }
   } catch (error) {
     context.log.warn({ id: session.unit.id, error }, 'failed to wait for the conmon process of an exec');
+  }
+  if (session.snapshot.pid === 0 && failure === '') {
+    // conmon 2.2 exits without a message when the runtime cannot start the command.
+    failure = runtimeMessage(await readFile(runtimeLog(directory), 'utf8').catch(() => ''));
+    if (failure !== '') exitCode = failureCode(-1, failure);
   }
   session.end(exitCode, failure);
   context.events.emit(session.unit.container, 'exec_die', { execID: session.id, exitCode: String(exitCode) });

@@ -110,6 +110,7 @@ function pidOf(line: string, id: string): number {
 const translations: readonly [RegExp, string][] = [
   [/executable file [`'"](.*?)[`'"] not found in \$PATH.*/, 'exec: "$1": executable file not found in $PATH'],
   [/open executable: Operation not permitted/, 'exec: permission denied'],
+  [/the path `(.*)` (?:exists but it is not executable|is not a regular file).*/, 'exec: "$1": permission denied'],
   [/No such file or directory/g, 'no such file or directory'],
   [/Permission denied/g, 'permission denied'],
   [/Is a directory/g, 'is a directory'],
