@@ -1,6 +1,8 @@
+import { lookup } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { networkInterfaces, type NetworkInterfaceInfo } from 'node:os';
 import { AppError } from '../../proto/rpc/index.ts';
+import { Netlink, sourceAddressFor } from '../host/index.ts';
 
 export const defaultPort = 2377;
 
@@ -40,6 +42,19 @@ export function chooseAdvertiseAddress(wish: string, port = defaultPort, devices
   if (onDevice === undefined)
     throw new AppError('invalid', `"${host}" is neither an IP address nor an interface that has one`);
   return { host: onDevice.address, port: wanted.port };
+}
+
+/** The default address of a joining node: the host's only one, or else the one from which it reaches the manager. */
+export async function defaultJoinAddress(manager: string): Promise<string> {
+  try {
+    return chooseAdvertiseAddress('').host;
+  } catch (error) {
+    using netlink = Netlink.open();
+    const resolved = await lookup(parseHostPort(manager).host).catch(() => undefined);
+    const source = resolved === undefined ? undefined : await sourceAddressFor(netlink, resolved.address);
+    if (source === undefined || /^(127\.|::1$)/.test(source)) throw error;
+    return source;
+  }
 }
 
 function isUsable({ internal, family, address }: NetworkInterfaceInfo): boolean {

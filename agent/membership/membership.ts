@@ -8,7 +8,7 @@ import type { Node } from '../../proto/model/index.ts';
 import { createRoot, createSigningRequest, issueCertificate, renewAtMs } from '../../proto/rpc/certificates.ts';
 import { AppError, type Credentials } from '../../proto/rpc/index.ts';
 import { findAnsweringManager } from './answering-manager.ts';
-import { chooseAdvertiseAddress, formatHostPort, parseHostPort } from './address.ts';
+import { chooseAdvertiseAddress, defaultJoinAddress, formatHostPort, parseHostPort } from './address.ts';
 import { renewCertificate, requestCertificate } from './certificate.ts';
 import { clusterOfSnapshot, type ClusterRoot } from './cluster-root.ts';
 import { IdentityStore, type MembershipRecord, type StoredIdentity } from './identity-store.ts';
@@ -170,7 +170,8 @@ export class Membership {
     return this.#next(async () => {
       this.#refuseMember();
       const managers = options.managers.map((address) => formatHostPort(parseHostPort(address)));
-      const record = recordOf(options, managers);
+      const advertiseAddress = options.advertiseAddress || (await defaultJoinAddress(managers[0] ?? ''));
+      const record = recordOf({ ...options, advertiseAddress }, managers);
       const credentials = await firstThatAnswers(managers, (address) =>
         requestCertificate(address, options.token, options.availability),
       );

@@ -95,7 +95,8 @@ interface BridgePlace {
 }
 
 async function bridgeOf(context: Context, network: NetworkRecord): Promise<BridgePlace> {
-  if (network.driver !== 'overlay') return { keeper: context.host, bridge: network.device, mtu: mtuOf(network) };
+  if (network.driver !== 'overlay')
+    return { keeper: context.host, bridge: network.device, mtu: mtuOf(network, context.model.uplinks.mtu) };
   const keeper = context.overlays.keeper(network.id) ?? (await context.overlays.ensure(network));
   return { keeper, bridge: overlayBridge, mtu: overlayMtu(network, context.model.cluster()) };
 }

@@ -34,6 +34,7 @@ const state: FirewallState = {
   ingress: {
     device: 'ts-ingress',
     tunnelPort: 4789,
+    tunnelSources: [],
     peers: [
       {
         number: 2,

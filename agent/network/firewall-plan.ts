@@ -57,7 +57,15 @@ export interface FirewallState {
   readonly ports: readonly PortRule[];
   readonly services: readonly ServiceRule[];
   /** The device that joins all nodes for published ports, and the UDP port of all tunnels; absent outside of a cluster. */
-  readonly ingress?: { readonly device: string; readonly tunnelPort: number; readonly peers: readonly IngressPeer[] };
+  readonly ingress?: {
+    readonly device: string;
+    readonly tunnelPort: number;
+    /** The only addresses from which VXLAN is accepted. */
+    readonly tunnelSources: readonly string[];
+    readonly peers: readonly IngressPeer[];
+  };
+  /** Families that are forwarded only for containers; see forwarding.ts. */
+  readonly restricted?: readonly Family[];
 }
 
 /**
@@ -69,6 +77,8 @@ export const ingressMark = (nodeNumber: number): number => ((0xffff - nodeNumber
 
 export interface Table {
   readonly name: string;
+  /** Sets the policy of FORWARD to DROP. Otherwise the policy is left alone. */
+  readonly dropsForwarded?: boolean;
   readonly chains: Readonly<Record<string, readonly string[]>>;
 }
 
@@ -96,6 +106,8 @@ function hooks(toHost: string): HookRule[] {
     { table: 'nat', chain: 'POSTROUTING', rule: '-j TS-LEAVE' },
     { table: 'mangle', chain: 'PREROUTING', rule: '-j TS-ARRIVE' },
     { table: 'mangle', chain: 'PREROUTING', rule: '-j TS-RETURN' },
+    // In mangle, so that another firewall's ACCEPT for the VXLAN port cannot bypass it.
+    { table: 'mangle', chain: 'INPUT', rule: '-p udp -j TS-VXLAN' },
     { table: 'mangle', chain: 'OUTPUT', rule: '-j TS-RETURN' },
     { table: 'mangle', chain: 'POSTROUTING', rule: '-j TS-TUNNEL' },
   ];
@@ -104,7 +116,11 @@ function hooks(toHost: string): HookRule[] {
 /** The chains of one family by table. Equal states give equal texts. */
 export function firewallTables(family: Family, state: FirewallState): Table[] {
   return [
-    { name: 'filter', chains: { 'TS-FORWARD': forwardRules(state) } },
+    {
+      name: 'filter',
+      dropsForwarded: state.restricted?.includes(family) ?? false,
+      chains: { 'TS-FORWARD': forwardRules(state) },
+    },
     {
       name: 'nat',
       chains: {
@@ -116,8 +132,9 @@ export function firewallTables(family: Family, state: FirewallState): Table[] {
       name: 'mangle',
       chains: {
         'TS-ARRIVE': [...strayRules(family, state), ...arrivalRules(state)],
-        'TS-RETURN': returnRules(state),
-        'TS-TUNNEL': tunnelRules(state),
+        'TS-RETURN': returnRules(family, state),
+        'TS-TUNNEL': [...tunnelRules(state), ...clampRules(family, state)],
+        'TS-VXLAN': memberRules(family, state),
       },
     },
   ];
@@ -125,8 +142,9 @@ export function firewallTables(family: Family, state: FirewallState): Table[] {
 
 /** `missing` are the jumps that the kernel's chains lack; each table's are put at the top in order. */
 export function firewallText(tables: readonly Table[], missing: readonly HookRule[]): string {
-  const lines = tables.flatMap(({ name, chains }) => [
+  const lines = tables.flatMap(({ name, chains, dropsForwarded }) => [
     `*${name}`,
+    ...(dropsForwarded === true ? [':FORWARD DROP [0:0]'] : []),
     ...Object.keys(chains).map((chain) => `:${chain} - [0:0]`),
     ...Object.entries(chains).flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
     // Each goes to the top, so the last must be put there first.
@@ -263,13 +281,15 @@ function arrivalRules({ ingress }: FirewallState): string[] {
   return [`! -i ${ingress.device} -j RETURN`, ...rules];
 }
 
-/** Each answer gets its connection's mark, by which it is routed back to that node. */
-function returnRules({ ingress }: FirewallState): string[] {
+/**
+ * Replies get their connection's mark, which routes them back to the entry node. So do arriving IPv6 packets: without it, firewalld's
+ * strict reverse path filter finds no route to the client through the mesh and drops them.
+ */
+function returnRules(family: Family, { ingress }: FirewallState): string[] {
   if (ingress === undefined) return [];
   const mask = hex(ingressMask);
-  return [
-    `-m conntrack --ctdir REPLY -m connmark ! --mark 0x0/${mask} -j CONNMARK --restore-mark --nfmask ${mask} --ctmask ${mask}`,
-  ];
+  const restore = `-m connmark ! --mark 0x0/${mask} -j CONNMARK --restore-mark --nfmask ${mask} --ctmask ${mask}`;
+  return [`-m conntrack --ctdir REPLY ${restore}`, ...(family === 'ipv6' ? [`-i ${ingress.device} ${restore}`] : [])];
 }
 
 /**
@@ -281,6 +301,24 @@ function tunnelRules({ ingress }: FirewallState): string[] {
   return [
     `-o ${ingress.device} -p tcp --tcp-flags SYN,RST SYN -j TCPMSS --clamp-mss-to-pmtu`,
     `-o ${ingress.device} -j MARK --set-xmark 0x0/${hex(ingressMask)}`,
+  ];
+}
+
+/** A private network or VPN may have a smaller MTU than the default route, which bridges follow. */
+function clampRules(family: Family, { bridges }: FirewallState): string[] {
+  return bridges.flatMap(({ subnets, device }) =>
+    ofFamily(family, subnets).map(
+      (subnet) => `-s ${subnet} ! -o ${device} -p tcp --tcp-flags SYN,RST SYN -j TCPMSS --clamp-mss-to-pmtu`,
+    ),
+  );
+}
+
+function memberRules(family: Family, { ingress }: FirewallState): string[] {
+  if (ingress === undefined) return [];
+  return [
+    `-p udp ! --dport ${ingress.tunnelPort} -j RETURN`,
+    ...ofFamily(family, ingress.tunnelSources).map((address) => `-s ${address} -j RETURN`),
+    '-j DROP',
   ];
 }
 
@@ -306,6 +344,7 @@ export interface SavedRules {
   /** `table chain` -> number of rules. */
   readonly counts: ReadonlyMap<string, number>;
   readonly missingHooks: readonly HookRule[];
+  readonly dropsForwarded: boolean;
 }
 
 /** iptables prints rules in its own spelling, so a jump is known by its target, and our chains by how many rules they have. */
@@ -323,7 +362,7 @@ export function readSaved(family: Family, text: string): SavedRules {
   const missingHooks = hookRules[family].filter(
     (hook) => !jumps.has(`${hook.table} ${hook.chain} ${hook.rule.replace(/.*-j /, '')}`),
   );
-  return { counts, missingHooks };
+  return { counts, missingHooks, dropsForwarded: text.includes('\n:FORWARD DROP') };
 }
 
 /** Reads the published ports out of what `iptables-save` shows; rules for what other nodes pass on are left out. */
@@ -347,7 +386,8 @@ export function isIntact(tables: readonly Table[], saved: SavedRules): boolean {
   const chains = tables.flatMap(({ name, chains: all }) =>
     Object.entries(all).map(([chain, rules]) => (saved.counts.get(`${name} ${chain}`) ?? 0) === rules.length),
   );
-  return saved.missingHooks.length === 0 && chains.every(Boolean);
+  const hasPolicy = saved.dropsForwarded || !tables.some(({ dropsForwarded }) => dropsForwarded === true);
+  return hasPolicy && saved.missingHooks.length === 0 && chains.every(Boolean);
 }
 
 /**

@@ -17,6 +17,7 @@ import {
   userChain,
 } from './firewall-plan.ts';
 import type { FirewallState, SavedRules, Table } from './firewall-plan.ts';
+import { Firewalld } from './firewalld.ts';
 
 const programs = { ipv4: 'iptables', ipv6: 'ip6tables' } as const;
 const applyTimeoutMs = 60_000;
@@ -36,6 +37,7 @@ export interface FirewallOptions {
 export class Firewall implements Disposable {
   readonly #options: FirewallOptions;
   readonly #netlink = Netlink.open(undefined, 'netfilter');
+  readonly #firewalld = new Firewalld(this.#netlink);
   readonly #applied: Partial<Record<Family, readonly Table[]>> = {};
   readonly #lock = new KeyedLock();
   #next: Promise<void> | undefined;
@@ -92,6 +94,7 @@ export class Firewall implements Disposable {
     this.#appliedAt = performance.now();
     this.#generation = await this.#readGeneration();
     this.#round.within(lookMs.unasked);
+    await this.#syncFirewalld();
     await this.#leadDatagrams(datagramTargets(state)).catch((error: unknown) =>
       this.#options.report(
         'failed to flush conntrack entries; UDP traffic to a published port may still reach its old destination',
@@ -158,9 +161,18 @@ export class Firewall implements Disposable {
     const intact = await Promise.all(families.map((family) => this.#isIntact(family)));
     this.#generation = generation;
     this.#round.within(lookMs.unasked);
-    if (intact.every(Boolean)) return;
+    if (intact.every(Boolean)) return this.#syncFirewalld();
     this.#options.report('iptables rules were changed externally; restoring them', {});
     await this.#apply();
+  }
+
+  async #syncFirewalld(): Promise<void> {
+    const { bridges, ingress } = this.#options.desired();
+    const devices = [...bridges, ...(ingress === undefined ? [] : [ingress])].map(({ device }) => device);
+    await this.#firewalld.trust(devices).catch((error: unknown) => {
+      this.#options.report("failed to update firewalld's trusted zone; it may block container traffic", { error });
+      this.#round.within(blindLookMs);
+    });
   }
 
   async #isIntact(family: Family): Promise<boolean> {

@@ -7,12 +7,14 @@ import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { Observation } from '../../proto/model/index.ts';
-import { Netlink, addressDump, deleteNamespace, hasIpv6, parseAddress, removeLink } from '../host/index.ts';
+import { Netlink, changeLink, deleteNamespace, hasIpv6, removeLink } from '../host/index.ts';
 import type { Context } from './context.ts';
 import { treatPorts } from './endpoints.ts';
 import { Firewall } from './firewall.ts';
+import { Forwarding } from './forwarding.ts';
 import { firewallState, hostState, ingressDevice, ownsHostLink, ownsTable } from './host-plan.ts';
 import { HostPorts } from './host-ports.ts';
+import { Ipv6Fallback } from './ipv6-fallback.ts';
 import { NamespaceKeeper } from './keeper.ts';
 import { readLinks } from './kernel.ts';
 import { NetworkModel } from './model.ts';
@@ -28,7 +30,10 @@ import { bare, gatewayNetworkName, isBridge } from './records.ts';
 import type { EndpointRecord, NetworkRecord } from './records.ts';
 import type { ResolverSettings } from './resolver-files.ts';
 import { Sandboxes } from './sandboxes.ts';
-import { bridgeCallsIptables, enableForwarding, tuneDoor } from './sysctl.ts';
+import { bridgeCallsIptables, tuneDoor } from './sysctl.ts';
+import { Underlay } from './underlay.ts';
+import { watchUplinks } from './uplinks.ts';
+import type { Uplinks } from './uplinks.ts';
 import { Watch } from './watch.ts';
 import type { WatchWish } from './watch.ts';
 import type { AttachmentRequest, ContainerNetwork, Endpoint, NameServers, Sandbox, SandboxRequest } from './types.ts';
@@ -63,6 +68,10 @@ export interface NetworkInfo extends NetworkRecord {
 export class HostNetwork implements ContainerNetwork {
   readonly #context: Context;
   readonly #sandboxes: Sandboxes;
+  readonly #underlay: Underlay;
+  readonly #forwarding: Forwarding;
+  readonly #fallback: Ipv6Fallback;
+  #uplinkWatch: Disposable | undefined;
   readonly #log: NetworkLog;
   /** Cluster networks that the managers removed while a container was still in them. */
   readonly #doomed = new Set<string>();
@@ -85,11 +94,7 @@ export class HostNetwork implements ContainerNetwork {
       name: 'host',
       path: '',
       home,
-      scope: {
-        ownsLink: (name) =>
-          ownsHostLink(name) || [...model.networks.values()].some((each) => isBridge(each) && each.device === name),
-        ownsTable,
-      },
+      scope: { ownsLink: (name) => model.ownsLink(name), ownsTable },
       desired: () => hostState(model.host()),
       restorePort,
       settings: () => this.#tuneHost(),
@@ -107,11 +112,17 @@ export class HostNetwork implements ContainerNetwork {
       paths: new Paths(model),
       overlays: new Overlays({ model, home, namespaces, restorePort, report }),
       hostPorts: new HostPorts(),
-      firewall: new Firewall({ desired: () => firewallState(model.host()), report }),
+      firewall: new Firewall({
+        desired: () => ({ ...firewallState(model.host()), restricted: this.#forwarding.restricted() }),
+        report,
+      }),
       nameServers: options.nameServers,
       dns: options.dns ?? { servers: [], search: [], options: [] },
     };
     this.#sandboxes = new Sandboxes(this.#context);
+    this.#underlay = new Underlay(this.#context);
+    this.#forwarding = new Forwarding(options.runDirectory);
+    this.#fallback = new Ipv6Fallback(this.#context);
   }
 
   /** Takes over what is there: running containers keep their connections. */
@@ -122,18 +133,62 @@ export class HostNetwork implements ContainerNetwork {
   }
 
   async #start(): Promise<void> {
-    const { networks, host, firewall, model, overlays } = this.#context;
+    const { networks, firewall, model, report } = this.#context;
+    await this.#pinBridgeMacs();
     await networks.ensurePredefined();
-    await this.#learnUnderlay();
+    await this.#underlay.refresh();
     this.#removeStrayNamespaces();
+    await this.#enableForwarding();
+    await this.#reconcile();
+    await this.#sandboxes.adopt();
+    await Promise.all([firewall.ensure(), this.#fallback.syncAll()]);
+    const follow = (): void => {
+      this.#followUplinks().catch((error: unknown) => report('failed to apply a host network change', { error }));
+    };
+    this.#uplinkWatch = watchUplinks((name) => model.ownsLink(name), follow);
+    await this.#followUplinks();
+  }
+
+  /** Earlier versions left the MAC to the kernel. Running containers have cached the current one, so it is kept. */
+  async #pinBridgeMacs(): Promise<void> {
+    const { model, home } = this.#context;
+    const links = await readLinks(home);
+    const inUse = new Set(links.map(({ masterIndex }) => masterIndex));
+    for (const { name, index, mac } of links.filter((link) => inUse.has(link.index) && model.ownsLink(link.name))) {
+      model.adoptedMacs.set(name, mac);
+      await home.applyAll([changeLink(index, { mac }, name)], ['ENODEV']);
+    }
+  }
+
+  async #followUplinks(): Promise<void> {
+    if (await this.#underlay.refresh()) await this.#reconcile();
+  }
+
+  async #reconcile(): Promise<void> {
+    const { networks, model, host, overlays, firewall, paths, report } = this.#context;
+    await networks
+      .relocatePredefined()
+      .catch((error: unknown) => report('a built-in bridge overlaps a host network', { error }));
+    // The VXLAN source filter must be in place before the port opens.
+    await firewall.ensure();
     await host.ensure();
     await Promise.all([...model.networks.values()].filter(isOverlay).map((network) => overlays.ensure(network)));
-    await this.#sandboxes.adopt();
-    await firewall.ensure();
+    if (model.nodes.length > 0) paths.measure();
+  }
+
+  get uplinks(): Uplinks {
+    return this.#context.model.uplinks;
+  }
+
+  /** Replaces the previous listener. */
+  onUplinksChange(listener: () => void): void {
+    this.#underlay.onChange = listener;
   }
 
   /** Leaves containers, devices and rules as they are: the next agent takes them over. */
   stop(): void {
+    this.#uplinkWatch?.[Symbol.dispose]();
+    this.#fallback[Symbol.dispose]();
     this.#context.nameServers.leave();
     this.#sandboxes.close();
     for (const containerId of this.#context.model.sandboxes.keys()) this.#context.hostPorts.release(containerId);
@@ -161,20 +216,20 @@ export class HostNetwork implements ContainerNetwork {
   }
 
   setUp(request: SandboxRequest): Promise<Sandbox> {
-    return this.#sandboxes.setUp(request);
+    return this.#withFallback(request.containerId, this.#sandboxes.setUp(request));
   }
 
   async tearDown(containerId: string): Promise<void> {
-    await this.#sandboxes.tearDown(containerId);
+    await this.#withFallback(containerId, this.#sandboxes.tearDown(containerId));
     await this.#removeDoomed();
   }
 
   connect(containerId: string, attachment: AttachmentRequest): Promise<Endpoint> {
-    return this.#sandboxes.connect(containerId, attachment);
+    return this.#withFallback(containerId, this.#sandboxes.connect(containerId, attachment));
   }
 
   async disconnect(containerId: string, network: string): Promise<void> {
-    await this.#sandboxes.disconnect(containerId, network);
+    await this.#withFallback(containerId, this.#sandboxes.disconnect(containerId, network));
     await this.#removeDoomed();
   }
 
@@ -191,7 +246,16 @@ export class HostNetwork implements ContainerNetwork {
    * before others hear of the container, and before it is stopped.
    */
   serve(containerId: string, serviceId: string | undefined): Promise<void> {
-    return this.#sandboxes.serve(containerId, serviceId);
+    return this.#withFallback(
+      containerId,
+      this.#sandboxes.serve(containerId, serviceId, () => this.#fallback.sync(containerId)),
+    );
+  }
+
+  async #withFallback<T>(containerId: string, change: Promise<T>): Promise<T> {
+    const result = await change;
+    await this.#fallback.sync(containerId);
+    return result;
   }
 
   async createNetwork(wish: NetworkWish): Promise<NetworkInfo> {
@@ -241,6 +305,7 @@ export class HostNetwork implements ContainerNetwork {
   /** Which of the nodes this host is; without it the host is known by its tunnel end among its addresses. */
   async joinCluster(nodeId: string): Promise<void> {
     const { model } = this.#context;
+    await this.#followUplinks();
     if (model.nodeId === nodeId) return;
     model.nodeId = nodeId;
     if (model.nodes.length > 0) await this.applyNodes(model.nodes);
@@ -248,13 +313,11 @@ export class HostNetwork implements ContainerNetwork {
 
   /** All nodes of the cluster with their places in the underlay; none when this host has left it. */
   async applyNodes(nodes: readonly NodeAddress[]): Promise<void> {
-    const { model, host, firewall, overlays } = this.#context;
+    const { model } = this.#context;
     model.nodes = hasIpv6() ? nodes : nodes.map(withoutIpv6);
-    await this.#learnUnderlay();
+    await this.#underlay.refresh();
     await model.saveCluster();
-    await host.ensure();
-    await Promise.all([...model.networks.values()].filter(isOverlay).map((network) => overlays.ensure(network)));
-    await firewall.ensure();
+    await this.#reconcile();
     if (nodes.length === 0) await this.#dropGateway();
   }
 
@@ -283,6 +346,7 @@ export class HostNetwork implements ContainerNetwork {
     const { model, firewall } = this.#context;
     model.published = services;
     await model.saveCluster();
+    await this.#fallback.syncAll();
     await firewall.ensure();
   }
 
@@ -332,30 +396,20 @@ export class HostNetwork implements ContainerNetwork {
     }
   }
 
-  /** Finds this host among the nodes, and how much its way to the others carries. */
-  async #learnUnderlay(): Promise<void> {
-    const { model, home, paths } = this.#context;
-    const addresses = (await home.dump(addressDump.type, addressDump.body)).map(parseAddress);
-    const owner = (vtep: string) => addresses.find(({ address }) => bare(address) === vtep);
-    const self =
-      model.nodes.find(({ nodeId }) => nodeId === model.nodeId) ??
-      model.nodes.find(({ network }) => network.vtepAddress !== '' && owner(network.vtepAddress) !== undefined);
-    if (self === undefined) return;
-    model.nodeId = self.nodeId;
-    const index = owner(self.network.vtepAddress)?.index;
-    const link = (await readLinks(home)).find((each) => each.index === index);
-    if (link !== undefined) model.underlayMtu = Math.min(link.mtu, 9216);
-    paths.measure();
+  async #enableForwarding(): Promise<void> {
+    await this.#forwarding
+      .enable(() => this.#context.firewall.ensure())
+      .catch((error: unknown) => this.#log.warn({ error }, 'failed to enable IP forwarding'));
   }
 
   #tuneHost(): void {
     this.#followBridgeFirewall();
     const bridges = [...this.#context.model.networks.values()].filter(isBridge);
+    void this.#enableForwarding();
     try {
-      enableForwarding();
       for (const device of [ingressDevice, ...bridges.map((network) => network.device)]) tuneDoor(device);
     } catch (error) {
-      this.#log.warn({ error }, 'failed to enable IP forwarding');
+      this.#log.warn({ error }, 'failed to set bridge sysctls');
     }
   }
 

@@ -21,19 +21,25 @@ export interface Cluster {
   readonly states: ReadonlyMap<string, NetworkState>;
   /** What the underlay's device carries at once; tunnels take their headers off it. */
   readonly underlayMtu: number;
+  /** Source address of VXLAN packets. Behind 1:1 NAT it differs from the advertised one. */
+  readonly localVtep: string;
 }
 
 export interface HostModel {
   readonly networks: readonly NetworkRecord[];
   readonly sandboxes: readonly SandboxRecord[];
   readonly cluster: Cluster;
+  readonly uplinkMtu: number;
+  readonly adoptedMacs: ReadonlyMap<string, string>;
 }
 
 export const ingressDevice = 'ts-ingress';
 /** The highest VXLAN id: the allocator counts from below. */
 const ingressVni = 0xffffff;
 export const vxlanPortOf = (self: NodeAddress | undefined): number => self?.network.vtepPort || defaultDataPathPort;
-const defaultMtu = 1500;
+export const localVtepOf = ({ self, localVtep }: Cluster): string =>
+  self === undefined ? '' : localVtep || self.network.vtepAddress;
+export const defaultMtu = 1500;
 
 /**
  * Ours are the routing tables from here on, with the rules that lead to them: one lists the other nodes, then comes one
@@ -60,18 +66,36 @@ export function hostState(model: HostModel): NamespaceState {
   const ingress = ingressState(model.cluster);
   return {
     ...ingress,
-    links: [...bridges.flatMap((network) => bridgeLinks(network, model.sandboxes)), ...ingress.links],
+    links: [...bridges.flatMap((network) => bridgeLinks(network, model)), ...ingress.links],
     addresses: [...bridges.flatMap(bridgeAddresses), ...ingress.addresses],
+    routes: ingress.links.length === 0 ? [] : [...bridges.flatMap(bridgeRoutes), ...ingress.routes],
   };
 }
 
-export const mtuOf = (network: NetworkRecord): number => (network.mtu === 0 ? defaultMtu : network.mtu);
+/** IPv6 packets from the mesh are marked (see `returnRules`). These routes deliver them before the mark sends them back. */
+function bridgeRoutes({ device, subnets }: NetworkRecord): NamespaceState['routes'] {
+  return subnets
+    .filter(({ cidr }) => cidr.includes(':'))
+    .map(({ cidr }) => ({ device, destination: cidr, gateway: '', table: firstTable }));
+}
 
-function bridgeLinks(network: NetworkRecord, sandboxes: readonly SandboxRecord[]): LinkState[] {
-  const common = { mtu: mtuOf(network), up: true, mac: '' };
+export const mtuOf = (network: NetworkRecord, uplinkMtu: number): number => network.mtu || uplinkMtu;
+
+/**
+ * Without an explicit MAC, a bridge takes the lowest one of its ports, and containers lose their gateway when that port leaves. It is
+ * derived from the network ID so that it also survives re-creation of the bridge.
+ */
+function bridgeMac({ id }: NetworkRecord): string {
+  const hash = Array.from(id).reduce((sum, character) => (sum * 257 + character.charCodeAt(0)) % 2 ** 40, 0);
+  return `02${hash.toString(16).padStart(10, '0').replaceAll(/../g, ':$&')}`;
+}
+
+function bridgeLinks(network: NetworkRecord, { sandboxes, uplinkMtu, adoptedMacs }: HostModel): LinkState[] {
+  const common = { mtu: mtuOf(network, uplinkMtu), up: true, mac: '' };
+  const mac = adoptedMacs.get(network.device) ?? bridgeMac(network);
   const ports = endpointsOf(network.id, sandboxes).filter(({ port }) => port !== '');
   return [
-    { ...common, name: network.device, kind: 'bridge', master: '' },
+    { ...common, name: network.device, kind: 'bridge', master: '', mac },
     ...ports.map(({ port }) => ({ ...common, name: port, kind: 'port', master: network.device }) as const),
   ];
 }
@@ -91,7 +115,8 @@ function bridgeAddresses({ device, subnets }: NetworkRecord): { readonly device:
  * One tunnel device joins all nodes. Its neighbours and tunnels are written down, one per node; answers to connections that another node
  * passed on are led back there by their mark.
  */
-function ingressState({ self, peers, underlayMtu }: Cluster): NamespaceState {
+function ingressState(cluster: Cluster): NamespaceState {
+  const { self, peers, underlayMtu } = cluster;
   const own = self?.network;
   if (own === undefined || own.vtepAddress === '') return emptyNamespace;
   const device = ingressDevice;
@@ -106,7 +131,7 @@ function ingressState({ self, peers, underlayMtu }: Cluster): NamespaceState {
   );
   const owned = ingressAddresses(own);
   const inFamilies = owned.map((address) => familyParts(address).family);
-  const vxlan = { vni: ingressVni, local: own.vtepAddress, port: vxlanPortOf(self), proxy: false };
+  const vxlan = { vni: ingressVni, local: localVtepOf(cluster), port: vxlanPortOf(self), proxy: false };
   const mtu = tunnelMtu(underlayMtu, own.vtepAddress);
   return {
     links: [{ name: device, kind: 'vxlan', mtu, up: true, master: '', mac: own.ingressMac, vxlan }],
@@ -154,6 +179,7 @@ export function firewallState(model: HostModel): FirewallState {
           ingress: {
             device: ingressDevice,
             tunnelPort: vxlanPortOf(self),
+            tunnelSources: [...new Set(peers.flatMap(tunnelSources))],
             peers: peers.map(({ network, addresses }) => ({
               number: network.number,
               mac: network.ingressMac,
@@ -164,6 +190,11 @@ export function firewallState(model: HostModel): FirewallState {
           },
         }),
   };
+}
+
+/** A node behind 1:1 NAT reaches peers in its own private network untranslated, from one of its interface addresses. */
+function tunnelSources({ network: { vtepAddress }, addresses }: NodeAddress): string[] {
+  return [vtepAddress, ...(addresses.includes(vtepAddress) ? [] : addresses)].filter(isAddress);
 }
 
 function bridgeRules(network: NetworkRecord): BridgeRules {
@@ -201,7 +232,8 @@ function serviceRules(service: PublishedService, model: HostModel, doors: Readon
     protocol: protocol === 'UDP' ? 'udp' : 'tcp',
     publishedPort,
     targetPort,
-    hostIp,
+    // Traffic to a 1:1 NAT address arrives already translated.
+    hostIp: hostIp === model.cluster.self?.network.vtepAddress ? localVtepOf(model.cluster) : hostIp,
     local: local.sort(),
     remote: remote.sort(),
   }));

@@ -1,8 +1,8 @@
 import { closeSync } from 'node:fs';
-import { connect, createServer } from 'node:net';
-import type { Server, Socket } from 'node:net';
 import { AppError } from '../../proto/rpc/error.ts';
 import { KernelError, openSocket } from '../host/index.ts';
+import { relayTcp, relayUdp } from './relay.ts';
+import type { Relay } from './relay.ts';
 import type { PortBinding } from './types.ts';
 
 /** A free port must be free for both families, and others may take it in between. */
@@ -15,9 +15,7 @@ interface Entrance {
 }
 
 interface Held {
-  /** Bound and never read: they only keep others away. */
-  readonly descriptors: readonly number[];
-  readonly servers: readonly Server[];
+  readonly relays: readonly Relay[];
   entrance: Entrance;
 }
 
@@ -36,10 +34,7 @@ export class HostPorts {
     try {
       const taken = ports.map((port) => takePort(port, sockets));
       const held: Held = {
-        descriptors: sockets.filter(({ protocol }) => protocol === 'udp').map(({ descriptor }) => descriptor),
-        servers: sockets
-          .filter(({ protocol }) => protocol === 'tcp')
-          .map((socket) => passOn(socket, () => held.entrance)),
+        relays: sockets.map((socket) => passOn(socket, () => held.entrance)),
         entrance: { ipv4: '', ipv6: '' },
       };
       this.#held.set(containerId, held);
@@ -59,8 +54,7 @@ export class HostPorts {
   release(containerId: string): void {
     const held = this.#held.get(containerId);
     this.#held.delete(containerId);
-    for (const descriptor of held?.descriptors ?? []) closeSync(descriptor);
-    for (const server of held?.servers ?? []) server.close();
+    for (const relay of held?.relays ?? []) relay.close();
   }
 }
 
@@ -68,45 +62,31 @@ interface OpenSocket {
   readonly protocol: 'tcp' | 'udp';
   readonly descriptor: number;
   readonly containerPort: number;
+  readonly isIpv6: boolean;
 }
 
-function passOn({ descriptor, containerPort }: OpenSocket, entrance: () => Entrance): Server {
-  const server = createServer({ allowHalfOpen: true }, (client) => {
-    const { ipv4, ipv6 } = entrance();
-    if (ipv4 === '' && ipv6 === '') client.destroy();
-    else join(client, connect({ host: ipv4 || ipv6, port: containerPort, allowHalfOpen: true }));
-  });
-  server.on('error', () => undefined);
-  server.listen({ fd: descriptor });
-  return server;
-}
-
-function join(one: Socket, other: Socket): void {
-  for (const [from, to] of [
-    [one, other],
-    [other, one],
-  ] as const) {
-    from.on('error', () => to.destroy());
-    from.on('close', () => to.destroy());
-    from.pipe(to);
-  }
+function passOn({ protocol, descriptor, containerPort: port, isIpv6 }: OpenSocket, entrance: () => Entrance): Relay {
+  if (protocol === 'tcp') return relayTcp(descriptor, { address: () => entrance().ipv4 || entrance().ipv6, port });
+  if (isIpv6) return relayUdp(descriptor, { address: () => entrance().ipv4, port });
+  // DNAT delivers every IPv4 datagram, so this socket only reserves the port.
+  return { close: () => closeSync(descriptor) };
 }
 
 function takePort(wish: PortBinding, sockets: OpenSocket[]): PortBinding {
   const { lastHostPort = wish.hostPort, ...port } = wish;
-  const { protocol, containerPort } = port;
+  const { protocol } = port;
   if (protocol === 'sctp') {
     if (port.hostPort !== 0) return port;
     throw new AppError('invalid', 'publishing an sctp port requires an explicit host port');
   }
   for (let attempt = 1; ; attempt++) {
-    const opened: number[] = [];
+    const opened: OpenSocket[] = [];
     try {
       const hostPort = holdAll(protocol, port, opened);
-      sockets.push(...opened.map((descriptor) => ({ protocol, descriptor, containerPort })));
+      sockets.push(...opened);
       return { ...port, hostPort };
     } catch (error) {
-      for (const descriptor of opened) closeSync(descriptor);
+      for (const { descriptor } of opened) closeSync(descriptor);
       if (port.hostPort === 0 && attempt < attemptsMax) continue;
       if (port.hostPort < lastHostPort) return takePort({ ...wish, hostPort: port.hostPort + 1 }, sockets);
       throw takenError(port, error);
@@ -114,12 +94,16 @@ function takePort(wish: PortBinding, sockets: OpenSocket[]): PortBinding {
   }
 }
 
-function holdAll(protocol: 'tcp' | 'udp', { hostIp, hostPort }: PortBinding, opened: number[]): number {
+function holdAll(
+  protocol: 'tcp' | 'udp',
+  { hostIp, hostPort, containerPort }: PortBinding,
+  opened: OpenSocket[],
+): number {
   let port = hostPort;
   for (const address of hostIp === '' ? ['0.0.0.0', '::'] : [hostIp]) {
     try {
       const socket = openSocket({ protocol, address, port, listens: protocol === 'tcp' });
-      opened.push(socket.descriptor);
+      opened.push({ protocol, descriptor: socket.descriptor, containerPort, isIpv6: address.includes(':') });
       port = socket.port;
     } catch (error) {
       if (!(hostIp === '' && address === '::' && isWithoutIpv6(error))) throw error;

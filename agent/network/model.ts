@@ -3,10 +3,12 @@ import * as z from 'zod';
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
+import { ownsHostLink } from './host-plan.ts';
 import type { Cluster, HostModel } from './host-plan.ts';
 import { RecordStore } from './record-store.ts';
-import { drivers } from './records.ts';
+import { drivers, isBridge } from './records.ts';
 import type { NetworkRecord, SandboxRecord } from './records.ts';
+import { noUplinks } from './uplinks.ts';
 
 /** Only what tells a record from rubbish: these files are our own. */
 const networkShape = z.looseObject({ id: z.string(), name: z.string(), driver: z.enum(drivers) });
@@ -56,6 +58,10 @@ export class NetworkModel {
   /** This host's id in the cluster; empty outside of one. */
   nodeId: string;
   underlayMtu = 1500;
+  localVtep = '';
+  uplinks = noUplinks;
+  /** MAC addresses that bridges had when the agent started, by interface name. */
+  readonly adoptedMacs = new Map<string, string>();
   /** Grows with each change of a container's place. */
   revision = 0;
 
@@ -87,6 +93,10 @@ export class NetworkModel {
     const named = all.find(({ name }) => name === reference);
     const beginning = all.filter(({ id }) => reference.length >= 4 && id.startsWith(reference));
     return named ?? (beginning.length === 1 ? beginning[0] : undefined);
+  }
+
+  ownsLink(name: string): boolean {
+    return ownsHostLink(name) || this.networks.values().some((each) => isBridge(each) && each.device === name);
   }
 
   async saveNetwork(network: NetworkRecord): Promise<void> {
@@ -135,11 +145,18 @@ export class NetworkModel {
       published: this.published,
       states: this.states,
       underlayMtu: this.underlayMtu,
+      localVtep: this.localVtep,
     };
   }
 
   host(): HostModel {
-    return { networks: [...this.networks.values()], sandboxes: [...this.sandboxes.values()], cluster: this.cluster() };
+    return {
+      networks: [...this.networks.values()],
+      sandboxes: [...this.sandboxes.values()],
+      cluster: this.cluster(),
+      uplinkMtu: this.uplinks.mtu,
+      adoptedMacs: this.adoptedMacs,
+    };
   }
 
   #storeOf({ scope }: NetworkRecord): RecordStore<NetworkRecord> {

@@ -21,6 +21,7 @@ import { defaultPools, nextSubnet, uniqueLocalSubnet } from './pool.ts';
 import type { AddressPool } from './pool.ts';
 import { defaultNetworkName, drivers, gatewayNetworkName, peersTalkOption } from './records.ts';
 import type { Driver, NetworkRecord, SubnetRecord } from './records.ts';
+import { hostCidr, readUplinks } from './uplinks.ts';
 
 /** A wish for a network of this host alone. */
 export interface NetworkWish {
@@ -65,6 +66,21 @@ export class Networks {
     ] as const)
       if (this.#model.findNetwork(name) === undefined)
         await this.#create({ name, driver, options: driver === 'bridge' ? { [bridgeNameOption]: 'ts0' } : {} });
+  }
+
+  /** Moves unused built-in bridges away from host networks and nodes that appeared after their creation. Users cannot re-create them. */
+  relocatePredefined(): Promise<void> {
+    return this.#lock.run('', async () => {
+      const taken = [...parseSubnets(this.#model.uplinks.connected), ...this.#nodeAddresses()];
+      for (const name of [defaultNetworkName, gatewayNetworkName]) {
+        const network = this.#model.findNetwork(name);
+        const own = parseSubnets(network?.subnets.map(({ cidr }) => cidr) ?? []);
+        if (network === undefined || !own.some((subnet) => taken.some((other) => subnetsOverlap(subnet, other))))
+          continue;
+        const subnets = await this.#subnets('bridge', [], { name, ipv6: own.length > 1 });
+        if (this.usersOf(network).length === 0) await this.#model.saveNetwork({ ...network, subnets });
+      }
+    });
   }
 
   /** The bridge by which containers of overlay networks reach the world; made with the first of them. */
@@ -190,22 +206,34 @@ export class Networks {
     for (const { cidr } of given) refuseOverlap(name, cidr, driver === 'macvlan' ? ours : used);
     const chosen = [...given];
     if (!given.some(({ cidr }) => !cidr.includes(':')))
-      chosen.push(checkedSubnet(name, { cidr: this.#freeSubnet(name, 'ipv4', used) }));
+      chosen.push(checkedSubnet(name, { cidr: await this.#freeSubnet(name, 'ipv4', used) }));
     if (ipv6 && !given.some(({ cidr }) => cidr.includes(':')))
-      chosen.push(checkedSubnet(name, { cidr: this.#freeSubnet(name, 'ipv6', used) }));
+      chosen.push(checkedSubnet(name, { cidr: await this.#freeSubnet(name, 'ipv6', used) }));
     return chosen;
   }
 
-  #freeSubnet(name: string, family: Family, used: readonly UsedSubnet[]): string {
+  async #freeSubnet(name: string, family: Family, used: readonly UsedSubnet[]): Promise<string> {
     const own = this.#pools.filter(({ base }) => familyOf(base) === family);
     if (family === 'ipv6' && own.length === 0) return uniqueLocalSubnet(randomBytes(7).toString('hex'));
-    const subnets = used.map((each) => each.subnet);
-    const subnet = nextSubnet(subnets, own.length === 0 ? defaultPools : own);
+    const pools = own.length === 0 ? defaultPools : own;
+    const { connected, networks } = await readUplinks(this.#home, (link) => this.#model.ownsLink(link));
+    const taken = [...used.map((each) => each.subnet), ...parseSubnets(connected), ...this.#nodeAddresses()];
+    // A VPN may route all private address space. The host must still be able to run containers.
+    const subnet = nextSubnet([...taken, ...parseSubnets(networks)], pools) ?? nextSubnet(taken, pools);
     if (subnet !== undefined) return subnet;
     throw new AppError(
       'exhausted',
       `network ${name}: all address pools are exhausted: specify a subnet or remove unused networks`,
     );
+  }
+
+  #nodeAddresses(): Subnet[] {
+    const all = this.#model.nodes.flatMap(({ network, addresses }) => [
+      network.vtepAddress,
+      network.ingressIpv4,
+      ...addresses,
+    ]);
+    return parseSubnets(all.map(hostCidr));
   }
 
   #ownSubnets(): UsedSubnet[] {
@@ -298,6 +326,8 @@ interface UsedSubnet {
   readonly owner: string;
   readonly subnet: Subnet;
 }
+
+const parseSubnets = (cidrs: readonly string[]): Subnet[] => cidrs.flatMap((cidr) => parseSubnet(cidr) ?? []);
 
 function usedSubnet(owner: string, cidr: string): UsedSubnet[] {
   const subnet = parseSubnet(cidr);

@@ -1,5 +1,5 @@
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
-import { endpointsOf, tunnelMtu, vxlanPortOf } from './host-plan.ts';
+import { endpointsOf, localVtepOf, tunnelMtu, vxlanPortOf } from './host-plan.ts';
 import type { Cluster } from './host-plan.ts';
 import { emptyNamespace } from './plan.ts';
 import type { NamespaceState } from './plan.ts';
@@ -23,7 +23,7 @@ export function overlayState(
   cluster: Cluster,
   sandboxes: readonly SandboxRecord[],
 ): NamespaceState {
-  const local = cluster.self?.network.vtepAddress ?? '';
+  const local = localVtepOf(cluster);
   const common = { mtu: overlayMtu(network, cluster), up: true, mac: '' };
   const ports = endpointsOf(network.id, sandboxes).map(
     ({ port }) => ({ ...common, name: port, kind: 'port', master: overlayBridge }) as const,

@@ -41,7 +41,7 @@ export class Paths implements Disposable {
     this.#searching = true;
     try {
       for (const vtep of this.#others())
-        if (!this.#ended && !vtep.includes(':')) await this.#findLoss(self.network.vtepAddress, vtep);
+        if (!this.#ended && !vtep.includes(':')) await this.#findLoss(this.#model.localVtep, vtep);
     } finally {
       this.#searching = false;
     }

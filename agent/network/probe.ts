@@ -3,6 +3,7 @@ import { Socket } from 'node:net';
 import type { Listener, ProbeResult } from '../../proto/model/index.ts';
 import { answersEcho, inNamespace, openSocket } from '../host/index.ts';
 import { familyOf } from './ip.ts';
+import { isRelayPort } from './ipv6-fallback.ts';
 
 /** Attempts to reach an address from inside a container. */
 
@@ -48,10 +49,11 @@ export async function probe({ namespace, address, port }: ProbeWish): Promise<Pr
 const listening = '0A';
 /** As the kernel prints them: in the machine's byte order, word by word. */
 const loopbackAddress = /^(?:[0-9A-F]{6}7F|0{24}01000000)$/;
+const specificIpv6 = /^(?!0{8})[0-9A-F]{32}$/;
 const nameServerAddress = '0B00007F';
 
 /**
- * The TCP ports that programs in a namespace listen on, but for the container's name server (proc_net_tcp in the
+ * The TCP ports that programs in a namespace listen on, except the agent's DNS server and IPv6 relays (proc_net_tcp in the
  * kernel's documentation).
  */
 export function listenersIn(namespace: string): Listener[] {
@@ -65,6 +67,7 @@ export function listenersIn(namespace: string): Listener[] {
   const found = tables.flatMap((table) =>
     Array.from(table.matchAll(/^\s*\d+: ([0-9A-F]+):([0-9A-F]{4}) \S+ ([0-9A-F]{2})/gm))
       .filter(([, address, , state]) => state === listening && address !== nameServerAddress)
+      .filter(([, address = '', port = '']) => !(specificIpv6.test(address) && isRelayPort(Number.parseInt(port, 16))))
       .map(([, address = '', port = '']) => ({
         port: Number.parseInt(port, 16),
         loopback: loopbackAddress.test(address),

@@ -121,13 +121,14 @@ export class Sandboxes {
   }
 
   /** Whether this container takes connections to the published ports of a service; `undefined` for none. */
-  serve(containerId: string, serviceId: string | undefined): Promise<void> {
+  serve(containerId: string, serviceId: string | undefined, beforeRouting: () => Promise<void>): Promise<void> {
     return this.#lock.run(containerId, async () => {
       const record = this.#context.model.sandboxes.get(containerId);
       if (record === undefined || record.serving === serviceId) return;
       const { serving: _, ...rest } = record;
       const { model, firewall } = this.#context;
       await model.saveSandbox(serviceId === undefined ? rest : { ...rest, serving: serviceId });
+      if (serviceId !== undefined) await beforeRouting();
       const isPublished = model.published.some((each) => each.serviceId === (serviceId ?? record.serving));
       if (isPublished) await firewall.ensure();
     });

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { AppError } from '../../proto/rpc/error.ts';
 import { inNamespace } from '../host/index.ts';
+import type { Family } from './ip.ts';
 
 /** /proc/sys/net shows the settings of whichever network namespace the reader is in. */
 const folder = '/proc/sys/net';
@@ -28,17 +29,20 @@ function writeSetting(name: string, value: string): void {
   }
 }
 
-/** What every host must allow so that containers reach beyond it. */
-export function enableForwarding(): void {
-  writeIfOther(`${folder}/ipv4/ip_forward`, '1');
-  if (!existsSync(`${folder}/ipv6/conf/all/forwarding`)) return;
-  if (readFileSync(`${folder}/ipv6/conf/all/forwarding`, 'utf8').trim() === '1') return;
+const forwardingFiles = { ipv4: `${folder}/ipv4/ip_forward`, ipv6: `${folder}/ipv6/conf/all/forwarding` };
+
+/** False if the kernel lacks the family. */
+export function isForwardingDisabled(family: Family): boolean {
+  return existsSync(forwardingFiles[family]) && readFileSync(forwardingFiles[family], 'utf8').trim() === '0';
+}
+
+export function enableForwarding(family: Family): void {
   // A router no longer listens to router advertisements, and would lose its own default route, unless told so by 2.
-  for (const device of readdirSync(`${folder}/ipv6/conf`)) {
+  for (const device of family === 'ipv6' ? readdirSync(`${folder}/ipv6/conf`) : []) {
     const setting = `${folder}/ipv6/conf/${device}/accept_ra`;
     if (existsSync(setting) && readFileSync(setting, 'utf8').trim() === '1') writeFileSync(setting, '2');
   }
-  writeFileSync(`${folder}/ipv6/conf/all/forwarding`, '1');
+  writeFileSync(forwardingFiles[family], '1');
 }
 
 /**

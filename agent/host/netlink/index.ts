@@ -17,6 +17,7 @@ export {
   replaceRoute,
   routeDump,
   ruleDump,
+  sourceAddressFor,
 } from './route.ts';
 export type { Route, RoutingRule } from './route.ts';
 export {

@@ -1,4 +1,4 @@
-import type { KernelRequest } from './socket.ts';
+import type { KernelRequest, Netlink } from './socket.ts';
 import { requestFlag } from './socket.ts';
 import {
   addressBytes,
@@ -36,7 +36,7 @@ export interface RoutingRule {
 export const mainTable = 254;
 const routeMessage = { create: 24, remove: 25, get: 26 };
 const ruleMessage = { create: 32, remove: 33, get: 34 };
-const attribute = { destination: 1, link: 4, gateway: 5, priority: 6, table: 15 };
+const attribute = { destination: 1, link: 4, gateway: 5, priority: 6, source: 7, table: 15 };
 const ruleAttribute = { priority: 6, mark: 10, table: 15, mask: 16 };
 const staticProtocol = 4;
 const unicast = 1;
@@ -104,6 +104,17 @@ export function parseRoute({ body }: Message): Route & { readonly type: number; 
     type: body.readUInt8(7),
     protocol: body.readUInt8(5),
   };
+}
+
+/** The source address that the kernel would choose for a destination, or undefined without a route. Sends no packet. */
+export async function sourceAddressFor(netlink: Netlink, destination: string): Promise<string | undefined> {
+  const value = addressBytes(destination);
+  const fixed = Buffer.alloc(12);
+  fixed.set([familyOf(destination), value.length * 8]);
+  const body = Buffer.concat([fixed, encodeAttributes([{ type: attribute.destination, value }])]);
+  const request = { action: `find a route to ${destination}`, type: routeMessage.get, flags: 0, body };
+  const reply = await netlink.ask(request).catch(() => undefined);
+  return readAddress(decodeAttributes(reply?.body.subarray(12)).get(attribute.source)) || undefined;
 }
 
 function ruleRequest(type: number, flags: number, verb: string, rule: RoutingRule): KernelRequest {

@@ -42,6 +42,7 @@ type Methods =
   | 'createNetwork'
   | 'removeNetwork'
   | 'listNetworks'
+  | 'joinCluster'
   | 'applyNodes'
   | 'applyNetwork'
   | 'applyPublished'
@@ -81,6 +82,10 @@ export class TestLab {
       this.hosts.push(host);
     }
     await this.#plug(router, 9);
+  }
+
+  get router(): string {
+    return join(this.directory, 'router');
   }
 
   get client(): string {
@@ -125,8 +130,8 @@ export class TestLab {
   }
 
   /** Answers each connection on a port of a namespace, in both families, with a name and the client's address. */
-  async serve(namespace: string, port: number, name: string): Promise<void> {
-    for (const address of ['0.0.0.0', '::']) {
+  async serve(namespace: string, port: number, name: string, addresses = ['0.0.0.0', '::']): Promise<void> {
+    for (const address of addresses) {
       const { descriptor } = openSocket({ namespace, protocol: 'tcp', address, port });
       const server = createServer((socket) => {
         this.#connections.add(socket);
@@ -139,9 +144,9 @@ export class TestLab {
   }
 
   /** A socket for datagrams in a namespace; without a port it gets a free one. */
-  async datagrams(namespace: string, port = 0): Promise<DatagramSocket> {
-    const { descriptor } = openSocket({ namespace, protocol: 'udp', address: '0.0.0.0', port });
-    const socket = createSocket('udp4').on('error', () => undefined);
+  async datagrams(namespace: string, port = 0, address = '0.0.0.0'): Promise<DatagramSocket> {
+    const { descriptor } = openSocket({ namespace, protocol: 'udp', address, port });
+    const socket = createSocket(address.includes(':') ? 'udp6' : 'udp4').on('error', () => undefined);
     this.#servers.push(socket);
     await new Promise<void>((resolve) => socket.bind({ fd: descriptor }, resolve));
     return socket;

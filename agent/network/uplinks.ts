@@ -1,0 +1,97 @@
+import {
+  NetlinkNotices,
+  addressDump,
+  mainTable,
+  noticeGroup,
+  parseAddress,
+  parseLink,
+  parseRoute,
+  routeDump,
+} from '../host/index.ts';
+import type { Message, Netlink } from '../host/index.ts';
+import { Alarm, lookMs } from './alarm.ts';
+import { defaultMtu } from './host-plan.ts';
+import { parseSubnet, subnetText } from './ip.ts';
+import { readLinks } from './kernel.ts';
+import { bare } from './records.ts';
+
+/** How the host is connected, apart from Tallship's own interfaces. */
+export interface Uplinks {
+  /** Addresses from which the host may reach other nodes. */
+  readonly addresses: readonly string[];
+  /** Subnets of the host's addresses. */
+  readonly connected: readonly string[];
+  /** The connected subnets, gateways and route destinations. Some clouds assign a /32 and reveal the VPC only as a route. */
+  readonly networks: readonly string[];
+  /** The MTU for bridges: that of the default route's interface, at most 1500. */
+  readonly mtu: number;
+}
+
+export const noUplinks: Uplinks = { addresses: [], connected: [], networks: [], mtu: defaultMtu };
+
+const unicastRoute = 1;
+const lastLinkMessage = 19;
+/** Wider routes, such as a VPN's 0.0.0.0/1, are default routes in disguise. */
+const prefixLengthMin = { ipv4: 8, ipv6: 16 };
+/** The list is stored in Raft, and a host may have a full BGP table. */
+const networksMax = 256;
+/** The kernel disables IPv6 on an interface with a smaller MTU. */
+const mtuMin = 1280;
+const linkScoped = /^(fe80:|ff00:|169\.254\.|127\.|::1\/)/;
+/** These have the same address on many hosts. */
+const hostLocalBridge = /^(docker|br-[0-9a-f]{12}$|podman|cni|virbr|lx[cd]br)/;
+
+export async function readUplinks(home: Netlink, ownsLink: (name: string) => boolean): Promise<Uplinks> {
+  const links = new Map((await readLinks(home)).map((link) => [link.index, link]));
+  const nameOf = (index: number): string => links.get(index)?.name ?? '';
+  const addresses = (await home.dump(addressDump.type, addressDump.body))
+    .map(parseAddress)
+    .filter(({ index, address }) => links.has(index) && !ownsLink(nameOf(index)) && !linkScoped.test(address));
+  const routes = (await home.dump(routeDump.type, routeDump.body))
+    .map(parseRoute)
+    .filter(({ index, type }) => type === unicastRoute && !ownsLink(nameOf(index)));
+  const external = addresses.filter(({ index }) => !hostLocalBridge.test(nameOf(index)));
+  const defaults = routes.filter(({ destination, table }) => destination.endsWith('/0') && table === mainTable);
+  const mtus = (defaults.length > 0 ? defaults : external).flatMap(({ index }) => links.get(index)?.mtu ?? []);
+  const connected = subnetsOf(addresses.map(({ address }) => address));
+  const routed = subnetsOf(routes.flatMap(({ destination, gateway }) => [destination, hostCidr(gateway)]));
+  return {
+    addresses: external.map(({ address }) => bare(address)),
+    connected,
+    networks: [...new Set([...connected, ...routed])].slice(0, networksMax),
+    mtu: Math.max(mtuMin, Math.min(defaultMtu, ...mtus)),
+  };
+}
+
+export const hostCidr = (address: string): string => `${address}/${address.includes(':') ? 128 : 32}`;
+
+/** Normalized, widest first. */
+function subnetsOf(cidrs: readonly string[]): string[] {
+  return [...new Set(cidrs)]
+    .filter((cidr) => !linkScoped.test(cidr))
+    .flatMap((cidr) => parseSubnet(cidr) ?? [])
+    .filter(({ family, prefixLength }) => prefixLength >= prefixLengthMin[family])
+    .sort((one, other) => one.prefixLength - other.prefixLength)
+    .map(subnetText);
+}
+
+/** Calls `onChange`, debounced, when interfaces or routes change. A new address always comes with a route. */
+export function watchUplinks(ownsLink: (name: string) => boolean, onChange: () => void): Disposable {
+  const alarm = new Alarm(onChange);
+  const matters = (message: Message): boolean =>
+    message.type <= lastLinkMessage
+      ? !ownsLink(parseLink(message).name)
+      : !linkScoped.test(parseRoute(message).destination);
+  const notices = new NetlinkNotices({
+    groups: [noticeGroup.link, noticeGroup.route4, noticeGroup.route6],
+    hear: (messages) => {
+      if (messages?.some(matters) ?? true) alarm.within(lookMs.apart);
+    },
+  });
+  return {
+    [Symbol.dispose]() {
+      alarm[Symbol.dispose]();
+      notices[Symbol.dispose]();
+    },
+  };
+}
