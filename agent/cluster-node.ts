@@ -119,6 +119,7 @@ export class ClusterNode {
     await this.#worker.start();
     this.#storage.start();
     this.#session.start();
+    this.#options.network.onUplinksChange(() => this.#session.reportDescription());
   }
 
   /** Containers and their network stay as they are. */
@@ -143,7 +144,10 @@ export class ClusterNode {
 
   #hello() {
     const { advertiseAddress, vtepAddress } = this.#member;
-    const description = { ...describeNode(this.#options, vtepAddress), storage: this.#storage.inventory() };
+    const description = {
+      ...describeNode(this.#options, this.#options.network.uplinks),
+      storage: this.#storage.inventory(),
+    };
     return { description, address: advertiseAddress, vtepAddress };
   }
 

@@ -1,4 +1,4 @@
-import { arch, availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os';
+import { arch, availableParallelism, hostname, totalmem } from 'node:os';
 import type { NodeDescriptionInput } from '../proto/gen/tallship/v1/NodeDescription.ts';
 import { version } from '../proto/base/version.ts';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
@@ -17,7 +17,7 @@ interface NodeSettings {
 /** What the scheduler needs to know of this host. */
 export function describeNode(
   { labels, capabilities, genericResources }: NodeSettings,
-  vtepAddress: string,
+  { addresses, networks }: Readonly<Record<'addresses' | 'networks', readonly string[]>>,
 ): NodeDescriptionInput {
   const facts = hostFacts();
   return {
@@ -32,15 +32,9 @@ export function describeNode(
     kernel: facts.kernelRelease,
     labels,
     capabilities: capabilities.length === 0 ? [] : [...capabilities, contentCapability],
-    addresses: addressesBeside(vtepAddress),
+    addresses: [...addresses],
+    networks: [...networks],
   };
-}
-
-/** All addresses of the device that has this one, but for those that are good for one link only. */
-function addressesBeside(address: string): string[] {
-  const devices = Object.values(networkInterfaces()).map((addresses = []) => addresses);
-  const device = devices.find((addresses) => addresses.some((each) => each.address === address)) ?? [];
-  return device.filter(({ scopeid = 0 }) => scopeid === 0).map((each) => each.address);
 }
 
 /**

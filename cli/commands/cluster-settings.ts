@@ -8,13 +8,21 @@ import { addFlags, applyFlags, longName, take, type Flag } from './flags.ts';
 import { withUnsupported } from './unsupported.ts';
 
 /** The sections of Docker's swarm spec that flags can set. */
-type SwarmSpec = Partial<Record<'Orchestration' | 'Dispatcher' | 'CAConfig' | 'Raft', Record<string, number>>>;
+type SwarmSpec = Partial<Record<'Orchestration' | 'Dispatcher' | 'CAConfig' | 'Raft', Record<string, number>>> & {
+  MeshSubnet?: string;
+};
 
 export const noAutolock = 'managers cannot be locked; keep their state directory on an encrypted disk';
 const noExternalCa = 'the managers sign node certificates themselves';
 const noRotation = 'the root CA cannot be rotated; it lasts as long as the cluster';
 
-function setting(flags: string, description: string, section: keyof SwarmSpec, key: string, min = 1): Flag<SwarmSpec> {
+function setting(
+  flags: string,
+  description: string,
+  section: Exclude<keyof SwarmSpec, 'MeshSubnet'>,
+  key: string,
+  min = 1,
+): Flag<SwarmSpec> {
   const name = longName(flags);
   const apply = (spec: SwarmSpec, text: string): void => {
     const value = flags.endsWith('<duration>')
@@ -39,6 +47,11 @@ const settings: readonly Flag<SwarmSpec>[] = [
   setting('--cert-expiry <duration>', 'lifetime of node certificates', 'CAConfig', 'NodeCertExpiry'),
   setting('--snapshot-interval <count>', 'Raft log entries between snapshots', 'Raft', 'SnapshotInterval'),
   setting('--max-snapshots <count>', 'old Raft snapshots to keep', 'Raft', 'KeepOldSnapshots', 0),
+  {
+    flags: '--mesh-subnet <cidr>',
+    description: 'IPv4 /16 for the routing mesh (default: 10.255.0.0/16, unless a host network overlaps it)',
+    apply: (spec, text) => void (spec.MeshSubnet = text),
+  },
 ];
 
 /** The flags that `cluster init` and `cluster update` share. */

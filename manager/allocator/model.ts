@@ -33,6 +33,9 @@ export class AllocatorModel implements Model {
   /** Endpoints in quarantine: id -> network. */
   readonly quarantine = new Map<string, string>();
 
+  /** The mesh subnet may have to change. */
+  meshIsStale = true;
+
   /** Ids to look at, by kind. What cannot be served yet stays. */
   readonly todo = {
     nodes: new Set<string>(),
@@ -72,6 +75,8 @@ export class AllocatorModel implements Model {
         else this.#task(event.object);
         return;
       case 'CLUSTER':
+        this.meshIsStale = true;
+        return;
       case 'SECRET':
       case 'CONFIG':
         return;
@@ -99,6 +104,7 @@ export class AllocatorModel implements Model {
   }
 
   #node(now: Node | undefined, before: Node | undefined): void {
+    this.meshIsStale ||= now?.description.networks.join() !== before?.description.networks.join();
     if (now === undefined) {
       if (before !== undefined) this.nodeNumbers.release(before.network.number);
     } else if (now.network.number === 0) {

@@ -97,6 +97,30 @@ describe('the allocator', () => {
     assert.equal(await world.allocate(), 0, 'and rests then');
   });
 
+  it('keeps pools and the mesh out of host networks, and follows a configured mesh subnet', async () => {
+    const join = async (id: string, network: string): Promise<void> => {
+      await world.change((tx) => void tx.create('NODE', { id, description: { networks: [network] } }));
+      await world.allocate();
+    };
+    const mesh = (): string[] =>
+      world.store
+        .view()
+        .list('NODE')
+        .map(({ network }) => network.ingressIpv4)
+        .toSorted();
+    await join('n1', '10.0.0.0/20');
+    assert.deepEqual(subnetsOf(await world.network({ name: 'a' })), ['10.0.16.0/24']);
+    assert.deepEqual(mesh(), ['10.255.0.1']);
+    await join('n2', '10.0.0.0/8');
+    assert.deepEqual(subnetsOf(await world.network({ name: 'b' })), ['172.16.0.0/24']);
+    assert.deepEqual(mesh(), ['198.19.0.1', '198.19.0.2']);
+    const { spec } = found(world.store.view().cluster());
+    await world.change((tx) => void tx.patch('CLUSTER', 'c1', { spec: { ...spec, meshSubnet: '100.99.0.0/16' } }));
+    await world.allocate();
+    assert.deepEqual(mesh(), ['100.99.0.1', '100.99.0.2']);
+    assert.equal(await world.allocate(), 0);
+  });
+
   it('keeps clear of the hosts, of the routing mesh and of what users chose', async () => {
     await world.change((tx) => void tx.create('NODE', { status: { address: '10.0.0.7' } }));
     await world.network({ name: 'mine', subnets: [{ cidr: '10.0.1.0/24' }] });

@@ -3,12 +3,9 @@ import type { NetworkWish } from '../../proto/gen/tallship/v1/NetworkWish.ts';
 import type { VirtualAddress } from '../../proto/gen/tallship/v1/VirtualAddress.ts';
 import {
   compareTaskStates,
-  formatAddress,
-  ingressIpv4,
   ingressIpv6,
   isEqual,
   isFinal,
-  parseCidr,
   type Endpoint,
   type Network,
   type Service,
@@ -16,6 +13,7 @@ import {
 } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
 import type { Action, NewEndpoint } from './action.ts';
+import { meshSubnet, nthAddress, planMeshMove } from './mesh.ts';
 import type { AllocatorModel } from './model.ts';
 import { isCoordinated, type Place } from './network-addresses.ts';
 import { chooseSubnets } from './subnets.ts';
@@ -44,8 +42,10 @@ const later: Planned = { waits: [] };
 
 /** Serves everything in the model's `todo` that can be served now, in the order in which one needs the other. */
 export function planAllocation(input: AllocatorInput): Action[] {
-  const { todo } = input.model;
+  const { todo, meshIsStale } = input.model;
+  input.model.meshIsStale = false;
   return [
+    ...(meshIsStale ? planMeshMove(input.view) : []),
     ...planFreeing(input),
     ...drain(todo.ended, (id) => planRelease(id, input)),
     ...drain(todo.nodes, (id) => planNode(id, input)),
@@ -106,13 +106,8 @@ function planNode(id: string, { view, model, random }: AllocatorInput): Planned 
   if (node === undefined || node.network.number !== 0) return [];
   const number = cluster === undefined ? undefined : model.nodeNumbers.take();
   if (cluster === undefined || number === undefined) return later;
-  const ingress = { ipv4: nthAddress(ingressIpv4, number), ipv6: nthAddress(ingressIpv6(cluster.id), number) };
+  const ingress = { ipv4: nthAddress(meshSubnet(view), number), ipv6: nthAddress(ingressIpv6(cluster.id), number) };
   return [{ type: 'node', id, number, ingress, mac: newMac(model, random) }];
-}
-
-function nthAddress(subnet: string, offset: number): string {
-  const cidr = parseCidr(subnet);
-  return cidr === undefined ? '' : formatAddress({ family: cidr.family, value: cidr.base + BigInt(offset) });
 }
 
 /** Never made from an address: a host that still knows an address's old owner would send to the new one's neighbour. */
@@ -138,7 +133,8 @@ function planNetwork(id: string, { view, model }: AllocatorInput): Planned {
     .list('NETWORK')
     .map((other) => ({ ...other, subnets: [...(model.networks.get(other.id)?.subnets ?? other.subnets)] }));
   const nodeAddresses = view.list('NODE').flatMap((node) => [node.status.address, node.network.vtepAddress]);
-  const subnets = chooseSubnets(network, { cluster, networks, nodeAddresses });
+  const hostNetworks = [...new Set(view.list('NODE').flatMap((node) => node.description.networks))];
+  const subnets = chooseSubnets(network, { cluster, networks, nodeAddresses, hostNetworks, mesh: meshSubnet(view) });
   if (typeof subnets === 'string') {
     return subnets === network.error ? later : { waits: [{ type: 'networkError', id, error: subnets }] };
   }

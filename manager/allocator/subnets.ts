@@ -3,9 +3,9 @@ import {
   addressPools,
   cidrAt,
   containsAddress,
+  defaultIpv4Pool,
   formatAddress,
   formatCidr,
-  ingressIpv4,
   ingressIpv6,
   overlaps,
   parseAddress,
@@ -25,7 +25,13 @@ export interface Surroundings {
   readonly networks: readonly Network[];
   /** Addresses by which nodes reach each other: a subnet that holds one would cut its hosts off. */
   readonly nodeAddresses: readonly string[];
+  /** Networks that hosts reach directly. Pools avoid them; an explicit subnet may overlap them. */
+  readonly hostNetworks: readonly string[];
+  readonly mesh: string;
 }
+
+/** Used after the default pool, for hosts that route all of 10.0.0.0/8. The default bridge pools contain neither. */
+const fallbackPools = ['172.16.0.0/16', '198.18.0.0/16'];
 
 interface Occupied {
   readonly cidr: Cidr;
@@ -52,10 +58,12 @@ export function chooseSubnets(network: Network, surroundings: Surroundings): Sub
     }
     subnets.push(withGateway(cidr, wanted));
   }
+  for (const cidr of surroundings.hostNetworks.flatMap((text) => parseCidr(text) ?? []))
+    occupied.push({ cidr, owner: 'a host' });
   for (const family of missingFamilies(network)) {
     const cidr = freeSubnet(family, surroundings.cluster, occupied);
     if (cidr === undefined) {
-      return `the cluster's IPv${family} address pools are exhausted; remove networks or add a pool to the cluster`;
+      return `the cluster's IPv${family} address pools are exhausted or overlap the hosts' networks; remove unused networks or specify a subnet`;
     }
     subnets.push(withGateway(cidr));
   }
@@ -75,13 +83,13 @@ function withGateway(cidr: Cidr, wanted?: Subnet): Subnet {
   return { cidr: formatCidr(cidr), gateway, range: wanted?.range ?? '' };
 }
 
-function occupiedBy(network: Network, { cluster, networks, nodeAddresses }: Surroundings): Occupied[] {
+function occupiedBy(network: Network, { cluster, networks, nodeAddresses, mesh }: Surroundings): Occupied[] {
   const occupied: Occupied[] = [];
   const add = (text: string, owner: string): void => {
     const cidr = parseCidr(text);
     if (cidr !== undefined) occupied.push({ cidr, owner });
   };
-  add(ingressIpv4, 'the routing mesh');
+  add(mesh, 'the routing mesh');
   add(ingressIpv6(cluster.id), 'the routing mesh');
   for (const other of networks) {
     if (other.id !== network.id) for (const { cidr } of other.subnets) add(cidr, `network ${other.spec.name}`);
@@ -95,7 +103,9 @@ function occupiedBy(network: Network, { cluster, networks, nodeAddresses }: Surr
 }
 
 function freeSubnet(family: Family, cluster: Cluster, occupied: readonly Occupied[]): Cidr | undefined {
-  for (const { cidr, subnetPrefix } of addressPools(cluster)) {
+  const pools = addressPools(cluster);
+  if (pools.includes(defaultIpv4Pool)) pools.push(...fallbackPools.map((cidr) => ({ ...defaultIpv4Pool, cidr })));
+  for (const { cidr, subnetPrefix } of pools) {
     const pool = parseCidr(cidr);
     const found = pool?.family === family ? freeIn(pool, Math.max(subnetPrefix, pool.prefix), occupied) : undefined;
     if (found !== undefined) return found;

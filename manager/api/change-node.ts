@@ -2,6 +2,7 @@ import { isEqual, problemsOfCluster, problemsOfNode, type Cluster, type Node } f
 import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftMemberStatus, RaftStatus } from '../raft/index.ts';
 import type { Transaction } from '../store/index.ts';
+import { meshSubnetConflicts } from './mesh-subnet.ts';
 import { refuse, type Wish } from './wish.ts';
 
 export function updateNode(tx: Transaction, node: Node, { object, force }: Wish<'NODE'>, raft: RaftStatus): void {
@@ -86,6 +87,8 @@ export function updateCluster(tx: Transaction, cluster: Cluster, { object }: Wis
   // Older clients do not know the field and send 0.
   if (![0, dataPathPort].includes(object.spec.dataPathPort))
     refuse(['the data path port is fixed when the cluster is created']);
-  const spec = { ...object.spec, dataPathPort };
+  const meshSubnet = object.spec.meshSubnet || cluster.spec.meshSubnet;
+  if (meshSubnet !== cluster.spec.meshSubnet) refuse(meshSubnetConflicts(tx.view, meshSubnet));
+  const spec = { ...object.spec, dataPathPort, meshSubnet };
   if (!isEqual(spec, cluster.spec)) tx.patch('CLUSTER', cluster.id, { spec });
 }

@@ -39,6 +39,12 @@ export function problemsOfCluster(spec: ClusterSpec): string[] {
   if (spec.dataPathPort !== 0 && (spec.dataPathPort < 1024 || spec.dataPathPort > 49_151)) {
     problems.push(`data path port ${spec.dataPathPort} is not between 1024 and 49151`);
   }
+  const mesh = parseCidr(spec.meshSubnet);
+  // Unusable for unicast: 0/8, loopback, link-local, multicast and above.
+  const isReserved = /^(0|127|169\.254|22[4-9]|2[3-5]\d)\./.test(spec.meshSubnet);
+  if (spec.meshSubnet !== '' && (mesh?.family !== 4 || mesh.prefix !== 16 || isReserved)) {
+    problems.push(`invalid mesh subnet "${spec.meshSubnet}": expected a unicast IPv4 /16, such as 10.255.0.0/16`);
+  }
   if (lifetime !== undefined && lifetime < certificateLifetimeMsMin) {
     problems.push(`the certificate lifetime must be at least ${certificateLifetimeMsMin} ms`);
   }

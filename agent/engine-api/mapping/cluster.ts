@@ -47,4 +47,5 @@ export const clusterSpec = fields<ClusterSpec>({
   // Docker has these two next to the spec, and only at creation.
   addressPools: 'unmapped',
   dataPathPort: 'unmapped',
+  meshSubnet: 'unmapped',
 });

@@ -4,7 +4,7 @@ import type { Cluster } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { clusterSpec } from '../mapping/cluster.ts';
 import { key, merge, overlay, type Json } from '../mapping/mapping.ts';
-import { number } from '../mapping/values.ts';
+import { number, text } from '../mapping/values.ts';
 import { showMeta } from './shape.ts';
 import type { TlsInfo } from './trust.ts';
 
@@ -36,7 +36,9 @@ export function toClusterSpec(body: unknown, stored: ClusterSpec): ClusterSpec {
     }
   }
   const shown = clusterSpec.read(clusterSpec.write(stored, {}), {});
-  return merge(clusterSpec, stored, shown, { ...shown, ...clusterSpec.read(body, {}) });
+  // A Tallship extension.
+  const meshSubnet = key('MeshSubnet', text).read(body, {}) || stored.meshSubnet;
+  return { ...merge(clusterSpec, stored, shown, { ...shown, ...clusterSpec.read(body, {}) }), meshSubnet };
 }
 
 export function showClusterSpec(spec: ClusterSpec): Json {

@@ -38,6 +38,10 @@ export interface ClusterSpecInput {
    * Raft entries kept behind a snapshot for followers that lag; 0: 10000.
    */
   'logEntriesForSlowFollowers'?: (number | string | Long);
+  /**
+   * IPv4 /16 for the routing mesh; empty: chosen by the allocator.
+   */
+  'meshSubnet'?: (string);
 }
 
 export interface ClusterSpec {
@@ -74,4 +78,8 @@ export interface ClusterSpec {
    * Raft entries kept behind a snapshot for followers that lag; 0: 10000.
    */
   'logEntriesForSlowFollowers': (number);
+  /**
+   * IPv4 /16 for the routing mesh; empty: chosen by the allocator.
+   */
+  'meshSubnet': (string);
 }

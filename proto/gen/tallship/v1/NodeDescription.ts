@@ -20,13 +20,17 @@ export interface NodeDescriptionInput {
    */
   'capabilities'?: (string)[];
   /**
-   * Of the device that leads to the other nodes, both families: the node's own processes connect from them.
+   * Addresses of the host's interfaces, both families: the node's own processes connect from them.
    */
   'addresses'?: (string)[];
   /**
    * Absent for agents that predate it. The control API leaves it out: see ListVolumes.
    */
   'storage'?: (_tallship_v1_StorageInventoryInput);
+  /**
+   * Subnets that the host is attached to or has a route for, which address pools must avoid.
+   */
+  'networks'?: (string)[];
 }
 
 export interface NodeDescription {
@@ -44,11 +48,15 @@ export interface NodeDescription {
    */
   'capabilities': (string)[];
   /**
-   * Of the device that leads to the other nodes, both families: the node's own processes connect from them.
+   * Addresses of the host's interfaces, both families: the node's own processes connect from them.
    */
   'addresses': (string)[];
   /**
    * Absent for agents that predate it. The control API leaves it out: see ListVolumes.
    */
   'storage'?: (_tallship_v1_StorageInventory);
+  /**
+   * Subnets that the host is attached to or has a route for, which address pools must avoid.
+   */
+  'networks': (string)[];
 }
