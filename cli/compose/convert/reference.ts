@@ -4,6 +4,14 @@ const sameNode = '`service:x` runs the task on the node of x. `container:x` is r
 const gpus = 'requested through CDI; does not affect placement';
 const mac = 'applied on macvlan networks; warned on overlay networks';
 
+/** The build converter reports these itself. */
+const buildSecretOption = /^services\.\*\.build\.secrets\.(uid|gid|mode)$/;
+
+function supportOf(key: string): { readonly status: string; readonly note: string } {
+  if (buildSecretOption.test(key)) return { status: 'warned', note: 'set it on `RUN --mount=type=secret` instead' };
+  return unsupportedKeys[key] ?? { status: 'honoured', note: notes[key] ?? '' };
+}
+
 /** Honoured keys whose meaning in a cluster needs a remark, or that do not accept every value. */
 const notes: Readonly<Record<string, string>> = {
   'networks.*.driver':
@@ -13,6 +21,7 @@ const notes: Readonly<Record<string, string>> = {
   'networks.*.enable_ipv4': '`false` is warned',
   'networks.*.ipam.config.aux_addresses': 'addresses are allocated from the largest block that excludes these',
   'networks.*.ipam.driver': 'anything but `default` is refused',
+  'services.*.build.platforms': 'one platform is built; listing several is warned',
   'services.*.command': "`[]` drops the image's command",
   'services.*.container_name': 'a DNS name of the service. Containers keep their task names',
   'services.*.depends_on': 'applies during `stack deploy`, unless `--detach` is given',
@@ -63,7 +72,7 @@ export function renderReference(schemaKeys: readonly string[]): string {
   const sections = Map.groupBy(listed, (key) => /^(\w+)\.\*\./.exec(key)?.[1] ?? 'Top level');
   const tables = [...new Set(['Top level', 'services', ...sections.keys()])].map((title) => {
     const rows = (sections.get(title) ?? []).map((key) => {
-      const { status, note } = unsupportedKeys[key] ?? { status: 'honoured', note: notes[key] ?? '' };
+      const { status, note } = supportOf(key);
       return `| \`${key.replace(`${title}.*.`, '')}\` | ${status} | ${note} |\n`;
     });
     return `\n## ${title}\n\n| Key | Status | Note |\n| --- | --- | --- |\n${rows.join('')}`;
