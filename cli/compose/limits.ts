@@ -3,6 +3,7 @@ import { FatalProblem, type Place, type Tree } from './tree.ts';
 /** Bounds on the time and memory that loading a project can take. deploy/docs/compose-files.md lists them. */
 export const limits = {
   fileBytes: 4 * 2 ** 20,
+  fileLines: 500_000,
   /** Mapping entries and list items written in one file. */
   fileEntries: 200_000,
   /** Levels of YAML collections, variable defaults, `extends` and `include`, each counted separately. */

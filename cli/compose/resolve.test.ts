@@ -158,6 +158,9 @@ describe('refusals name the file and the line', () => {
   const cases: readonly (readonly [string, Files, RegExp])[] = [
     ['a large file', `#${'x'.repeat(2 ** 22)}`, /limit of 4 MiB/],
     ['too many items', `x-a: [${'a,'.repeat(200_001)}]`, /limit of 200000 keys/],
+    ['too many lines', '\n'.repeat(500_001), /limit of 500000 lines/],
+    ['values without separators', `x-a: [${'"" '.repeat(20_000)}]`, /invalid YAML/],
+    ['invalid escapes', 'x-a: [["\\q\\w"]]', /:1:9: invalid YAML: invalid escape sequence .q$/],
     ['deep brackets', `x-a: ${'['.repeat(50_000)}`, /YAML nesting/],
     ['deep aliases', `x-0: &a a\n${lines(200, (n) => `x-a${n}: &a${n} [*a${n === 0 ? '' : n - 1}]`)}`, /YAML nesting/],
     [

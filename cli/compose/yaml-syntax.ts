@@ -1,4 +1,4 @@
-import { Composer, CST, Lexer, LineCounter, Parser, type ParsedNode, type YAMLError } from 'yaml';
+import { Composer, CST, Lexer, LineCounter, Parser, type ParsedNode, type ErrorCode } from 'yaml';
 import { checkDepth, limits } from './limits.ts';
 import { FatalProblem, type Place } from './tree.ts';
 
@@ -8,6 +8,12 @@ export function placesIn(text: string, file: string, directory: string): PlaceAt
   const lines = new LineCounter();
   lines.addNewLine(0);
   for (let end = text.indexOf('\n'); end >= 0; end = text.indexOf('\n', end + 1)) lines.addNewLine(end + 1);
+  if (lines.lineStarts.length > limits.fileLines + 1) {
+    throw new FatalProblem(
+      { file, line: limits.fileLines + 1, column: 1 },
+      `the file exceeds the limit of ${limits.fileLines} lines`,
+    );
+  }
   return (offset) => {
     const { line, col } = lines.linePos(offset);
     return { file, line, column: col, directory };
@@ -18,15 +24,26 @@ export function placesIn(text: string, file: string, directory: string): PlaceAt
 export function* yamlDocuments(text: string, placeAt: PlaceAt): Generator<ParsedNode | null> {
   // The library's check for duplicate keys is quadratic, so the caller does its own.
   const composer = new Composer({ schema: 'failsafe', uniqueKeys: false, strict: false, resolveKnownTags: false });
+  stopAtFirstError(composer, placeAt);
   for (const { errors, contents } of composer.compose(syntaxTrees(tokenize(text, placeAt), placeAt))) {
-    const error = errors.find((one) => !isTolerated(one));
+    const [error] = errors;
     if (error !== undefined) throw syntaxError(placeAt(error.pos[0]), error.message);
     yield contents;
   }
 }
 
-function isTolerated({ code, message }: YAMLError): boolean {
-  return code === 'MISSING_CHAR' && message.startsWith('Comments must be separated');
+type ErrorSource = number | [number, number] | { readonly offset: number };
+
+/** Replaces the composer's private handler, which would collect millions of errors from a large file that is not YAML. */
+function stopAtFirstError(composer: Composer, placeAt: PlaceAt): void {
+  let first: FatalProblem | undefined;
+  Reflect.set(composer, 'onError', (source: ErrorSource, _code: ErrorCode, message: string, isWarning?: boolean) => {
+    if (isWarning || message.startsWith('Comments must be separated')) return;
+    const start = Array.isArray(source) ? source[0] : source;
+    // The library catches the exception and reports it again at each level.
+    first ??= syntaxError(placeAt(typeof start === 'number' ? start : start.offset), message);
+    throw first;
+  });
 }
 
 function syntaxError(at: Place, message: string): FatalProblem {
@@ -55,10 +72,17 @@ const entryIndicators = new Set([':', '-', '?', ',']);
 function tokenize(text: string, placeAt: PlaceAt): string[] {
   const tokens: string[] = [];
   let entries = 0;
+  let sinceEntry = 0;
   let previous = '';
   new LenientLexer().scan(text, (token, offset) => {
     tokens.push(token);
-    if (!entryIndicators.has(token)) return;
+    if (!entryIndicators.has(token) && token !== '---') {
+      // Only brackets can repeat between two entries. Far more than the nesting limit is an error that the parser will locate.
+      if (/^[^\s#]/.test(token)) sinceEntry += 1;
+      if (sinceEntry > limits.depth * 100) refuseRun(tokens, placeAt, offset);
+      return;
+    }
+    sinceEntry = 0;
     if (token !== ',' || previous !== ':') entries += 1;
     previous = token;
     if (entries > limits.fileEntries) {
@@ -69,6 +93,11 @@ function tokenize(text: string, placeAt: PlaceAt): string[] {
     }
   });
   return tokens;
+}
+
+function refuseRun(tokens: readonly string[], placeAt: PlaceAt, offset: number): never {
+  Array.from(syntaxTrees(tokens, placeAt));
+  throw syntaxError(placeAt(offset), 'values must be separated by commas, or written as keys or list items');
 }
 
 /**
