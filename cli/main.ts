@@ -9,7 +9,14 @@ setProcessName('tsctl');
 const interrupted = new AbortController();
 const giveUp = (): void => interrupted.abort();
 let onSignal: (signal: NodeJS.Signals) => void = giveUp;
-for (const signal of terminationSignals) process.on(signal, () => onSignal(signal));
+let isListening = false;
+
+/** Until a command asks for signals, they end the process directly. A listener could not run while modules are loading. */
+function listen(): void {
+  if (isListening) return;
+  isListening = true;
+  for (const signal of terminationSignals) process.on(signal, () => onSignal(signal));
+}
 
 // A reader that has seen enough (`| head`) is no error.
 process.stdout.on('error', () => process.exit(0));
@@ -27,8 +34,12 @@ const io: Io = {
   },
   env: process.env,
   cwd: process.cwd(),
-  signal: interrupted.signal,
+  get signal() {
+    listen();
+    return interrupted.signal;
+  },
   takeSignals: (handler) => {
+    listen();
     onSignal = handler;
     return () => {
       onSignal = giveUp;
