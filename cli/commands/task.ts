@@ -50,9 +50,11 @@ async function findRunning(control: Control, reference: string): Promise<Task> {
     found === undefined
       ? [await control.get('TASK', reference)]
       : await control.list('TASK', { serviceIds: [found.id] });
-  const running = tasks.find(
+  const candidates = tasks.filter(
     (task) => task.status.state === 'RUNNING' && (slot === undefined || task.slot === Number(slot)),
   );
+  // A task on a node that is down is still listed as running, next to its replacement.
+  const running = candidates.find(({ desiredState }) => desiredState === 'RUNNING') ?? candidates[0];
   if (running === undefined)
     throw new AppError('notFound', `${reference} has no running task; see \`tsctl service ps ${service}\``);
   return running;
