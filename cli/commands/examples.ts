@@ -44,6 +44,9 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   cp: ['web:/etc/nginx/nginx.conf .'],
   build: ['-t example/api:2 .'],
   'volume create': ['data'],
+  'volume ls': ['--cluster'],
+  'volume forget': ['shop_db node3'],
+  'volume adopt': ['shop_db node2'],
   completion: ['bash'],
 };
 

@@ -98,7 +98,7 @@ function copyCommand(context: Context, name: 'forget' | 'adopt'): Command {
       );
       print(context.io, source);
       for (const { hostname } of copies.filter(({ status }) => status === 'stale')) {
-        note(context.io, `the copy on ${hostname} is stale: it was not deleted, but no task will use it`);
+        note(context.io, `any data on ${hostname} was left in place, but no task will use it`);
       }
     });
 }

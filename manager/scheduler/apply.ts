@@ -12,10 +12,11 @@ export function applyDecision(tx: Transaction, decision: Decision, nowMs: number
   }
   if (decision.type === 'explain') {
     tx.patch('TASK', task.id, { status: { ...task.status, message: decision.message } });
-    if (decision.stopFirst === true) tx.patch('TASK', task.id, { storage: { required: [], stopFirst: true } });
+    if (decision.stopFirst === true)
+      tx.patch('TASK', task.id, { storage: { required: [], warning: '', stopFirst: true } });
     return;
   }
-  const { nodeId, message = 'assigned', copies = [], stranded = [] } = decision;
+  const { nodeId, warning = '', copies = [], stranded = [] } = decision;
   const node = tx.get('NODE', nodeId);
   if (node?.status.state !== 'READY' || node.spec.availability !== 'ACTIVE') {
     throw new AppError('conflict', `node ${nodeId} no longer accepts tasks`);
@@ -23,11 +24,13 @@ export function applyDecision(tx: Transaction, decision: Decision, nowMs: number
   tx.patch('TASK', task.id, {
     nodeId,
     genericResources: decision.task.genericResources,
-    status: { ...task.status, state: 'ASSIGNED', atMs: nowMs, message },
+    status: { ...task.status, state: 'ASSIGNED', atMs: nowMs, message: warning || 'assigned' },
   });
   for (const { source } of copies) holdCopy(tx, source, nodeId);
   const required = copies.filter(({ isRequired }) => isRequired).map(({ source }) => source);
-  if (required.length > 0) tx.patch('TASK', task.id, { storage: { stopFirst: false, ...task.storage, required } });
+  if (required.length > 0 || warning !== '') {
+    tx.patch('TASK', task.id, { storage: { stopFirst: false, ...task.storage, required, warning } });
+  }
   for (const { id } of stranded) tx.patch('TASK', id, { leaving: true });
   // Whoever sees the task on its node sees its addresses there, too.
   for (const endpointId of task.endpointIds) tx.patch('ENDPOINT', endpointId, { nodeId });

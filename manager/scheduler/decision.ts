@@ -4,7 +4,8 @@ export interface Assignment {
   readonly type: 'assign';
   readonly task: Task;
   readonly nodeId: string;
-  readonly message?: string;
+  /** See `TaskStorage.warning`. */
+  readonly warning?: string;
   /** The task's data on the node. A required copy exists already, and must not be created again. */
   readonly copies?: readonly { readonly source: string; readonly isRequired: boolean }[];
   /** Tasks that join this one and run on another node. They have to follow it. */

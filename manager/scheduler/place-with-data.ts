@@ -5,6 +5,7 @@ import { hasAnonymousVolumes } from './data/inventory.ts';
 import { followersOf, isLive } from './data/joins.ts';
 import { copyOn } from './data/locations.ts';
 import type { DataContext } from './data/pin.ts';
+import { readOnlyWarnings } from './data/read-only.ts';
 import { mountsOfTask, type User } from './data/users.ts';
 import type { Decision } from './decision.ts';
 import { lackingForGood, lackingNow, type Needs } from './filters.ts';
@@ -141,10 +142,12 @@ export class DataPlacer {
       return copy === undefined ? [] : [{ source, isRequired: copy.state === 'present' }];
     });
     const stranded = followersOf(task, users, locations.view).filter(({ nodeId }) => nodeId !== node.id);
-    const message =
-      home === undefined || home.id === node.id
-        ? 'assigned'
-        : `moved to ${node.description.hostname}; its anonymous volumes stay on ${home.description.hostname}`;
-    return { type: 'assign', task, nodeId: node.id, message, copies, stranded };
+    const warnings = readOnlyWarnings(task, node);
+    if (home !== undefined && home.id !== node.id) {
+      warnings.push(
+        `moved to ${node.description.hostname}; its anonymous volumes stay on ${home.description.hostname}`,
+      );
+    }
+    return { type: 'assign', task, nodeId: node.id, warning: warnings.join('; '), copies, stranded };
   }
 }

@@ -1,5 +1,6 @@
 import type { ContainerSpec } from '../gen/tallship/v1/ContainerSpec.ts';
 import type { Mount } from '../gen/tallship/v1/Mount.ts';
+import { isDockerSocket } from './docker-socket.ts';
 import type { Task } from './objects.ts';
 
 /** On a volume: `true`. On a service: `true`, or a comma-separated list of mount sources or targets. */
@@ -54,6 +55,14 @@ export function dataMountsOf(owner: MountOwner): DataMount[] {
     found.set(source, { source, perSlot: template.includes('.Task.Slot'), mount });
   }
   return [...found.values()];
+}
+
+/** Host paths that a task only reads. They pin nothing, but not every node may have them. */
+export function readOnlyPathsOf(owner: MountOwner): string[] {
+  return owner.spec.container.mounts
+    .filter(({ type, readOnly, project }) => type === 'BIND' && readOnly && project === undefined)
+    .map(({ source }) => normalizeSource(expand(source, owner)))
+    .filter((path) => isBindSource(path) && !path.includes('{{.Task.') && !isDockerSocket(path));
 }
 
 function dataSourceOf(mount: Mount): string {

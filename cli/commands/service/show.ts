@@ -133,7 +133,7 @@ const taskListing: Listing<TaskRow> = {
       title: 'CURRENT STATE',
       value: ({ task, nowMs }) => `${stateName(task.status.state)} ${ago(task.status.atMs, nowMs)}`,
     },
-    { title: 'ERROR', value: ({ task }, full) => shorten(reasonOf(task), 80, full) },
+    { title: 'ERROR', value: ({ task }, full) => shorten(reasonOf(task), 80, full || task.status.state === 'PENDING') },
     { title: 'CONTAINER', wide: true, value: ({ task }, full) => shortId(task.status.containerId, full) },
   ],
 };
@@ -157,9 +157,9 @@ function stateName(state: string): string {
 /** What a task says only where it says more than its state: why it waits for a node, or why it ended. */
 const tellingStates = new Set(['NEW', 'PENDING', 'FAILED', 'REJECTED', 'ORPHANED']);
 
-function reasonOf({ status }: Task): string {
+function reasonOf({ status, storage }: Task): string {
   if (status.error !== '') return status.error;
-  return tellingStates.has(status.state) ? status.message : '';
+  return tellingStates.has(status.state) ? status.message : (storage?.warning ?? '');
 }
 
 export function hostnames(nodes: readonly Node[]): ReadonlyMap<string, string> {

@@ -19,7 +19,7 @@ import { prepareContent } from './content.ts';
 import type { ImageFlags } from './images.ts';
 import { readCompose, withComposeFlags, type ComposeFlags } from './read.ts';
 import { withResolveFlags } from './resolve-image.ts';
-import { planVolumes } from './volume-plan.ts';
+import { planVolumes, warnOfMissingData } from './volume-plan.ts';
 
 interface DeployFlags extends ComposeFlags, WaitFlags, AuthFlags, ImageFlags {
   readonly prune?: boolean;
@@ -59,6 +59,7 @@ async function planAndDeploy(context: Context, stack: string | undefined, flags:
   // After the plan: the API never returns credentials, so they would always show as a change.
   for (const spec of specs.services) addRegistryAuth(context, spec, flags);
   await deploy(context, project, specs, flags);
+  await warnOfMissingData(context, specs.services);
   await cleanUp(context, planned, flags);
 }
 

@@ -27,8 +27,21 @@ export async function planVolumes(
   if (plan.errors.length > 0) throw new AppError('invalid', plan.errors.join('\n'));
 }
 
+/** Prints what the running tasks of these services had to start without. */
+export async function warnOfMissingData(context: Context, specs: readonly ServiceSpec[]): Promise<void> {
+  const control = await context.control();
+  const services = await control.list('SERVICE', { names: specs.map(({ name }) => name) });
+  const tasks = await control.list('TASK', { serviceIds: services.map(({ id }) => id) });
+  const warnings = tasks.flatMap(({ serviceName, status, storage }) =>
+    status.state === 'RUNNING' && storage?.warning ? `warning: service ${serviceName}: ${storage.warning}` : [],
+  );
+  for (const warning of new Set(warnings)) note(context.io, warning);
+}
+
 function volumeLine({ source, services, copies }: PlannedVolume): string {
-  const places = copies.map(({ hostname, status }) => (status === 'active' ? hostname : `${hostname} (${status})`));
+  const places = copies
+    .toSorted((a, b) => b.services.length - a.services.length)
+    .map(({ hostname, status }) => (status === 'active' ? hostname : `${hostname} (${status})`));
   const where = places.length === 0 ? 'stays where it is first used' : `on ${places.join(', ')}`;
   return `  ${places.length === 0 ? '+' : '='} ${describeSource(source)}: ${where}; used by ${services.join(', ')}`;
 }

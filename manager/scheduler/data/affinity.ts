@@ -1,5 +1,5 @@
 import { isDockerSocket } from '../../../proto/model/docker-socket.ts';
-import { ancestorsOf, describeSource, normalizeSource, type Node, type Task } from '../../../proto/model/index.ts';
+import { readOnlyPathsOf, type Node, type Task } from '../../../proto/model/index.ts';
 import { lackingPlacement } from '../filters.ts';
 import { holdsSlot, pinsNothing, stateOn } from './inventory.ts';
 import { followersOf, joinTargetsOf, newestFirst } from './joins.ts';
@@ -13,7 +13,8 @@ import {
   explainUnavailable,
   explainUnusable,
 } from './messages.ts';
-import { commonNodes, isBinding, isEligible, pinOf, type DataContext, type Pin } from './pin.ts';
+import { commonNodes, isBinding, isEligible, pinOf, probePath, type DataContext, type Pin } from './pin.ts';
+import { readOnlyPreferences } from './read-only.ts';
 import { isSingle, mountsOf, mountsOfTask, slotsOf, type User } from './users.ts';
 
 /** Where a task's data, and the tasks that it must run with, allow it to go. */
@@ -39,15 +40,19 @@ export function affinityOf(task: Task, user: User, context: DataContext): Affini
   const pins = task.slot === 0 ? [] : mounts.map((mount) => pinOf(user, task.slot, mount, context));
   const obstacle = findObstacle(user, pins, locations);
   if (obstacle !== undefined) return wait(obstacle);
-  const sources = [...new Set([...mounts, ...pins].map(({ source }) => source))];
+  const readOnly = readOnlyPathsOf(task);
+  // Even a read-only bind creates its source, which would hide that another service's data is missing.
+  const sources = [...new Set([...mounts, ...pins].map(({ source }) => source)), ...readOnly];
   const own = withoutUnusable(requiredNodes(task, pins, locations), sources, pins, locations);
+  const unknown = readOnly.filter((path) => probePath(user, path, own.nodes, context).length > 0);
+  if (unknown.length > 0) return wait(`looking for ${unknown.join(', ')} on the nodes`);
   if (own.nodes.length <= 1) return own;
   const group = users.groupOf(user, (source) => isLocal(source, locations));
   const preferences = [
     mounts.flatMap(({ mount }) => mount.project?.nodeId || []),
     ...pins.filter(({ type }) => type === 'prefer').map(({ nodeIds }) => nodeIds),
     followersOf(task, users, locations.view).map(({ nodeId }) => nodeId),
-    ...writersOf(task, locations),
+    ...readOnlyPreferences(task, own.nodes, locations),
     [user, ...group].some(mountsDockerSocket) ? managersOf(own.nodes) : [],
   ].filter((nodeIds) => nodeIds.length > 0);
   const narrowed = group.reduce((affinity, peer) => narrowForPeer(affinity, { task, user, peer }, context), own);
@@ -60,7 +65,7 @@ export function isLocal(source: string, locations: Locations): boolean {
 
 function findObstacle(user: User, pins: readonly Pin[], locations: Locations): string | undefined {
   const probing = pins.find(({ type }) => type === 'probing');
-  if (probing !== undefined) return `looking for ${describeSource(probing.source)} on the nodes`;
+  if (probing !== undefined) return `looking for ${probing.source} on the nodes`;
   const ambiguous = pins.find(({ type }) => type === 'ambiguous');
   if (ambiguous !== undefined) return explainAmbiguity(ambiguous, locations);
   const contradiction = findContradiction(user, pins, locations);
@@ -140,14 +145,6 @@ function narrowForPeer(
   );
   if (nodes.length === affinity.nodes.length || !nodes.some((node) => isEligible(user, node))) return affinity;
   return { nodes, reason: `it must run on the same node as service ${peer.spec.name}` };
-}
-
-/** A read-only bind pins nothing, but it is most useful where another service writes the directory. */
-function writersOf({ spec }: Task, locations: Locations): string[][] {
-  return spec.container.mounts
-    .filter(({ type, readOnly, project }) => type === 'BIND' && readOnly && project === undefined)
-    .map(({ source }) => [normalizeSource(source), ...ancestorsOf(normalizeSource(source))])
-    .map((paths) => paths.flatMap((path) => locations.get(path).claims.flatMap(({ nodeId }) => nodeId || [])));
 }
 
 /** Only a manager's Docker socket shows the whole cluster. */

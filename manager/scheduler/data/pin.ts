@@ -32,6 +32,21 @@ export function isEligible({ spec }: User, node: Node | undefined): boolean {
   return node !== undefined && lackingPlacement(node, spec.task) === undefined;
 }
 
+/** Asks those of the nodes that could run the service about a host path. Returns the ids of those yet to answer. */
+export function probePath(
+  user: User,
+  path: string,
+  nodes: readonly Node[],
+  { probe, locations }: DataContext,
+): string[] {
+  if (probe === undefined || locations.get(path).primary !== '') return [];
+  const asked = nodes.filter(
+    (node) => node.status.state === 'READY' && node.description.storage !== undefined && isEligible(user, node),
+  );
+  probe(user, path, asked);
+  return asked.filter((node) => stateOn(node, path) === undefined).map(({ id }) => id);
+}
+
 export function pinOf(user: User, slot: number, mount: DataMount, context: DataContext): Pin {
   const { source } = mount;
   const claims = context.locations.get(source).claims.filter(({ service }) => service === user.spec.name);
@@ -85,14 +100,8 @@ class FirstPlacement {
   }
 
   #probing(): Pin | undefined {
-    const { locations, probe } = this.#context;
-    if (probe === undefined || !isBindSource(this.#source)) return undefined;
-    const nodes = locations.nodes.filter(
-      (node) => node.status.state === 'READY' && node.description.storage !== undefined && isEligible(this.#user, node),
-    );
-    probe(this.#user, this.#source, nodes);
-    const unanswered = nodes.filter((node) => stateOn(node, this.#source) === undefined).map(({ id }) => id);
-    return this.#pin('probing', unanswered);
+    if (!isBindSource(this.#source)) return undefined;
+    return this.#pin('probing', probePath(this.#user, this.#source, this.#context.locations.nodes, this.#context));
   }
 
   /** Data from `run`, from before an upgrade, or from after the backup that the cluster was restored from. */

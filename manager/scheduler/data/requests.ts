@@ -5,8 +5,8 @@ import type { DataContext } from './pin.ts';
 import type { User } from './users.ts';
 
 interface Probe {
-  readonly service: string;
-  readonly nodeIds: ReadonlySet<string>;
+  readonly services: Set<string>;
+  readonly nodeIds: Set<string>;
 }
 
 /** Keeps `Node.storageRequest` in line with what the scheduler needs from the agents. */
@@ -20,8 +20,10 @@ export class StorageRequests {
   }
 
   probe(user: User, source: string, nodes: readonly Node[]): void {
-    const nodeIds = new Set([...(this.#probes.get(source)?.nodeIds ?? []), ...nodes.map(({ id }) => id)]);
-    this.#probes.set(source, { service: user.spec.name, nodeIds });
+    const probe = this.#probes.get(source) ?? { services: new Set(), nodeIds: new Set() };
+    probe.services.add(user.spec.name);
+    for (const { id } of nodes) probe.nodeIds.add(id);
+    this.#probes.set(source, probe);
     this.invalidate();
   }
 
@@ -33,8 +35,9 @@ export class StorageRequests {
 
   takeChanges({ locations, users }: DataContext): { nodeId: string; storageRequest: StorageRequest }[] {
     if (!this.#isStale) return [];
-    for (const [source, { service }] of this.#probes) {
-      if (locations.get(source).primary !== '' || users.get(service) === undefined) this.#probes.delete(source);
+    for (const [source, { services }] of this.#probes) {
+      for (const name of services) if (users.get(name) === undefined) services.delete(name);
+      if (locations.get(source).primary !== '' || services.size === 0) this.#probes.delete(source);
     }
     const changes = locations.nodes.flatMap((node) => {
       const stored = node.storageRequest ?? { probePaths: [], removedServiceIds: [] };

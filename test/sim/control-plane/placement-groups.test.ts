@@ -48,6 +48,15 @@ test('nested directories are on one node, and a read-only bind prefers it', asyn
   );
 });
 
+test('a read-only bind prefers a node that has its source, and warns on one that does not', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.setDisk(3, '/srv/html', 'STORAGE_FOUND');
+  await cluster.deploy('web', [{ source: '/srv/html', readOnly: true }]);
+  assert.deepEqual(cluster.nodesOf('web'), [3]);
+  await cluster.power(3, 'off');
+  assert.equal(cluster.agent(1).running()[0]?.storage?.warning, 'bind source /srv/html did not exist on node1');
+});
+
 test('a writable project directory starts on the node that it was deployed from', async (t) => {
   const cluster = await DataCluster.start(t);
   const project = { key: 'shop/data', nodeId: 'node3', dataRoot: '/shop/data' };

@@ -14,6 +14,10 @@ export interface TaskStorageInput {
    * The task cannot be placed while its predecessor runs, whatever the update order says.
    */
   'stopFirst'?: (boolean);
+  /**
+   * What the task starts without: anonymous volumes left on another node, or a missing read-only bind source.
+   */
+  'warning'?: (string);
 }
 
 /**
@@ -28,4 +32,8 @@ export interface TaskStorage {
    * The task cannot be placed while its predecessor runs, whatever the update order says.
    */
   'stopFirst': (boolean);
+  /**
+   * What the task starts without: anonymous volumes left on another node, or a missing read-only bind source.
+   */
+  'warning': (string);
 }
