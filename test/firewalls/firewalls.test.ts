@@ -27,6 +27,7 @@ const cluster: Cluster = {
 const www = join(import.meta.dirname, '../e2e/box');
 const outside = 'http://192.168.91.1:8000/';
 const serveOnHost = 'mkdir /run/www; echo host to anyone >/run/www/index.html; busybox httpd -p 8000 -h /run/www';
+const engine = 'docker -H unix:///run/tallship/agent.sock';
 const clusterPorts = ['2377/tcp', '4222/tcp', '6222/tcp', '4789/udp'];
 const tasks: Replica[] = [];
 
@@ -81,9 +82,9 @@ test('containers stay connected when firewalld starts and reloads', async (t) =>
   await assertConnected();
   await shell('firewall-cmd --complete-reload');
   await assertConnected();
-  await shell('tsctl network create -d bridge -o com.docker.network.bridge.name=custom0 later');
+  await shell(`${engine} network create -d bridge -o com.docker.network.bridge.name=custom0 later`);
   assert.match(await shell(`tsctl run --rm --network later ${cluster.image} wget -qO- ${outside}`), / to /);
-  await shell('tsctl network rm later');
+  await shell(`${engine} network rm later`);
   await eventually(
     'the bridge leaves the zone',
     async () => !(await shell('firewall-cmd --get-active-zones')).includes('custom0'),
