@@ -9,8 +9,8 @@ test("the tunnel and its firewall rule use the cluster's data path port", () => 
     [7789, 7789],
   ] as const) {
     const self = decode('NodeAddress', encode('NodeAddress', { network: { vtepAddress: '192.0.2.1', vtepPort } }));
-    const cluster = { self, peers: [], published: [], states: new Map(), underlayMtu: 1500 };
-    const model = { networks: [], sandboxes: [], cluster };
+    const cluster = { self, peers: [], published: [], states: new Map(), underlayMtu: 1500, localVtep: '' };
+    const model = { networks: [], sandboxes: [], uplinkMtu: 1500, adoptedMacs: new Map(), cluster };
     assert.partialDeepStrictEqual(hostState(model).links, [{ vxlan: { port } }]);
     assert.equal(firewallState(model).ingress?.tunnelPort, port);
   }
