@@ -1,71 +1,31 @@
 /**
- * Builds what is installed on a host, in `dist/tallship`: one folder with the three programs, the Node that runs them and the two things
- * that cannot be bundled (protos, and koffi's machine code). `deploy/install` copies it to /usr/lib/tallship.
+ * bundle.ts                  builds `dist/tallship`, which runs on this machine and which `deploy/install` copies to /usr/lib/tallship
+ * bundle.ts --portable DIR   builds the same in a new directory, without Node and koffi's native code, for any architecture
  */
-import { chmod, copyFile, cp, mkdir, realpath, rm } from 'node:fs/promises';
-import { isBuiltin } from 'node:module';
-import { join, resolve } from 'node:path';
-import { build, type Plugin } from 'esbuild';
+import { execFile } from 'node:child_process';
+import { chmod, copyFile, cp, mkdir, readFile, realpath, rm, writeFile } from 'node:fs/promises';
+import { basename, join, resolve } from 'node:path';
+import { parseArgs, promisify } from 'node:util';
+import { build } from 'esbuild';
+import { dynamicPackages, lazyBuiltins } from './bundle-plugins.ts';
 
+const { portable } = parseArgs({ options: { portable: { type: 'string' } } }).values;
 const project = resolve(import.meta.dirname, '..');
-const target = join(project, 'dist/tallship');
+const target = resolve(portable ?? join(project, 'dist/tallship'));
 const programs = join(target, 'bin');
 
 /** Output name -> source. The image thread is loaded by name beside the agent. */
 const entryPoints = {
   tsctl: 'cli/main.ts',
+  'tsctl-npm': 'cli/distribution/npm-main.ts',
+  lab: 'deploy/lab/main.ts',
+  quickstart: 'deploy/quickstart.ts',
   tsagent: 'agent/main.ts',
   tsmanager: 'manager/main.ts',
   'image-thread': 'agent/image/work/thread.ts',
 };
 
-/**
- * Takes from Node's own modules only what the programs name. An `import` asks for every export at once, also for those that Node loads
- * when they are first used: `import … from 'node:http'` alone brings a whole WebSocket client, 14 MB and 70 ms that nobody here needs.
- */
-const lazyBuiltins: Plugin = {
-  name: 'lazy-builtins',
-  setup(hooks) {
-    hooks.onResolve({ filter: /^node:/ }, ({ path, kind }) =>
-      kind === 'import-statement' ? { path, namespace: 'builtin', sideEffects: false } : undefined,
-    );
-    hooks.onLoad({ filter: /./, namespace: 'builtin' }, ({ path }) => ({ contents: builtinModule(path) }));
-  },
-};
-
-/** A module whose exports are read one by one, so that esbuild leaves out those that nobody imports. */
-function builtinModule(name: string): string {
-  const exports = Object.keys(process.getBuiltinModule(name) ?? {}).filter((key) => key !== 'default');
-  return [
-    `const builtin = process.getBuiltinModule(${JSON.stringify(name)});`,
-    'const read = (key) => builtin[key];',
-    'export default builtin;',
-    ...exports.map((key, index) => `const _${index} = /* @__PURE__ */ read('${key}'); export { _${index} as ${key} };`),
-  ].join('\n');
-}
-
-/**
- * esbuild gives a dynamically imported CommonJS package only a default export, so `const { x } = await import('package')` works in the
- * sources and is undefined in the bundle. This routes such imports through a module that re-exports every name Node would provide.
- */
-const dynamicPackages: Plugin = {
-  name: 'dynamic-packages',
-  setup(hooks) {
-    hooks.onResolve({ filter: /^[^./]/ }, ({ path, kind, importer }) =>
-      kind === 'dynamic-import' && !isBuiltin(path) && !importer.includes('/node_modules/')
-        ? { path, namespace: 'package' }
-        : undefined,
-    );
-    hooks.onLoad({ filter: /./, namespace: 'package' }, async ({ path }) => {
-      // @peculiar/x509 refuses to load without this polyfill.
-      await import('reflect-metadata');
-      const names = Object.keys((await import(path)) as object).filter((name) => /^(?!__)[\w$]+$/.test(name));
-      return { contents: `export { ${names.join(', ')} } from ${JSON.stringify(path)};`, resolveDir: project };
-    });
-  },
-};
-
-await rm(target, { recursive: true, force: true });
+if (portable === undefined) await rm(target, { recursive: true, force: true });
 await build({
   absWorkingDir: project,
   entryPoints,
@@ -77,7 +37,8 @@ await build({
   chunkNames: '[name]-[hash]',
   format: 'esm',
   platform: 'node',
-  target: 'node24',
+  // Hosts run Node 24, but the npm package's client runs on the user's Node.
+  target: 'node20.16',
   // The agent holds its own text in memory. Names stay, and lines are short enough for an error to name one.
   minifySyntax: true,
   minifyWhitespace: true,
@@ -92,21 +53,60 @@ await build({
   },
 });
 
-for (const name of ['cli/tsctl', 'agent/tsagent', 'manager/tsmanager']) {
-  await copyFile(join(project, name), join(programs, name.split('/')[1] ?? name));
+for (const name of ['cli/tsctl', 'agent/tsagent', 'manager/tsmanager', 'deploy/lab/boot']) {
+  await copyFile(join(project, name), join(programs, basename(name)));
 }
-await copyFile(await realpath(join(project, 'node_modules/.bin/node')), join(programs, 'node'));
-await chmod(join(programs, 'node'), 0o755);
-await cp(join(project, 'proto/tallship'), join(target, 'tallship'), { recursive: true });
-const leftOut = /node_modules\/koffi\/(vendor|doc)$/;
-for (const name of ['koffi', '@koromix']) {
-  await mkdir(join(programs, 'node_modules'), { recursive: true });
-  const filter = (path: string): boolean => !leftOut.test(path);
-  await cp(join(project, 'node_modules', name), join(programs, 'node_modules', name), { recursive: true, filter });
+await copy('proto/tallship', 'tallship');
+await copy('node_modules/koffi', 'bin/node_modules/koffi', /koffi[/\\](vendor|doc|lib)$|\.(cc|hh|inc|S|asm)$/);
+for (const name of ['LICENSE', 'README.md']) await copy(name, name);
+// With these the directory installs itself on any host that it is copied to.
+for (const name of [
+  'install',
+  'install-packages',
+  'check-host',
+  'configure-host',
+  'packages',
+  'agent.yaml',
+  'systemd',
+  'stacks',
+]) {
+  await copy(`deploy/${name}`, name, /\.ts$/);
 }
-for (const name of ['package.json', 'LICENSE', 'README.md']) await copyFile(join(project, name), join(target, name));
-// With these the folder installs itself on any host that it is copied to.
-for (const name of ['install', 'install-packages', 'packages', 'agent.yaml', 'systemd']) {
-  await cp(join(import.meta.dirname, name), join(target, name), { recursive: true });
+await writeManifest();
+await mkdir(join(target, 'completions'));
+await Promise.all(['bash', 'zsh', 'fish'].map(writeCompletion));
+if (portable === undefined) {
+  await copyFile(await realpath(join(project, 'node_modules/.bin/node')), join(programs, 'node'));
+  await chmod(join(programs, 'node'), 0o755);
+  await copy('node_modules/@koromix', 'bin/node_modules/@koromix');
+  await copy(`node_modules/node-linux-${process.arch}/LICENSE`, 'LICENSE.node');
+  console.log(`built ${target}`);
 }
-console.log(`built ${target}`);
+
+function copy(from: string, to: string, exclude?: RegExp): Promise<void> {
+  return cp(join(project, from), join(target, to), { recursive: true, filter: (path) => exclude?.test(path) !== true });
+}
+
+interface LockFile {
+  readonly name: string;
+  readonly version: string;
+  readonly packages: Record<string, { version: string; integrity: string; optionalDependencies?: object }>;
+}
+
+/** `hostRuntime` pins the native packages, so that tsctl can complete the bundle for any architecture. */
+async function writeManifest(): Promise<void> {
+  const { name, version, packages } = JSON.parse(
+    await readFile(join(project, 'package-lock.json'), 'utf8'),
+  ) as LockFile;
+  const pins = Object.keys(packages['']?.optionalDependencies ?? {}).map((dependency) => {
+    const locked = packages[`node_modules/${dependency}`];
+    return [dependency, { version: locked?.version, integrity: locked?.integrity }];
+  });
+  const manifest = { name, version, type: 'module', hostRuntime: Object.fromEntries(pins) };
+  await writeFile(join(target, 'package.json'), `${JSON.stringify(manifest, undefined, 2)}\n`);
+}
+
+async function writeCompletion(shell: string): Promise<void> {
+  const { stdout } = await promisify(execFile)(process.execPath, [join(programs, 'tsctl-npm.js'), 'completion', shell]);
+  await writeFile(join(target, 'completions', shell), stdout);
+}
