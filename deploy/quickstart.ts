@@ -13,10 +13,18 @@ import {
   up,
 } from './lab/index.ts';
 import type { Lab } from './lab/index.ts';
+import { bundledPrograms, stacksDirectory } from './location.ts';
 import { pushImage } from './stacks/push-image.ts';
 import { shopImages } from './stacks/shop/images.ts';
 
-const spec = { name: 'lab', hostCount: 5, managerCount: 3 };
+const spec = {
+  name: 'lab',
+  hostCount: 5,
+  managerCount: 3,
+  ...(bundledPrograms === undefined ? {} : { programs: bundledPrograms }),
+};
+const labCommand = bundledPrograms === undefined ? 'deploy/lab/lab' : 'tsctl quickstart lab';
+const downCommand = bundledPrograms === undefined ? 'npm run quickstart -- down' : 'tsctl quickstart down';
 const ports = [8080, 8081];
 
 /** Runs one step and says how far it is and how long it took. A step that fails ends the program with its reason. */
@@ -51,7 +59,7 @@ async function start(): Promise<void> {
   await step('Building the sample images and pushing them to the registry', () =>
     Promise.all(shopImages.map((image) => pushImage(lab, image))),
   );
-  const compose = join(lab.project, 'deploy/stacks/shop/compose.yaml');
+  const compose = join(stacksDirectory, 'shop/compose.yaml');
   console.log('Deploying the stack "shop":\n');
   // With this terminal: the command shows its plan, and how each service comes up.
   const code = await execAttached(lab, 'h1', ['tsctl', 'stack', 'deploy', '-c', compose, 'shop']);
@@ -66,7 +74,7 @@ async function start(): Promise<void> {
 /** Every host answers on a published port, also one that runs none of the service's tasks. */
 async function showAnswer(lab: Lab, host: string, port: number): Promise<void> {
   const url = `http://${mainAddress(host)}:${port}/`;
-  console.log(`$ deploy/lab/lab exec h1 curl -s ${url}`);
+  console.log(`$ ${labCommand} exec h1 curl -s ${url}`);
   console.log(
     await exec(lab, 'h1', ['curl', '-sS', '--fail', '--max-time', '20', '--retry', '5', '--retry-all-errors', url]),
   );
@@ -74,12 +82,12 @@ async function showAnswer(lab: Lab, host: string, port: number): Promise<void> {
 
 const nextSteps = `The cluster is ready. Things to try:
 
-  deploy/lab/lab exec h1                           open a shell on h1
-  deploy/lab/lab exec h1 tsctl stack ps shop       list tasks and their nodes
-  deploy/lab/lab exec h1 tsctl service scale shop_web=6
-  deploy/lab/lab power-off h5                      simulate a host failure
-  deploy/lab/lab exec h1 tsctl node ls --watch     watch the node go down
-  npm run quickstart -- down                       remove the cluster`;
+  ${labCommand} exec h1                           open a shell on h1
+  ${labCommand} exec h1 tsctl stack ps shop       list tasks and their nodes
+  ${labCommand} exec h1 tsctl service scale shop_web=6
+  ${labCommand} power-off h5                      simulate a host failure
+  ${labCommand} exec h1 tsctl node ls --watch     watch the node go down
+  ${downCommand.padEnd(labCommand.length + 35)}remove the cluster`;
 
 async function stop(): Promise<void> {
   const lab = await loadLab(spec.name).catch(() => describeLab(spec, undefined));

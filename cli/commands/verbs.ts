@@ -120,6 +120,11 @@ export const verbs: Readonly<Record<string, Verb>> = {
   info: host('Show host information', async () => (await import('./system.ts')).infoCommand),
   version: host('Show versions', async () => (await import('./version.ts')).versionCommand),
 
+  quickstart: {
+    summary: 'Run a sample cluster on this machine',
+    group: 'Other commands:',
+    load: async () => (await import('./quickstart.ts')).quickstartCommand,
+  },
   completion: {
     summary: 'Print a shell completion script',
     group: 'Other commands:',

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { stacksDirectory } from '../../location.ts';
 import type { ImageRecipe } from '../make-image.ts';
 
 const serveFolder = ['busybox', 'httpd', '-f', '-v', '-p', '8080', '-h', '/www'];
@@ -8,21 +9,21 @@ export const shopImages: readonly ImageRecipe[] = [
   {
     name: 'shop/web:1',
     programs: [],
-    overlay: join(import.meta.dirname, 'web'),
+    overlay: join(stacksDirectory, 'shop/web'),
     command: serveFolder,
     exposedPorts: ['8080/tcp'],
   },
   {
     name: 'shop/api:1',
     programs: [],
-    overlay: join(import.meta.dirname, 'api'),
+    overlay: join(stacksDirectory, 'shop/api'),
     command: serveFolder,
     exposedPorts: ['8080/tcp'],
   },
   {
     name: 'shop/redis:1',
     programs: ['redis-server', 'redis-cli'],
-    overlay: join(import.meta.dirname, 'redis'),
+    overlay: join(stacksDirectory, 'shop/redis'),
     command: ['start-redis'],
     exposedPorts: ['6379/tcp'],
   },

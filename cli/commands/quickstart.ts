@@ -1,0 +1,87 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { Command } from 'commander';
+import { AppError } from '../../proto/rpc/error.ts';
+import type { Context } from '../context.ts';
+import { installRoot, isCheckout } from '../distribution/location.ts';
+import { print, type Io } from '../io.ts';
+
+/** The sample cluster runs its own copy of the programs, so npm can upgrade or remove tsctl meanwhile. */
+const programs = '/var/cache/tallship/quickstart';
+
+export function quickstartCommand(context: Context): Command {
+  const { io } = context;
+  const command = new Command('quickstart')
+    .description('Run a sample cluster of five hosts on this machine (Linux, as root)')
+    .enablePositionalOptions()
+    .hook('preAction', requireLinuxRoot)
+    .action(async () => {
+      context.exitCode = await (isCheckout ? run(io, join(installRoot, 'deploy/quickstart'), []) : up(io));
+    });
+  command
+    .command('down')
+    .description('Remove the sample cluster and its data')
+    .action(async () => {
+      context.exitCode = await lab(io, ['down']);
+      if (context.exitCode !== 0) return;
+      await rm(programs, { recursive: true, force: true });
+      print(io, 'The sample cluster is removed.');
+    });
+  command
+    .command('lab')
+    .description('Run a command on a sample host, or simulate a failure')
+    .argument('[args...]', 'such as "exec h1", "status" or "power-off h5"; omit to list them all')
+    .passThroughOptions()
+    .action(async (args: string[]) => {
+      context.exitCode = await lab(io, args);
+    });
+  return command;
+}
+
+function requireLinuxRoot(): void {
+  if (process.platform !== 'linux' || !['x64', 'arm64'].includes(process.arch)) {
+    throw new AppError(
+      'failedPrecondition',
+      'quickstart needs Linux on amd64 or arm64; set up a remote host with `tsctl machine init`',
+    );
+  }
+  if (process.getuid?.() !== 0) {
+    throw new AppError('failedPrecondition', 'quickstart creates network namespaces and mounts: run it as root');
+  }
+}
+
+async function up(io: Io): Promise<number> {
+  print(io, 'This sets up the following on this machine, without changing its network configuration:');
+  print(io, `  - any missing Debian packages of the groups "host" and "lab" in ${join(installRoot, 'packages')}`);
+  print(io, `  - five hosts in Linux namespaces, with their files in /var/tmp/tallship-lab and ${programs}`);
+  print(io, '"tsctl quickstart down" removes the hosts; the packages stay installed.\n');
+  const code = await run(io, 'bash', [join(installRoot, 'install-packages'), 'lab']);
+  if (code !== 0) return code;
+  if (!existsSync(programs)) await copyPrograms(io.signal);
+  return run(io, join(programs, 'bin/node'), [join(programs, 'bin/quickstart.js')]);
+}
+
+async function copyPrograms(signal: AbortSignal): Promise<void> {
+  const { hostFiles } = await import('../distribution/host-files.ts');
+  const partial = `${programs}.new`;
+  await rm(partial, { recursive: true, force: true });
+  for await (const { path, mode, content } of hostFiles(process.arch === 'x64' ? 'amd64' : 'arm64', signal)) {
+    if (content === undefined) await mkdir(join(partial, path), { recursive: true, mode });
+    else await writeFile(join(partial, path), content, { mode });
+  }
+  await rename(partial, programs);
+}
+
+async function lab(io: Io, args: readonly string[]): Promise<number> {
+  if (isCheckout) return run(io, join(installRoot, 'deploy/lab/lab'), args);
+  if (!existsSync(programs)) await copyPrograms(io.signal);
+  return run(io, join(programs, 'bin/node'), ['--', join(programs, 'bin/lab.js'), ...args]);
+}
+
+async function run({ env, signal }: Io, program: string, args: readonly string[]): Promise<number> {
+  const [code] = (await once(spawn(program, args, { env, signal, stdio: 'inherit' }), 'close')) as [number | null];
+  return code ?? 1;
+}
