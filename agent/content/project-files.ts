@@ -129,8 +129,13 @@ export class ProjectFiles {
   /** Trees are made and deleted under a scratch name, so one under its final name is always complete. */
   #withTree<T>(digest: string, work: (tree: string, scratch: string) => Promise<T>): Promise<T> {
     const scratch = join(this.#root, 'scratch', fileNameOf(digest));
-    const cleanUp = (): Promise<void> => rm(scratch, { recursive: true, force: true });
-    return this.#lock.run(digest, () => work(join(this.#root, 'trees', fileNameOf(digest)), scratch).finally(cleanUp));
+    return this.#lock.run(digest, async () => {
+      try {
+        return await work(join(this.#root, 'trees', fileNameOf(digest)), scratch);
+      } finally {
+        await rm(scratch, { recursive: true, force: true });
+      }
+    });
   }
 
   async #sync(path: string, { digest, dataRoot, seedOnly }: ProjectSource, { fetch }: ResolveContext): Promise<void> {
