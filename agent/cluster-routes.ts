@@ -5,6 +5,7 @@ import { defaultIpv4Pool, isEqual, problemsOfCluster } from '../proto/model/inde
 import { AppError, decode, encode } from '../proto/rpc/index.ts';
 import type { AgentParts } from './agent.ts';
 import { contentRoutes } from './content-routes.ts';
+import { controlRoute } from './control-route.ts';
 import {
   flag,
   integer,
@@ -62,6 +63,7 @@ export function clusterRoutes(parts: Parts): (own: OwnApi) => Route<Handler>[] {
   return (own) => [
     ...membershipRoutes(parts),
     ...contentRoutes(parts),
+    controlRoute(clusterOptions(parts.membership)),
     ...networkRoutes(parts.network),
     ...openSwarmApi(clusterOptions(parts.membership), own),
   ];
