@@ -1,7 +1,9 @@
 import type { Command, Option } from 'commander';
+import { ContextStore, defaultContext } from './client/context-store.ts';
 import { commandOf, findVerb, verbs } from './commands/verbs.ts';
 import { stackLabel } from './compose/project.ts';
 import type { Context } from './context.ts';
+import { splitGlobalOptions } from './global-options.ts';
 import { print } from './io.ts';
 
 interface Word {
@@ -19,8 +21,11 @@ export async function complete(words: readonly string[], context: Context): Prom
 }
 
 async function candidates(before: readonly string[], last: string, context: Context): Promise<Word[]> {
+  const global = splitGlobalOptions(before);
+  context.targetFlags = global.flags;
+  if (global.flags.context === '') return namesFor('context', context);
   if (before.at(-1) === '--node') return namesFor('node', context);
-  const [name, ...rest] = before[0] === '--node' ? before.slice(2) : before;
+  const [name, ...rest] = global.rest;
   if (name === undefined) return Object.entries(verbs).map(([text, { summary }]) => ({ text, note: summary }));
   const verb = findVerb(name);
   if (verb === undefined) return [];
@@ -74,6 +79,7 @@ const kinds = { service: 'SERVICE', node: 'NODE', network: 'NETWORK', secret: 'S
 /** Names of living things; an unreachable manager or agent must not disturb the one who types. */
 async function namesFor(what: string, context: Context): Promise<Word[]> {
   try {
+    if (what === 'context') return [defaultContext, ...new ContextStore(context.io.env).names()].map(word);
     if (what === 'container') return await containers(context);
     if (what === 'image') return await images(context);
     if (!context.hasManager) return [];

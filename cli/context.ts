@@ -1,51 +1,126 @@
 import type { Control } from './client/control.ts';
-import type { Engine } from './client/engine.ts';
-import { hasManager, settingsOf } from './client/settings.ts';
-import type { Io } from './io.ts';
+import type { Dialer, Engine } from './client/engine.ts';
+import type { Link } from './client/remote/link.ts';
+import type { Remote } from './client/remote/remote.ts';
+import { hasManager, isDenied, settingsOf } from './client/settings.ts';
+import { actorOf, dockerHostWarning, resolveTarget, type Target, type TargetFlags } from './client/target.ts';
+import { note, type Io } from './io.ts';
+
+/** Commands that choose between the cluster and the host by `hasManager`. */
+const dualScopeCommands = /^(network|volume|inspect|events|system events)\b/;
+/** Commands for which any manager's Engine API will do. All others act on one particular host. */
+const anyHostCommands =
+  /^(stack|service|task|node|secret|config|version|events|inspect|network (ls|inspect)|cluster (update|ca|token|inspect))\b/;
 
 /**
- * What every command gets. Connections are made when they are first asked for, and their code is loaded only then: a command that
- * speaks to this host alone never pays for gRPC.
+ * What every command gets. Connections are made, and their code is loaded, on first use: a command that only talks to the
+ * local agent never pays for gRPC.
  */
 export class Context {
-  readonly io: Io;
+  io: Io;
   /** Set by commands that run a program: its exit code becomes ours. */
   exitCode = 0;
-  /** What `--node` says. */
+  /** The value of `--node`. */
   node: string | undefined;
-  #control: Control | undefined;
+  /** The values of `--context` and `--host`. */
+  targetFlags: TargetFlags = {};
+  #command = '';
+  #target: Target | undefined;
+  #remote: Remote | undefined;
+  #remoteHasManager = true;
+  #control: Promise<Control> | undefined;
 
   constructor(io: Io) {
     this.io = io;
   }
 
-  /** Whether a manager can be asked from here. */
-  get hasManager(): boolean {
-    return hasManager(settingsOf(this.io));
+  /** Called before the action of `command`, such as `volume ls`. */
+  async prepare(command: string): Promise<void> {
+    this.#command = command;
+    if (!dualScopeCommands.test(command) || !this.isRemote) return;
+    this.#remoteHasManager = (await (await this.#openRemote()).anyHost()).hasManager;
   }
 
-  async control(): Promise<Control> {
-    const { Control } = await import('./client/control.ts');
-    this.#control ??= new Control(this.io);
+  get target(): Target {
+    if (this.#target !== undefined) return this.#target;
+    this.#target = resolveTarget(this.io, this.targetFlags);
+    const warning = dockerHostWarning(this.io, this.#target);
+    if (warning !== undefined && this.targetFlags.context === undefined) note(this.io, warning);
+    return this.#target;
+  }
+
+  get isRemote(): boolean {
+    return this.target.endpoints.length > 0;
+  }
+
+  /** Whether the target has a manager. */
+  get hasManager(): boolean {
+    return this.isRemote ? this.#remoteHasManager : hasManager(settingsOf(this.io));
+  }
+
+  control(): Promise<Control> {
+    this.#control ??= this.#openControl().catch((error: unknown) => {
+      this.#control = undefined;
+      throw error;
+    });
     return this.#control;
   }
 
-  /** The Engine API of the node that the user chose with `--node`, else of this host. */
+  /** The Engine API of the node chosen with `--node`, or else of the target host. */
   async engine(node = this.node): Promise<Engine> {
     const { Engine, localDialer } = await import('./client/engine.ts');
-    if (node === undefined) return new Engine(localDialer(this.io), this.io.signal);
-    const { tunnelDialer } = await import('./client/tunnel.ts');
-    return new Engine(tunnelDialer(await this.control(), node), this.io.signal);
+    const dialer = node === undefined && !this.isRemote ? localDialer(this.io) : await this.#remoteDialer(node);
+    return new Engine(dialer, this.io.signal, actorOf(this.io, this.target));
   }
 
   /** The Engine API of a manager, which serves the cluster's objects in Docker's form. */
   async managerEngine(): Promise<Engine> {
-    if (this.node === undefined && settingsOf(this.io).manager === undefined) return this.engine();
+    if (this.node === undefined && !this.isRemote && settingsOf(this.io).manager === undefined) return this.engine();
     const nodes = await (await this.control()).list('NODE');
     return this.engine(nodes.find(({ manager }) => manager?.leader)?.id);
   }
 
+  /** Where the target host can read a local file until the command ends. */
+  async pathOnHost(path: string): Promise<string> {
+    return this.isRemote ? (await this.#hostLink()).sendFile(path) : path;
+  }
+
   close(): void {
-    this.#control?.close();
+    this.#control?.then((control) => control.close()).catch(() => undefined);
+    this.#remote?.close();
+  }
+
+  async #openControl(): Promise<Control> {
+    const { manager, managerSocket } = settingsOf(this.io);
+    const actor = actorOf(this.io, this.target);
+    const { Control } = await import('./client/control.ts');
+    if (!this.isRemote && (manager !== undefined || !isDenied(managerSocket))) return new Control(this.io, actor);
+    const { openRelay } = await import('./client/remote/relay.ts');
+    const remote = await this.#openRemote();
+    return new Control(this.io, actor, await openRelay(() => remote.dialManager()));
+  }
+
+  async #openRemote(): Promise<Remote> {
+    const { Remote } = await import('./client/remote/remote.ts');
+    // Members of the socket group reach the local manager through the agent.
+    const local: Target = { ...this.target, endpoints: [{ kind: 'unix', path: settingsOf(this.io).agentSocket }] };
+    this.#remote ??= new Remote(this.isRemote ? this.target : local, this.io);
+    return this.#remote;
+  }
+
+  async #hostLink(): Promise<Link> {
+    const remote = await this.#openRemote();
+    return anyHostCommands.test(this.#command) ? remote.anyHost() : remote.primaryHost();
+  }
+
+  async #remoteDialer(node: string | undefined): Promise<Dialer> {
+    if (node !== undefined) return (await import('./client/tunnel.ts')).tunnelDialer(await this.control(), node);
+    return {
+      name: 'the remote host',
+      dial: async () => {
+        const { agent } = await this.#hostLink();
+        return typeof agent === 'function' ? agent() : (await this.#remoteDialer(agent.nodeId)).dial();
+      },
+    };
   }
 }

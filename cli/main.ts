@@ -1,6 +1,7 @@
 import process from 'node:process';
 import { setProcessName } from '../proto/base/process-name.ts';
 import { settingsOf } from './client/settings.ts';
+import { selectedContext } from './client/target.ts';
 import { terminationSignals } from './interruptible.ts';
 import type { Io } from './io.ts';
 
@@ -48,7 +49,7 @@ const io: Io = {
 };
 const args = process.argv.slice(2);
 
-if (args.length === 1 && args[0] === 'version') {
+if (args.length === 1 && args[0] === 'version' && selectedContext(io, {}) === 'default') {
   const { printVersion } = await import('./quick-version.ts');
   process.exitCode = await printVersion(io, settingsOf(io).agentSocket);
 } else {

@@ -1,10 +1,13 @@
 import { Command, CommanderError } from 'commander';
 import { version } from '../proto/base/version.ts';
 import { AppError, toAppError, type ErrorCode } from '../proto/rpc/error.ts';
+import type { TargetFlags } from './client/target.ts';
+import { repeated } from './commands/repeated.ts';
 import { commandOf, findVerb, namesAtDocker, verbs } from './commands/verbs.ts';
 import { Context } from './context.ts';
 import { isTerminal, note, type Io } from './io.ts';
 import { acceptFlagValues } from './flag-values.ts';
+import { splitGlobalOptions } from './global-options.ts';
 
 /** Exit codes that scripts may rely on. Commands that run a program end with that program's own code. */
 const exitCodes = {
@@ -64,6 +67,8 @@ async function programFor(args: readonly string[], context: Context): Promise<Co
     .description('Run containers across a cluster of Linux hosts')
     .version(version)
     .option('--node <node>', 'target node (default: the local node)')
+    .option('-c, --context <context>', 'context to use (default: set by `tsctl context use`)')
+    .addOption(repeated('-H, --host <endpoint>', 'endpoint to connect to, such as ssh://admin@vm1'))
     .enablePositionalOptions()
     .commandsGroup('Other commands:')
     .helpCommand(true)
@@ -79,14 +84,19 @@ async function programFor(args: readonly string[], context: Context): Promise<Co
   }
   program.hook('preAction', (_program, action) => {
     context.node = action.optsWithGlobals<{ node?: string }>().node;
+    context.targetFlags = program.opts<TargetFlags>();
+    return context.prepare(pathOf(action).join(' '));
   });
   prepare(program, context.io);
   return program;
 }
 
 function verbOf(args: readonly string[]): string | undefined {
-  const rest = args[0] === '--node' ? args.slice(2) : args;
-  return rest.find((arg) => !arg.startsWith('-'));
+  return splitGlobalOptions(args).rest.find((arg) => !arg.startsWith('-'));
+}
+
+function pathOf(command: Command): string[] {
+  return command.parent === null ? [] : [...pathOf(command.parent), command.name()];
 }
 
 /** Errors and help go where the caller wants them, and end the command, not the process. */

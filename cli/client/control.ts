@@ -3,19 +3,28 @@ import { join } from 'node:path';
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { ListRequestInput } from '../../proto/gen/tallship/v1/ListRequest.ts';
 import { fieldOfKind, type KnownKind, type ObjectOfKind, type StoredObject } from '../../proto/model/index.ts';
-import { AppError, connect, type Client, type Credentials } from '../../proto/rpc/index.ts';
+import { AppError, connect, type Client, type ConnectOptions, type Credentials } from '../../proto/rpc/index.ts';
 import { note, type Io } from '../io.ts';
-import { patiently } from './retry.ts';
-import { hasManager, requireAccess, settingsOf, type Settings } from './settings.ts';
+import type { Relay } from './remote/relay.ts';
+import { isPassing, patiently } from './retry.ts';
+import { hasManager, settingsOf, type Settings } from './settings.ts';
+
+/** A manager that knows no leader for longer than an election takes may be cut off from the others. */
+const leaderlessMsMax = 3000;
 
 /** The cluster as commands see it: typed objects, and calls that outlive a change of leader. */
 export class Control {
   readonly api: Client<'Control'>;
   readonly #io: Io;
+  readonly #relay: Relay | undefined;
+  #leaderlessSinceMs: number | undefined;
 
-  constructor(io: Io) {
+  /** Without a relay, connects to the local manager or to TALLSHIP_MANAGER. */
+  constructor(io: Io, actor: string, relay?: Relay) {
+    this.#relay = relay;
     this.#io = io;
-    this.api = connectTo(settingsOf(io));
+    const destination = relay === undefined ? destinationOf(settingsOf(io)) : { address: relay.address };
+    this.api = connect('Control', { ...destination, actor: () => actor });
   }
 
   get signal(): AbortSignal {
@@ -24,6 +33,16 @@ export class Control {
 
   close(): void {
     this.api.close();
+    this.#relay?.close();
+  }
+
+  /** Switches to the next endpoint when calls keep failing for lack of a leader. */
+  reportFailure(error: unknown): void {
+    if (!(error instanceof AppError && error.message.includes('no leader'))) return;
+    this.#leaderlessSinceMs ??= Date.now();
+    if (Date.now() - this.#leaderlessSinceMs < leaderlessMsMax) return;
+    this.#leaderlessSinceMs = undefined;
+    this.#relay?.disconnect();
   }
 
   async list<K extends KnownKind>(kind: K, narrow: Omit<ListRequestInput, 'kind'> = {}): Promise<ObjectOfKind[K][]> {
@@ -65,11 +84,11 @@ export class Control {
   async #patiently<T>(call: (attempt: number) => Promise<T>): Promise<T> {
     const onWait = (reason: string): void => note(this.#io, `waiting for a manager: ${reason}`);
     try {
-      return await patiently(call, { signal: this.signal, onWait });
+      return await patiently(call, { signal: this.signal, onWait, onRetry: (error) => this.reportFailure(error) });
     } catch (error) {
       // Said only now: an election looks the same for a moment.
       if (error instanceof AppError && error.message.includes('no leader')) note(this.#io, lostMajority);
-      throw error;
+      throw isPassing(error, this.signal) ? (this.#relay?.failure() ?? error) : error;
     }
   }
 }
@@ -83,18 +102,17 @@ export function objectOfKind<K extends KnownKind>(kind: K, stored: StoredObject)
   return object as ObjectOfKind[K];
 }
 
-function connectTo(settings: Settings): Client<'Control'> {
+function destinationOf(settings: Settings): ConnectOptions {
   if (settings.manager !== undefined) {
-    return connect('Control', { address: settings.manager, credentials: readCredentials(settings.certificates) });
+    return { address: settings.manager, credentials: readCredentials(settings.certificates) };
   }
   if (!hasManager(settings)) {
     throw new AppError(
       'failedPrecondition',
-      `this host is not a manager (${settings.managerSocket} does not exist): run this command on a manager, or create a cluster with \`tsctl cluster init\``,
+      `this host is not a manager (${settings.managerSocket} does not exist): run this command on a manager, select one with -H or \`tsctl context use\`, or create a cluster with \`tsctl cluster init\``,
     );
   }
-  requireAccess(settings.managerSocket);
-  return connect('Control', { address: `unix:${settings.managerSocket}` });
+  return { address: `unix:${settings.managerSocket}` };
 }
 
 function readCredentials(folder: string): Credentials {

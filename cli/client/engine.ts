@@ -2,6 +2,7 @@ import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { connect as connectSocket } from 'node:net';
 import { createInterface } from 'node:readline';
 import type { Duplex, Readable } from 'node:stream';
+import { actorHeader } from '../../proto/rpc/actor.ts';
 import { AppError, errorCodes, type ErrorCode } from '../../proto/rpc/error.ts';
 import type { Io } from '../io.ts';
 import { requireAccess, settingsOf } from './settings.ts';
@@ -19,7 +20,7 @@ export interface EngineRequest {
 /** What a command needs to reach one host's Engine API. */
 export interface Dialer {
   /** Opens a fresh byte stream to the API. */
-  dial(): Duplex;
+  dial(): Duplex | Promise<Duplex>;
   /** Names the other end in errors. */
   readonly name: string;
 }
@@ -30,8 +31,10 @@ const apiVersion = 'v1.50';
 export class Engine {
   readonly #dialer: Dialer;
   readonly #signal: AbortSignal;
+  readonly #actor: string;
 
-  constructor(dialer: Dialer, signal: AbortSignal) {
+  constructor(dialer: Dialer, signal: AbortSignal, actor = '') {
+    this.#actor = actor;
     this.#dialer = dialer;
     this.#signal = signal;
   }
@@ -68,6 +71,7 @@ export class Engine {
     const body = request.body === undefined ? undefined : JSON.stringify(request.body);
     const headers = {
       host: 'tallship',
+      ...actorHeader(this.#actor),
       ...(body === undefined ? {} : { 'content-type': 'application/json', 'content-length': Buffer.byteLength(body) }),
       ...(request.stream === undefined ? {} : { 'content-type': 'application/x-tar' }),
       ...request.headers,
@@ -80,7 +84,12 @@ export class Engine {
       headers,
       signal: this.#signal,
       // One connection per request: Node takes this function only where no agent is named.
-      createConnection: () => this.#dialer.dial(),
+      createConnection: (_options, connected) => {
+        const connection = this.#dialer.dial();
+        if (!(connection instanceof Promise)) return connection;
+        connection.then((stream) => connected(null, stream), reject);
+        return undefined;
+      },
     });
     sent.on('response', (response) => resolve({ response }));
     sent.on('upgrade', (response, socket, head) => {
@@ -124,7 +133,7 @@ interface Answer {
 /** The API of this host. */
 export function localDialer(io: Io): Dialer {
   const { agentSocket } = settingsOf(io);
-  requireAccess(agentSocket, ' or as a member of the socketGroup set in /etc/tallship/agent.yaml');
+  requireAccess(agentSocket);
   return { name: 'this host', dial: () => connectSocket(agentSocket) };
 }
 

@@ -38,6 +38,7 @@ export async function* watchLive(
       const now = Date.now();
       lostAt ??= now;
       if (!isPassing(error, signal) || now - lostAt > patienceMs) throw error;
+      control.reportFailure(error);
     }
     await sleep(pauseMs, undefined, { signal }).catch(() => undefined);
   }

@@ -18,7 +18,11 @@ export function isPassing(error: unknown, signal: AbortSignal): boolean {
  */
 export async function patiently<T>(
   call: (attempt: number) => Promise<T>,
-  { signal, onWait }: { signal: AbortSignal; onWait?: (reason: string) => void },
+  {
+    signal,
+    onWait,
+    onRetry,
+  }: { signal: AbortSignal; onWait?: (reason: string) => void; onRetry?: (error: unknown) => void },
 ): Promise<T> {
   const giveUpAt = Date.now() + patienceMs;
   for (let attempt = 0, pauseMs = firstPauseMs; ; attempt += 1, pauseMs = Math.min(2 * pauseMs, pauseMaxMs)) {
@@ -27,6 +31,7 @@ export async function patiently<T>(
     } catch (error) {
       const isConflict = error instanceof AppError && error.code === 'conflict' && !signal.aborted;
       if (!(isPassing(error, signal) || isConflict) || Date.now() > giveUpAt) throw error;
+      onRetry?.(error);
       if (attempt === 3) onWait?.(toAppError(error).message);
     }
     await sleep(pauseMs, undefined, { signal });

@@ -37,12 +37,21 @@ export function hasManager({ manager, managerSocket }: Settings): boolean {
   }
 }
 
-/** Throws `forbidden` when the socket is there, but not for this user: a connection would only look as if nobody answered. */
-export function requireAccess(socket: string, wayOut = ''): void {
+/** Whether the socket exists, but this user may not open it. */
+export function isDenied(socket: string): boolean {
   try {
     accessSync(socket, constants.W_OK);
+    return false;
   } catch (error) {
-    if (!(error instanceof Error && 'code' in error && error.code === 'EACCES')) return;
-    throw new AppError('forbidden', `permission denied on ${socket}: run this command as root${wayOut}`, error);
+    return error instanceof Error && 'code' in error && error.code === 'EACCES';
   }
+}
+
+/** Throws `forbidden` for a denied socket, where a failed connection would suggest that the agent is down. */
+export function requireAccess(socket: string): void {
+  if (!isDenied(socket)) return;
+  throw new AppError(
+    'forbidden',
+    `permission denied on ${socket}: run this command as root or as a member of the socketGroup set in /etc/tallship/agent.yaml`,
+  );
 }

@@ -51,7 +51,7 @@ export function restoreCommand(context: Context): Command {
     .argument('<file>', 'written by `tsctl cluster snapshot`')
     .option('--advertise-addr <address>', 'address to advertise to other nodes')
     .action(async (file: string, { advertiseAddr = '' }: { advertiseAddr?: string }) => {
-      const body = { SnapshotFile: resolve(file), AdvertiseAddr: advertiseAddr };
+      const body = { SnapshotFile: await context.pathOnHost(resolve(file)), AdvertiseAddr: advertiseAddr };
       const id = await (await context.engine()).json('POST', '/swarm/init', { body });
       print(context.io, String(id));
       note(context.io, 'Existing nodes reconnect automatically if this manager has an address they know.');

@@ -103,7 +103,7 @@ function initCommand(context: Context): Command {
         },
       });
       print(context.io, String(id));
-      note(context.io, `\nThis host (${hostname()}) is now a manager.`);
+      note(context.io, `\n${context.isRemote ? 'The remote host' : `This host (${hostname()})`} is now a manager.`);
       // The cluster is made, whatever becomes of this question.
       const line = await joinLine(context, 'worker').catch(
         () => 'tsctl cluster token    # run on this host to print the join command',

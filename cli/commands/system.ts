@@ -3,6 +3,7 @@ import type { Context } from '../context.ts';
 import { print } from '../io.ts';
 import { renderTable } from '../output/table.ts';
 import { binarySize, decimalSize, shortId } from '../output/units.ts';
+import { dialStdioCommand } from './dial-stdio.ts';
 import { eventsCommand } from './events.ts';
 import { printWhole, withInspectFlags, type InspectFlags } from './inspect.ts';
 import { pruneAllCommand } from './prune.ts';
@@ -11,6 +12,7 @@ export function systemCommand(context: Context): Command {
   return new Command('system')
     .description('Show disk usage and remove unused data')
     .addCommand(diskCommand(context))
+    .addCommand(dialStdioCommand(context))
     .addCommand(infoCommand(context))
     .addCommand(eventsCommand(context))
     .addCommand(pruneAllCommand(context));

@@ -32,6 +32,10 @@ export const verbs: Readonly<Record<string, Verb>> = {
     'Create, join and manage a cluster (alias: swarm)',
     async () => (await import('./cluster.ts')).clusterCommand,
   ),
+  context: inCluster(
+    'Manage connections to remote clusters',
+    async () => (await import('./context.ts')).contextCommand,
+  ),
   node: inCluster('Manage cluster nodes', async () => (await import('./node.ts')).nodeCommand),
   stack: inCluster('Deploy and manage Compose stacks', async () => (await import('./stack/index.ts')).stackCommand),
   service: inCluster('Manage services', async () => (await import('./service/index.ts')).serviceCommand),

@@ -4,6 +4,7 @@ import type { CertificateAuthorityClient } from '../gen/tallship/v1/CertificateA
 import type { ControlClient } from '../gen/tallship/v1/Control.ts';
 import type { DispatcherClient } from '../gen/tallship/v1/Dispatcher.ts';
 import type { RaftTransportClient } from '../gen/tallship/v1/RaftTransport.ts';
+import { actorHeader } from './actor.ts';
 import { isDirect } from './direct.ts';
 import { callDirectly, type DirectCall } from './direct-client.ts';
 import { AppError } from './error.ts';
@@ -97,6 +98,8 @@ export interface ConnectOptions {
   readonly credentials?: Credentials;
   /** Without a certificate of our own yet: only the root (PEM) is checked; null where even that is not known yet. */
   readonly root?: string | null;
+  /** Who is making the current call, for events. */
+  readonly actor?: () => string;
 }
 
 function channelCredentials({ credentials, root }: ConnectOptions): grpc.ChannelCredentials {
@@ -122,10 +125,15 @@ export function connect<Name extends ServiceName>(service: Name, options: Connec
     'grpc.initial_reconnect_backoff_ms': 100,
     'grpc.max_reconnect_backoff_ms': 2000,
     'grpc.use_local_subchannel_pool': 1,
+    // grpc-js would send even a Unix socket's traffic to the proxy in `https_proxy`.
+    ...(options.address.startsWith('unix:') ? { 'grpc.enable_http_proxy': 0 } : {}),
   });
   const methods = Object.entries(definition).map(([name, method]) => {
     const plain = name.slice(0, 1).toLowerCase() + name.slice(1);
-    return [plain, isDirect(method.path) ? directCallerOf(method, options) : callerOf(client, method)] as const;
+    return [
+      plain,
+      isDirect(method.path) ? directCallerOf(method, options) : callerOf(client, method, options),
+    ] as const;
   });
   return { ...Object.fromEntries(methods), close: () => client.close() } as unknown as Client<Name>;
 }
@@ -139,7 +147,8 @@ function directCallerOf(method: Method, { address, credentials }: ConnectOptions
   };
 }
 
-function callerOf(client: grpc.Client, method: Method): (...args: never[]) => unknown {
+function callerOf(client: grpc.Client, method: Method, { actor }: ConnectOptions): (...args: never[]) => unknown {
+  const prepare = (options?: CallOptions): ReturnType<typeof prepareCall> => prepareCall(actor?.() ?? '', options);
   const { path, requestSerialize: encode, responseDeserialize: decode } = method;
   if (method.requestStream && method.responseStream) {
     return (options?: CallOptions) => {
@@ -173,9 +182,12 @@ function callerOf(client: grpc.Client, method: Method): (...args: never[]) => un
   };
 }
 
-function prepare(options: CallOptions = {}): { metadata: grpc.Metadata; settings: grpc.CallOptions } {
+function prepareCall(
+  actor: string,
+  options: CallOptions = {},
+): { metadata: grpc.Metadata; settings: grpc.CallOptions } {
   const metadata = new grpc.Metadata();
-  for (const [key, value] of Object.entries(options.metadata ?? {})) metadata.set(key, value);
+  for (const [key, value] of Object.entries({ ...actorHeader(actor), ...options.metadata })) metadata.set(key, value);
   const settings = options.timeoutMs === undefined ? {} : { deadline: Date.now() + options.timeoutMs };
   return { metadata, settings };
 }

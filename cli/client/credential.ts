@@ -1,0 +1,36 @@
+import { AppError } from '../../proto/rpc/error.ts';
+import type { Credentials } from '../../proto/rpc/identity.ts';
+
+/** Everything a client needs to reach a cluster over mTLS. */
+export interface ClientCredential extends Credentials {
+  readonly name: string;
+  /** The managers at the time of issue, as tcp:// URLs. */
+  readonly endpoints: readonly string[];
+}
+
+const prefix = 'TSCRED-1-';
+
+/** One line without special characters, so that CI systems can store it and mask it in their logs. */
+export function encodeCredential({ name, certificate, key, root, endpoints }: ClientCredential): string {
+  return prefix + Buffer.from(JSON.stringify([name, certificate, key, root, ...endpoints])).toString('base64url');
+}
+
+/** `source` names the file or variable in the error, which never quotes the text. */
+export function decodeCredential(text: string, source: string): ClientCredential {
+  const [name = '', certificate = '', key = '', root = '', ...endpoints] = fieldsOf(text.trim());
+  if (endpoints.length > 0) return { name, certificate, key, root, endpoints };
+  throw new AppError(
+    'invalid',
+    `${source} does not contain a valid credential: expected the whole ${prefix}... line from \`tsctl credential create\``,
+  );
+}
+
+function fieldsOf(text: string): string[] {
+  if (!text.startsWith(prefix)) return [];
+  try {
+    const fields: unknown = JSON.parse(Buffer.from(text.slice(prefix.length), 'base64url').toString());
+    return Array.isArray(fields) && fields.every((field) => typeof field === 'string') ? fields : [];
+  } catch {
+    return [];
+  }
+}

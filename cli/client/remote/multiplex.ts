@@ -1,0 +1,112 @@
+import { createWriteStream, mkdtempSync, rmSync } from 'node:fs';
+import { connect, performServerHandshake } from 'node:http2';
+import type { ClientHttp2Session, ClientHttp2Stream, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Duplex, Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { joinStreams } from '../../../proto/base/join-streams.ts';
+import { AppError, errorCodes, toAppError, type ErrorCode } from '../../../proto/rpc/error.ts';
+import { readNamed } from '../../read-file.ts';
+import type { Link } from './link.ts';
+
+/**
+ * Carries a link over one byte stream, so that a command needs only one SSH login. After a greeting line, both ends
+ * speak HTTP/2, and each request is one stream: `/agent`, `/manager` or `/file`.
+ */
+
+const greeting = 'tallship-multiplex-1';
+/** HTTP/2's default of 64 KiB would limit uploads to about 1 MB/s at a round-trip time of 50 ms. */
+const windowBytes = 4 << 20;
+const sessionOptions = { settings: { initialWindowSize: windowBytes }, maxSessionMemory: 256 };
+
+/** Serves `link` until the client disconnects. */
+export async function serveMultiplexed(transport: Duplex, link: Link): Promise<void> {
+  transport.write(`${greeting} ${link.hasManager ? 'manager' : 'agent'}\n`);
+  const session = performServerHandshake(transport, sessionOptions);
+  session.setLocalWindowSize(windowBytes);
+  const serve = async (stream: ServerHttp2Stream, path: string | undefined): Promise<void> => {
+    if (path === '/file') {
+      const directory = mkdtempSync(join(tmpdir(), 'tsctl-'));
+      session.prependOnceListener('close', () => rmSync(directory, { recursive: true, force: true }));
+      const file = join(directory, 'upload');
+      await pipeline(stream.iterator({ destroyOnReturn: false }), createWriteStream(file, { mode: 0o600 }));
+      return stream.respond({ location: encodeURIComponent(file) }, { endStream: true });
+    }
+    const open = path === '/manager' ? () => link.manager() : path === '/agent' ? link.agent : undefined;
+    if (typeof open !== 'function') throw new AppError('unsupported', `unknown stream ${path}; upgrade the host`);
+    const socket = await open();
+    if (!stream.closed) stream.respond();
+    joinStreams(stream, socket);
+  };
+  session.on('stream', (stream, headers) => {
+    stream.on('error', () => undefined);
+    serve(stream, headers[':path']).catch((error: unknown) => {
+      const { code, message } = toAppError(error);
+      if (stream.closed || stream.destroyed) return;
+      stream.respond({ ':status': 502, code, message: encodeURIComponent(message) }, { endStream: true });
+    });
+  });
+  transport.once('end', () => session.destroy());
+  await new Promise((resolve) => session.on('error', () => undefined).once('close', resolve));
+}
+
+/** The client's end. Undefined when the transport ends before the greeting. */
+export async function openMultiplexed(transport: Duplex): Promise<Link | undefined> {
+  const role = await readGreeting(transport);
+  if (role === undefined) return undefined;
+  const session = connect('http://tallship', { ...sessionOptions, createConnection: () => transport });
+  // Each open stream reports the failure to its own user.
+  session.on('error', () => undefined);
+  session.once('connect', () => session.destroyed || session.setLocalWindowSize(windowBytes));
+  transport.once('end', () => session.destroy(connectionLost()));
+  return {
+    hasManager: role === 'manager',
+    agent: async () => (await request(session, '/agent')).stream,
+    manager: async () => (await request(session, '/manager')).stream,
+    sendFile: async (path) =>
+      decodeURIComponent((await request(session, '/file', readNamed(path))).headers.location ?? ''),
+    isClosed: () => session.closed || session.destroyed,
+    close: () => session.destroy(),
+  };
+}
+
+/** Skips whatever the remote shell's startup files print first. */
+function readGreeting(transport: Readable): Promise<string | undefined> {
+  const pattern = new RegExp(`${greeting} (\\w+)\n`);
+  return new Promise((resolve) => {
+    let text = '';
+    const read = (chunk: Buffer): void => {
+      text = text.slice(-2 * greeting.length) + chunk.toString('latin1');
+      const match = pattern.exec(text);
+      if (match === null) return;
+      transport.pause().off('data', read);
+      transport.unshift(Buffer.from(text.slice(match.index + match[0].length), 'latin1'));
+      resolve(match[1]);
+    };
+    transport.on('data', read);
+    for (const event of ['end', 'error', 'close']) transport.on(event, () => resolve(undefined));
+  });
+}
+
+function request(
+  session: ClientHttp2Session,
+  path: string,
+  body?: Buffer,
+): Promise<{ stream: ClientHttp2Stream; headers: IncomingHttpHeaders }> {
+  return new Promise((resolve, reject) => {
+    const stream = session.request({ ':method': 'POST', ':path': path });
+    if (body !== undefined) stream.end(body);
+    for (const event of ['error', 'close']) stream.on(event, () => reject(connectionLost()));
+    stream.once('response', (headers) => {
+      if (headers[':status'] === 200) return resolve({ stream, headers });
+      const code = (Object.keys(errorCodes) as ErrorCode[]).find((known) => known === headers['code']);
+      reject(new AppError(code ?? 'internal', decodeURIComponent(String(headers['message']))));
+      stream.destroy();
+    });
+  });
+}
+
+function connectionLost(): AppError {
+  return new AppError('unavailable', 'the SSH connection was lost');
+}

@@ -1,0 +1,65 @@
+import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer, type Socket } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import type { Duplex } from 'node:stream';
+import { joinStreams } from '../../../proto/base/join-streams.ts';
+import { toAppError, type AppError } from '../../../proto/rpc/error.ts';
+
+/** A private local socket for grpc-js, which can only dial addresses and cannot be handed a stream. */
+export interface Relay {
+  readonly address: string;
+  /** Why the latest connection could not be made; gRPC only sees it close. */
+  failure(): AppError | undefined;
+  /** Drops the open connections, so that gRPC makes a new one. */
+  disconnect(): void;
+  close(): void;
+}
+
+/** Socket paths are limited to 103 bytes on macOS and 107 on Linux. */
+const temporaryPathBytesMax = 80;
+
+/** Dials once before it returns, so that an unreachable cluster is reported at once. */
+export async function openRelay(dial: () => Promise<Duplex>): Promise<Relay> {
+  const unused = [await dial()];
+  const sockets = new Set<Socket>();
+  let failure: AppError | undefined;
+  const accept = async (socket: Socket): Promise<void> => {
+    sockets.add(socket);
+    socket.on('error', () => socket.destroy()).once('close', () => sockets.delete(socket));
+    try {
+      joinStreams(socket, unused.pop() ?? (await dial()));
+      failure = undefined;
+    } catch (error) {
+      failure = toAppError(error);
+      socket.destroy();
+    }
+  };
+  const { path, remove } = privateSocketPath();
+  process.once('exit', remove);
+  const server = createServer((socket) => void accept(socket));
+  await once(server.listen(path), 'listening');
+  const disconnect = (): void => {
+    for (const stream of [...sockets, ...unused.splice(0)]) stream.destroy();
+  };
+  return {
+    address: `unix:${path}`,
+    failure: () => failure,
+    disconnect,
+    close() {
+      server.close();
+      disconnect();
+      process.off('exit', remove);
+      remove();
+    },
+  };
+}
+
+function privateSocketPath(): { path: string; remove: () => void } {
+  if (process.platform === 'win32') return { path: `\\\\.\\pipe\\tsctl-${randomUUID()}`, remove: () => undefined };
+  const parent = Buffer.byteLength(tmpdir()) > temporaryPathBytesMax ? '/tmp' : tmpdir();
+  const directory = mkdtempSync(join(parent, 'tsctl-'));
+  return { path: join(directory, 'api.sock'), remove: () => rmSync(directory, { recursive: true, force: true }) };
+}

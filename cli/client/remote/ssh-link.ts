@@ -1,0 +1,65 @@
+import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
+import { once } from 'node:events';
+import { Duplex } from 'node:stream';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import type { Io } from '../../io.ts';
+import type { SshEndpoint } from '../endpoint.ts';
+import { sshArguments } from '../ssh-arguments.ts';
+import type { Link } from './link.ts';
+import { openMultiplexed } from './multiplex.ts';
+
+const remoteCommand = ['tsctl', 'system', 'dial-stdio', '--multiplex'];
+const stderrLengthMax = 4096;
+
+/** Logs in with the system's ssh. `signal` cancels the login; an open link ends only with `close`. */
+export async function openSshLink(
+  endpoint: SshEndpoint,
+  options: readonly string[],
+  io: Pick<Io, 'env' | 'signal'>,
+): Promise<Link> {
+  try {
+    return await logIn(sshArguments(endpoint, remoteCommand, ['-T', ...options]), io);
+  } catch (error) {
+    if (toAppError(error).code !== 'forbidden') throw error;
+    // A shared connection keeps the groups of its login, which may predate the user's joining the socket group.
+    return logIn(sshArguments(endpoint, remoteCommand, ['-T', '-o', 'ControlPath=none', ...options]), io);
+  }
+}
+
+async function logIn(args: readonly string[], { env, signal }: Pick<Io, 'env' | 'signal'>): Promise<Link> {
+  signal.throwIfAborted();
+  const child = spawnSsh(args, env);
+  let stderr = '';
+  child.stderr.setEncoding('utf8').on('data', (text: string) => (stderr = (stderr + text).slice(-stderrLengthMax)));
+  const exited = once(child, 'close').catch((error: Error) => (stderr = `cannot run ssh: ${error.message}`));
+  const kill = (): void => void child.kill();
+  signal.addEventListener('abort', kill);
+  const link = await openMultiplexed(Duplex.from({ readable: child.stdout, writable: child.stdin }));
+  if (link === undefined) await exited;
+  signal.removeEventListener('abort', kill);
+  if (link === undefined) throw loginError(stderr.replaceAll('\r', '').trim(), child.exitCode);
+  return {
+    ...link,
+    close() {
+      link.close();
+      kill();
+    },
+  };
+}
+
+/** ssh shares the terminal for its prompts, but must survive a Ctrl-C that is meant for a container. */
+function spawnSsh(args: readonly string[], env: Io['env']): ChildProcessWithoutNullStreams {
+  if (process.platform === 'win32') return spawn('ssh', args, { env });
+  return spawn('/bin/sh', ['-c', 'trap "" INT QUIT; exec ssh "$@"', 'sh', ...args], { env });
+}
+
+function loginError(stderr: string, exitCode: number | null): AppError {
+  const message = /^tsctl: (.*)/m.exec(stderr)?.[1] ?? stderr;
+  if (message.startsWith('permission denied on')) return new AppError('forbidden', message);
+  if (message.startsWith('unknown command')) {
+    return new AppError('unsupported', "the host's version of Tallship does not support SSH access; upgrade it");
+  }
+  const missing = stderr.includes('tsctl') ? 'Tallship on the host' : 'an OpenSSH client';
+  const hint = exitCode === 127 ? `; install ${missing}` : '';
+  return new AppError('unavailable', message === '' ? `ssh exited with code ${exitCode}` : message + hint);
+}

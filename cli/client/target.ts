@@ -1,0 +1,102 @@
+import { hostname, userInfo } from 'node:os';
+import { resolve } from 'node:path';
+import { AppError } from '../../proto/rpc/error.ts';
+import type { Io } from '../io.ts';
+import { readNamed } from '../read-file.ts';
+import { ContextStore, defaultContext } from './context-store.ts';
+import { decodeCredential, type ClientCredential } from './credential.ts';
+import { formatEndpoint, parseEndpoint, type Endpoint } from './endpoint.ts';
+import { settingsOf } from './settings.ts';
+
+/** The hosts that a command acts on. */
+export interface Target {
+  /** The context's name; undefined when the endpoints were given directly. */
+  readonly name: string | undefined;
+  /** Empty for the local host. */
+  readonly endpoints: readonly Endpoint[];
+  readonly credential?: ClientCredential | undefined;
+  readonly sshOptions?: readonly string[] | undefined;
+}
+
+export interface TargetFlags {
+  readonly context?: string | undefined;
+  readonly host?: readonly string[] | undefined;
+}
+
+type Environment = Pick<Io, 'env' | 'cwd'>;
+
+/** Scripts that set one of these mean that place, whatever the current context is. */
+const localVariables = ['TALLSHIP_MANAGER', 'TALLSHIP_MANAGER_SOCKET', 'TALLSHIP_AGENT_SOCKET'];
+
+/** The selected context's name, or undefined when a host or credential was given directly. */
+export function selectedContext({ env }: Environment, { context, host }: TargetFlags): string | undefined {
+  if (context !== undefined && host !== undefined) {
+    throw new AppError('invalid', 'conflicting options: specify either --host or --context, not both');
+  }
+  if (context !== undefined) return context;
+  const isSet = (name: string): boolean => (env[name] ?? '') !== '';
+  if (host !== undefined || isSet('TALLSHIP_HOST')) return undefined;
+  if (isSet('TALLSHIP_CONTEXT')) return env['TALLSHIP_CONTEXT'];
+  // CI systems expand a missing secret to nothing, which must not deploy to some other cluster.
+  if (env['TALLSHIP_CREDENTIAL'] !== undefined || isSet('TALLSHIP_CREDENTIAL_FILE')) return undefined;
+  return localVariables.some(isSet) ? defaultContext : new ContextStore(env).current();
+}
+
+export function resolveTarget(io: Environment, flags: TargetFlags): Target {
+  const name = selectedContext(io, flags);
+  if (name === defaultContext) return { name, endpoints: [] };
+  if (name !== undefined) {
+    const { endpoints, credential: text, sshOptions } = new ContextStore(io.env).get(name);
+    const credential = text === undefined ? undefined : decodeCredential(text, `context "${name}"`);
+    return { name, endpoints: parseEndpoints(endpoints, credential), credential, sshOptions };
+  }
+  const credential = credentialFromEnvironment(io);
+  const variable = io.env['TALLSHIP_HOST'] ?? '';
+  const urls = flags.host ?? (variable === '' ? (credential?.endpoints ?? []) : [variable]);
+  return { name, endpoints: parseEndpoints(urls, credential), credential };
+}
+
+/** Parses URLs or comma-separated lists of them, and checks that they match the presence of a credential. */
+export function parseEndpoints(urls: readonly string[], credential: ClientCredential | undefined): Endpoint[] {
+  const endpoints = urls.flatMap((list) => list.split(',')).map((url) => parseEndpoint(url.trim()));
+  const mismatch = endpoints.find(({ kind }) => (kind === 'tcp') !== (credential !== undefined));
+  if (mismatch === undefined) return endpoints;
+  const problem =
+    credential === undefined ? 'requires a credential' : 'cannot be used with a credential, only tcp:// can';
+  throw new AppError('invalid', `${formatEndpoint(mismatch)} ${problem}; see \`tsctl credential create --help\``);
+}
+
+function credentialFromEnvironment({ env, cwd }: Environment): ClientCredential | undefined {
+  const { TALLSHIP_CREDENTIAL: text, TALLSHIP_CREDENTIAL_FILE: file = '' } = env;
+  if (file === '') return text === undefined ? undefined : decodeCredential(text, 'TALLSHIP_CREDENTIAL');
+  if (text) throw new AppError('invalid', 'set either TALLSHIP_CREDENTIAL or TALLSHIP_CREDENTIAL_FILE, not both');
+  return decodeCredential(readNamed(resolve(cwd, file)).toString(), file);
+}
+
+/** The warning for a user whose `docker` and `tsctl` act on different hosts. */
+export function dockerHostWarning(io: Io, { name, endpoints }: Target): string | undefined {
+  const value = io.env['DOCKER_HOST'] ?? '';
+  const { agentSocket, manager } = settingsOf(io);
+  if (value === '' || name === undefined || manager !== undefined) return undefined;
+  const local = [agentSocket, '/run/docker.sock'].flatMap((path) => [`unix://${path}`, `unix:///var${path}`]);
+  const hostOf = (url: string): string => /^(?:ssh|tcp):\/\/(?:.*@)?(.*?)(?::\d+)?\/?$/.exec(url)?.[1] ?? url;
+  const own = endpoints.length === 0 ? local : endpoints.map(formatEndpoint);
+  if (own.map(hostOf).includes(hostOf(value))) return undefined;
+  const place = endpoints.length === 0 ? 'the local host' : `context "${name}"`;
+  return `warning: tsctl ignores DOCKER_HOST (${value}) and is using ${place}; select a target with -H or --context`;
+}
+
+/** Who is running the command, for events. */
+export function actorOf({ env }: Environment, { credential }: Target): string {
+  if (credential !== undefined) return `credential:${credential.name}`;
+  return `${env['SUDO_USER'] ?? userName()}@${hostname()}`;
+}
+
+function userName(): string {
+  try {
+    return userInfo().username;
+  } catch {
+    // Containers often run with a UID that has no passwd entry.
+    return `uid-${process.getuid?.()}`;
+  }
+}

@@ -1,0 +1,77 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, test } from 'node:test';
+import { powerOff } from '../../deploy/lab/index.ts';
+import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
+import { allReady, closeCluster, openCluster, type Cluster } from './cluster.ts';
+import { asUser, setUpSsh } from './ssh-access.ts';
+
+let cluster: Cluster;
+
+function needs(program: string): { skip: string | false } {
+  return { skip: skipUnless(findProgram(program), `${program} is not installed`) };
+}
+
+async function succeeds(script: string, host?: string): Promise<string> {
+  const { code, stdout, stderr } = await asUser(cluster, script, host);
+  assert.equal(code, 0, stdout + stderr);
+  return stdout;
+}
+
+async function fails(script: string, reason: RegExp): Promise<void> {
+  const { code, stderr } = await asUser(cluster, script);
+  assert.match(stderr, reason);
+  assert.notEqual(code, 0);
+}
+
+describe('an ordinary user on a machine that is not a node', needs('sshd'), () => {
+  before(async () => {
+    cluster = await openCluster();
+    await setUpSsh(cluster, ['h1', 'h2']);
+    await allReady(cluster);
+    await succeeds('tsctl context create lab ssh://alice@h1 ssh://h2; tsctl context use lab');
+  });
+  after(() => closeCluster(cluster));
+
+  test('on a manager, only members of the socket group can run cluster commands', async () => {
+    assert.match(await succeeds('tsctl node ls', 'h1'), /h5/);
+    assert.match((await asUser(cluster, 'tsctl node ls', 'h1', '4321')).stderr, /permission denied.*socketGroup/);
+  });
+
+  test('deploys a stack with a build and project files, then uses logs, exec and trace', async () => {
+    const app = {
+      build: '.',
+      init: true,
+      command: ['sh', '-c', 'cat /built /app.conf; exec busybox httpd -f -p 80 -h /www'],
+      volumes: ['./app.conf:/app.conf:ro'],
+      deploy: { update_config: { monitor: '100ms' }, placement: { constraints: ['node.hostname == h4'] } },
+    };
+    await succeeds(`
+      mkdir far; cd far
+      echo '${JSON.stringify({ services: { app } })}' >compose.yaml
+      printf 'FROM ${cluster.image}\\nCOPY built /\\n' >Dockerfile
+      echo from-build >built; echo from-project >app.conf
+      tsctl stack deploy far`);
+    assert.match(await succeeds('tsctl service logs far_app'), /from-build.*from-project/s);
+    const exec = await asUser(cluster, `echo input | tsctl task exec -i far_app sh -c 'cat; exit 7'`);
+    assert.deepEqual([exec.stdout, exec.code], ['input\n', 7], exec.stderr);
+    assert.match(await succeeds('tsctl network trace far_app app:80'), /h4/);
+  });
+
+  test('streams standard input and output of a container on the SSH host', async () => {
+    await succeeds(`head -c 8000000 /dev/urandom >data; tsctl run --rm -i ${cluster.image} cat <data | cmp - data`);
+  });
+
+  test('docker -H ssh:// works although the host has no Docker CLI', needs('docker'), async () => {
+    assert.match(await succeeds('docker -H ssh://alice@h2 service ls'), /far_app/);
+  });
+
+  test('cluster commands fail over to the next manager, and host commands do not', async () => {
+    await powerOff(cluster.lab, 'h1');
+    const [scale] = await Promise.all([
+      asUser(cluster, 'tsctl service scale --detach far_app=2'),
+      fails('tsctl volume prune -f', /does not fail over/),
+    ]);
+    assert.equal(scale.code, 0, scale.stderr);
+    assert.match(scale.stderr, /warning: ssh:\/\/alice@h1: .*; using ssh:\/\/h2/);
+  });
+});
