@@ -1,9 +1,9 @@
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
-import { isEqual, problemsOfService, type Network, type Service } from '../../proto/model/index.ts';
+import { isEqual, isJob, problemsOfService, type Network, type Service } from '../../proto/model/index.ts';
 import { dockerHub, registryOf } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { problemsOfSchedule, scheduleOf } from '../orchestrator/index.ts';
+import { problemsOfSchedule, rollbackTarget, scheduleOf } from '../orchestrator/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { refuse, type Wish } from './wish.ts';
 import type { References } from './resolve.ts';
@@ -70,14 +70,13 @@ export function updateService(
 ): void {
   if (service.removing) throw new AppError('notFound', `service ${service.spec.name} is being removed`);
   if (object.version !== 0 && object.version < service.specVersion) {
-    throw new AppError(
-      'conflict',
-      `service ${service.spec.name} was modified concurrently; reload it and try again`,
-    );
+    throw new AppError('conflict', `service ${service.spec.name} was modified concurrently; reload it and try again`);
   }
   const spec = keepCredentials(prepare(object.spec, references), service.spec);
   if (spec.name !== service.spec.name) {
-    refuse([`service ${service.spec.name} cannot be renamed to ${spec.name}; create a new service and remove the old one`]);
+    refuse([
+      `service ${service.spec.name} cannot be renamed to ${spec.name}; create a new service and remove the old one`,
+    ]);
   }
   if (spec.mode !== service.spec.mode) {
     refuse([
@@ -85,28 +84,33 @@ export function updateService(
     ]);
   }
   if (isEqual(spec, service.spec)) return;
-  replaceSpec(tx, service, spec, noUpdate);
+  // Scaling must not end the monitoring of an update.
+  const continues = service.update.state === 'UPDATING' && isEqual(spec.task, service.spec.task);
+  replaceSpec(tx, service, spec, continues ? { ...service.update, specVersion: 0 } : noUpdate);
 }
 
-/** Back to the spec before; the present one becomes the previous one, so that a second rollback undoes the first. */
+/** Restores the previous spec. If the current one has worked, a second rollback returns to it. */
 export function rollBackService(tx: Transaction, service: Service, references: References): void {
   const { previousSpec } = service;
   if (previousSpec === undefined || service.removing) {
     throw new AppError('failedPrecondition', `service ${service.spec.name} has no previous spec to roll back to`);
   }
-  replaceSpec(tx, service, prepare(previousSpec, references), askedRollback);
+  replaceSpec(tx, service, prepare(previousSpec, references), rollbackStatus(previousSpec));
 }
 
 const noUpdate: UpdateStatus = { state: 'UPDATE_NONE', startedAtMs: 0, completedAtMs: 0, message: '', specVersion: 0 };
-/** Tells the orchestrator that what it finds is no update. */
-const askedRollback: UpdateStatus = { ...noUpdate, state: 'ROLLING_BACK', message: 'manually requested rollback' };
+
+/** Tells the orchestrator to apply the rollback policy. Jobs have no rollout that would complete the status. */
+export function rollbackStatus({ mode }: ServiceSpec): UpdateStatus {
+  return isJob(mode) ? noUpdate : { ...noUpdate, state: 'ROLLING_BACK', message: 'manually requested rollback' };
+}
 
 function replaceSpec(tx: Transaction, service: Service, spec: ServiceSpec, update: UpdateStatus): void {
   // 0: the store puts this transaction's version there.
   tx.patch('SERVICE', service.id, {
     spec,
     specVersion: 0,
-    previousSpec: service.spec,
+    previousSpec: rollbackTarget(tx.view, service, tx.nowMs),
     update,
     ...planRuns(tx, spec),
   });

@@ -133,7 +133,12 @@ function keepSlot(slot: Slot, mayUpdate: boolean, context: Context): boolean {
 function replace(slot: Slot, current: Task, context: Context): boolean {
   const { plan, rollout, nowMs, service } = context;
   const last = slot.ended[0];
-  if (rollout.startFirst && last !== undefined && last.createdAtMs > current.createdAtMs) {
+  if (
+    rollout.startFirst &&
+    last !== undefined &&
+    last.createdAtMs > current.createdAtMs &&
+    (rollout.keepsOldSpec || !context.isDirty(last))
+  ) {
     const againMs = restartTime(slot, service.spec.task.restart);
     if (againMs === undefined && isDrained(current, context.findNode)) stopAll(slot.runners, plan);
     if (againMs !== undefined && againMs > nowMs) plan.wakeAt(againMs);

@@ -1,12 +1,13 @@
 import type { UpdatePolicy } from '../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import type { UpdateState } from '../../proto/gen/tallship/v1/UpdateState.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
-import type { Service, Task } from '../../proto/model/index.ts';
+import { isUpToDate, type Service, type Task } from '../../proto/model/index.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
-import { isGood, type Slot } from './slot.ts';
+import { isGood, isWished, type Slot } from './slot.ts';
 
 const monitorMsDefault = 5000;
+const completedMessage = 'update completed';
 
 /** What an update allows in this moment. */
 export interface Rollout {
@@ -43,17 +44,22 @@ export function assessRollout(
   };
   if (!isActive(update.state)) {
     report(update);
-    return { ...base, allowance: 0 };
+    // Old tasks that outlive a completed update keep serving while the restart policy retries their successors.
+    const retries = !isPaused(update.state) && slots.some((slot) => needsUpdate(slot, isDirty));
+    return retries ? { ...base, startFirst: true, allowance: Infinity } : { ...base, allowance: 0 };
   }
   const attempts = slots.map((slot) => attemptOf(slot, update, policy, isDirty));
   const failures = attempts.filter((attempt) => attempt.failure !== undefined);
   if (failures.length > policy.maxFailureRatio * slots.length && policy.failureAction !== 'FAILURE_CONTINUE') {
     return fail(service, update, policy, describeFailures(failures, slots.length), plan);
   }
-  const isWaiting = slots.some((slot) => needsUpdate(slot, isDirty));
   const busy = attempts.filter((attempt) => isBusy(attempt, policy, nowMs, plan));
-  if (!isWaiting && slots.every((slot) => isSettled(slot, currentTask(slot, isDirty), policy, nowMs, plan))) {
-    report(complete(update, nowMs));
+  const isDone = (attempt: Attempt): boolean =>
+    isTolerated(attempt, policy, isDirty) ||
+    (!needsUpdate(attempt.slot, isDirty) &&
+      isSettled(attempt.slot, currentTask(attempt.slot, isDirty), policy, nowMs, plan));
+  if (attempts.every(isDone)) {
+    report(complete(update, nowMs, caveatOf(service, slots, failures)));
     return { ...base, allowance: 0 };
   }
   report(update);
@@ -71,12 +77,43 @@ export function needsUpdate(slot: Slot, isDirty: IsDirty): boolean {
   return basis !== undefined && isDirty(basis);
 }
 
+/** Whether an update completed with working tasks and no failure. */
+export function hasSucceeded({ state, message }: UpdateStatus): boolean {
+  return state === 'UPDATE_COMPLETED' && message === completedMessage;
+}
+
+/** A start-first successor has exited by itself, and the old task still runs. */
+function hasFailedSuccessor({ runners, ended }: Slot, isDirty: IsDirty): boolean {
+  const old = runners.find(isDirty);
+  return (
+    old !== undefined && ended.some((task) => isWished(task) && !isDirty(task) && task.createdAtMs > old.createdAtMs)
+  );
+}
+
+/** The slot has had its turn and failed, which the policy accepts. */
+function isTolerated({ slot, failure }: Attempt, policy: UpdatePolicy, isDirty: IsDirty): boolean {
+  if (failure === undefined && policy.failureAction !== 'FAILURE_CONTINUE') return false;
+  if (needsUpdate(slot, isDirty)) return hasFailedSuccessor(slot, isDirty);
+  const [last] = slot.ended;
+  return failure !== undefined || (last?.status.state === 'COMPLETE' && !isDirty(last));
+}
+
+/** Why a completed update does not show that its spec works; empty when it does. */
+function caveatOf(service: Service, slots: readonly Slot[], failures: readonly Attempt[]): string {
+  if (failures.length > 0) return describeFailures(failures, slots.length);
+  const works = (task: Task): boolean =>
+    (isGood(task) || task.status.state === 'COMPLETE') && isUpToDate(task, service);
+  return slots.some(({ tasks }) => tasks.some(works)) ? '' : 'no task is running yet';
+}
+
 /** The update that the service's tasks call for: the one under way, or a new one when a newer spec has arrived. */
 function currentUpdate(service: Service, slots: readonly Slot[], isDirty: IsDirty, nowMs: number): UpdateStatus {
   const { update, specVersion } = service;
   const isNew = update.specVersion !== specVersion;
   if (!isNew && (isActive(update.state) || isPaused(update.state))) return update;
-  if (!slots.some((slot) => needsUpdate(slot, isDirty))) {
+  // The API keeps an update going when the new spec has the same tasks, as after scaling.
+  if (update.state === 'UPDATING' && update.specVersion === 0) return { ...update, specVersion };
+  if (!slots.some((slot) => needsUpdate(slot, isDirty) && (isNew || !hasFailedSuccessor(slot, isDirty)))) {
     // An update that a newer spec has made pointless is over.
     return isNew && (isActive(update.state) || isPaused(update.state))
       ? complete({ ...update, startedAtMs: update.startedAtMs || nowMs, specVersion }, nowMs)
@@ -106,7 +143,7 @@ function startsFirst({ spec }: Service, policy: UpdatePolicy): boolean {
   return policy.order === 'START_FIRST' && !spec.ports.some((port) => port.mode === 'HOST' && port.publishedPort !== 0);
 }
 
-function monitorOf(policy: UpdatePolicy): number {
+export function monitorOf(policy: UpdatePolicy): number {
   return policy.monitorMs ?? monitorMsDefault;
 }
 
@@ -148,9 +185,9 @@ function hasPassed(atMs: number, nowMs: number, plan: Plan): boolean {
   return atMs <= nowMs;
 }
 
-function complete(update: UpdateStatus, nowMs: number): UpdateStatus {
+function complete(update: UpdateStatus, nowMs: number, caveat = ''): UpdateStatus {
   const isRollback = update.state === 'ROLLING_BACK' || update.state === 'ROLLBACK_PAUSED';
-  const message = isRollback ? 'rollback completed' : 'update completed';
+  const message = (isRollback ? 'rollback completed' : completedMessage) + (caveat === '' ? '' : `; ${caveat}`);
   return { ...update, state: isRollback ? 'ROLLBACK_COMPLETED' : 'UPDATE_COMPLETED', completedAtMs: nowMs, message };
 }
 

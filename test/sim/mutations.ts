@@ -362,6 +362,14 @@ export const mutations: readonly Mutation[] = [
     replace: 'if (received !== undefined)',
   },
   {
+    name: 'a spec that never worked becomes the rollback target',
+    world: 'cluster',
+    seed: 2,
+    file: 'manager/orchestrator/working-spec.ts',
+    find: 'return hasWorked(view, service, nowMs) ? spec : previousSpec;',
+    replace: 'return spec;',
+  },
+  {
     name: 'writes superseded by a snapshot never settle',
     world: 'raft',
     only: ['comeBack'],

@@ -2,6 +2,7 @@ import { toAppError } from '../../../proto/rpc/index.ts';
 import type { ChaosOptions, Outcome } from '../raft/chaos.ts';
 import { chooseFaults, type FaultName } from '../raft/faults.ts';
 import { Violation } from '../violation.ts';
+import { overlappingBadUpdates } from './bad-updates.ts';
 import type { Host } from './host.ts';
 import { becomeModest, createStatefulService, wishes, wishForService, type Wish } from './users.ts';
 import { WholeCluster } from './whole.ts';
@@ -64,7 +65,7 @@ export async function runWholeChaos({ seed, listener, only, troubleMs = 40_000 }
   // Pinned tasks cannot move, so most seeds stay stateless to keep exercising the rest of the scheduler.
   const hasVolumes = seed % 3 === 2;
   const create = hasVolumes ? createStatefulService : wishForService;
-  const requests = wishes.map((one) => (one === wishForService ? create : one));
+  const requests = [...wishes, overlappingBadUpdates].map((one) => (one === wishForService ? create : one));
   const faults = hasVolumes ? [...hostFaults, powerCycle] : hostFaults;
   for (let service = 0; service < servicesAtFirst; service += 1) wish(cluster, create);
   const likely = chooseFaults(only, (name) => !tooMuch.includes(name) && world.chance(0.3));

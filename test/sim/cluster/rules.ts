@@ -3,6 +3,7 @@ import { compareTaskStates, isFinal, isJob, type Endpoint, type Task } from '../
 import type { World } from '../machine/world.ts';
 import { Violation } from '../violation.ts';
 import type { Host } from './host.ts';
+import { RollbackRule } from './rollback-rule.ts';
 
 export interface RulesOptions {
   readonly world: World;
@@ -38,6 +39,7 @@ export class Rules {
   /** When the parts of jobs were done. */
   readonly #done = new Map<string, number>();
   #hadWrongDate = false;
+  readonly #rollbacks = new RollbackRule();
   readonly #reachableSince = new Map<Host, number>();
 
   constructor(options: RulesOptions) {
@@ -54,7 +56,11 @@ export class Rules {
   async follow(store: Store): Promise<void> {
     this.#note(store.view());
     for await (const { events } of store.watch()) {
-      for (const event of events) if (event.version > this.#version) this.#lookAtChange(event);
+      for (const event of events.filter(({ version }) => version > this.#version)) {
+        this.#lookAtChange(event);
+        const violation = this.#rollbacks.observe(event);
+        if (violation !== undefined) this.#options.report(violation);
+      }
       this.#note(store.view());
     }
   }

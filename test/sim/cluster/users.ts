@@ -25,7 +25,7 @@ export type Wish = (audience: Audience) => Promise<string | undefined>;
 const servicesMax = 4;
 const networksMax = 3;
 /** Of an image that does not run anywhere. */
-const broken = 'image:broken';
+export const broken = 'image:broken';
 /** A host of these worlds has four. */
 const scarceCpus = 1.5e9;
 
@@ -35,7 +35,7 @@ export function fateOf({ spec, status }: Task): 'RUNNING' | 'COMPLETE' | 'FAILED
   return spec.container.image === 'job' && status.state === 'RUNNING' ? 'COMPLETE' : 'RUNNING';
 }
 
-async function ask({ store, raft }: Audience, action: ChangeAction, object: ObjectInput): Promise<void> {
+export async function ask({ store, raft }: Audience, action: ChangeAction, object: ObjectInput): Promise<void> {
   const wish = parseWish(decode('Change', encode('Change', { action, object })));
   await store.update((tx) => void planChanges(tx, [wish], raft));
 }
@@ -46,7 +46,7 @@ function randomPorts(world: World, mode: Service['spec']['mode']): PublishedPort
   return [{ targetPort: 80, publishedPort: world.chance(0.5) ? 9000 : 9001, mode: 'HOST' }];
 }
 
-function randomUpdate(world: World): UpdatePolicyInput {
+export function randomUpdate(world: World): UpdatePolicyInput {
   return {
     parallelism: Math.floor(world.random() * 3),
     order: world.chance(0.5) ? 'START_FIRST' : 'STOP_FIRST',
@@ -74,7 +74,7 @@ function randomSpec({ world, store }: Audience, name: string): ServiceSpecInput 
   };
 }
 
-function present({ store }: Audience): Service[] {
+export function present({ store }: Audience): Service[] {
   return store
     .view()
     .list('SERVICE')

@@ -1,0 +1,35 @@
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isEqual, isGlobal, isUpToDate, type Service, type Task } from '../../proto/model/index.ts';
+import type { View } from '../store/index.ts';
+import { dirtyCheck } from './dirty.ts';
+import { hasSucceeded, monitorOf } from './rollout.ts';
+import { groupSlots, isGood, isWished, type FindNode } from './slot.ts';
+
+/** What `previousSpec` becomes when a service's spec is replaced. A spec that never worked does not displace one that did. */
+export function rollbackTarget(view: View, service: Service, nowMs: number): ServiceSpec {
+  const { spec, previousSpec = spec, update } = service;
+  const runsSameTasks = isEqual(spec.task, previousSpec.task) && isEqual(spec.ports, previousSpec.ports);
+  const wasRestored = update.state === 'ROLLING_BACK' || update.state === 'ROLLBACK_COMPLETED';
+  if (runsSameTasks || wasRestored || (isScaledToZero(spec) && isScaledToZero(previousSpec))) return spec;
+  return hasWorked(view, service, nowMs) ? spec : previousSpec;
+}
+
+export function isScaledToZero({ mode, replicas }: ServiceSpec): boolean {
+  return !isGlobal(mode) && replicas === 0;
+}
+
+/** Whether the current spec was rolled out without a failure, or enough of its tasks have outlasted the monitor period. */
+export function hasWorked(view: View, service: Service, nowMs: number): boolean {
+  const { id, spec, update, waits } = service;
+  if (waits || hasSucceeded(update)) return true;
+  const findNode: FindNode = (nodeId) => view.get('NODE', nodeId);
+  const isDirty = dirtyCheck(service, findNode);
+  const works = (task: Task): boolean =>
+    task.status.state === 'COMPLETE' || (isGood(task) && nowMs - task.status.goodSinceMs >= monitorOf(spec.update));
+  const slots = groupSlots(view.tasksOfService(id).filter(isWished), findNode);
+  const working = slots.filter(({ tasks }) =>
+    tasks.some((task) => works(task) && !isDirty(task) && isUpToDate(task, service)),
+  );
+  const wanted = isGlobal(spec.mode) ? slots.length : spec.replicas;
+  return working.length > 0 && wanted - working.length <= spec.update.maxFailureRatio * wanted;
+}
