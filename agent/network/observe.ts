@@ -2,7 +2,7 @@ import type { Observation, ObservedNetwork } from '../../proto/model/index.ts';
 import { balancesOf } from './balancer-plan.ts';
 import type { Context } from './context.ts';
 import { describeStep } from './describe-step.ts';
-import { hostState } from './host-plan.ts';
+import { hostState, vxlanPortOf } from './host-plan.ts';
 import { observeContainer } from './observe-container.ts';
 import type { ContainerView } from './observe-container.ts';
 import { overlayBridge, overlayState } from './overlay-plan.ts';
@@ -28,6 +28,7 @@ export async function observeHost(context: Context): Promise<Observation> {
   return {
     nodeId: model.nodeId,
     vtep: cluster.self?.network.vtepAddress ?? '',
+    vtepPort: vxlanPortOf(cluster.self),
     networks: networks.map(({ network }) => network),
     containers: containers.map(({ container }) => container),
     publishedPorts,

@@ -1,3 +1,4 @@
+import { defaultDataPathPort } from '../../proto/model/address-plan.ts';
 import type { Observation, ObservedNetwork } from '../../proto/model/index.ts';
 
 /** What the agents see in their kernels, put together for the whole cluster. */
@@ -34,6 +35,10 @@ export interface ClusterNetwork {
 
 export function observationOf({ seen }: Host): Observation | undefined {
   return 'error' in seen ? undefined : seen;
+}
+
+export function dataPathPortOf(hosts: readonly Host[]): number {
+  return hosts.flatMap((host) => observationOf(host)?.vtepPort ?? [])[0] ?? defaultDataPathPort;
 }
 
 /** Networks over all hosts. Those of one host alone (bridge …) have ids of their own and stay apart. */
@@ -91,7 +96,9 @@ export function problemsOf({ hosts }: Topology): { readonly host: string; readon
       const other = others.get(vtep);
       return mtu > 0 || other === undefined
         ? []
-        : [`no reply from ${other} over VXLAN; is the data path port (default 4789/udp) open between them?`];
+        : [
+            `no reply from ${other} over VXLAN; is the data path port (${dataPathPortOf(hosts)}/udp) open between them?`,
+          ];
     });
     return [...paths, ...host.seen.differences].map((problem) => ({ host: host.name, problem }));
   });

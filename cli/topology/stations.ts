@@ -78,7 +78,8 @@ export function explain(
   stations: readonly Station[],
 ): string | undefined {
   if (outcome === 'answered') return undefined;
-  const lost = lossOn('there', stations) ?? (outcome === 'silent' ? lossOn('back', stations.toReversed()) : undefined);
+  const lost =
+    lossOn(way, 'there', stations) ?? (outcome === 'silent' ? lossOn(way, 'back', stations.toReversed()) : undefined);
   const arrived = stations.at(-1)?.there === 'passed';
   if (outcome === 'refused' && arrived && way.to !== undefined)
     return refusal(shortName(way.to.container), port, listeners);
@@ -100,7 +101,7 @@ function refusal(name: string, port: number, listeners: Outcome['listeners']): s
 }
 
 /** `stations` in the order in which packets pass them on this way. */
-function lossOn(direction: Direction, stations: readonly Station[]): string | undefined {
+function lossOn({ dataPathPort }: Way, direction: Direction, stations: readonly Station[]): string | undefined {
   const at = stations.findIndex((each) => each[direction] !== 'passed');
   const station = stations[at];
   if (station === undefined) return undefined;
@@ -111,12 +112,12 @@ function lossOn(direction: Direction, stations: readonly Station[]): string | un
       ? `no packets leave ${name}: no route to the destination`
       : `${name} receives the packets but does not reply`;
   if (kind === 'tunnel' && before?.kind === 'tunnel')
-    return `packets from ${before.host} do not reach ${host}: is the data path port (default 4789/udp) open between them?`;
+    return `packets from ${before.host} do not reach ${host}: is the data path port (${dataPathPort}/udp) open between them?`;
   if (kind === 'tunnel') return `${host} sends no packets to the other host: check its firewall and routes`;
   if (station[direction] === 'stuck')
     return `${kind === 'network' ? `network ${name} on ${host}` : host} does not forward the packets`;
   if (before?.kind === 'tunnel')
-    return `${host} drops incoming VXLAN packets: does its firewall allow the data path port (default 4789/udp)?`;
+    return `${host} drops incoming VXLAN packets: does its firewall allow the data path port (${dataPathPort}/udp)?`;
   return `packets are lost on ${host} between ${describe(before)} and ${describe(station)}${kind === 'network' && before === sender ? ': is the interface attached to the bridge?' : ''}`;
 }
 

@@ -23,6 +23,7 @@ const host = (name: string, ...containers: readonly [string, string][]): Host =>
   seen: {
     nodeId: `id-${name}`,
     vtep: '',
+    vtepPort: 7789,
     networks: [overlay],
     containers: containers.map(([container, address]) => ({
       id: `id-of-${container}`,
@@ -102,7 +103,7 @@ test('a connection is lost behind the last place that its packets passed', () =>
   assert.match(reasonFor([], []) ?? '', /no packets leave shop_web.1/);
   assert.match(reasonFor(onA, []) ?? '', /^a sends no packets to the other host/);
   const sent = [...onA, sighting('host', '', true)];
-  assert.match(reasonFor(sent, []) ?? '', /^packets from a do not reach b: is the data path port .*4789.* open/);
+  assert.match(reasonFor(sent, []) ?? '', /^packets from a do not reach b: is the data path port .*7789.* open/);
   const came = [sighting('host', '', false)];
   assert.match(reasonFor(sent, came) ?? '', /^b drops incoming VXLAN packets/);
   assert.match(

@@ -1,6 +1,6 @@
 import { containsAddress, parseAddress, parseCidr } from '../../proto/model/cidr.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { observationOf, shortName, withoutPrefix, type Topology } from './model.ts';
+import { dataPathPortOf, observationOf, shortName, withoutPrefix, type Topology } from './model.ts';
 
 /** PURE. From where to where a connection goes: containers and addresses by what users call them. */
 
@@ -19,6 +19,7 @@ export interface Way {
   readonly sender: string;
   readonly address: string;
   readonly network: { readonly id: string; readonly name: string; readonly driver: string };
+  readonly dataPathPort: number;
 }
 
 /** Containers by name, id or its beginning; `shop_web.1` is the task of that slot, `shop_web` any task of the service. */
@@ -96,10 +97,11 @@ export function wayTo(topology: Topology, from: Spot, address: string): Way {
   );
   const sender = own.find((each) => each.networkId === network?.id && isIpv6(each.address) === isIpv6(address));
   const target = places.find((each) => each.address === address && each.networkId === network?.id);
+  const dataPathPort = dataPathPortOf(topology.hosts);
   if (network === undefined || sender === undefined || target === undefined)
-    return { from, sender: '', address, network: network ?? { id: '', name: '', driver: '' } };
+    return { from, sender: '', address, dataPathPort, network: network ?? { id: '', name: '', driver: '' } };
   const { host, containerId, container } = target;
-  return { from, to: { host, containerId, container }, sender: sender.address, address, network };
+  return { from, to: { host, containerId, container }, sender: sender.address, address, dataPathPort, network };
 }
 
 const isIpv6 = (address: string): boolean => address.includes(':');

@@ -3,6 +3,8 @@ export interface Observation {
   readonly nodeId: string;
   /** This host's tunnel end; empty outside of a cluster. */
   readonly vtep: string;
+  /** The cluster's data path port. Absent for older agents, which always use the default. */
+  readonly vtepPort?: number;
   readonly networks: readonly ObservedNetwork[];
   readonly containers: readonly ObservedContainer[];
   readonly publishedPorts: readonly ObservedPort[];
