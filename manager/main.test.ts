@@ -7,6 +7,7 @@ import { after, before, describe, it } from 'node:test';
 import type { Node } from '../proto/model/index.ts';
 import { createRoot, createSigningRequest, type KeyAndCertificate } from '../proto/rpc/certificates.ts';
 import { connect } from '../proto/rpc/index.ts';
+import { readCredentials } from './config.ts';
 import { issueFor, patiently, pauseMs, TestManager } from './testing/test-manager.ts';
 
 const web = { name: 'web', task: { container: { image: 'web' } } };
@@ -99,6 +100,16 @@ describe('manager processes', () => {
     const demotion = { action: 'UPDATE', object: { node: { id, spec: { role: 'WORKER' } } } } as const;
     await patiently(() => one.control.change({ changes: [demotion] }), 'failedPrecondition');
     await until(one, (found) => found.length === 2);
+
+    // Its certificate is still valid, but gets it no new Raft ID.
+    const credentials = await readCredentials(leader.config);
+    const transport = connect('RaftTransport', { address: one.config.advertiseAddress, credentials });
+    const stream = transport.stream();
+    const sender = { raftId: 9, nodeId: id, address: leader.config.advertiseAddress };
+    await stream.write({ clusterId: 'c1', epoch: 1, sender });
+    stream.end();
+    assert.match((await stream.answer).reason, /only managers/);
+    transport.close();
 
     assert.deepEqual(await leader.end('SIGTERM'), [0, null]);
     assert.deepEqual(await one.end('SIGTERM'), [0, null]);

@@ -54,6 +54,7 @@ export async function openState(options: StateOptions): Promise<State> {
       // Raft has checked these bytes itself, and earlier versions of Tallship wrote no end.
       restore: (chunks) => store.restore(chunks, { mayLackEnd: true }),
     },
+    isManager: (nodeId) => store.view().get('NODE', nodeId)?.spec.role === 'MANAGER',
     credentials,
     log,
     onFailure,

@@ -43,6 +43,7 @@ const inflightBytesMax = 16 * 1024 * 1024;
 const inflightMessagesMax = 256;
 /** Effects carried out before other work of the process gets its turn. */
 const readiesPerTurn = 16;
+const leaderlessTimeoutsMax = 5;
 
 /**
  * One running member: the loop around the pure core. Whatever happens (a tick, a message, a proposal, a write that is
@@ -361,6 +362,12 @@ export class Member implements RaftNode {
     const isLed = leader !== noNode && this.#isReachable(leader);
     this.#ticksWithoutLeader = isLed ? 0 : this.#ticksWithoutLeader + 1;
     if (this.#ticksWithoutLeader % this.#options.tuning.electionTicks === 1) this.#transport.greet();
+  }
+
+  /** A member that stays without a leader for longer than an election takes may have missed that this peer joined. */
+  mayNeedLogOf(raftId: number): boolean {
+    const ticksMax = leaderlessTimeoutsMax * this.#options.tuning.electionTicks;
+    return this.#core.leader === raftId || this.#ticksWithoutLeader > ticksMax;
   }
 
   /** Called by the disk. */

@@ -124,6 +124,8 @@ async function openMember(options: RaftOptions, identity: RaftIdentity): Promise
       clock,
       metrics,
       silenceMs: 2 * tuning.electionTicks * tuning.tickMs,
+      admitsUnknown: (peerId, peerRaftId) =>
+        (options.isManager?.(peerId) ?? true) || owner.member?.mayNeedLogOf(peerRaftId) === true,
       snapshotFile: () => disk.latest,
       receivedPath: (snapshot) => disk.receivedPath(snapshot),
     });

@@ -88,6 +88,11 @@ export interface RaftTuning {
 }
 
 export interface RaftOptions {
+  /**
+   * Whether the local state lists the node as a manager. A certificate outlives that role, so other nodes are refused under
+   * unknown Raft IDs unless this member may be behind. When absent, the certificate is enough.
+   */
+  readonly isManager?: (nodeId: string) => boolean;
   /** Log, snapshots and identity of this member; made if missing. Used by nobody else. */
   readonly directory: string;
   readonly clusterId: string;

@@ -9,19 +9,23 @@ export interface Self extends RaftPeer {
   readonly epoch: number;
 }
 
+export type AdmitsUnknown = (nodeId: string, raftId: number) => boolean;
+
 const strangersMax = 64;
 
 /**
  * Decides who may speak as which member. A raft id belongs to one node for ever. Ids above all that this member has
- * heard of are taken on trust, because the log that brings them may come from that very peer; whoever came first keeps
- * the id.
+ * heard of are up to `admitsUnknown`, because the log that brings them may come from that very peer; whoever came first
+ * keeps the id.
  */
 export class Gate {
   readonly #self: Self;
   readonly #roster: () => Roster;
+  readonly #admitsUnknown: AdmitsUnknown;
   readonly #strangers = new Map<number, string>();
 
-  constructor(self: Self, roster: () => Roster) {
+  constructor(self: Self, roster: () => Roster, admitsUnknown: AdmitsUnknown) {
+    this.#admitsUnknown = admitsUnknown;
     this.#self = self;
     this.#roster = roster;
   }
@@ -46,6 +50,7 @@ export class Gate {
     if (raftId === this.#self.raftId) return 'foreignId';
     if (member !== undefined) return member.nodeId === nodeId ? undefined : 'foreignId';
     if (raftId <= roster.highestId) return 'removed';
+    if (!this.#admitsUnknown(nodeId, raftId)) return 'notAManager';
     const known = this.#strangers.get(raftId);
     if (known !== undefined) return known === nodeId ? undefined : 'foreignId';
     if (this.#strangers.size >= strangersMax) return 'foreignId';

@@ -4,7 +4,7 @@ import type { Message, Snapshot } from '../core/index.ts';
 import type { MemberTransport, TransportHooks } from '../ports.ts';
 import type { Roster } from '../roster.ts';
 import type { RaftPeer } from '../types.ts';
-import { Gate } from './gate.ts';
+import { Gate, type AdmitsUnknown } from './gate.ts';
 import { Network, type NetworkOptions } from './network.ts';
 import { Refusals } from './refusals.ts';
 import { createService } from './service.ts';
@@ -14,6 +14,7 @@ export type { Self } from './gate.ts';
 
 export interface TransportOptions extends NetworkOptions, TransportHooks {
   readonly directory: string;
+  readonly admitsUnknown: AdmitsUnknown;
   readonly receivedPath: (snapshot: Snapshot) => string;
 }
 
@@ -30,7 +31,7 @@ export class Transport implements MemberTransport {
     const { self, roster } = options;
     this.#network = new Network(options);
     this.#receiver = new SnapshotReceiver(join(options.directory, 'incoming-snapshot'));
-    const gate = new Gate(self, roster);
+    const gate = new Gate(self, roster, options.admitsUnknown);
     const refusals = new Refusals(options.log, options.metrics.refusals);
     this.service = createService({
       ...options,
