@@ -33,6 +33,24 @@ function statusOf(members: readonly RaftMemberStatus[]): RaftStatus {
 }
 
 describe('members', () => {
+  it('finish a demotion although the node was promoted again', { timeout: 10_000 }, async () => {
+    const store = createMemoryStore();
+    await store.update((tx) => {
+      tx.create('NODE', { id: 'm2', spec: { role: 'MANAGER' } });
+      tx.create('NODE', { id: 'm3', spec: { role: 'MANAGER' }, retiredRaftId: 1 });
+      tx.create('NODE', { id: 'm4', spec: { role: 'MANAGER' }, retiredRaftId: 4 });
+    });
+    const removed = Promise.withResolvers<number>();
+    const raft = {
+      status: () => statusOf([2, 3, 4].map(member)),
+      onMembersChange: () => () => undefined,
+      remove: async (raftId: number) => removed.resolve(raftId),
+    };
+    const running = startMembers({ store, clock: systemClock, log, raft });
+    assert.equal(await removed.promise, 4);
+    await running.stop();
+  });
+
   it(
     'leave by force when their user said so, whoever leads by then, and past those that have to wait',
     { timeout: 10_000 },

@@ -54,8 +54,9 @@ async function forEachDespiteErrors<T>(items: readonly T[], act: (item: T) => Pr
   if (errors.length > 0) throw errors[0];
 }
 
-function mustLeave(view: View, { nodeId }: RaftMemberStatus): boolean {
-  return view.get('NODE', nodeId)?.spec.role !== 'MANAGER';
+function mustLeave(view: View, { nodeId, raftId }: RaftMemberStatus): boolean {
+  const node = view.get('NODE', nodeId);
+  return node?.spec.role !== 'MANAGER' || node.retiredRaftId === raftId;
 }
 
 async function writeStatus(store: Store, { members, epoch }: RaftStatus): Promise<void> {
@@ -72,9 +73,11 @@ async function writeStatus(store: Store, { members, epoch }: RaftStatus): Promis
     const cluster = tx.view.cluster();
     if (cluster !== undefined && isOld(tx.view)) tx.patch('CLUSTER', cluster.id, { epoch });
     for (const node of tx.view.list('NODE').filter(isStale)) {
-      const { manager: _, ...rest } = node;
+      const { manager: before, ...rest } = node;
       const manager = statusOf(node);
-      tx.update('NODE', manager === undefined ? rest : { ...rest, manager });
+      // Members also leave without a demotion, in a recovery.
+      const retired = before && { retiredRaftId: before.raftId };
+      tx.update('NODE', manager === undefined ? { ...rest, ...retired } : { ...rest, manager });
     }
   });
 }

@@ -8,6 +8,12 @@ import type { Store } from './store/index.ts';
 export async function demoteLostManagers(store: Store, raft: RaftNode, nodeId: string): Promise<void> {
   await untilLeading(raft);
   await store.update((tx) => {
+    const survivor = tx.get('NODE', nodeId);
+    if (survivor?.retiredRaftId !== undefined) {
+      // It holds the only copy of the state, so an unfinished demotion must not discard that.
+      const { retiredRaftId: _, ...node } = survivor;
+      tx.update('NODE', { ...node, spec: { ...node.spec, role: 'MANAGER' } });
+    }
     for (const { id, spec } of tx.view.list('NODE')) {
       if (id !== nodeId && spec.role === 'MANAGER') tx.patch('NODE', id, { spec: { ...spec, role: 'WORKER' } });
     }

@@ -15,7 +15,8 @@ const builtInNetworks = ['bridge', 'host', 'none'];
 export async function restoreCluster(store: Store, { nodeId, hostname }: ManagerConfig, file: string): Promise<void> {
   await store.restore(createReadStream(file));
   await store.update((tx) => {
-    for (const { manager: _, ...node } of tx.view.list('NODE')) {
+    // Raft IDs start over.
+    for (const { manager: _, retiredRaftId: _retired, ...node } of tx.view.list('NODE')) {
       const status = { ...node.status, state: 'DOWN' as const, message: 'no heartbeat since the cluster was restored' };
       tx.update('NODE', { ...node, status, spec: { ...node.spec, role: 'WORKER' } });
     }

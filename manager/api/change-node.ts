@@ -12,14 +12,17 @@ export function updateNode(tx: Transaction, node: Node, { object, force }: Wish<
   // Also said of a node that was demoted before: it may still be waiting for the others.
   const demotedByForce = spec.role === 'WORKER' && (force || node.demotedByForce);
   if (isEqual(spec, node.spec) && demotedByForce === node.demotedByForce) return;
-  tx.patch('NODE', node.id, { spec, demotedByForce });
+  const retired = spec.role === 'WORKER' ? raft.members.find(({ nodeId }) => nodeId === node.id) : undefined;
+  tx.patch('NODE', node.id, { spec, demotedByForce, ...(retired && { retiredRaftId: retired.raftId }) });
 }
 
 /** Those that stay must be able to decide without this one: more than half of them answer. */
 function refuseLostQuorum(tx: Transaction, node: Node, raft: RaftStatus, force: boolean): void {
   const name = nameOf(node);
   const isStaying = (id: string): boolean => id !== node.id && tx.get('NODE', id)?.spec.role === 'MANAGER';
-  const staying = raft.members.filter((member) => member.voter && isStaying(member.nodeId));
+  const staying = raft.members.filter(
+    ({ voter, nodeId, raftId }) => voter && isStaying(nodeId) && tx.get('NODE', nodeId)?.retiredRaftId !== raftId,
+  );
   if (staying.length === 0) {
     const joining = tx.view.list('NODE').filter(({ id }) => isStaying(id));
     const way =

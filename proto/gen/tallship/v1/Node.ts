@@ -27,6 +27,11 @@ export interface NodeInput {
    */
   'demotedByForce'?: (boolean);
   'storageRequest'?: (_tallship_v1_StorageRequestInput);
+  /**
+   * The Raft ID that the node had when it was last demoted. That member leaves Raft, and the agent discards its state, even if the node
+   * has been promoted again since.
+   */
+  'retiredRaftId'?: (number | string | Long);
 }
 
 export interface Node {
@@ -47,4 +52,9 @@ export interface Node {
    */
   'demotedByForce': (boolean);
   'storageRequest'?: (_tallship_v1_StorageRequest);
+  /**
+   * The Raft ID that the node had when it was last demoted. That member leaves Raft, and the agent discards its state, even if the node
+   * has been promoted again since.
+   */
+  'retiredRaftId'?: (number);
 }
