@@ -6,6 +6,7 @@ import { startDispatcher, type Dispatcher } from './dispatcher/index.ts';
 import { startMembers } from './members.ts';
 import { startOrchestrator } from './orchestrator/index.ts';
 import type { RaftNode } from './raft/index.ts';
+import { startRejoinCleanup } from './rejoin-cleanup.ts';
 import { startScheduler } from './scheduler/index.ts';
 import type { Store } from './store/index.ts';
 
@@ -41,6 +42,7 @@ export function startLeading({ store, raft, bus }: LeadingOptions): { dispatcher
     startScheduler(common('scheduler')),
     startSweeper(common('sweeper')),
     startMembers({ ...common('members'), raft }),
+    startRejoinCleanup({ ...common('members'), raft }),
     startEvents({ ...common('events'), raft, publish }),
   ];
   return { dispatcher, running };

@@ -1,0 +1,70 @@
+import { follow, type Clock, type Log, type Running } from '../proto/base/index.ts';
+import type { Node } from '../proto/model/index.ts';
+import type { RaftNode } from './raft/index.ts';
+import type { Batch, Store, View } from './store/index.ts';
+
+export interface RejoinCleanupOptions {
+  readonly store: Store;
+  readonly raft: Pick<RaftNode, 'status'>;
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+/** The status message that the dispatcher stores when a node itself reports that it leaves. */
+const leftMessage = 'it has left the cluster';
+/** A host can rejoin before the leader has marked its old node as down. */
+const detectionMsMax = 30_000;
+const recheckMs = 1000;
+
+/** Removes the old node of a host that left and joined again. Runs on the leader, for one term. */
+export function startRejoinCleanup({ store, raft, clock, log }: RejoinCleanupOptions): Running {
+  const allHostnames = (view: View): string[] => view.list('NODE').map(({ description }) => description.hostname);
+  const pending = new Set(allHostnames(store.view()));
+
+  const isActiveManager = ({ id }: Node): boolean => {
+    const { members, raftId } = raft.status();
+    return members.some((one) => one.nodeId === id && (one.raftId === raftId || one.progress?.reachable === true));
+  };
+
+  const remove = async ({ id, version, spec, description: { hostname } }: Node): Promise<void> => {
+    await store.update((tx) => {
+      if (tx.get('NODE', id)?.version === version) tx.remove('NODE', id);
+    });
+    if (store.view().get('NODE', id) !== undefined) return;
+    log.info({ labels: spec.labels }, `removed node ${id} because its host ${hostname} has rejoined`);
+  };
+
+  return follow({
+    source: store.watch(),
+    clock,
+    onError: (error) => log.warn({ err: error }, 'cannot remove the old node of a rejoined host; retrying'),
+    follower: {
+      observe(batch: Batch) {
+        const changed = batch.overflow
+          ? allHostnames(batch.view)
+          : batch.events.flatMap(({ kind, object }) => (kind === 'NODE' ? [object.description.hostname] : []));
+        for (const hostname of changed) pending.add(hostname);
+      },
+      async work() {
+        for (const hostname of pending) {
+          const nodes = store.view().nodesWithHostname(hostname);
+          const replaced = nodes.filter((old) => nodes.some((node) => replaces(node, old)));
+          if (replaced.length === 0) pending.delete(hostname);
+          for (const old of replaced) if (!isActiveManager(old)) await remove(old);
+        }
+        return pending.size === 0 ? undefined : clock.now() + recheckMs;
+      },
+    },
+  });
+}
+
+/** For two nodes with the same hostname, which alone proves nothing: removal locks a node out for good. */
+export function replaces(node: Node, old: Node): boolean {
+  if (old.status.state !== 'DOWN' || node.status.state !== 'READY' || node.createdAtMs < old.createdAtMs) return false;
+  if (old.status.message === leftMessage) return true;
+  if (node.description.storage?.formerNodeIds.includes(old.id) !== true) return false;
+  // Former IDs are the new node's own claim, and a worker token must not be enough to evict a manager.
+  if (old.spec.role === 'MANAGER' && node.spec.role !== 'MANAGER') return false;
+  // A cloned disk carries the same claim, but then both nodes ran side by side at different addresses.
+  return old.status.address === node.status.address || old.updatedAtMs <= node.createdAtMs + detectionMsMax;
+}
