@@ -52,6 +52,7 @@ export class ClusterNode {
   readonly #networks: NetworkSync;
   readonly #storage: NodeStorage;
   readonly #worker: Worker;
+  #busAddresses: readonly string[] = [];
   #client: DispatcherClient | undefined;
 
   constructor(member: Member, options: ClusterNodeOptions) {
@@ -72,7 +73,7 @@ export class ClusterNode {
       log,
     });
     this.#session = new Session({
-      managers: () => options.membership().member?.managers ?? member.managers,
+      managers: () => options.membership().managerAddresses,
       credentials,
       hello: () => this.#hello(),
       acknowledged: () => this.#networks.acknowledged(),
@@ -82,7 +83,10 @@ export class ClusterNode {
         options.content.setSession({ client, report: (content) => this.#session.send({ content }) });
         for (const task of this.#worker.tasks()) this.#session.report(task.id, task.status);
       },
-      onDisconnected: () => options.content.setSession(undefined),
+      onDisconnected: () => {
+        options.content.setSession(undefined);
+        options.membership().noteDisconnected();
+      },
       onRefused: (error) =>
         log.error({ err: error }, 'this node is no longer a member of the cluster; run `tsctl cluster leave`'),
       log,
@@ -119,7 +123,10 @@ export class ClusterNode {
     await this.#worker.start();
     this.#storage.start();
     this.#session.start();
-    this.#options.network.onUplinksChange(() => this.#session.reportDescription());
+    this.#options.network.onUplinksChange(() => {
+      this.#session.reportDescription();
+      this.#options.membership().recheck();
+    });
   }
 
   /** Containers and their network stay as they are. */
@@ -159,7 +166,7 @@ export class ClusterNode {
         .learnManagers(message.managers)
         .catch((error: unknown) => log.warn({ err: error }, 'failed to save the manager addresses'));
     }
-    if (message.welcome !== undefined) this.#bus.use(message.welcome.busAddresses);
+    this.#followBus(message);
     // Networks first: tasks wait for theirs.
     if (message.assignments !== undefined) {
       this.#networks.apply(message.assignments);
@@ -175,6 +182,17 @@ export class ClusterNode {
         : serveTunnel(client, message.tunnel, (address) => this.#openTunnel(address));
       serving.catch((error: unknown) => log.debug({ err: error }, 'tunnel failed'));
     }
+  }
+
+  /** A leader that has just moved may still name its old address in the welcome. */
+  #followBus({ welcome, managers }: ManagerMessage): void {
+    if (welcome === undefined && managers.length === 0) return;
+    const known = welcome?.busAddresses ?? this.#busAddresses;
+    const port = /:\d+$/.exec(known[0] ?? '')?.[0];
+    const current = port === undefined ? [] : managers.map((address) => address.replace(/:\d+$/, port));
+    const isStale = current.length > 0 && !current.some((address) => known.includes(address));
+    this.#busAddresses = isStale ? current : known;
+    this.#bus.use(this.#busAddresses);
   }
 
   /** Only what the leader may reach: this agent's API, and ports of this node's tasks. */

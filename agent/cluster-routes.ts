@@ -96,15 +96,14 @@ export function membershipRoutes({ membership }: Pick<Parts, 'membership'>): Rou
     {
       method: 'POST',
       pattern: '/swarm/join',
+      handler: (exchange) => join(exchange, membership),
+    },
+    {
+      method: 'POST',
+      pattern: '/tallship/reconnect',
       handler: async (exchange) => {
-        const request = await exchange.json(joinRequest);
-        refuseMember(exchange, membership);
-        await membership.join({
-          ...addressesOf(request),
-          managers: request.RemoteAddrs ?? [],
-          token: request.JoinToken ?? '',
-          availability: availabilityOf(request.Availability ?? ''),
-        });
+        const request = await exchange.json(z.object({ RemoteAddrs: texts }));
+        await membership.reconnect(request.RemoteAddrs ?? []);
         exchange.send(200);
       },
     },
@@ -126,6 +125,24 @@ export function membershipRoutes({ membership }: Pick<Parts, 'membership'>): Rou
       },
     },
   ];
+}
+
+async function join(exchange: Exchange, membership: Parts['membership']): Promise<void> {
+  const request = await exchange.json(joinRequest);
+  const managers = request.RemoteAddrs ?? [];
+  const token = request.JoinToken ?? '';
+  const availability = availabilityOf(request.Availability ?? '');
+  if (await membership.isCutOffFrom(token)) {
+    if (availability !== 'ACTIVE') {
+      throw new AppError('invalid', 'a node that reconnects keeps its availability; set it with `tsctl node update`');
+    }
+    await membership.reconnect(managers, addressesOf(request));
+    exchange.send(200, { Reconnected: true });
+    return;
+  }
+  refuseMember(exchange, membership);
+  await membership.join({ ...addressesOf(request), managers, token, availability });
+  exchange.send(200);
 }
 
 /** `tsctl` names the host so. It is told in our words, all other clients in Docker's, which they know, and with its status. */

@@ -16,6 +16,8 @@ const schema = z.object({
   certificateFile: z.string().min(1),
   keyFile: z.string().min(1),
   rootFile: z.string().min(1),
+  /** JSON in which the agent keeps `managers`, the addresses that it currently knows. */
+  membershipFile: z.string().optional(),
   /** `recover`: this manager's state goes on without the others, which are lost for good. */
   mode: z.enum(['init', 'join', 'restart', 'recover']),
   join: z.array(z.string()).optional(),

@@ -4,6 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLog, systemClock, type Log } from '../proto/base/index.ts';
 import { AppError, identityOf, serve, TlsListener, type Implementations, type RpcServer } from '../proto/rpc/index.ts';
+import { startAnnouncing } from './announce.ts';
 import { LeaderClient } from './api/index.ts';
 import { Bus, type BusOptions } from './bus/index.ts';
 import { readCredentials, type ManagerConfig } from './config.ts';
@@ -59,6 +60,7 @@ export async function startManager({ config, log, onFailure }: ManagerOptions): 
     dispatcher: () => (raft.status().leading ? dispatcher : undefined),
   });
   const servers: RpcServer[] = [];
+  const announcing = startAnnouncing({ config, raft, credentials: () => credentials, log });
 
   const manager: Manager = {
     async reload() {
@@ -74,7 +76,7 @@ export async function startManager({ config, log, onFailure }: ManagerOptions): 
       await raft.stop();
       await ended;
       leader.close();
-      await Promise.all([...servers.map((server) => server.stop()), bus.stop()]);
+      await Promise.all([...servers.map((server) => server.stop()), bus.stop(), announcing.stop()]);
     },
   };
   try {

@@ -41,3 +41,20 @@ async function untilAnswered(address: string, credentials: Credentials, signal: 
     client.close();
   }
 }
+
+/** Asks one manager after the other; an answer that refuses counts, silence does not. */
+export async function firstThatAnswers<T>(
+  addresses: readonly string[],
+  ask: (address: string) => Promise<T>,
+): Promise<T> {
+  let last = new AppError('invalid', 'no manager address was given');
+  for (const address of addresses) {
+    try {
+      return await ask(address);
+    } catch (error) {
+      if (!(error instanceof AppError) || !['unavailable', 'timeout'].includes(error.code)) throw error;
+      last = new AppError('unavailable', `manager ${address} is unreachable: ${error.message}`, error);
+    }
+  }
+  throw last;
+}

@@ -1,8 +1,16 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { X509Certificate } from 'node:crypto';
+import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { identityOf, type Credentials, type Identity } from '../../proto/rpc/index.ts';
 import { writeFileAtomic } from '../host/index.ts';
+
+export type AddressUse = 'advertise' | 'dataPath' | 'listen';
+
+export interface AddressOrigin {
+  readonly address: string;
+  readonly device: string;
+}
 
 /** The node's place in its cluster, as it stands on disk. */
 export interface MembershipRecord {
@@ -15,6 +23,8 @@ export interface MembershipRecord {
   readonly listenAddress: string;
   /** Managers known so far, `host:port`. */
   readonly managers: readonly string[];
+  /** Each address as configured, and the interface that had it. Absent for one that was never on an interface. */
+  readonly origins?: Readonly<Partial<Record<AddressUse, AddressOrigin>>>;
   /** The cluster that begins here has not answered yet. */
   readonly isBeginning?: boolean;
 }
@@ -23,11 +33,12 @@ export interface StoredIdentity extends Identity {
   readonly credentials: Credentials;
 }
 
-const files = { certificate: 'node.crt', key: 'node.key', root: 'root.crt' } as const;
+const files = { certificate: 'node.crt', key: 'node.key', root: 'root.crt', record: 'membership.json' } as const;
 
 /** Files below `/var/lib/tallship/agent`: keys are readable by root only, every write is the old or the new whole. */
 export class IdentityStore {
   readonly #directory: string;
+  readonly #writes = new KeyedLock();
 
   constructor(directory: string) {
     this.#directory = directory;
@@ -38,7 +49,7 @@ export class IdentityStore {
   }
 
   async load(): Promise<{ record: MembershipRecord; identity: StoredIdentity } | undefined> {
-    const text = await readOptional(join(this.#directory, 'membership.json'));
+    const text = await readOptional(this.path('record'));
     const combined = await readOptional(join(this.#directory, 'credentials.json'));
     if (text === undefined || combined === undefined) return undefined;
     const credentials = JSON.parse(combined) as Credentials;
@@ -48,7 +59,8 @@ export class IdentityStore {
   }
 
   async saveRecord(record: MembershipRecord): Promise<void> {
-    await writeFileAtomic(join(this.#directory, 'membership.json'), JSON.stringify(record, undefined, 2), 0o600);
+    const path = this.path('record');
+    await this.#writes.run(path, () => writeFileAtomic(path, JSON.stringify(record, undefined, 2), 0o600));
   }
 
   /** Key and certificate belong together: one file changes them at once. */
@@ -60,7 +72,7 @@ export class IdentityStore {
   }
 
   async forget(): Promise<void> {
-    const names = ['membership.json', 'credentials.json', ...Object.values(files)];
+    const names = ['credentials.json', ...Object.values(files)];
     await Promise.all(names.map((name) => rm(join(this.#directory, name), { force: true })));
   }
 

@@ -1,8 +1,9 @@
 import { mkdir, readFile, rename, rm } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { closeSync, existsSync } from 'node:fs';
+import * as z from 'zod';
 import type { Log } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { createPipe, fsyncDirectory, spawnProcess, streamOf, writeFileAtomic, type Child } from '../host/index.ts';
@@ -19,6 +20,7 @@ export interface ManagerConfig {
   readonly certificateFile: string;
   readonly keyFile: string;
   readonly rootFile: string;
+  readonly membershipFile: string;
   /** `recover`: its state goes on without the other managers, which are lost for good. */
   readonly mode: 'init' | 'join' | 'restart' | 'recover';
   readonly join?: readonly string[];
@@ -154,6 +156,22 @@ export class ManagerProcess {
     await Promise.race([ready, died]);
     // A later death is the supervisor's matter.
     died.catch(() => undefined);
+  }
+}
+
+/** Whether the state on disk is that of a demoted Raft member. Only for a node that the leader lists as no member. */
+export async function hasRetiredState(
+  { stateDirectory }: Pick<ManagerConfig, 'stateDirectory'>,
+  retiredRaftId: number | undefined,
+): Promise<boolean> {
+  if (retiredRaftId === undefined) return false;
+  const file = join(stateDirectory, 'raft', 'identity.json');
+  const text = existsSync(file) ? await readFile(file, 'utf8') : '';
+  try {
+    return z.object({ raftId: z.number() }).parse(JSON.parse(text)).raftId === retiredRaftId;
+  } catch {
+    // A member that has joined since would have written an intact file.
+    return true;
   }
 }
 

@@ -24,6 +24,16 @@ function isAlive(pid: number): boolean {
   }
 }
 
+/** The directory may be renamed at any moment. */
+function countFiles(directory: string): number {
+  try {
+    return readdirSync(directory).length;
+  } catch (error) {
+    if (existsSync(directory)) throw error;
+    return 0;
+  }
+}
+
 describe('a node that is a manager', () => {
   let folder: string;
   const opened: Membership[] = [];
@@ -146,7 +156,7 @@ describe('a node that is a manager', () => {
     for (const name of names) await writeFile(name, '');
     const left = membership.leave(true).then(() => true);
     const seen = new Set<number>();
-    while (!(await Promise.race([left, nextTurn(false)]))) seen.add(existsSync(log) ? readdirSync(log).length : 0);
+    while (!(await Promise.race([left, nextTurn(false)]))) seen.add(countFiles(log));
     assert.deepEqual([...seen], [names.length, 0]);
   });
 });

@@ -1,18 +1,27 @@
-import { isIP } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { newId, type Log } from '../../proto/base/index.ts';
 import type { Availability } from '../../proto/gen/tallship/v1/Availability.ts';
 import type { ClusterSpecInput } from '../../proto/gen/tallship/v1/ClusterSpec.ts';
 import type { Node } from '../../proto/model/index.ts';
-import { createRoot, createSigningRequest, issueCertificate, renewAtMs } from '../../proto/rpc/certificates.ts';
+import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
 import { AppError, type Credentials } from '../../proto/rpc/index.ts';
-import { findAnsweringManager } from './answering-manager.ts';
-import { chooseAdvertiseAddress, defaultJoinAddress, formatHostPort, parseHostPort } from './address.ts';
-import { renewCertificate, requestCertificate } from './certificate.ts';
+import { findAnsweringManager, firstThatAnswers } from './answering-manager.ts';
+import { readHostAddresses, trackAddresses, type TrackedAddresses } from './address-tracking.ts';
+import { defaultJoinAddress, formatHostPort, parseHostPort } from './address.ts';
+import {
+  findManagerOfCluster,
+  isRenewalDue,
+  isTokenOfCluster,
+  renewCertificate,
+  requestCertificate,
+} from './certificate.ts';
 import { clusterOfSnapshot, type ClusterRoot } from './cluster-root.ts';
 import { IdentityStore, type MembershipRecord, type StoredIdentity } from './identity-store.ts';
-import { ManagerProcess, type ClusterSeed, type ManagerConfig } from './manager-process.ts';
+import { hasRetiredState, ManagerProcess, type ClusterSeed, type ManagerConfig } from './manager-process.ts';
+import { PeriodicCheck } from './periodic-check.ts';
+import { movedRecord, otherManagers, ownAddress, recordOf, type Addresses } from './record.ts';
 
 export interface MembershipOptions {
   /** `/var/lib/tallship`; the agent's part and the manager's lie below. */
@@ -31,13 +40,6 @@ export interface Member extends MembershipRecord {
   readonly role: 'worker' | 'manager' | 'operator';
 }
 
-export interface Addresses {
-  readonly advertiseAddress: string;
-  readonly listenAddress: string;
-  /** Address for the traffic between containers; the advertised one when empty. */
-  readonly dataPathAddress: string;
-}
-
 export interface InitOptions extends Addresses {
   readonly spec: ClusterSpecInput;
   /** State of an earlier cluster with which this one begins, taken by `tsctl cluster snapshot`. */
@@ -52,7 +54,6 @@ export interface JoinOptions extends Addresses {
 
 const certificateLifetimeMs = 90 * 24 * 3600_000;
 const retryMs = 1000;
-const renewalCheckMs = 60_000;
 
 /** This node's place in a cluster: how it gets in, what role it has, and how it gets out. */
 export class Membership {
@@ -62,7 +63,7 @@ export class Membership {
   #record: MembershipRecord | undefined;
   #identity: StoredIdentity | undefined;
   #node: Node | undefined;
-  #renewal: NodeJS.Timeout | undefined;
+  readonly #checks: readonly PeriodicCheck[];
   #retry: NodeJS.Timeout | undefined;
   /** Joining, leaving and changes of role follow one another. */
   #queue: Promise<unknown> = Promise.resolve();
@@ -72,6 +73,16 @@ export class Membership {
     this.#store = new IdentityStore(join(options.stateDirectory, 'agent'));
     const configFile = join(options.runDirectory, 'manager.json');
     this.#manager = new ManagerProcess({ command: options.managerCommand, configFile, log: options.log });
+    this.#checks = [
+      new PeriodicCheck({
+        check: () => this.#next(() => this.#checkAddresses()),
+        onError: (error) => options.log.warn({ err: error }, "cannot update this node's address; retrying"),
+      }),
+      new PeriodicCheck({
+        check: () => this.#checkCertificate(),
+        onError: (error) => options.log.warn({ err: error }, 'certificate renewal failed; retrying'),
+      }),
+    ];
   }
 
   get member(): Member | undefined {
@@ -83,6 +94,12 @@ export class Membership {
   /** Where the manager on this host answers, while there is one. */
   get managerSocket(): string {
     return join(this.#options.runDirectory, 'manager.sock');
+  }
+
+  /** Where to look for the leader. The leader's list can lag behind this manager's own move. */
+  get managerAddresses(): readonly string[] {
+    const { member } = this;
+    return member?.role === 'manager' ? [ownAddress(member), ...otherManagers(member)] : (member?.managers ?? []);
   }
 
   /** Throws outside of a cluster. */
@@ -105,7 +122,11 @@ export class Membership {
         this.#options.log.warn('cluster initialization was interrupted and has been discarded; run it again');
         return this.#forget();
       }
-      this.#watchCertificate();
+      // A full disk must not keep the node from starting.
+      await this.#trackAddresses().catch((error: unknown) =>
+        this.#options.log.warn({ err: error }, "failed to save this node's addresses"),
+      );
+      this.recheck();
       await this.#options.onChange(this.member);
       if (stored.identity.role === 'manager') {
         await this.#manager.start(this.#managerConfig({ mode: 'restart' })).catch((error: unknown) => {
@@ -142,6 +163,7 @@ export class Membership {
       await this.#startManagerOrForget({ mode: 'init', init: { ...seed, ...from } });
       this.#record = record;
       await this.#store.saveRecord(record);
+      await this.#trackAddresses();
       await this.#options.onChange(this.member);
       return nodeId;
     });
@@ -179,6 +201,39 @@ export class Membership {
       if (this.#identity?.role === 'manager') await this.#startManagerOrForget({ mode: 'join', join: managers });
       await this.#options.onChange(this.member);
     });
+  }
+
+  /** Whether a join command is meant to reconnect this node: it names the node's cluster, and no known manager answers. */
+  async isCutOffFrom(token: string): Promise<boolean> {
+    const root = this.#identity?.credentials.root;
+    if (root === undefined || !isTokenOfCluster(token, root)) return false;
+    return findManagerOfCluster(this.managerAddresses, root).then(
+      () => false,
+      () => true,
+    );
+  }
+
+  /** Points the node at managers that have moved. It keeps its identity; addresses that are empty stay as they are. */
+  async reconnect(addresses: readonly string[], own?: Addresses): Promise<void> {
+    const managers = addresses.map((address) => formatHostPort(parseHostPort(address)));
+    const answering = await findManagerOfCluster(managers, this.credentials().root);
+    await this.#next(async () => {
+      // Works with an expired certificate and without a quorum, and fails for a node that was removed.
+      await this.#saveCredentials(await renewCertificate(answering, this.credentials()));
+      await this.learnManagers([...new Set([answering, ...managers, ...this.managerAddresses])]);
+    });
+    if (own !== undefined && Object.values(own).some((address) => address !== '')) await this.move(own);
+  }
+
+  /** Checks the node's addresses and certificate soon. */
+  recheck(): void {
+    for (const check of this.#checks) check.request();
+  }
+
+  /** The session ended. What the leader last said about the node's role may be outdated from here on. */
+  noteDisconnected(): void {
+    this.#node = undefined;
+    this.recheck();
   }
 
   /** The host is reached at another address now. Its containers run on; a manager tells the others as soon as it is back. */
@@ -223,7 +278,7 @@ export class Membership {
 
   /** Stops tsmanager; the place in the cluster stays. */
   async close(): Promise<void> {
-    clearInterval(this.#renewal);
+    for (const check of this.#checks) check.stop();
     clearTimeout(this.#retry);
     await this.#queue.catch(() => undefined);
     clearTimeout(this.#retry);
@@ -233,19 +288,46 @@ export class Membership {
   async #changeAddresses(addresses: Addresses): Promise<void> {
     const before = this.#record;
     if (before === undefined) throw new AppError('failedPrecondition', 'this node is not part of a cluster');
-    const record = recordOf(keptWhereEmpty(addresses, before), []);
-    const isOther = (address: string): boolean => address !== ownAddress(before);
-    const own = before.managers.every(isOther) ? [] : [ownAddress(record)];
-    this.#record = { ...record, managers: [...own, ...before.managers.filter(isOther)] };
+    this.#record = movedRecord(before, addresses);
     await this.#store.saveRecord(this.#record);
+    await this.#trackAddresses();
+  }
+
+  async #trackAddresses(): Promise<TrackedAddresses | undefined> {
+    const before = this.#record;
+    if (before === undefined) return undefined;
+    const tracked = await trackAddresses(before, readHostAddresses());
+    const { record } = tracked;
+    if (isDeepStrictEqual(record, before)) return tracked;
+    await this.#store.saveRecord(record);
+    // The leader may have sent other manager addresses meanwhile.
+    if (this.#record !== before) return this.#trackAddresses();
+    this.#record = record;
+    const { advertiseAddress, vtepAddress } = record;
+    if (tracked.hasMoved) this.#options.log.info({ advertiseAddress, vtepAddress }, "this node's address has changed");
+    return tracked;
+  }
+
+  async #checkAddresses(): Promise<boolean> {
+    const tracked = await this.#trackAddresses();
+    if (tracked?.hasMoved === true) {
+      // The session first: the leader reschedules the tasks of a node that stays silent.
+      await this.#options.onChange(this.member);
+      await this.#restartManager('restart');
+    }
+    const [lost] = tracked?.lost ?? [];
+    if (lost === undefined) return true;
+    throw new AppError(
+      'unavailable',
+      `${lost.address} is no longer on ${lost.device} and has no clear replacement; restore it or run \`tsctl cluster move ADDRESS\``,
+    );
   }
 
   /** The others are asked: without them this manager has no majority, or is the only one and may do what it likes. */
   async #refuseSecondCluster(credentials: Credentials): Promise<void> {
     const record = this.#record;
     if (record === undefined) return;
-    const others = record.managers.filter((address) => address !== ownAddress(record));
-    const answering = await findAnsweringManager(others, credentials);
+    const answering = await findAnsweringManager(otherManagers(record), credentials);
     if (answering === undefined) return;
     throw new AppError(
       'failedPrecondition',
@@ -293,17 +375,22 @@ export class Membership {
       if (isManager) await this.#manager.start(this.#managerConfig({ mode: 'restart' }));
       return;
     }
-    // Also of one that could not run: with a place that it has lost it could never become a manager again.
-    if (node.spec.role === 'WORKER' && isManager) await this.#manager.forget(this.#managerConfig({ mode: 'restart' }));
+    if (isManager || node.spec.role === 'MANAGER') await this.#discardDemotedState(node);
     const wanted = node.spec.role === 'MANAGER' ? 'manager' : 'worker';
-    if (this.#identity.role !== wanted) await this.#renew();
+    if (this.#identity.role !== wanted) await this.#saveCredentials(await this.#requestRenewal());
     if (this.#identity.role !== wanted)
       throw new AppError('unavailable', `the certificate does not have the ${wanted} role yet`);
     if (wanted === 'worker') return;
-    const own = ownAddress(this.#record);
     // Whoever has its place on disk just goes on. That Raft knows it does not say so: it may have been killed before.
-    const join = this.#record.managers.filter((address) => address !== own);
-    await this.#manager.start(this.#managerConfig({ mode: 'join', join }));
+    await this.#manager.start(this.#managerConfig({ mode: 'join', join: otherManagers(this.#record) }));
+  }
+
+  /** A removed Raft member can never return, so its state goes even if the node has been promoted again since. */
+  async #discardDemotedState(node: Node): Promise<void> {
+    if (node.manager !== undefined) return;
+    const config = this.#managerConfig({ mode: 'restart' });
+    const isDemoted = node.spec.role === 'WORKER' || (await hasRetiredState(config, node.retiredRaftId));
+    if (isDemoted) await this.#manager.forget(config);
   }
 
   #refuseMember(): void {
@@ -315,7 +402,8 @@ export class Membership {
     this.#identity = await this.#store.saveCredentials(credentials);
     await this.#store.saveRecord(record);
     this.#record = record;
-    this.#watchCertificate();
+    await this.#trackAddresses();
+    this.recheck();
   }
 
   async #startManagerOrForget(wish: Pick<ManagerConfig, 'mode' | 'join'> & { init?: ClusterSeed }): Promise<void> {
@@ -328,7 +416,6 @@ export class Membership {
   }
 
   async #forget(): Promise<void> {
-    clearInterval(this.#renewal);
     clearTimeout(this.#retry);
     // First: the leader, which may be the manager of this host, is told.
     await this.#options.onChange(undefined);
@@ -339,20 +426,31 @@ export class Membership {
     await this.#store.forget();
   }
 
-  #watchCertificate(): void {
-    clearInterval(this.#renewal);
-    this.#renewal = setInterval(() => {
-      if (this.#identity === undefined || Date.now() < renewAtMs(this.#identity.credentials.certificate)) return;
-      this.#next(() => this.#renew()).catch((error: unknown) => {
-        this.#options.log.warn({ err: error }, 'certificate renewal failed; retrying');
-      });
-    }, renewalCheckMs);
+  async #checkCertificate(): Promise<boolean> {
+    const isDue = (): boolean =>
+      this.#identity !== undefined && isRenewalDue(this.#identity.credentials.certificate, Date.now());
+    if (!isDue()) return true;
+    // Waits for a manager that is starting. The request itself must not hold up commands while managers are unreachable.
+    const identity = await this.#next(async () => this.#identity);
+    const renewed = await this.#requestRenewal();
+    await this.#next(async () => {
+      if (this.#identity === identity) await this.#saveCredentials(renewed);
+    });
+    return !isDue();
   }
 
-  async #renew(): Promise<void> {
-    const { credentials } = this.#identity ?? {};
-    if (credentials === undefined || this.#record === undefined) return;
-    const renewed = await firstThatAnswers(this.#record.managers, (address) => renewCertificate(address, credentials));
+  /**
+   * When all managers' certificates have expired, only the local socket still works. It comes last, because the other
+   * managers may know that this node was removed or demoted while it was off.
+   */
+  async #requestRenewal(): Promise<Credentials> {
+    const credentials = this.credentials();
+    const remote = this.#record === undefined ? [] : otherManagers(this.#record);
+    const local = this.#manager.running ? [`unix:${this.managerSocket}`] : [];
+    return firstThatAnswers([...remote, ...local], (address) => renewCertificate(address, credentials));
+  }
+
+  async #saveCredentials(renewed: Credentials): Promise<void> {
     this.#identity = await this.#store.saveCredentials(renewed);
     this.#manager.reload();
   }
@@ -374,6 +472,7 @@ export class Membership {
       certificateFile: this.#store.path('certificate'),
       keyFile: this.#store.path('key'),
       rootFile: this.#store.path('root'),
+      membershipFile: this.#store.path('record'),
     };
   }
 }
@@ -381,44 +480,4 @@ export class Membership {
 async function newCluster(nowMs: number): Promise<ClusterRoot> {
   const clusterId = newId();
   return { clusterId, root: await createRoot(clusterId, nowMs) };
-}
-
-function ownAddress({ advertiseAddress, port }: Pick<MembershipRecord, 'advertiseAddress' | 'port'>): string {
-  return formatHostPort({ host: advertiseAddress, port });
-}
-
-/** A port of its own goes with the advertised address; the tunnels' end follows that address unless it is named. */
-function keptWhereEmpty(wish: Addresses, before: MembershipRecord): Addresses {
-  const { advertiseAddress, listenAddress, dataPathAddress } = wish;
-  const own = listenAddress === '' ? ownAddress(before) : before.advertiseAddress;
-  return {
-    advertiseAddress: advertiseAddress || own,
-    listenAddress: listenAddress || before.listenAddress,
-    dataPathAddress: dataPathAddress || (advertiseAddress === '' ? before.vtepAddress : ''),
-  };
-}
-
-function recordOf(options: Addresses, managers: readonly string[]): MembershipRecord {
-  const listen = parseHostPort(options.listenAddress === '' ? '0.0.0.0' : options.listenAddress);
-  // Who names no port means the one on which the manager listens.
-  const { host, port } = chooseAdvertiseAddress(options.advertiseAddress, listen.port);
-  const vtepAddress = options.dataPathAddress === '' ? host : chooseAdvertiseAddress(options.dataPathAddress).host;
-  // All addresses: the socket for IPv6 takes IPv4 as well.
-  const isForAll = listen.host === '0.0.0.0' && isIP(host) === 6;
-  const listenAddress = formatHostPort(isForAll ? { ...listen, host: '::' } : listen);
-  return { advertiseAddress: host, port, vtepAddress, listenAddress, managers };
-}
-
-/** Asks one manager after the other; an answer that refuses counts, silence does not. */
-async function firstThatAnswers<T>(addresses: readonly string[], ask: (address: string) => Promise<T>): Promise<T> {
-  let last = new AppError('invalid', 'no manager address was given');
-  for (const address of addresses) {
-    try {
-      return await ask(address);
-    } catch (error) {
-      if (!(error instanceof AppError) || !['unavailable', 'timeout'].includes(error.code)) throw error;
-      last = new AppError('unavailable', `manager ${address} is unreachable: ${error.message}`, error);
-    }
-  }
-  throw last;
 }

@@ -13,6 +13,7 @@ import { unsupportedCommand } from './unsupported.ts';
 
 /** Port on which managers answer. */
 const managerPort = 2377;
+const reconnected = 'This node has reached its cluster again. It keeps its ID and role.';
 
 interface AddressFlags {
   readonly advertiseAddr?: string;
@@ -35,6 +36,7 @@ export function clusterCommand(context: Context): Command {
     .addCommand(initCommand(context))
     .addCommand(joinCommand(context))
     .addCommand(moveCommand(context))
+    .addCommand(reconnectCommand(context))
     .addCommand(leaveCommand(context))
     .addCommand(tokenCommand(context))
     .addCommand(infoCommand(context))
@@ -121,10 +123,10 @@ function joinCommand(context: Context): Command {
     .action(async (managers: string[], flags: AddressFlags & { token: string }) => {
       const engine = await context.engine();
       const addresses = managers.map((address) => (/:\d+$/.test(address) ? address : `${address}:${managerPort}`));
-      await engine.json('POST', '/swarm/join', {
+      const answer = await engine.json<{ Reconnected?: boolean } | undefined>('POST', '/swarm/join', {
         body: { ...addressesOf(flags), RemoteAddrs: addresses, JoinToken: flags.token },
       });
-      print(context.io, 'This host has joined the cluster.');
+      print(context.io, answer?.Reconnected === true ? reconnected : 'This host has joined the cluster.');
     });
 }
 
@@ -139,6 +141,16 @@ function moveCommand(context: Context): Command {
       // A device may have had several to choose from.
       const chosen = await engine.json<{ AdvertiseAddr: string }>('POST', '/tallship/address', { body });
       print(context.io, `This host's address is now ${chosen.AdvertiseAddr}.`);
+    });
+}
+
+function reconnectCommand(context: Context): Command {
+  return new Command('reconnect')
+    .description('Point this node at a manager whose address has changed')
+    .argument('<manager...>', 'current manager addresses, such as 10.0.0.1:2377')
+    .action(async (managers: string[]) => {
+      await (await context.engine()).json('POST', '/tallship/reconnect', { body: { RemoteAddrs: managers } });
+      print(context.io, reconnected);
     });
 }
 

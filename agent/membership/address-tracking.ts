@@ -1,0 +1,89 @@
+import { isIP, SocketAddress } from 'node:net';
+import { networkInterfaces } from 'node:os';
+import { Netlink, sourceAddressFor } from '../host/index.ts';
+import { formatHostPort, parseHostPort } from './address.ts';
+import type { AddressOrigin, AddressUse, MembershipRecord } from './identity-store.ts';
+import { otherManagers, withOwnAddress } from './record.ts';
+
+export interface HostAddresses {
+  readonly assigned: readonly AddressOrigin[];
+  /** The source address of the host's route to a destination. */
+  readonly sourceFor: (destination: string) => Promise<string | undefined>;
+}
+
+export interface TrackedAddresses {
+  readonly record: MembershipRecord;
+  readonly hasMoved: boolean;
+  /** Addresses that are gone and have no clear replacement. */
+  readonly lost: readonly AddressOrigin[];
+}
+
+export function readHostAddresses(): HostAddresses {
+  return {
+    assigned: Object.entries(networkInterfaces()).flatMap(([device, addresses = []]) =>
+      addresses.map(({ address }) => ({ device, address })),
+    ),
+    async sourceFor(destination) {
+      using netlink = Netlink.open();
+      return await sourceAddressFor(netlink, destination);
+    },
+  };
+}
+
+/**
+ * Replaces addresses that the host has lost. One that was never on an interface is translated by 1:1 NAT, and stays. A
+ * replacement comes only from the same interface: when a VPN goes down, its traffic must not move to the public network.
+ */
+export async function trackAddresses(before: MembershipRecord, host: HostAddresses): Promise<TrackedAddresses> {
+  const listen = parseHostPort(before.listenAddress);
+  const peers = otherManagers(before).map((one) => parseHostPort(one).host);
+  const origins = { ...before.origins };
+  const lost: AddressOrigin[] = [];
+  let hasMoved = false;
+
+  const track = async (use: AddressUse, current: string): Promise<string> => {
+    const origin = findAssigned(host, origins[use]?.address ?? current) ?? origins[use];
+    if (origin === undefined) return current;
+    origins[use] = origin;
+    // The configured address wins when it returns, because that is where other nodes look for this one.
+    const kept = findAssigned(host, origin.address) ?? findAssigned(host, current);
+    const next = kept?.address ?? (await findReplacement(host, origin, peers));
+    if (next === undefined) lost.push({ ...origin, address: current });
+    if (next === undefined || next === canonical(current)) return current;
+    hasMoved = true;
+    return next;
+  };
+
+  const record = withOwnAddress(before, {
+    ...before,
+    advertiseAddress: await track('advertise', before.advertiseAddress),
+    vtepAddress: await track('dataPath', before.vtepAddress),
+    listenAddress: formatHostPort({ ...listen, host: await track('listen', listen.host) }),
+    origins,
+  });
+  return { record, hasMoved, lost };
+}
+
+function findAssigned({ assigned }: HostAddresses, wanted: string): AddressOrigin | undefined {
+  const text = canonical(wanted);
+  return assigned.find(({ address }) => address === text);
+}
+
+async function findReplacement(
+  host: HostAddresses,
+  origin: AddressOrigin,
+  peers: readonly string[],
+): Promise<string | undefined> {
+  const isSameFamily = (address: string): boolean => isIP(address) === isIP(origin.address);
+  const candidates = host.assigned
+    .filter(({ device }) => device === origin.device)
+    .map(({ address }) => address)
+    .filter((address) => isSameFamily(address) && !/^(fe80:|169\.254\.|127\.|::1$)/.test(address));
+  if (candidates.length <= 1) return candidates[0];
+  const source = await host.sourceFor(peers.find(isSameFamily) ?? origin.address);
+  return candidates.find((address) => address === canonical(source ?? ''));
+}
+
+function canonical(address: string): string {
+  return isIP(address) === 6 ? new SocketAddress({ address, family: 'ipv6' }).address : address;
+}

@@ -1,0 +1,55 @@
+import { isIP } from 'node:net';
+import { chooseAdvertiseAddress, formatHostPort, parseHostPort } from './address.ts';
+import type { MembershipRecord } from './identity-store.ts';
+
+export interface Addresses {
+  readonly advertiseAddress: string;
+  readonly listenAddress: string;
+  /** Address for the traffic between containers; the advertised one when empty. */
+  readonly dataPathAddress: string;
+}
+
+export function ownAddress({ advertiseAddress, port }: Pick<MembershipRecord, 'advertiseAddress' | 'port'>): string {
+  return formatHostPort({ host: advertiseAddress, port });
+}
+
+/** A port of its own goes with the advertised address; the tunnels' end follows that address unless it is named. */
+function keptWhereEmpty(wish: Addresses, before: MembershipRecord): Addresses {
+  const { advertiseAddress, listenAddress, dataPathAddress } = wish;
+  const own = listenAddress === '' ? ownAddress(before) : before.advertiseAddress;
+  return {
+    advertiseAddress: advertiseAddress || own,
+    listenAddress: listenAddress || before.listenAddress,
+    dataPathAddress: dataPathAddress || (advertiseAddress === '' ? before.vtepAddress : ''),
+  };
+}
+
+export function recordOf(options: Addresses, managers: readonly string[]): MembershipRecord {
+  const listen = parseHostPort(options.listenAddress === '' ? '0.0.0.0' : options.listenAddress);
+  // Who names no port means the one on which the manager listens.
+  const { host, port } = chooseAdvertiseAddress(options.advertiseAddress, listen.port);
+  const vtepAddress = options.dataPathAddress === '' ? host : chooseAdvertiseAddress(options.dataPathAddress).host;
+  // All addresses: the socket for IPv6 takes IPv4 as well.
+  const isForAll = listen.host === '0.0.0.0' && isIP(host) === 6;
+  const listenAddress = formatHostPort(isForAll ? { ...listen, host: '::' } : listen);
+  return { advertiseAddress: host, port, vtepAddress, listenAddress, managers };
+}
+
+export function otherManagers(record: MembershipRecord): string[] {
+  return record.managers.filter((address) => address !== ownAddress(record));
+}
+
+/** The record after a user changed addresses. Those that the user did not set are still tracked as before. */
+export function movedRecord(before: MembershipRecord, addresses: Addresses): MembershipRecord {
+  const origins = { ...before.origins };
+  if (addresses.advertiseAddress !== '') delete origins.advertise;
+  if (addresses.advertiseAddress !== '' || addresses.dataPathAddress !== '') delete origins.dataPath;
+  if (addresses.listenAddress !== '') delete origins.listen;
+  return withOwnAddress(before, { ...recordOf(keptWhereEmpty(addresses, before), []), origins });
+}
+
+/** Carries the known managers over to `after`, with this node's own entry at its new address. */
+export function withOwnAddress(before: MembershipRecord, after: MembershipRecord): MembershipRecord {
+  const managers = before.managers.map((address) => (address === ownAddress(before) ? ownAddress(after) : address));
+  return { ...after, managers };
+}
