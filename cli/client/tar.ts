@@ -3,8 +3,9 @@ import { once } from 'node:events';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { AppError } from '../../proto/rpc/error.ts';
+import { tarDialect } from './tar-dialect.ts';
 
-/** GNU tar packs and unpacks for us: it knows every kind of file, and refuses names that lead out of the folder. */
+/** The system's tar packs and unpacks for us: it knows every kind of file, and refuses names that lead out of the folder. */
 
 export interface Pack {
   readonly folder: string;
@@ -21,10 +22,11 @@ export interface Pack {
 
 /** An archive as a stream. It fails when tar does. */
 export function packFiles({ folder, names, exact = false, renameTo, followLinks = false, extra }: Pack): Readable {
-  const rename = renameTo === undefined ? [] : ['--transform', `flags=rh;s,^[^/]*,${escapeReplacement(renameTo)},`];
+  const dialect = tarDialect();
+  const rename = renameTo === undefined ? [] : dialect.rename(renameTo);
   const options = [...(exact ? ['--no-recursion'] : []), ...(followLinks ? ['--dereference'] : []), ...rename];
-  const args = ['--create', '--file=-', '--sparse', '--null', '--verbatim-files-from', '--files-from=-'];
-  const more = extra === undefined ? [] : [`--directory=${extra.folder}`, extra.name];
+  const args = ['--create', '--file=-', '--null', ...dialect.create, '--files-from=-'];
+  const more = extra === undefined ? [] : dialect.add(extra.folder, extra.name);
   const tar = spawn('tar', [`--directory=${folder}`, ...options, ...args, ...more], {
     stdio: ['pipe', 'pipe', 'pipe'],
   });
@@ -34,13 +36,9 @@ export function packFiles({ folder, names, exact = false, renameTo, followLinks 
   return tar.stdout;
 }
 
-function escapeReplacement(text: string): string {
-  return text.replace(/[\\,&]/g, '\\$&');
-}
-
 /** Unpacks below a folder. `renameTo` replaces the first part of each name. */
 export async function unpackFiles(archive: Readable, folder: string, renameTo?: string): Promise<void> {
-  const rename = renameTo === undefined ? [] : ['--transform', `flags=rh;s,^[^/]*,${escapeReplacement(renameTo)},`];
+  const rename = renameTo === undefined ? [] : tarDialect().rename(renameTo);
   const args = [`--directory=${folder}`, '--extract', '--file=-', ...rename];
   const tar = spawn('tar', args, { stdio: ['pipe', 'ignore', 'pipe'] });
   await Promise.all([endOf(tar), pipeline(archive, tar.stdin)]);
