@@ -65,6 +65,7 @@ for (const name of [
   'install-packages',
   'check-host',
   'configure-host',
+  'docker-shim',
   'packages',
   'agent.yaml',
   'systemd',
