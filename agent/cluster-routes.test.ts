@@ -75,10 +75,12 @@ describe('the recovery of a cluster', () => {
     const listener = new TlsListener({ key, certificate, root: root.certificate });
     const never = (): never => assert.fail('nothing else was to be asked');
     const others = { List: never, Change: never, Watch: never, Logs: never, Tunnel: never, Snapshot: never };
+    const stacks = { ListStackRevisions: never, RecordStackRevision: never, RestoreStackRevision: never };
     const volumes = { ListVolumes: never, PlanVolumes: never, ForgetVolume: never, AdoptVolume: never };
     const services = {
       Control: {
         ...others,
+        ...stacks,
         ...volumes,
         Rebalance: never,
         RotateToken: never,

@@ -1,32 +1,14 @@
 import { Command, CommanderError } from 'commander';
 import { version } from '../proto/base/version.ts';
-import { AppError, toAppError, type ErrorCode } from '../proto/rpc/error.ts';
+import { AppError, toAppError } from '../proto/rpc/error.ts';
 import type { TargetFlags } from './client/target.ts';
 import { repeated } from './commands/repeated.ts';
 import { commandOf, findVerb, namesAtDocker, verbs } from './commands/verbs.ts';
 import { Context } from './context.ts';
+import { exitCodeOf, exitCodes } from './exit-codes.ts';
 import { isTerminal, note, type Io } from './io.ts';
 import { acceptFlagValues } from './flag-values.ts';
 import { splitGlobalOptions } from './global-options.ts';
-
-/** Exit codes that scripts may rely on. Commands that run a program end with that program's own code. */
-const exitCodes = {
-  done: 0,
-  failed: 1,
-  usage: 2,
-  notFound: 3,
-  unavailable: 4,
-  notConverged: 5,
-  interrupted: 130,
-} as const;
-
-const codeOfError: Partial<Record<ErrorCode, number>> = {
-  invalid: exitCodes.usage,
-  notFound: exitCodes.notFound,
-  unavailable: exitCodes.unavailable,
-  timeout: exitCodes.notConverged,
-  cancelled: exitCodes.interrupted,
-};
 
 /** Runs one command line and gives its exit code. Never throws. */
 export async function run(args: readonly string[], io: Io): Promise<number> {
@@ -55,7 +37,7 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
     note(io, `tsctl: ${known.message}`);
     if (io.env['TALLSHIP_DEBUG'] !== undefined && error instanceof Error) note(io, error.stack ?? '');
     // A command that runs a program has said already what a failure of its own counts as.
-    return context.exitCode === 0 ? (codeOfError[known.code] ?? exitCodes.failed) : context.exitCode;
+    return context.exitCode === 0 ? exitCodeOf(known) : context.exitCode;
   } finally {
     context.close();
   }

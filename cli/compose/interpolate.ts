@@ -18,7 +18,7 @@ export function lookupIn(variables: Variables): Lookup {
 export function interpolate(scalar: Scalar, lookup: Lookup, context: LoadContext): Scalar {
   if (typeof scalar.value !== 'string' || !scalar.value.includes('$')) return scalar;
   const text = new Expander(scalar, lookup, context).expand(scalar.value, 0, 0);
-  return { ...scalar, value: text, text };
+  return { ...scalar, value: text, text, ...(/^\$\{?PWD\b/.test(scalar.value) ? { startsWithPwd: true } : {}) };
 }
 
 class Expander {

@@ -33,6 +33,7 @@ export function loadCompose(request: ComposeRequest): ComposeResult {
       ...request,
       stack,
       variables,
+      projectDirectory: request.folder,
       report: context.problem,
       warn: context.warning,
       folderOf: ({ directory }) => directory ?? request.folder,

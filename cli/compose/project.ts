@@ -6,8 +6,7 @@ import type { Variables } from './interpolate.ts';
 import type { Place, Report } from './tree.ts';
 import type { Parsed } from './values/parsed.ts';
 
-/** Label that says to which stack an object belongs. It is Docker's, so that `docker stack` sees our stacks and we see its. */
-export const stackLabel = 'com.docker.stack.namespace';
+export { stackLabel } from '../../proto/model/stack.ts';
 
 /** Compose's label for the id of a container's image, where its name has no digest: so a service sees that the image is another one. */
 export const imageLabel = 'com.docker.compose.image';
@@ -34,6 +33,8 @@ export interface Dependency {
   readonly condition: 'started' | 'healthy' | 'completed';
   /** Replace this service's tasks when a deploy replaces those of the dependency. */
   readonly restart?: boolean;
+  /** `required: false`: its failure is only a warning. */
+  readonly optional?: boolean;
 }
 
 /** The world outside of the files, handed in so that the same input always gives the same specs. */
@@ -53,6 +54,7 @@ export interface Surroundings {
 /** What all converters need. */
 export interface Conversion extends Surroundings {
   readonly stack: string;
+  readonly projectDirectory: string;
   readonly report: Report;
   readonly warn: Report;
   /** Folder to which paths written at this place are relative. */

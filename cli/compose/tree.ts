@@ -17,6 +17,8 @@ export interface Scalar {
   readonly text: string;
   /** Written in quotes: the text begins one column later. */
   readonly quoted?: boolean;
+  /** Before interpolation it started with `$PWD`, so as a path it is relative in effect. */
+  readonly startsWithPwd?: boolean;
 }
 
 interface List {

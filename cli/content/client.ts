@@ -55,6 +55,8 @@ export class ContentClient {
       await this.#replicate([]);
       return true;
     } catch (error) {
+      // Only a leader that stores content has read-only credentials.
+      if (toAppError(error).code === 'forbidden') return true;
       if (['unsupported', 'notFound'].includes(toAppError(error).code)) return false;
       throw error;
     }

@@ -186,6 +186,9 @@ export class FakeManager {
         await this.behaviour.onTunnel?.(stream);
       },
       Rebalance: async () => ({ moves: [] }),
+      ListStackRevisions: unsupported,
+      RecordStackRevision: unsupported,
+      RestoreStackRevision: unsupported,
       ListVolumes: async () => ({}),
       PlanVolumes: async () => ({}),
       ForgetVolume: async () => ({}),
@@ -225,6 +228,11 @@ export class FakeManager {
       this.#watchers.delete(watcher);
     }
   }
+}
+
+/** As a manager of an earlier release answers. */
+function unsupported(): never {
+  throw new AppError('unsupported', 'unknown method');
 }
 
 function wrap({ kind, object }: { kind: KnownKind; object: AnyObject }): StoredObject {

@@ -9,6 +9,7 @@ import { removeNode, updateCluster, updateNode } from './change-node.ts';
 import { createService, rollBackService, updateService } from './change-service.ts';
 import { refuseDataPathPort } from './data-path-port.ts';
 import { find, References } from './resolve.ts';
+import { dropHistoryOfEmptyStacks } from './stack-history.ts';
 import { refuse, type AnyWish, type Wish } from './wish.ts';
 
 export interface Changed {
@@ -32,6 +33,7 @@ export function planChanges(tx: Transaction, wishes: readonly AnyWish[], raft: R
   const services = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' ? (tx.get(kind, object.id) ?? []) : []));
   const specs = services.filter(({ removing }) => !removing).map(({ spec }) => spec);
   refuse(new DataPreview(tx.view, specs).errors());
+  dropHistoryOfEmptyStacks(tx, services);
   return changed;
 }
 

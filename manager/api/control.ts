@@ -18,6 +18,8 @@ import { planChanges, type Changed } from './change.ts';
 import { present } from './present.ts';
 import { find } from './resolve.ts';
 import { select } from './select.ts';
+import { listRevisions, recordRevision } from './stack-history.ts';
+import { restoreRevision } from './stack-restore.ts';
 import { joinTunnel, type OpenTunnel } from './tunnel.ts';
 import { adoptVolume, forgetVolume, planVolumes } from './volumes.ts';
 import { watchObjects } from './watch.ts';
@@ -109,6 +111,28 @@ export class Control implements Implementation<'Control'> {
     }
     return { moves };
   }
+
+  readonly ListStackRevisions: Implementation<'Control'>['ListStackRevisions'] = async ({ stack }, context) => {
+    await this.#enter(context);
+    return listRevisions(this.#options.store.view(), stack);
+  };
+
+  readonly RecordStackRevision: Implementation<'Control'>['RecordStackRevision'] = async (request, context) => {
+    await this.#enter(context);
+    const { store } = this.#options;
+    await store.update((tx) => recordRevision(tx, request, ''));
+    return listRevisions(store.view(), request.stack);
+  };
+
+  readonly RestoreStackRevision: Implementation<'Control'>['RestoreStackRevision'] = async (request, context) => {
+    await this.#enter(context);
+    const { store, raft } = this.#options;
+    let warnings: string[] = [];
+    await store.update((tx) => {
+      warnings = restoreRevision(tx, request, raft.status());
+    });
+    return { warnings };
+  };
 
   readonly ListVolumes: Implementation<'Control'>['ListVolumes'] = async (_request, context) => {
     await this.#enter(context);

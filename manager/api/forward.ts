@@ -22,6 +22,12 @@ export function forwardToLeader(own: Control, leader: LeaderClient, store: Store
     Change: async (request, context) => remote(context)?.change(request) ?? own.Change(request, context),
     Rebalance: async (request, context) => remote(context)?.rebalance(request) ?? own.Rebalance(request, context),
     RotateToken: async (request, context) => remote(context)?.rotateToken(request) ?? own.RotateToken(request, context),
+    ListStackRevisions: async (request, context) =>
+      remote(context)?.listStackRevisions(request) ?? own.ListStackRevisions(request, context),
+    RecordStackRevision: async (request, context) =>
+      remote(context)?.recordStackRevision(request) ?? own.RecordStackRevision(request, context),
+    RestoreStackRevision: async (request, context) =>
+      remote(context)?.restoreStackRevision(request) ?? own.RestoreStackRevision(request, context),
     ListVolumes: async (request, context) => remote(context)?.listVolumes(request) ?? own.ListVolumes(request, context),
     PlanVolumes: async (request, context) => remote(context)?.planVolumes(request) ?? own.PlanVolumes(request, context),
     ForgetVolume: async (request, context) =>

@@ -4,7 +4,7 @@ import type { ContentReport } from '../../proto/gen/tallship/v1/ContentReport.ts
 import type { ReplicationStatus } from '../../proto/gen/tallship/v1/ReplicationStatus.ts';
 import { contentOf } from '../../proto/model/content.ts';
 import { isFinal, type Task } from '../../proto/model/index.ts';
-import type { View } from '../store/index.ts';
+import { retainedContainers, type View } from '../store/index.ts';
 
 export interface ContentReplicatorOptions {
   readonly clock: Clock;
@@ -141,7 +141,7 @@ export class ContentReplicator {
     for (const { failures } of this.#members.values()) {
       for (const [digest, { atMs }] of failures) if (nowMs - atMs >= retryDelayMs) failures.delete(digest);
     }
-    const ofServices = contentOfServices(view);
+    const ofServices = new Set(retainedContainers(view).flatMap(contentOf));
     // Tasks far outnumber services, so they are read only when something is about to be deleted.
     let ofTasks: ReadonlySet<string> | undefined;
     for (const [digest, expiryMs] of this.#expiryMs) {
@@ -159,12 +159,6 @@ export class ContentReplicator {
       if (held.delete(digest)) this.#options.send(nodeId, { drop: [digest] });
     }
   }
-}
-
-/** Includes what a rollback needs. */
-function contentOfServices(view: View): ReadonlySet<string> {
-  const specs = view.list('SERVICE').flatMap(({ spec, previousSpec }) => [spec, previousSpec ?? spec]);
-  return new Set(specs.flatMap(({ task }) => contentOf(task.container)));
 }
 
 function contentOfTasks(tasks: readonly Task[]): ReadonlySet<string> {

@@ -1,3 +1,4 @@
+export { hasAnonymousVolumes } from './data/inventory.ts';
 export { planMoves } from './balance.ts';
 export { startScheduler, type SchedulerOptions } from './loop.ts';
 export { adoptCopy, forgetCopy, listCopies } from './data/copies.ts';

@@ -7,3 +7,13 @@ export { type View } from './view.ts';
 export { type Batch, type Watcher } from './watch.ts';
 export { isRecord, RecordTable } from './records.ts';
 export { claimedSlots, volumeLocations, type Copy, type VolumeLocation } from './volume-locations.ts';
+export {
+  encodeRevisionSpecs,
+  putRevision,
+  removeRevision,
+  retainedContainers,
+  revisionsOf,
+  specsOfRevision,
+  type RevisionRecord,
+  type RevisionSpecs,
+} from './stack-revisions.ts';

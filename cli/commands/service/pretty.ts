@@ -3,7 +3,7 @@ import type { ContainerSpec } from '../../../proto/gen/tallship/v1/ContainerSpec
 import type { UpdatePolicy } from '../../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import { isGlobal, type Service } from '../../../proto/model/index.ts';
 import type { Control } from '../../client/control.ts';
-import { withNames } from '../../compose/references.ts';
+import { withNames } from '../../../proto/model/stack.ts';
 import { pairLines, renderOutline, type Outline } from '../../output/outline.ts';
 import { binarySize } from '../../output/units.ts';
 import { portsOf } from './show.ts';

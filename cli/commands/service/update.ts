@@ -3,7 +3,7 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import { isEqual, isGlobal, type Service } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { objectOfKind, type Control } from '../../client/control.ts';
-import { withNames } from '../../compose/references.ts';
+import { withNames } from '../../../proto/model/stack.ts';
 import { parseCount } from '../../compose/values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { defaultWait } from '../../converge/wait.ts';

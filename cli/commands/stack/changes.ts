@@ -1,9 +1,10 @@
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
+import type { Service } from '../../../proto/model/index.ts';
 import type { Control } from '../../client/control.ts';
 import type { StackPlan, StackSpecs, Step, StoredStack } from '../../compose/diff.ts';
 import { stackLabel, type Project } from '../../compose/project.ts';
-import { withNames } from '../../compose/references.ts';
+import { withNames } from '../../../proto/model/stack.ts';
 
 /** Specs with every default in place, as the managers store them. */
 export function specsOf({ services, networks, secrets, configs }: Project): StackSpecs {
@@ -15,7 +16,11 @@ export function specsOf({ services, networks, secrets, configs }: Project): Stac
   };
 }
 
-export async function loadStack(control: Control, stack: string): Promise<StoredStack> {
+interface LoadedStack extends StoredStack {
+  readonly services: readonly Service[];
+}
+
+export async function loadStack(control: Control, stack: string): Promise<LoadedStack> {
   const labels = [`${stackLabel}=${stack}`];
   const [services, networks, secrets, configs] = await Promise.all([
     control.list('SERVICE', { labels }),
@@ -51,6 +56,26 @@ function changeOf(field: (typeof fields)[Section], step: Step<unknown>): ChangeI
   if (step.action !== 'update') return [];
   const { id, version } = step.stored;
   return [{ action: 'UPDATE', object: { [field]: { id, version, spec: step.spec } } }];
+}
+
+export interface PlannedChange {
+  readonly kind: (typeof fields)[Section] | 'image';
+  readonly name: string;
+  readonly action: 'create' | 'update' | 'remove' | 'build';
+  readonly differences: readonly string[];
+}
+
+/** The plan for scripts. Old versions of secrets and configs are left out: they stay for as long as the history needs them. */
+export function listChanges(plan: StackPlan, prunes: boolean): PlannedChange[] {
+  return sections.flatMap((section) =>
+    plan[section].flatMap((step): PlannedChange[] => {
+      const common = { kind: fields[section], name: step.name };
+      if (step.action === 'update') return [{ ...common, action: 'update', differences: step.differences }];
+      if (step.action === 'create') return [{ ...common, action: 'create', differences: [] }];
+      const isRemoved = step.action === 'extra' && prunes && (section === 'services' || section === 'networks');
+      return isRemoved ? [{ ...common, action: 'remove', differences: [] }] : [];
+    }),
+  );
 }
 
 const signs = { create: '+', update: '~', unchanged: '=', extra: '-' } as const;

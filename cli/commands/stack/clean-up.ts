@@ -3,6 +3,7 @@ import type { StackPlan, Step } from '../../compose/diff.ts';
 import type { Context } from '../../context.ts';
 import { note } from '../../io.ts';
 import { removeObjects, waitUntilGone } from './remove.ts';
+import { listRevisions } from './revisions.ts';
 
 /** Takes services whose profile is off, and what they use, out of the objects that a plan would remove. */
 export function keepInactive(plan: StackPlan, inactiveServices: readonly string[]): StackPlan {
@@ -22,28 +23,29 @@ export function keepInactive(plan: StackPlan, inactiveServices: readonly string[
   };
 }
 
-/** Removes what the file no longer names: old versions of secrets and configs always, the rest with `--prune`. */
-export async function cleanUp(
-  context: Context,
-  planned: () => Promise<StackPlan>,
-  flags: { readonly prune?: boolean; readonly detach?: boolean },
-): Promise<void> {
+/** Removes the services and networks that the file no longer names. */
+export async function prune(context: Context, { services, networks }: StackPlan, detach: boolean): Promise<void> {
   const control = await context.control();
-  if (flags.prune) {
-    const { services, networks } = await planned();
-    await removeObjects(control, 'SERVICE', extrasOf(services));
-    if (!flags.detach) {
-      await waitUntilGone(context, extrasOf(services));
-      await removeObjects(control, 'NETWORK', extrasOf(networks));
-    } else if (extrasOf(networks).length > 0) note(context.io, 'warning: --detach leaves unused networks in place');
-  }
-  if (flags.detach) return;
-  const { secrets, configs } = await planned();
+  await removeObjects(control, 'SERVICE', extrasOf(services));
+  if (!detach) {
+    await waitUntilGone(context, extrasOf(services));
+    await removeObjects(control, 'NETWORK', extrasOf(networks));
+  } else if (extrasOf(networks).length > 0) note(context.io, 'warning: --detach leaves unused networks in place');
+}
+
+/** Removes old versions of secrets and configs that no service and no rollback needs. */
+export async function removeUnusedData(context: Context, stack: string, plan: StackPlan): Promise<void> {
+  if (extrasOf([...plan.secrets, ...plan.configs]).length === 0) return;
+  const control = await context.control();
   const specs = (await control.list('SERVICE')).flatMap(({ spec, previousSpec }) => [spec, previousSpec ?? spec]);
-  const used = new Set(specs.flatMap(filesOf));
-  const unused = (ids: readonly string[]): string[] => ids.filter((id) => !used.has(id));
-  await removeObjects(control, 'SECRET', unused(extrasOf(secrets)));
-  await removeObjects(control, 'CONFIG', unused(extrasOf(configs)));
+  const usedIds = new Set(specs.flatMap(filesOf));
+  const revisions = (await listRevisions(context, stack)) ?? [];
+  const unused = (section: 'secrets' | 'configs'): string[] => {
+    const retained = new Set(revisions.flatMap((revision) => revision[section]));
+    return extrasOf(plan[section].filter(({ name }) => !retained.has(name))).filter((id) => !usedIds.has(id));
+  };
+  await removeObjects(control, 'SECRET', unused('secrets'));
+  await removeObjects(control, 'CONFIG', unused('configs'));
 }
 
 function extrasOf(steps: readonly Step<unknown>[]): string[] {

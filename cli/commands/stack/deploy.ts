@@ -1,28 +1,22 @@
 import { Command } from 'commander';
-import type { Service } from '../../../proto/model/index.ts';
-import { AppError } from '../../../proto/rpc/index.ts';
-import type { Control } from '../../client/control.ts';
-import { buildOrder } from '../../compose/build-order.ts';
-import { startOrder } from '../../compose/convert/project.ts';
-import { planStack, type StackPlan, type StackSpecs } from '../../compose/diff.ts';
-import type { Project, ProjectService } from '../../compose/project.ts';
-import { parseDuration } from '../../compose/values/quantity.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
-import { defaultWait, waitForServices } from '../../converge/wait.ts';
-import { note, print } from '../../io.ts';
-import { take } from '../flags.ts';
-import { addRegistryAuth, withAuthFlag, withWaitFlags, type AuthFlags, type WaitFlags } from '../service/create.ts';
-import { adaptToCluster } from './adapt.ts';
-import { changesOf, loadStack, planLines, specsOf } from './changes.ts';
-import { cleanUp, keepInactive } from './clean-up.ts';
-import { prepareContent } from './content.ts';
-import type { ImageFlags } from './images.ts';
-import { readCompose, withComposeFlags, type ComposeFlags } from './read.ts';
+import { exitCodes } from '../../exit-codes.ts';
+import { note } from '../../io.ts';
+import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
+import { optionalServicesOf, StackApplier } from './apply.ts';
+import { prune, removeUnusedData } from './clean-up.ts';
+import { diffStack } from './diff.ts';
+import { prepareStack, type PlanFlags } from './prepare.ts';
+import { withComposeFlags } from './read.ts';
+import { reporting, type Report } from './report.ts';
 import { withResolveFlags } from './resolve-image.ts';
-import { planVolumes, warnOfMissingData } from './volume-plan.ts';
+import { lastWorking, recordRevision, requireHistory, tryRecordRevision, type Revisions } from './revisions.ts';
+import { rollBack, withRevisionFlags, type RevisionFlags } from './rollback.ts';
+import { warnOfMissingData } from './volume-plan.ts';
 
-interface DeployFlags extends ComposeFlags, WaitFlags, AuthFlags, ImageFlags {
-  readonly prune?: boolean;
+interface DeployFlags extends PlanFlags, RevisionFlags, AuthFlags {
+  readonly rollbackOnFailure?: boolean;
 }
 
 export function deployCommand(context: Context): Command {
@@ -32,108 +26,82 @@ export function deployCommand(context: Context): Command {
     .argument('[stack]', 'stack name (default: the Compose project name)')
     .option('--prune', 'remove services and networks that are not in the file')
     .option('--no-build', 'do not build images; use the deployed or existing ones')
-    .option('--dry-run', 'print the plan without changing anything');
-  return withResolveFlags(withAuthFlag(withWaitFlags(withComposeFlags(command)))).action(
-    (stack: string | undefined, flags: DeployFlags) => planAndDeploy(context, stack, flags),
+    .option('--dry-run', 'print the plan without changing anything')
+    .option('--rollback-on-failure', 'if the deploy fails, restore the last healthy revision of the stack');
+  return withResolveFlags(withAuthFlag(withRevisionFlags(withComposeFlags(command)))).action(
+    (stack: string | undefined, flags: DeployFlags) =>
+      reporting(context, stack, flags, (report) => (flags.dryRun ? diffStack : deploy)(context, flags, report)),
   );
 }
 
-async function planAndDeploy(context: Context, stack: string | undefined, flags: DeployFlags): Promise<void> {
-  const loaded = await readCompose(context.io, flags, stack);
-  const { project, inactiveServices } = loaded;
-  const control = await context.control();
-  const specs = specsOf(project);
-  await prepareContent(context, loaded, specs.services, { ...flags, timeoutMs: timeoutOf(flags) });
-  await adaptToCluster(context.io, control, project, specs);
-  const planned = async (): Promise<StackPlan> =>
-    keepInactive(planStack(specs, await loadStack(control, project.name)), inactiveServices);
-  const plan = await planned();
-  print(context.io, `stack ${project.name}`);
-  if (flags.dryRun && flags.build) {
-    for (const { image } of buildOrder(project))
-      print(context.io, `  * image ${image}: build; its services are updated if it changes`);
-  }
-  for (const line of planLines(plan, flags.prune ?? false)) print(context.io, line);
-  await planVolumes(context, project.name, specs.services, flags.dryRun ?? false);
-  if (flags.dryRun) return;
+async function deploy(context: Context, flags: DeployFlags, report: Report): Promise<void> {
+  const { detach = false, rollbackOnFailure = false, message = '' } = flags;
+  if (detach && rollbackOnFailure)
+    throw new AppError('invalid', '--rollback-on-failure waits for the tasks and cannot be used with --detach');
+  const { project, specs, planned } = await prepareStack(context, flags, report);
+  const stack = project.name;
   // After the plan: the API never returns credentials, so they would always show as a change.
   for (const spec of specs.services) addRegistryAuth(context, spec, flags);
-  await deploy(context, project, specs, flags);
-  await warnOfMissingData(context, specs.services);
-  await cleanUp(context, planned, flags);
-}
-
-function timeoutOf({ timeout = '10m' }: DeployFlags): number {
-  return take('--timeout', parseDuration(timeout));
-}
-
-/** One transaction, or one per group where `depends_on` wants some services to come first. */
-async function deploy(context: Context, project: Project, specs: StackSpecs, flags: DeployFlags): Promise<void> {
-  const control = await context.control();
-  const groups = startOrder(project.services) ?? [];
-  if (flags.detach && groups.length > 1) {
-    note(context.io, 'warning: --detach ignores depends_on: all services start at once');
-  }
-  const options = {
-    ...defaultWait,
-    timeoutMs: timeoutOf(flags),
-    quiet: flags.quiet ?? false,
+  const baseline = { stack, action: 'untracked' };
+  const before = rollbackOnFailure
+    ? requireHistory(await recordRevision(context, baseline))
+    : await tryRecordRevision(context, baseline);
+  const record = async (status: string, error = ''): Promise<Revisions | undefined> => {
+    const details = {
+      message,
+      optionalServices: optionalServicesOf(project),
+      keep: lastWorking(before ?? [])?.revision ?? 0,
+    };
+    const revisions = await tryRecordRevision(context, { stack, action: 'deploy', status, error, ...details });
+    report.revision = revisions?.at(-1)?.revision ?? null;
+    return revisions;
   };
-  const sent = new Set<string>();
-  let settleMs = 0;
-  for (const group of flags.detach ? [project.services] : groups) {
-    const names = group.map(({ spec }) => spec.name ?? '');
-    const isChanged = await hasChanges(control, project, specs, names);
-    if (isChanged) await waitForDependencies(context, control, group, options);
-    // What ran before has shown already that it can.
-    if (isChanged) settleMs = options.settleMs;
-    for (const name of names) sent.add(name);
-    await sendGroup(control, project.name, specs, sent);
+  report.outcome = 'failed';
+  try {
+    await new StackApplier(context, project, specs).apply(flags, (before?.at(-1)?.status ?? 'healthy') === 'healthy');
+  } catch (error) {
+    if (context.io.signal.aborted) throw error;
+    report.error = toAppError(error).message;
+    const revisions = (await record('failed', report.error)) ?? before ?? [];
+    if (rollbackOnFailure) await recover(context, { stack, revisions }, flags, report);
+    throw error;
   }
-  if (flags.detach) return;
-  await waitForServices(context.io, control, await servicesNamed(control, [...sent]), { ...options, settleMs });
+  try {
+    await warnOfMissingData(context, specs.services);
+    if (flags.prune) await prune(context, await planned(), detach);
+  } finally {
+    if (!context.io.signal.aborted) await record(detach ? 'unverified' : 'healthy');
+  }
+  if (!detach) await removeUnusedData(context, stack, await planned());
+  report.outcome = successOutcome(report, detach);
 }
 
-async function hasChanges(
-  control: Control,
-  { name }: Project,
-  specs: StackSpecs,
-  services: readonly string[],
-): Promise<boolean> {
-  const plan = planStack(specs, await loadStack(control, name));
-  return plan.services.some((step) => services.includes(step.name) && step.action !== 'unchanged');
+function successOutcome({ changes }: Report, detach: boolean): Report['outcome'] {
+  if (detach) return 'submitted';
+  return changes.length > 0 ? 'deployed' : 'unchanged';
 }
 
-/** Plans anew on each try, so that a lost answer or another writer changes nothing in the result. */
-async function sendGroup(
-  control: Control,
-  stack: string,
-  specs: StackSpecs,
-  services: ReadonlySet<string>,
-): Promise<void> {
-  const wanted = { ...specs, services: specs.services.filter(({ name }) => services.has(name)) };
-  await control.change(async () => changesOf(planStack(wanted, await loadStack(control, stack))));
-}
-
-async function waitForDependencies(
+/** Rolls back a failed deploy and throws the result. Returns only when there is no revision to restore. */
+async function recover(
   context: Context,
-  control: Control,
-  group: readonly ProjectService[],
-  options: typeof defaultWait,
+  { stack, revisions }: { readonly stack: string; readonly revisions: Revisions },
+  flags: DeployFlags,
+  report: Report,
 ): Promise<void> {
-  const wishes = group.flatMap(({ dependsOn }) => dependsOn);
-  for (const condition of ['started', 'healthy', 'completed'] as const) {
-    const names = wishes.filter((wish) => wish.condition === condition).map(({ service }) => service);
-    if (names.length === 0) continue;
-    const services = await servicesNamed(control, [...new Set(names)]);
-    await waitForServices(context.io, control, services, { ...options, settleMs: 0, until: condition });
+  const target = lastWorking(revisions);
+  if (target === undefined)
+    return note(context.io, `warning: stack ${stack} has no earlier revision that worked; it is left as it is`);
+  note(context.io, `the deploy failed: ${report.error}`);
+  try {
+    await rollBack(context, { stack, target }, { ...flags, message: '' }, report);
+  } catch (error) {
+    const { code, message } = toAppError(error);
+    report.rollbackError = message;
+    throw new AppError(code, `the rollback to revision ${target.revision} failed too: ${message}`, error);
   }
-}
-
-async function servicesNamed(control: Control, names: readonly string[]): Promise<Service[]> {
-  const services = await control.list('SERVICE', { names: [...names] });
-  const missing = names.find((name) => !services.some(({ spec }) => spec.name === name));
-  if (missing !== undefined)
-    throw new AppError('conflict', `${missing} was removed by another client during the deployment`);
-  return services;
+  context.exitCode = exitCodes.rolledBack;
+  throw new AppError(
+    'failedPrecondition',
+    `the deploy failed; stack ${stack} was rolled back to revision ${target.revision}`,
+  );
 }

@@ -13,6 +13,9 @@ import {
 import { showList, withShowFlags, type ShowFlags } from '../show-list.ts';
 import { configCommand } from './config.ts';
 import { deployCommand } from './deploy.ts';
+import { diffCommand } from './diff.ts';
+import { historyCommand } from './history.ts';
+import { rollbackCommand } from './rollback.ts';
 import { noStack, removeCommand } from './remove.ts';
 import { withUnsupported } from '../unsupported.ts';
 
@@ -33,6 +36,9 @@ export function stackCommand(context: Context): Command {
   const command = new Command('stack')
     .description('Deploy and manage Compose stacks')
     .addCommand(deployCommand(context))
+    .addCommand(diffCommand(context))
+    .addCommand(historyCommand(context))
+    .addCommand(rollbackCommand(context))
     .addCommand(listCommand(context))
     .addCommand(tasksCommand(context))
     .addCommand(servicesCommand(context))

@@ -103,6 +103,13 @@ describe('tsctl stack', () => {
     manager.behaviour.onChange = runTasks;
   });
 
+  it('deploys nothing with --rollback-on-failure while the managers keep no history', async () => {
+    const before = manager.transactions.length;
+    const { code, err } = await tsctl('stack deploy --rollback-on-failure shop', { TAG: '3' });
+    assert.deepEqual([code, manager.transactions.length], [1, before]);
+    assert.match(err, /too old to keep stack history/);
+  });
+
   it('removes a stack with all that belongs to it', async () => {
     const { code, err } = await tsctl('stack rm shop sad');
     assert.equal(code, 0, err);

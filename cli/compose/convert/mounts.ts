@@ -1,8 +1,9 @@
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
+import { isWithin } from '../../../proto/model/content.ts';
 import { Fields } from '../fields.ts';
-import { resolvePath } from '../paths.ts';
+import { normalizePath, resolvePath } from '../paths.ts';
 import { stackLabel, type Conversion } from '../project.ts';
-import { tableOf, type Place, type Scalar, type Table } from '../tree.ts';
+import { childOf, tableOf, type Place, type Scalar, type Table, type Tree } from '../tree.ts';
 import { bad, good, type Parsed } from '../values/parsed.ts';
 import { parseVolume } from '../values/mount.ts';
 import { parseFlag, parseMode, parseSize } from '../values/quantity.ts';
@@ -49,13 +50,22 @@ export function convertMounts(service: Fields, volumes: Volumes, conversion: Con
   const mounts = service.list('volumes').flatMap((item) => {
     if (item.kind === 'list') return [];
     const mount = item.kind === 'table' ? longForm(service, item, conversion) : shortForm(service, item, conversion);
-    return mount === undefined ? [] : [withDefinition(mount, volumes, item.at, conversion)];
+    if (mount === undefined) return [];
+    if (isProjectPath(item, mount, conversion)) return [{ ...mount, project: {} }];
+    return [withDefinition(mount, volumes, item.at, conversion)];
   });
   if (service.parsed('use_api_socket', parseFlag) && !mounts.some(({ target }) => target === dockerSocket)) {
     conversion.warn(service.placeOf('use_api_socket'), 'use_api_socket mounts the socket without registry credentials');
     mounts.push({ type: 'BIND', source: dockerSocket, target: dockerSocket });
   }
   return [...mounts, ...service.each('tmpfs', parseTmpfs)];
+}
+
+/** `${PWD}/x` inside the project means `./x`. The same path written out names the node's own file. */
+function isProjectPath(item: Tree, { type, source = '' }: MountInput, { projectDirectory }: Conversion): boolean {
+  const written = item.kind === 'table' ? childOf(item, 'source') : item;
+  const usesPwd = written?.kind === 'scalar' && written.startsWithPwd === true;
+  return type === 'BIND' && usesPwd && isWithin(normalizePath(source), projectDirectory);
 }
 
 function shortForm(service: Fields, { text, at }: Scalar, conversion: Conversion): MountInput | undefined {

@@ -100,7 +100,7 @@ function dependenciesOf(service: Fields, names: ServiceNames): Dependency[] {
     const restart = fields?.parsed('restart', parseFlag) ?? false;
     fields?.finish();
     const name = names.byKey.get(key);
-    if (name !== undefined) return [{ service: name, condition, restart }];
+    if (name !== undefined) return [{ service: name, condition, restart, ...(isRequired ? {} : { optional: true }) }];
     if (isRequired) {
       service.refuse('depends_on', `undefined service '${key}'; define it, enable its profile or set required: false`);
     }

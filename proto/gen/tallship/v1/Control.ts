@@ -7,6 +7,7 @@ import type { ChangeRequestInput as _tallship_v1_ChangeRequestInput, ChangeReque
 import type { ClusterInput as _tallship_v1_ClusterInput, Cluster as _tallship_v1_Cluster } from '../../tallship/v1/Cluster.ts';
 import type { GetRequestInput as _tallship_v1_GetRequestInput, GetRequest as _tallship_v1_GetRequest } from '../../tallship/v1/GetRequest.ts';
 import type { ListRequestInput as _tallship_v1_ListRequestInput, ListRequest as _tallship_v1_ListRequest } from '../../tallship/v1/ListRequest.ts';
+import type { ListStackRevisionsRequestInput as _tallship_v1_ListStackRevisionsRequestInput, ListStackRevisionsRequest as _tallship_v1_ListStackRevisionsRequest } from '../../tallship/v1/ListStackRevisionsRequest.ts';
 import type { ListVolumesRequestInput as _tallship_v1_ListVolumesRequestInput, ListVolumesRequest as _tallship_v1_ListVolumesRequest } from '../../tallship/v1/ListVolumesRequest.ts';
 import type { LogRecordInput as _tallship_v1_LogRecordInput, LogRecord as _tallship_v1_LogRecord } from '../../tallship/v1/LogRecord.ts';
 import type { LogsRequestInput as _tallship_v1_LogsRequestInput, LogsRequest as _tallship_v1_LogsRequest } from '../../tallship/v1/LogsRequest.ts';
@@ -17,9 +18,13 @@ import type { ObjectListInput as _tallship_v1_ObjectListInput, ObjectList as _ta
 import type { PlanVolumesRequestInput as _tallship_v1_PlanVolumesRequestInput, PlanVolumesRequest as _tallship_v1_PlanVolumesRequest } from '../../tallship/v1/PlanVolumesRequest.ts';
 import type { RebalanceAnswerInput as _tallship_v1_RebalanceAnswerInput, RebalanceAnswer as _tallship_v1_RebalanceAnswer } from '../../tallship/v1/RebalanceAnswer.ts';
 import type { RebalanceRequestInput as _tallship_v1_RebalanceRequestInput, RebalanceRequest as _tallship_v1_RebalanceRequest } from '../../tallship/v1/RebalanceRequest.ts';
+import type { RecordStackRevisionRequestInput as _tallship_v1_RecordStackRevisionRequestInput, RecordStackRevisionRequest as _tallship_v1_RecordStackRevisionRequest } from '../../tallship/v1/RecordStackRevisionRequest.ts';
+import type { RestoreStackRevisionRequestInput as _tallship_v1_RestoreStackRevisionRequestInput, RestoreStackRevisionRequest as _tallship_v1_RestoreStackRevisionRequest } from '../../tallship/v1/RestoreStackRevisionRequest.ts';
+import type { RestoreStackRevisionResponseInput as _tallship_v1_RestoreStackRevisionResponseInput, RestoreStackRevisionResponse as _tallship_v1_RestoreStackRevisionResponse } from '../../tallship/v1/RestoreStackRevisionResponse.ts';
 import type { RotateTokenRequestInput as _tallship_v1_RotateTokenRequestInput, RotateTokenRequest as _tallship_v1_RotateTokenRequest } from '../../tallship/v1/RotateTokenRequest.ts';
 import type { SnapshotChunkInput as _tallship_v1_SnapshotChunkInput, SnapshotChunk as _tallship_v1_SnapshotChunk } from '../../tallship/v1/SnapshotChunk.ts';
 import type { SnapshotRequestInput as _tallship_v1_SnapshotRequestInput, SnapshotRequest as _tallship_v1_SnapshotRequest } from '../../tallship/v1/SnapshotRequest.ts';
+import type { StackHistoryInput as _tallship_v1_StackHistoryInput, StackHistory as _tallship_v1_StackHistory } from '../../tallship/v1/StackHistory.ts';
 import type { TunnelFrameInput as _tallship_v1_TunnelFrameInput, TunnelFrame as _tallship_v1_TunnelFrame } from '../../tallship/v1/TunnelFrame.ts';
 import type { VolumeCopyRequestInput as _tallship_v1_VolumeCopyRequestInput, VolumeCopyRequest as _tallship_v1_VolumeCopyRequest } from '../../tallship/v1/VolumeCopyRequest.ts';
 import type { VolumeListInput as _tallship_v1_VolumeListInput, VolumeList as _tallship_v1_VolumeList } from '../../tallship/v1/VolumeList.ts';
@@ -95,6 +100,15 @@ export interface ControlClient extends grpc.Client {
   list(argument: _tallship_v1_ListRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ObjectList>): grpc.ClientUnaryCall;
   list(argument: _tallship_v1_ListRequestInput, callback: grpc.requestCallback<_tallship_v1_ObjectList>): grpc.ClientUnaryCall;
   
+  ListStackRevisions(argument: _tallship_v1_ListStackRevisionsRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  ListStackRevisions(argument: _tallship_v1_ListStackRevisionsRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  ListStackRevisions(argument: _tallship_v1_ListStackRevisionsRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  ListStackRevisions(argument: _tallship_v1_ListStackRevisionsRequestInput, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  listStackRevisions(argument: _tallship_v1_ListStackRevisionsRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  listStackRevisions(argument: _tallship_v1_ListStackRevisionsRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  listStackRevisions(argument: _tallship_v1_ListStackRevisionsRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  listStackRevisions(argument: _tallship_v1_ListStackRevisionsRequestInput, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  
   /**
    * Every known copy of every named volume and pinned bind directory.
    */
@@ -166,6 +180,36 @@ export interface ControlClient extends grpc.Client {
   rebalance(argument: _tallship_v1_RebalanceRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_RebalanceAnswer>): grpc.ClientUnaryCall;
   rebalance(argument: _tallship_v1_RebalanceRequestInput, callback: grpc.requestCallback<_tallship_v1_RebalanceAnswer>): grpc.ClientUnaryCall;
   
+  /**
+   * Adds the stack's current specs to its history, unless the newest revision already says the same.
+   */
+  RecordStackRevision(argument: _tallship_v1_RecordStackRevisionRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  RecordStackRevision(argument: _tallship_v1_RecordStackRevisionRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  RecordStackRevision(argument: _tallship_v1_RecordStackRevisionRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  RecordStackRevision(argument: _tallship_v1_RecordStackRevisionRequestInput, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  /**
+   * Adds the stack's current specs to its history, unless the newest revision already says the same.
+   */
+  recordStackRevision(argument: _tallship_v1_RecordStackRevisionRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  recordStackRevision(argument: _tallship_v1_RecordStackRevisionRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  recordStackRevision(argument: _tallship_v1_RecordStackRevisionRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  recordStackRevision(argument: _tallship_v1_RecordStackRevisionRequestInput, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
+  
+  /**
+   * Gives all services of a stack the specs of a revision, in one transaction.
+   */
+  RestoreStackRevision(argument: _tallship_v1_RestoreStackRevisionRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_RestoreStackRevisionResponse>): grpc.ClientUnaryCall;
+  RestoreStackRevision(argument: _tallship_v1_RestoreStackRevisionRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_RestoreStackRevisionResponse>): grpc.ClientUnaryCall;
+  RestoreStackRevision(argument: _tallship_v1_RestoreStackRevisionRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_RestoreStackRevisionResponse>): grpc.ClientUnaryCall;
+  RestoreStackRevision(argument: _tallship_v1_RestoreStackRevisionRequestInput, callback: grpc.requestCallback<_tallship_v1_RestoreStackRevisionResponse>): grpc.ClientUnaryCall;
+  /**
+   * Gives all services of a stack the specs of a revision, in one transaction.
+   */
+  restoreStackRevision(argument: _tallship_v1_RestoreStackRevisionRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_RestoreStackRevisionResponse>): grpc.ClientUnaryCall;
+  restoreStackRevision(argument: _tallship_v1_RestoreStackRevisionRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_RestoreStackRevisionResponse>): grpc.ClientUnaryCall;
+  restoreStackRevision(argument: _tallship_v1_RestoreStackRevisionRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_RestoreStackRevisionResponse>): grpc.ClientUnaryCall;
+  restoreStackRevision(argument: _tallship_v1_RestoreStackRevisionRequestInput, callback: grpc.requestCallback<_tallship_v1_RestoreStackRevisionResponse>): grpc.ClientUnaryCall;
+  
   RotateToken(argument: _tallship_v1_RotateTokenRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_Cluster>): grpc.ClientUnaryCall;
   RotateToken(argument: _tallship_v1_RotateTokenRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_Cluster>): grpc.ClientUnaryCall;
   RotateToken(argument: _tallship_v1_RotateTokenRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_Cluster>): grpc.ClientUnaryCall;
@@ -234,6 +278,8 @@ export interface ControlHandlers extends grpc.UntypedServiceImplementation {
   
   List: grpc.handleUnaryCall<_tallship_v1_ListRequest, _tallship_v1_ObjectListInput>;
   
+  ListStackRevisions: grpc.handleUnaryCall<_tallship_v1_ListStackRevisionsRequest, _tallship_v1_StackHistoryInput>;
+  
   /**
    * Every known copy of every named volume and pinned bind directory.
    */
@@ -258,6 +304,16 @@ export interface ControlHandlers extends grpc.UntypedServiceImplementation {
    * Moves running tasks to nodes that would get them if they were placed today.
    */
   Rebalance: grpc.handleUnaryCall<_tallship_v1_RebalanceRequest, _tallship_v1_RebalanceAnswerInput>;
+  
+  /**
+   * Adds the stack's current specs to its history, unless the newest revision already says the same.
+   */
+  RecordStackRevision: grpc.handleUnaryCall<_tallship_v1_RecordStackRevisionRequest, _tallship_v1_StackHistoryInput>;
+  
+  /**
+   * Gives all services of a stack the specs of a revision, in one transaction.
+   */
+  RestoreStackRevision: grpc.handleUnaryCall<_tallship_v1_RestoreStackRevisionRequest, _tallship_v1_RestoreStackRevisionResponseInput>;
   
   RotateToken: grpc.handleUnaryCall<_tallship_v1_RotateTokenRequest, _tallship_v1_ClusterInput>;
   
@@ -284,11 +340,14 @@ export interface ControlDefinition extends grpc.ServiceDefinition {
   ForgetVolume: MethodDefinition<_tallship_v1_VolumeCopyRequestInput, _tallship_v1_VolumeListInput, _tallship_v1_VolumeCopyRequest, _tallship_v1_VolumeList>
   Get: MethodDefinition<_tallship_v1_GetRequestInput, _tallship_v1_ObjectInput, _tallship_v1_GetRequest, _tallship_v1_Object>
   List: MethodDefinition<_tallship_v1_ListRequestInput, _tallship_v1_ObjectListInput, _tallship_v1_ListRequest, _tallship_v1_ObjectList>
+  ListStackRevisions: MethodDefinition<_tallship_v1_ListStackRevisionsRequestInput, _tallship_v1_StackHistoryInput, _tallship_v1_ListStackRevisionsRequest, _tallship_v1_StackHistory>
   ListVolumes: MethodDefinition<_tallship_v1_ListVolumesRequestInput, _tallship_v1_VolumeListInput, _tallship_v1_ListVolumesRequest, _tallship_v1_VolumeList>
   Logs: MethodDefinition<_tallship_v1_LogsRequestInput, _tallship_v1_LogRecordInput, _tallship_v1_LogsRequest, _tallship_v1_LogRecord>
   Metrics: MethodDefinition<_tallship_v1_MetricsRequestInput, _tallship_v1_MetricsAnswerInput, _tallship_v1_MetricsRequest, _tallship_v1_MetricsAnswer>
   PlanVolumes: MethodDefinition<_tallship_v1_PlanVolumesRequestInput, _tallship_v1_VolumePlanInput, _tallship_v1_PlanVolumesRequest, _tallship_v1_VolumePlan>
   Rebalance: MethodDefinition<_tallship_v1_RebalanceRequestInput, _tallship_v1_RebalanceAnswerInput, _tallship_v1_RebalanceRequest, _tallship_v1_RebalanceAnswer>
+  RecordStackRevision: MethodDefinition<_tallship_v1_RecordStackRevisionRequestInput, _tallship_v1_StackHistoryInput, _tallship_v1_RecordStackRevisionRequest, _tallship_v1_StackHistory>
+  RestoreStackRevision: MethodDefinition<_tallship_v1_RestoreStackRevisionRequestInput, _tallship_v1_RestoreStackRevisionResponseInput, _tallship_v1_RestoreStackRevisionRequest, _tallship_v1_RestoreStackRevisionResponse>
   RotateToken: MethodDefinition<_tallship_v1_RotateTokenRequestInput, _tallship_v1_ClusterInput, _tallship_v1_RotateTokenRequest, _tallship_v1_Cluster>
   Snapshot: MethodDefinition<_tallship_v1_SnapshotRequestInput, _tallship_v1_SnapshotChunkInput, _tallship_v1_SnapshotRequest, _tallship_v1_SnapshotChunk>
   Tunnel: MethodDefinition<_tallship_v1_TunnelFrameInput, _tallship_v1_TunnelFrameInput, _tallship_v1_TunnelFrame, _tallship_v1_TunnelFrame>

@@ -1,7 +1,10 @@
-import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
+
+/** Names the stack that an object belongs to. It is Docker's label, so that `docker stack` and `tsctl stack` see the same stacks. */
+export const stackLabel = 'com.docker.stack.namespace';
 
 /** A stored spec names networks, secrets and configs by id; this gives them back the names that users know. */
-export function withNames(spec: ServiceSpec, names: ReadonlyMap<string, string>): ServiceSpec {
+export function withNames(spec: ServiceSpec, names: Pick<ReadonlyMap<string, string>, 'get'>): ServiceSpec {
   const rename = <T extends { source: string }>(file: T): T => ({
     ...file,
     source: names.get(file.source) ?? file.source,

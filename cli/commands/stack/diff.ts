@@ -1,0 +1,30 @@
+import { Command } from 'commander';
+import type { Context } from '../../context.ts';
+import { exitCodes } from '../../exit-codes.ts';
+import { prepareStack, type PlanFlags } from './prepare.ts';
+import { withComposeFlags } from './read.ts';
+import { reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';
+import { withResolveFlags } from './resolve-image.ts';
+
+interface DiffFlags extends PlanFlags, ReportFlags {
+  readonly exitCode?: boolean;
+}
+
+export function diffCommand(context: Context): Command {
+  const command = new Command('diff')
+    .description('Show what a deploy would change')
+    .argument('[stack]', 'stack name (default: the Compose project name)')
+    .option('--prune', 'count services and networks that are not in the file as removed')
+    .option('--no-build', 'assume that built images are unchanged')
+    .option('--exit-code', `exit with ${exitCodes.changed} if there are changes`);
+  return withReportFlag(withResolveFlags(withComposeFlags(command))).action(
+    (stack: string | undefined, flags: DiffFlags) =>
+      reporting(context, stack, flags, (report) => diffStack(context, flags, report)),
+  );
+}
+
+export async function diffStack(context: Context, flags: DiffFlags, report: Report): Promise<void> {
+  await prepareStack(context, { ...flags, dryRun: true }, report);
+  report.outcome = report.changes.length > 0 ? 'changed' : 'unchanged';
+  if (flags.exitCode && report.outcome === 'changed') context.exitCode = exitCodes.changed;
+}

@@ -1,0 +1,33 @@
+import { Command } from 'commander';
+import type { StackRevision } from '../../../proto/gen/tallship/v1/StackRevision.ts';
+import type { Context } from '../../context.ts';
+import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
+import { ago, shorten } from '../../output/units.ts';
+import { loadStack } from './changes.ts';
+import { noStack } from './remove.ts';
+import { listRevisions, requireHistory } from './revisions.ts';
+
+const textLengthMax = 50;
+
+const listing: Listing<StackRevision> = {
+  id: ({ revision }) => String(revision),
+  columns: [
+    { title: 'REVISION', value: ({ revision }) => String(revision) },
+    { title: 'CREATED', value: ({ createdAtMs }) => ago(createdAtMs, Date.now()) },
+    { title: 'ACTOR', value: ({ actor }) => actor },
+    { title: 'ACTION', value: ({ action, restored }) => (restored === 0 ? action : `${action} to ${restored}`) },
+    { title: 'STATUS', value: ({ status }) => status },
+    { title: 'MESSAGE', value: ({ message }, full) => shorten(message, textLengthMax, full) },
+    { title: 'ERROR', value: ({ error }, full) => shorten(error, textLengthMax, full) },
+  ],
+};
+
+export function historyCommand(context: Context): Command {
+  const command = new Command('history').description('List the revisions of a stack').argument('<stack>');
+  return withListFlags(command).action(async (stack: string, flags: ListFlags) => {
+    const revisions = requireHistory(await listRevisions(context, stack));
+    if (revisions.length === 0 && (await loadStack(await context.control(), stack)).services.length === 0)
+      throw noStack(stack);
+    await printList(context.io, listing, revisions, flags);
+  });
+}

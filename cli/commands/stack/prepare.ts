@@ -1,0 +1,53 @@
+import { buildOrder } from '../../compose/build-order.ts';
+import { planStack, type StackPlan, type StackSpecs } from '../../compose/diff.ts';
+import type { Project } from '../../compose/project.ts';
+import type { Context } from '../../context.ts';
+import { print } from '../../io.ts';
+import type { WaitFlags } from '../service/create.ts';
+import { adaptToCluster } from './adapt.ts';
+import { waitOptionsOf } from './apply.ts';
+import { listChanges, loadStack, planLines, specsOf, type PlannedChange } from './changes.ts';
+import { keepInactive } from './clean-up.ts';
+import { prepareContent } from './content.ts';
+import type { ImageFlags } from './images.ts';
+import { readCompose, type ComposeFlags } from './read.ts';
+import type { Report } from './report.ts';
+import { planVolumes } from './volume-plan.ts';
+
+export interface PlanFlags extends ComposeFlags, WaitFlags, ImageFlags {
+  readonly prune?: boolean;
+}
+
+export interface PreparedStack {
+  readonly project: Project;
+  readonly specs: StackSpecs;
+  /** Compares the specs with the cluster's current state. */
+  readonly planned: () => Promise<StackPlan>;
+}
+
+/** Loads a project, builds and sends its content, and prints the plan. A dry run changes nothing. */
+export async function prepareStack(context: Context, flags: PlanFlags, report: Report): Promise<PreparedStack> {
+  const { dryRun = false, prune = false } = flags;
+  const loaded = await readCompose(context.io, flags, report.stack ?? undefined);
+  const { project, inactiveServices } = loaded;
+  report.stack = project.name;
+  const control = await context.control();
+  const specs = specsOf(project);
+  await prepareContent(context, loaded, specs.services, { ...flags, timeoutMs: waitOptionsOf(flags).timeoutMs });
+  await adaptToCluster(context.io, control, project, specs);
+  const planned = async (): Promise<StackPlan> =>
+    keepInactive(planStack(specs, await loadStack(control, project.name)), inactiveServices);
+  const plan = await planned();
+  const builds = (dryRun && flags.build ? buildOrder(project) : []).map(({ image }): PlannedChange => ({
+    kind: 'image',
+    name: image,
+    action: 'build',
+    differences: [],
+  }));
+  report.changes = [...builds, ...listChanges(plan, prune)];
+  print(context.io, `stack ${project.name}`);
+  for (const { name } of builds) print(context.io, `  * image ${name}: build; its services are updated if it changes`);
+  for (const line of planLines(plan, prune)) print(context.io, line);
+  await planVolumes(context, project.name, specs.services, dryRun);
+  return { project, specs, planned };
+}

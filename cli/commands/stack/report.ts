@@ -1,0 +1,70 @@
+import { Option, type Command } from 'commander';
+import { toAppError } from '../../../proto/rpc/error.ts';
+import type { Context } from '../../context.ts';
+import { exitCodeOf, exitCodes } from '../../exit-codes.ts';
+import { print } from '../../io.ts';
+import type { PlannedChange } from './changes.ts';
+
+/** What `--output json` prints. A command fills it in as it goes; deploy/docs/continuous-deployment.md describes the fields. */
+export interface Report {
+  stack: string | null;
+  outcome:
+    | 'error'
+    | 'interrupted'
+    | 'unchanged'
+    | 'changed'
+    | 'submitted'
+    | 'deployed'
+    | 'failed'
+    | 'rolled-back'
+    | 'rollback-failed';
+  exitCode: number;
+  revision: number | null;
+  restored: number | null;
+  changes: readonly PlannedChange[];
+  error: string | null;
+  rollbackError: string | null;
+}
+
+export interface ReportFlags {
+  readonly output?: 'text' | 'json';
+}
+
+export function withReportFlag(command: Command): Command {
+  const description = 'output format; json prints one object with the outcome, also on failure';
+  return command.addOption(new Option('-o, --output <format>', description).choices(['text', 'json']));
+}
+
+/** Runs a command. With `--output json`, the report is all that reaches standard output. */
+export async function reporting(
+  context: Context,
+  stack: string | undefined,
+  { output }: ReportFlags,
+  action: (report: Report) => Promise<void>,
+): Promise<void> {
+  const { io } = context;
+  const report: Report = {
+    stack: stack ?? null,
+    outcome: 'error',
+    exitCode: 0,
+    revision: null,
+    restored: null,
+    changes: [],
+    error: null,
+    rollbackError: null,
+  };
+  if (output !== 'json') return action(report);
+  context.io = { ...io, stdout: io.stderr };
+  try {
+    await action(report);
+    report.exitCode = context.exitCode;
+  } catch (error) {
+    report.error ??= toAppError(error).message;
+    report.exitCode = io.signal.aborted ? exitCodes.interrupted : context.exitCode || exitCodeOf(toAppError(error));
+    if (io.signal.aborted) report.outcome = 'interrupted';
+    throw error;
+  } finally {
+    context.io = io;
+    print(io, JSON.stringify(report, undefined, 2));
+  }
+}

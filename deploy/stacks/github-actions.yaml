@@ -1,0 +1,59 @@
+# Copy this file to .github/workflows/deploy.yaml in the repository that holds your compose.yaml.
+# deploy/docs/continuous-deployment.md explains the secrets and the variable that it needs.
+name: Deploy
+
+on:
+  pull_request:
+  push:
+    branches: [main]
+
+permissions:
+  contents: read
+
+env:
+  STACK: shop
+  TALLSHIP_PACKAGE: ${{ vars.TALLSHIP_PACKAGE }}
+
+jobs:
+  diff:
+    # Pull requests from forks get no secrets.
+    if: github.event.pull_request.head.repo.full_name == github.repository
+    runs-on: ubuntu-latest
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - name: Install tsctl
+        run: npm install --global "${TALLSHIP_PACKAGE:?}"
+      - name: Show what would change
+        env:
+          TALLSHIP_CREDENTIAL: ${{ secrets.TALLSHIP_READ_ONLY }}
+        run: tsctl stack diff --prune "$STACK"
+
+  deploy:
+    if: github.event_name == 'push'
+    runs-on: ubuntu-latest
+    environment: production
+    # One deploy at a time. A cancelled deploy is not rolled back.
+    concurrency:
+      group: production
+      cancel-in-progress: false
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - name: Install tsctl
+        run: npm install --global "${TALLSHIP_PACKAGE:?}"
+      - name: Deploy, and roll back on failure
+        env:
+          TALLSHIP_CREDENTIAL: ${{ secrets.TALLSHIP_ADMIN }}
+        run: |
+          tsctl stack deploy --prune --rollback-on-failure --timeout 5m --output json \
+            --message "${GITHUB_SHA::12} by $GITHUB_ACTOR" "$STACK" >"$RUNNER_TEMP/deploy.json"
+      - name: Summarize
+        if: always()
+        env:
+          TALLSHIP_CREDENTIAL: ${{ secrets.TALLSHIP_READ_ONLY }}
+        run: tsctl stack history "$STACK" | cat - "$RUNNER_TEMP/deploy.json" | sed 's/^/    /' >>"$GITHUB_STEP_SUMMARY"

@@ -1,0 +1,107 @@
+import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
+import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
+import type { RestoreStackRevisionRequest } from '../../proto/gen/tallship/v1/RestoreStackRevisionRequest.ts';
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import { isGlobal, type Service } from '../../proto/model/index.ts';
+import { registryOf } from '../../proto/model/registry.ts';
+import { AppError, decode, encode } from '../../proto/rpc/index.ts';
+import type { RaftStatus } from '../raft/index.ts';
+import { announceServices, hasAnonymousVolumes } from '../scheduler/index.ts';
+import { revisionsOf, specsOfRevision, type RevisionSpecs, type Transaction, type View } from '../store/index.ts';
+import { planChanges } from './change.ts';
+import { rollbackStatus } from './change-service.ts';
+import { servicesOfStack } from './stack-history.ts';
+import { parseWish } from './wish.ts';
+
+/** Gives a stack the specs of a revision, with the checks of any other change. Idempotent. Returns warnings. */
+export function restoreRevision(
+  tx: Transaction,
+  { stack, revision }: RestoreStackRevisionRequest,
+  raft: RaftStatus,
+): string[] {
+  const { view } = tx;
+  const record = revisionsOf(view, stack).find(({ summary }) => summary.revision === revision);
+  if (record === undefined) throw new AppError('notFound', `stack ${stack} has no revision ${revision}`);
+  const wanted = specsOfRevision(record);
+  const live = servicesOfStack(view, stack);
+  const names = new Set(wanted.services.map(({ name }) => name));
+  const added = live.filter(({ spec }) => !names.has(spec.name));
+  const kept = added.filter((service) => ownsData(view, service));
+  const changes = [
+    ...restoringChanges(view, wanted, live),
+    ...added.map((service): ChangeInput => ({
+      action: kept.includes(service) ? 'UPDATE' : 'DELETE',
+      object: { service: { id: service.id, spec: stopped(service.spec) } },
+    })),
+  ];
+  planChanges(
+    tx,
+    changes.map((change) => parseWish(decode('Change', encode('Change', change)))),
+    raft,
+  );
+  for (const { id, spec, update } of live) {
+    const isRetry = update.state === 'ROLLBACK_PAUSED' || update.state === 'UPDATE_PAUSED';
+    // As an update, it could fail and be rolled back to the spec that is being replaced.
+    if (isRetry || tx.get('SERVICE', id)?.specVersion === 0) tx.patch('SERVICE', id, { update: rollbackStatus(spec) });
+  }
+  // Withdraws the services that a failed deploy announced and never submitted.
+  announceServices(tx, stack, []);
+  return kept.map(
+    ({ spec: { name } }) =>
+      `service ${name} was stopped instead of removed, to keep its anonymous volumes; \`tsctl service rm ${name}\` deletes them`,
+  );
+}
+
+function restoringChanges(view: View, { networks, services }: RevisionSpecs, live: readonly Service[]): ChangeInput[] {
+  const byName = new Map(live.map((service) => [service.spec.name, service]));
+  const dataMounts = new Map(
+    live
+      .flatMap(({ spec }) => spec.task.container.mounts)
+      .flatMap((mount) => (mount.project?.dataRoot ? [[mount.project.key, mount] as const] : [])),
+  );
+  const missing = networks.filter(({ name }) => view.byName('NETWORK', name) === undefined);
+  return [
+    ...missing.map((spec): ChangeInput => ({ action: 'CREATE', object: { network: { spec } } })),
+    ...services.map(({ task, ...rest }): ChangeInput => {
+      const current = byName.get(rest.name);
+      const container = {
+        ...task.container,
+        mounts: task.container.mounts.map((mount) => followData(mount, dataMounts)),
+      };
+      // Tokens expire, so the newest credentials for a registry are the best.
+      const { image, registryAuth } = current?.spec.task.container ?? container;
+      if (registryAuth !== '' && registryOf(image) === registryOf(container.image))
+        container.registryAuth = registryAuth;
+      const service = { id: current?.id ?? '', spec: { ...rest, task: { ...task, container } } };
+      return { action: current === undefined ? 'CREATE' : 'UPDATE', object: { service } };
+    }),
+  ];
+}
+
+/** A project source that has become data since the revision, or has moved, stays where its data is now. */
+function followData(mount: Mount, dataMounts: ReadonlyMap<string, Mount>): Mount {
+  const old = mount.project;
+  const current = old && dataMounts.get(old.key);
+  if (old === undefined || current?.project === undefined) return mount;
+  const revertsEdits = !old.seedOnly && !current.project.seedOnly && old.digest !== '';
+  const { digest } = revertsEdits ? old : current.project;
+  return {
+    ...mount,
+    source: current.source,
+    createHostPath: current.createHostPath,
+    project: { ...current.project, digest },
+  };
+}
+
+/** Removing a service deletes its anonymous volumes. Only agents know of those that an image declares. */
+function ownsData(view: View, { id, spec }: Service): boolean {
+  if (spec.task.container.mounts.some(({ type, source }) => type === 'VOLUME' && source === '')) return true;
+  return view.list('NODE').some((node) => hasAnonymousVolumes(node, id));
+}
+
+/** A spec that runs no task and holds no port. A global service cannot be scaled, so it gets a constraint that no node meets. */
+function stopped(spec: ServiceSpec): ServiceSpec {
+  if (!isGlobal(spec.mode)) return { ...spec, ports: [], replicas: 0 };
+  const placement = { ...spec.task.placement, constraints: ['node.id==none'] };
+  return { ...spec, ports: [], task: { ...spec.task, placement } };
+}

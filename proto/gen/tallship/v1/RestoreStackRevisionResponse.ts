@@ -1,0 +1,11 @@
+// @ts-nocheck
+// Original file: stacks.proto
+
+
+export interface RestoreStackRevisionResponseInput {
+  'warnings'?: (string)[];
+}
+
+export interface RestoreStackRevisionResponse {
+  'warnings': (string)[];
+}

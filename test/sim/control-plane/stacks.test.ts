@@ -1,0 +1,172 @@
+import assert from 'node:assert/strict';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Report } from '../../../cli/commands/stack/report.ts';
+import { runTsctl, type Outcome } from '../../../cli/testing/run-tsctl.ts';
+import { Control } from '../../../manager/api/index.ts';
+import { servicesOfStack } from '../../../manager/api/stack-history.ts';
+import type { RaftStatus } from '../../../manager/raft/index.ts';
+import { serve, type RpcServer } from '../../../proto/rpc/index.ts';
+import { SimulatedCluster } from './cluster.ts';
+
+let cluster: SimulatedCluster;
+let directory: string;
+let server: RpcServer;
+let ticking: Promise<void>;
+const stopped = new AbortController();
+const brokenImages = new Set(['bad']);
+
+before(async () => {
+  cluster = await SimulatedCluster.start({ seed: 1, nodes: 2 });
+  cluster.fate = ({ spec }) => (brokenImages.has(spec.container.image) ? 'FAILED' : 'RUNNING');
+  directory = await mkdtemp(join(tmpdir(), 'tallship-stacks-'));
+  const unused = (): never => assert.fail('the simulated cluster has no tunnels, logs or metrics');
+  const raft = { status: () => ({}) as RaftStatus, linearizableRead: async () => undefined };
+  const control = new Control({
+    store: cluster.store,
+    raft,
+    openTunnel: unused,
+    readLogs: unused,
+    readMetrics: unused,
+  });
+  server = await serve({
+    address: `unix:${directory}/manager.sock`,
+    services: { Control: control },
+    onError: () => undefined,
+  });
+  // tsctl waits in real time, so the cluster's clock runs beside it.
+  ticking = (async () => {
+    while (!stopped.signal.aborted) await Promise.all([cluster.clock.advance(500), sleep(10)]);
+  })();
+});
+
+after(async () => {
+  stopped.abort();
+  await ticking;
+  await server.stop(100);
+  await rm(directory, { recursive: true });
+  await cluster.stop();
+});
+
+function tsctl(line: string, file: object = {}): Promise<Outcome> {
+  const env = {
+    HOME: directory,
+    TALLSHIP_MANAGER_SOCKET: `${directory}/manager.sock`,
+    TALLSHIP_AGENT_SOCKET: `${directory}/none`,
+  };
+  return runTsctl(line, { env, cwd: directory, stdin: JSON.stringify(file) });
+}
+
+/** Runs a stack command, and checks its outcome and exit code. */
+async function check(expected: string, line: string, file?: object): Promise<Report & { err: string }> {
+  const { code, out, err } = await tsctl(`stack ${line} -o json ${file ? '-c - --no-resolve-image' : ''}`, file);
+  const report: Report = JSON.parse(out);
+  assert.equal(`${report.outcome} ${code}`, expected, `${line}: ${err}`);
+  assert.equal(report.exitCode, code);
+  return { ...report, err };
+}
+
+const web = (image: string, content = image): object => ({
+  services: { web: { image, configs: ['site'] } },
+  configs: { site: { content } },
+});
+
+function imagesOf(stack: string): string[] {
+  return servicesOfStack(cluster.store.view(), stack)
+    .map(({ spec }) => `${spec.replicas} ${spec.task.container.image}`)
+    .toSorted();
+}
+
+async function historyOf(stack: string): Promise<string[]> {
+  return (await tsctl(`stack history --format '{{.Revision}} {{.Action}} {{.Status}}' ${stack}`)).out
+    .trim()
+    .split('\n');
+}
+
+describe('tsctl stack against the control plane', { concurrency: true }, () => {
+  it('shows a diff, and records only deploys that change something', async () => {
+    await check('changed 0', 'diff a', web('v1'));
+    await check('deployed 0', 'deploy a', web('v1'));
+    await check('unchanged 0', 'deploy a', web('v1'));
+    await check('unchanged 0', 'diff --exit-code a', web('v1'));
+    const { changes } = await check('changed 8', 'diff --exit-code a', web('v2', 'v1'));
+    assert.deepEqual(changes, [
+      { kind: 'service', name: 'a_web', action: 'update', differences: ['task.container.image: v1 -> v2'] },
+    ]);
+    assert.deepEqual(await historyOf('a'), ['1 deploy healthy']);
+    await check('error 1', 'rollback a');
+    await check('error 3', 'rollback a 9');
+    await check('error 2', 'rollback a x');
+    await check('error 2', 'deploy a', { services: { web: { imagee: 'x' } } });
+    await check('error 2', 'deploy -d --rollback-on-failure a', web('v1'));
+    await tsctl('stack rm a');
+    assert.equal((await tsctl('stack history a')).code, 3);
+  });
+
+  it('rolls the whole stack back, with its manual changes, and keeps anonymous volumes', async () => {
+    await check('deployed 0', 'deploy b', { services: { api: { image: 'api1' }, web: { image: 'v1' } } });
+    await tsctl('service scale b_api=2');
+    const dueMs = cluster.clock.now() + 6000;
+    while (cluster.clock.now() < dueMs) await sleep(10);
+    const added = { cache: { image: 'cache' }, db: { image: 'db', volumes: ['/data'] } };
+    const services = { ...added, api: { image: 'api2' }, web: { image: 'bad', depends_on: ['api'] } };
+    const { error, restored, err } = await check('rolled-back 6', 'deploy --rollback-on-failure b', { services });
+    assert.match(error ?? '', /^b_web has 0 of 1/);
+    assert.match(err, /b_db was stopped instead of removed/);
+    assert.deepEqual([restored, imagesOf('b')], [2, ['0 db', '1 v1', '2 api1']]);
+    assert.deepEqual(await historyOf('b'), [
+      '1 deploy healthy',
+      '2 untracked healthy',
+      '3 deploy failed',
+      '4 rollback to 2 healthy',
+    ]);
+  });
+
+  it('keeps the configs of old revisions, and restores pruned services and networks', async () => {
+    const services = { web: { image: 'v1', configs: ['site'], networks: ['old'] } };
+    await check('deployed 0', 'deploy c', { ...web('v1'), services, networks: { old: {} } });
+    await check('deployed 0', 'deploy --prune c', { services: { other: { image: 'v2' } } });
+    assert.equal(cluster.store.view().byName('NETWORK', 'c_old'), undefined);
+    await check('rolled-back 0', 'rollback c');
+    assert.deepEqual(imagesOf('c'), ['1 v1']);
+  });
+
+  it('reports a first deploy that fails, and a rollback that fails until it is retried', async () => {
+    await check('failed 1', 'deploy --rollback-on-failure d', web('bad'));
+    await check('deployed 0', 'deploy d', web('deleted'));
+    await check('failed 1', 'deploy d', web('bad'));
+    brokenImages.add('deleted');
+    const { rollbackError } = await check('rollback-failed 7', 'deploy --rollback-on-failure d', web('bad', 'again'));
+    assert.match(rollbackError ?? '', /rollback paused/);
+    brokenImages.delete('deleted');
+    await check('rolled-back 0', 'rollback d');
+  });
+
+  it('goes back no further when a service has already rolled itself back', async () => {
+    const deploy = { update_config: { failure_action: 'rollback' } };
+    for (const image of ['v1', 'v2']) await check('deployed 0', 'deploy e', { services: { web: { image, deploy } } });
+    await check('failed 1', 'deploy e', { services: { web: { image: 'bad', deploy } } });
+    await check('submitted 0', 'rollback -d e');
+    assert.deepEqual(imagesOf('e'), ['1 v2']);
+  });
+
+  it('only warns when an optional dependency fails', async () => {
+    const file = (required: boolean): object => ({
+      services: {
+        extra: { image: 'bad' },
+        web: { image: 'v1', depends_on: { extra: { condition: 'service_started', required } } },
+      },
+    });
+    await check('failed 1', 'deploy f', file(true));
+    assert.deepEqual(imagesOf('f'), ['1 bad']);
+    assert.match(
+      (await check('deployed 0', 'deploy f', file(false))).err,
+      /warning: optional dependency failed: f_extra/,
+    );
+    await check('unchanged 0', 'deploy f', file(false));
+    assert.deepEqual(imagesOf('f'), ['1 bad', '1 v1']);
+  });
+});
