@@ -1,4 +1,5 @@
 import { hostname } from 'node:os';
+import { text } from 'node:stream/consumers';
 import { Argument, Command, Option } from 'commander';
 import type { Context } from '../context.ts';
 import { note, print } from '../io.ts';
@@ -119,12 +120,13 @@ function joinCommand(context: Context): Command {
   return withAddressFlags(new Command('join'))
     .description('Join this host to a cluster')
     .argument('<manager...>', 'manager addresses, such as 10.0.0.1:2377')
-    .requiredOption('--token <token>', 'worker or manager join token from `tsctl cluster token`')
+    .requiredOption('--token <token>', 'join token from `tsctl cluster token`, or - to read it from standard input')
     .action(async (managers: string[], flags: AddressFlags & { token: string }) => {
       const engine = await context.engine();
       const addresses = managers.map((address) => (/:\d+$/.test(address) ? address : `${address}:${managerPort}`));
+      const token = flags.token === '-' ? (await text(context.io.stdin)).trim() : flags.token;
       const answer = await engine.json<{ Reconnected?: boolean } | undefined>('POST', '/swarm/join', {
-        body: { ...addressesOf(flags), RemoteAddrs: addresses, JoinToken: flags.token },
+        body: { ...addressesOf(flags), RemoteAddrs: addresses, JoinToken: token },
       });
       print(context.io, answer?.Reconnected === true ? reconnected : 'This host has joined the cluster.');
     });

@@ -36,6 +36,11 @@ export const verbs: Readonly<Record<string, Verb>> = {
     'Manage connections to remote clusters',
     async () => (await import('./context.ts')).contextCommand,
   ),
+  machine: inCluster(
+    'Set up and manage hosts over SSH',
+    async () => (await import('./machine/index.ts')).machineCommand,
+  ),
+  doctor: inCluster('Check hosts for problems', async () => (await import('./machine/doctor.ts')).doctorCommand),
   node: inCluster('Manage cluster nodes', async () => (await import('./node.ts')).nodeCommand),
   stack: inCluster('Deploy and manage Compose stacks', async () => (await import('./stack/index.ts')).stackCommand),
   service: inCluster('Manage services', async () => (await import('./service/index.ts')).serviceCommand),

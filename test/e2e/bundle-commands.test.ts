@@ -81,6 +81,9 @@ const steps: readonly Step[] = [
   ['system df', /Local Volumes/],
   ['info', /Host: h1/],
   ['version', /^tsagent \d/m],
+  ['machine cloud-init', /^#cloud-config/],
+  ['doctor', /^h1 +reachability +ok/m],
+  ['quickstart --help', /sample cluster/],
   ['completion bash', /complete -F/],
 ];
 

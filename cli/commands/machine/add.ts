@@ -1,0 +1,113 @@
+import { Command } from 'commander';
+import type { Node } from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { ContextStore } from '../../client/context-store.ts';
+import type { Control } from '../../client/control.ts';
+import type { Context } from '../../context.ts';
+import { note, print } from '../../io.ts';
+import { sshContextOf, withManager } from '../../machine/endpoints.ts';
+import { examine, loadLayout } from '../../machine/examine.ts';
+import { collectFacts, nodeIdOf } from '../../machine/facts.ts';
+import { Fleet, waitUntilClear, withProgress } from '../../machine/fleet.ts';
+import { nodeProblem } from '../../machine/health.ts';
+import { Installer } from '../../machine/installer.ts';
+import { LoginStore, parseLogin } from '../../machine/logins.ts';
+import { addressArguments, joinScript, preflight, prepareHost, type Candidate } from '../../machine/provision.ts';
+import { roleOption, withSetupFlags, type Role, type SetupFlags } from './options.ts';
+
+interface AddFlags extends SetupFlags {
+  readonly role: Role;
+}
+
+export function addCommand(context: Context): Command {
+  return withSetupFlags(new Command('add').addOption(roleOption()))
+    .description('Install Tallship on hosts and join them to the cluster')
+    .argument('<destination...>', 'SSH destinations: [USER@]HOST[:PORT]')
+    .action((destinations: string[], flags: AddFlags) => add(context, [...new Set(destinations)], flags));
+}
+
+export async function requireCluster(context: Context): Promise<Control> {
+  if (context.hasManager) return context.control();
+  throw new AppError(
+    'failedPrecondition',
+    'no cluster is selected; run `tsctl machine init USER@HOST` or `tsctl context use NAME`',
+  );
+}
+
+export async function joinToken(control: Control, role: Role): Promise<string> {
+  const token = (await control.list('CLUSTER'))[0]?.[`${role}Token`];
+  if (!token) throw new AppError('forbidden', 'adding nodes requires admin access to the cluster');
+  return token;
+}
+
+async function add(context: Context, destinations: readonly string[], flags: AddFlags): Promise<void> {
+  const { io } = context;
+  const logins = destinations.map((destination) => parseLogin(io, destination, flags.identity));
+  using installer = new Installer(io, flags.archive);
+  const control = await requireCluster(context);
+  const token = await joinToken(control, flags.role);
+  const layout = await loadLayout(control);
+  await using fleet = new Fleet(io);
+  const candidates = await preflight(io, fleet, logins, { ...flags, layout, isManager: flags.role === 'manager' });
+  refuseConflicts(candidates, layout.nodes);
+  const notes: string[] = [];
+  await withProgress(io, candidates, async (candidate, report) => {
+    const { name, host, login } = candidate;
+    const isNew = nodeIdOf(candidate.facts) === undefined;
+    await prepareHost(candidate, installer, report);
+    if (isNew) {
+      report('joining');
+      const args = [...addressArguments(candidate), '--availability', flags.availability ?? 'active'];
+      await host.run(joinScript(token, layout, args));
+    } else notes.push(`${name} was already a node. Its role, availability, addresses and version are unchanged.`);
+    const facts = isNew ? await collectFacts(host) : candidate.facts;
+    const nodeId = nodeIdOf(facts);
+    if (nodeId === undefined)
+      throw new AppError('unavailable', 'the agent stopped responding; see `journalctl -u tsagent` there');
+    new LoginStore(io).save({ ...login, nodeId, hostname: facts.hostname, context: context.target.name });
+    report('waiting for the node');
+    await waitUntilClear(io, { timeoutMs: flags.timeout }, async () => nodeProblem(await control.get('NODE', nodeId)));
+    const { spec, status } = await control.get('NODE', nodeId);
+    const saved = sshContextOf(context);
+    if (spec.role === 'MANAGER' && saved !== undefined) new ContextStore(io.env).save(withManager(saved, login));
+    if (isNew) notes.push(...(await tunnelWarnings(control, { ...candidate, facts })));
+    report(`ready as ${spec.role.toLowerCase()} ${facts.hostname} (${status.address})`);
+  });
+  for (const line of notes) note(io, line);
+  for (const { facts } of candidates) print(io, facts.hostname);
+}
+
+/** VXLAN can only be probed after the join: nodes accept it from members alone. */
+async function tunnelWarnings(control: Control, { name, host, facts }: Candidate): Promise<string[]> {
+  const { findings } = await examine(host, facts, await loadLayout(control), { isManager: false });
+  const problems = findings.filter(({ check, status }) => check === 'reachability' && status !== 'ok');
+  return problems.map(({ check, detail }) => `${name}: warning: ${check}: ${detail}`);
+}
+
+/** Volumes and constraints identify nodes by hostname, and tunnels by address. */
+function refuseConflicts(candidates: readonly Candidate[], nodes: readonly Node[]): void {
+  const owners = new Map<string, string>();
+  for (const {
+    description: { hostname },
+    status,
+  } of nodes.filter((node) => node.status.state === 'READY')) {
+    owners.set(`hostname ${hostname}`, `node ${hostname}`).set(`address ${status.address}`, `node ${hostname}`);
+  }
+  for (const { name, facts, advertiseAddress, dataPathAddress = advertiseAddress } of candidates) {
+    if (nodes.some(({ id }) => id === nodeIdOf(facts))) continue;
+    if (nodeIdOf(facts) !== undefined) {
+      const problem = `${name} belongs to another cluster, or was removed from this one`;
+      throw new AppError('failedPrecondition', `${problem}; run \`tsctl cluster leave\` on it first`);
+    }
+    for (const key of new Set([
+      `hostname ${facts.hostname}`,
+      `address ${advertiseAddress}`,
+      `address ${dataPathAddress}`,
+    ])) {
+      const owner = owners.get(key);
+      if (owner !== undefined)
+        throw new AppError('alreadyExists', `${name} and ${owner} have the same ${key}; each node needs its own`);
+      owners.set(key, name);
+    }
+  }
+}

@@ -1,0 +1,112 @@
+import { Command } from 'commander';
+import type { Node } from '../../../proto/model/index.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import type { Context } from '../../context.ts';
+import type { Finding, Verdict } from '../../machine/checks.ts';
+import { emptyLayout, examine, loadLayout, type Layout } from '../../machine/examine.ts';
+import { collectFacts, nodeIdOf, type Facts } from '../../machine/facts.ts';
+import { attemptAll, Fleet } from '../../machine/fleet.ts';
+import { nodeProblem } from '../../machine/health.ts';
+import type { Login } from '../../machine/host.ts';
+import { LoginStore, noLoginFor } from '../../machine/logins.ts';
+import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
+import { localNodeId } from '../find-node.ts';
+import { identityOption } from './options.ts';
+
+interface Row extends Finding {
+  readonly machine: string;
+}
+
+const listing: Listing<Row> = {
+  id: ({ machine, check }) => `${machine}/${check}`,
+  columns: (['machine', 'check', 'status', 'detail'] as const).map((field) => ({
+    title: field.toUpperCase(),
+    value: (row: Row) => row[field].replaceAll('\n', ' '),
+  })),
+};
+
+export function doctorCommand(context: Context): Command {
+  return withListFlags(new Command('doctor').addOption(identityOption()))
+    .description('Check the kernel, ports, clock, MTU, addresses and connectivity of hosts')
+    .argument('[machine...]', 'hostnames or SSH destinations (default: all nodes, or this host without a cluster)')
+    .action(async (references: string[], flags: ListFlags & { identity?: string }) => {
+      if (flags.identity !== undefined && references.length === 0)
+        throw new AppError('invalid', '--identity requires a list of machines');
+      const rows = await diagnose(context, references, flags.identity);
+      const shown = flags.quiet ? rows.filter(({ status }) => status !== 'ok') : rows;
+      // The details matter most, so they are never dropped to fit the terminal.
+      await printList(context.io, listing, shown, { ...flags, trunc: false });
+      if (rows.some(({ status }) => status === 'error')) context.exitCode = 1;
+    });
+}
+
+async function diagnose(context: Context, references: readonly string[], identity: string | undefined): Promise<Row[]> {
+  const logins = new LoginStore(context.io);
+  const named = references.map((reference) => logins.resolve(context.target.name, reference, identity));
+  const rows: Row[] = [];
+  let layout = emptyLayout;
+  try {
+    if (context.hasManager) layout = await loadLayout(await context.control());
+  } catch (error) {
+    rows.push({ machine: '-', check: 'cluster', status: 'error', detail: toAppError(error).message });
+  }
+  await using fleet = new Fleet(context.io);
+  const hosts = (named.length > 0 ? named : await allLogins(context, layout)).map((login) => fleet.add(login));
+  const unreachable = await fleet.connect('optional');
+  const examined = new Set<string | undefined>();
+  const failures = await attemptAll(
+    hosts.filter((host) => !unreachable.has(host)),
+    async (host) => {
+      const facts = await collectFacts(host);
+      const { findings } = await examine(host, facts, layout, { isManager: layout.nodes.length === 0 });
+      const all = [...findings, { check: 'node', ...checkNode(facts, layout) }];
+      rows.push(...all.map((finding) => ({ machine: facts.hostname, ...finding })));
+      examined.add(nodeIdOf(facts));
+    },
+  );
+  context.io.signal.throwIfAborted();
+  for (const [{ name }, { message }] of [...unreachable, ...failures]) {
+    rows.push({ machine: name, check: 'ssh', status: 'error', detail: message });
+  }
+  if (named.length === 0)
+    rows.push(...layout.nodes.filter(({ id }) => !examined.has(id)).map((node) => unexamined(node, logins)));
+  return rows.toSorted((a, b) => a.machine.localeCompare(b.machine));
+}
+
+/** Undefined stands for the local host. */
+async function allLogins(context: Context, { nodes }: Layout): Promise<(Login | undefined)[]> {
+  const logins = new LoginStore(context.io);
+  const { name, endpoints, sshOptions = [] } = context.target;
+  const known = nodes.length === 0 ? logins.inContext(name) : nodes.flatMap(({ id }) => logins.get(id) ?? []);
+  if (!context.isRemote) {
+    const localId = await localNodeId(context).catch(() => undefined);
+    return [undefined, ...known.filter(({ nodeId }) => nodeId !== localId)];
+  }
+  const others = endpoints
+    .filter((one) => one.kind === 'ssh')
+    .filter(({ host }) => !known.some(({ endpoint }) => endpoint.host === host));
+  return [...known, ...others.map((endpoint) => ({ endpoint, sshOptions }))];
+}
+
+function checkNode(facts: Facts, { nodes }: Layout): Verdict {
+  if (facts.agentError !== undefined) return { status: 'error', detail: facts.agentError };
+  if (nodeIdOf(facts) === undefined) return { status: 'ok', detail: 'not in a cluster' };
+  const node = nodes.find(({ id }) => id === nodeIdOf(facts));
+  if (node === undefined)
+    return { status: 'warning', detail: "its managers were not consulted; use its cluster's context" };
+  const problem = nodeProblem(node);
+  return problem === undefined
+    ? { status: 'ok', detail: `ready, version ${node.description.version}` }
+    : { status: 'error', detail: problem };
+}
+
+function unexamined(node: Node, logins: LoginStore): Row {
+  const problem = nodeProblem(node);
+  const detail = problem ?? (logins.get(node.id) === undefined ? noLoginFor(node) : 'ready, but not checked');
+  return {
+    machine: node.description.hostname,
+    check: 'node',
+    status: problem === undefined ? 'warning' : 'error',
+    detail,
+  };
+}

@@ -1,0 +1,46 @@
+import { Command } from 'commander';
+import { sshArguments } from '../../client/ssh-arguments.ts';
+import type { Context } from '../../context.ts';
+import { LoginStore } from '../../machine/logins.ts';
+import { tryProgram } from '../../machine/program.ts';
+import { addCommand } from './add.ts';
+import { cloudInitCommand } from './cloud-init.ts';
+import { initCommand } from './init.ts';
+import { listCommand } from './list.ts';
+import { removeCommand } from './remove.ts';
+import { upgradeCommand } from './upgrade.ts';
+import { createCommand, destroyCommand, startCommand, stopCommand } from './vm.ts';
+
+export function machineCommand(context: Context): Command {
+  const command = new Command('machine').description('Set up and manage hosts over SSH').enablePositionalOptions();
+  for (const create of [
+    initCommand,
+    addCommand,
+    listCommand,
+    sshCommand,
+    upgradeCommand,
+    removeCommand,
+    cloudInitCommand,
+  ]) {
+    command.addCommand(create(context));
+  }
+  for (const create of [createCommand, startCommand, stopCommand, destroyCommand]) {
+    command.addCommand(create(context).helpGroup('Local VMs:'));
+  }
+  return command;
+}
+
+function sshCommand(context: Context): Command {
+  return new Command('ssh')
+    .description('Open a shell or run a command on a machine')
+    .argument('<machine>', 'hostname, local VM or SSH destination')
+    .argument('[command...]', 'interpreted by the remote shell, as with ssh')
+    .option('-t, --tty', 'allocate a terminal for the command')
+    .passThroughOptions()
+    .action(async (reference: string, words: string[], { tty = false }: { tty?: boolean }) => {
+      const { endpoint, sshOptions } = new LoginStore(context.io).resolve(context.target.name, reference);
+      const args = sshArguments(endpoint, [], [...sshOptions, ...(tty ? ['-t'] : [])]);
+      const command = words[0] === '--' ? words.slice(1) : words;
+      context.exitCode = (await tryProgram(context.io, ['ssh', ...args, ...command], 'inherit')).code;
+    });
+}

@@ -1,0 +1,124 @@
+import { Command } from 'commander';
+import { parseCidr } from '../../../proto/model/cidr.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { ContextStore, defaultContext, type SavedContext } from '../../client/context-store.ts';
+import { formatEndpoint } from '../../client/endpoint.ts';
+import { parseCount } from '../../compose/values/quantity.ts';
+import type { Context } from '../../context.ts';
+import { note, print } from '../../io.ts';
+import { reopen, withManager } from '../../machine/endpoints.ts';
+import { emptyLayout, type Layout } from '../../machine/examine.ts';
+import { nodeIdOf } from '../../machine/facts.ts';
+import { Fleet, waitUntilClear, withProgress } from '../../machine/fleet.ts';
+import { nodeProblem } from '../../machine/health.ts';
+import type { Login } from '../../machine/host.ts';
+import { Installer } from '../../machine/installer.ts';
+import { LoginStore, parseLogin } from '../../machine/logins.ts';
+import { addressArguments, preflight, prepareHost, tsctlLine, type Candidate } from '../../machine/provision.ts';
+import { applySettings, withSettingFlags } from '../cluster-settings.ts';
+import { take } from '../flags.ts';
+import { repeated } from '../repeated.ts';
+import { givenArguments, withSetupFlags, type SetupFlags } from './options.ts';
+
+interface InitFlags extends SetupFlags {
+  readonly name?: string;
+  readonly defaultAddrPool?: string[];
+  readonly meshSubnet?: string;
+  readonly dataPathPort?: string;
+}
+
+export function initCommand(context: Context): Command {
+  const command = withSetupFlags(new Command('init'))
+    .description('Install Tallship on a host, create a cluster there and switch to its context')
+    .argument('<destination>', 'SSH destination: [USER@]HOST[:PORT]')
+    .option('--name <context>', 'name of the new context (default: HOST)');
+  const own = command.options.filter((option) => option.name() !== 'availability');
+  return withSettingFlags(command)
+    .addOption(repeated('--default-addr-pool <cidr>', 'address pool for overlay network subnets'))
+    .option('--default-addr-pool-mask-length <bits>', 'prefix length of subnets allocated from the pool (default: 24)')
+    .option('--data-path-port <port>', 'UDP port for overlay (VXLAN) traffic (default: 4789)')
+    .action((destination: string, flags: InitFlags) => {
+      // Rejects invalid settings before anything is installed.
+      applySettings(command);
+      const settings = givenArguments(
+        command,
+        command.options.filter((option) => !own.includes(option)),
+      );
+      return initialize(context, parseLogin(context.io, destination, flags.identity), flags, settings);
+    });
+}
+
+async function initialize(
+  context: Context,
+  login: Login,
+  flags: InitFlags,
+  settings: readonly string[],
+): Promise<void> {
+  const { io, targetFlags } = context;
+  if (targetFlags.context !== undefined || targetFlags.host !== undefined) {
+    throw new AppError('invalid', 'machine init creates a context: use --name instead of --context or --host');
+  }
+  const contexts = new ContextStore(io.env);
+  const name = flags.name ?? login.endpoint.host.replaceAll(':', '-').replace(/^[-_]+/, '');
+  const saved = contextFor(contexts, name, login);
+  using installer = new Installer(io, flags.archive);
+  await using fleet = new Fleet(io);
+  const candidates = await preflight(io, fleet, [login], { ...flags, isManager: true, layout: plannedLayout(flags) });
+  if (candidates.some(({ facts }) => facts.agent?.isManager)) {
+    note(io, 'The host is already a manager. Its cluster, settings, addresses and version are left unchanged.');
+  }
+  await withProgress(io, candidates, async (candidate, report) => {
+    const { host, facts } = candidate;
+    refuseSecondCluster(candidate, saved);
+    await prepareHost(candidate, installer, report);
+    if (nodeIdOf(facts) === undefined) report('creating the cluster');
+    const nodeId =
+      nodeIdOf(facts) ?? (await host.run(tsctlLine('cluster', 'init', ...addressArguments(candidate), ...settings)));
+    contexts.save(saved);
+    new LoginStore(io).save({ ...login, nodeId, hostname: facts.hostname, context: name });
+    report('connecting');
+    using created = reopen(context, { context: name });
+    const control = await created.control();
+    await control.list('CLUSTER');
+    await waitUntilClear(io, { timeoutMs: flags.timeout }, async () => nodeProblem(await control.get('NODE', nodeId)));
+    report(`ready as manager ${facts.hostname} (${(await control.get('NODE', nodeId)).status.address})`);
+  });
+  contexts.use(name);
+  print(io, name);
+  note(io, `The current context is now "${name}". Add hosts with \`tsctl machine add USER@HOST\`.`);
+  using next = reopen(context);
+  if (next.target.name !== name) note(io, 'warning: a TALLSHIP_ environment variable overrides the current context');
+}
+
+function contextFor(contexts: ContextStore, name: string, login: Login): SavedContext {
+  if (name !== defaultContext) {
+    if (!contexts.has(name)) return withManager({ name, endpoints: [] }, login);
+    const existing = contexts.get(name);
+    if (existing.endpoints.includes(formatEndpoint(login.endpoint))) return withManager(existing, login);
+  }
+  throw new AppError('alreadyExists', `context "${name}" already exists with other endpoints; choose another --name`);
+}
+
+function refuseSecondCluster({ facts }: Candidate, { name, endpoints }: SavedContext): void {
+  if (facts.agent?.isManager) return;
+  if (nodeIdOf(facts) !== undefined) {
+    throw new AppError('failedPrecondition', 'the host is a worker in a cluster; remove it from that cluster first');
+  }
+  if (endpoints.length > 1) {
+    throw new AppError(
+      'failedPrecondition',
+      `context "${name}" has other managers; use \`tsctl machine add\`, or another --name`,
+    );
+  }
+}
+
+function plannedLayout({ defaultAddrPool = [], meshSubnet, dataPathPort }: InitFlags): Layout {
+  const ranges = defaultAddrPool
+    .flatMap((list) => list.split(','))
+    .map((cidr) => ({ name: '--default-addr-pool', cidr, allocated: false }));
+  if (meshSubnet !== undefined) ranges.push({ name: '--mesh-subnet', cidr: meshSubnet, allocated: true });
+  const invalid = ranges.find(({ cidr }) => parseCidr(cidr) === undefined);
+  if (invalid !== undefined) throw new AppError('invalid', `${invalid.name}: "${invalid.cidr}" is not a subnet`);
+  const port = take('--data-path-port', parseCount(dataPathPort ?? '0', { max: 65_535 }));
+  return { nodes: [], ranges, dataPathPort: port || emptyLayout.dataPathPort };
+}

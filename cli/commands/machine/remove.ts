@@ -1,0 +1,162 @@
+import { Command } from 'commander';
+import type { Node } from '../../../proto/model/index.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { ContextStore } from '../../client/context-store.ts';
+import type { Control } from '../../client/control.ts';
+import { formatEndpoint } from '../../client/endpoint.ts';
+import type { Context } from '../../context.ts';
+import { note, print } from '../../io.ts';
+import { reopen, sshContextOf, withManager } from '../../machine/endpoints.ts';
+import { collectFacts, nodeIdOf } from '../../machine/facts.ts';
+import { Fleet, waitUntilClear, withProgress } from '../../machine/fleet.ts';
+import { nodeProblem } from '../../machine/health.ts';
+import { destinationOf, type Host } from '../../machine/host.ts';
+import { LoginStore, noLoginFor } from '../../machine/logins.ts';
+import { localNodeId } from '../find-node.ts';
+import { ifSupported } from '../volume-cluster.ts';
+import { requireCluster } from './add.ts';
+import { durationOption } from './options.ts';
+
+interface RemoveFlags {
+  readonly force?: boolean;
+  readonly leaveData?: boolean;
+  readonly timeout: number;
+}
+
+export function removeCommand(context: Context): Command {
+  return new Command('rm')
+    .alias('remove')
+    .description('Drain machines and remove them from the cluster; their volumes are never deleted')
+    .argument('<machine...>', 'hostnames, node IDs or SSH destinations')
+    .option('--leave-data', 'remove a machine even if it has volumes; they stay on its disk')
+    .option('-f, --force', 'remove a machine that cannot be reached over SSH')
+    .addOption(durationOption('--timeout', 'time to wait for tasks to stop', '5m'))
+    .action(async (references: string[], flags: RemoveFlags) => {
+      for (const reference of new Set(references)) {
+        using current = reopen(context);
+        await remove(current, reference, flags);
+      }
+    });
+}
+
+async function remove(context: Context, reference: string, flags: RemoveFlags): Promise<void> {
+  const { io } = context;
+  const logins = new LoginStore(io);
+  const saved = logins.inContext(context.target.name).find((login) => destinationOf(login) === reference);
+  const node = await (await requireCluster(context)).get('NODE', saved?.nodeId ?? reference);
+  const name = node.description.hostname;
+  const successors = await otherManagers(context, node);
+  let data = await checkData(context, node, flags);
+  await using fleet = new Fleet(io);
+  const host = await findMember(logins, fleet, node).catch((error: unknown) => {
+    const reason = `${name} cannot be told to leave: ${toAppError(error).message}`;
+    if (!flags.force) throw new AppError('failedPrecondition', `${reason}\nUse --force to remove it anyway.`, error);
+    note(io, `warning: ${reason}\nIf the host still exists, run \`tsctl cluster leave --force\` on it.`);
+    return undefined;
+  });
+  await handOver(context, node, successors);
+  using remaining = reopen(context);
+  const control = await remaining.control();
+  const wait = (findProblem: () => Promise<string | undefined>): Promise<void> =>
+    waitUntilClear(io, { timeoutMs: flags.timeout }, findProblem);
+  await withProgress(io, [{ name }], async (_item, report) => {
+    if (node.status.state === 'READY') {
+      report('draining');
+      await updateNode(control, node, { availability: 'DRAIN' });
+      await wait(() => runningTask(control, node));
+      // A task may have created a volume since the first look.
+      data = await checkData(remaining, node, flags);
+    }
+    if (node.spec.role === 'MANAGER' || node.manager !== undefined) {
+      report('demoting');
+      await updateNode(control, node, { role: 'WORKER' });
+      await wait(async () => (await control.get('NODE', node.id)).manager && 'it is still a manager');
+    }
+    report('leaving');
+    // The agent may not have heard of its demotion yet.
+    await host?.run('tsctl cluster leave --force');
+    if ((await control.list('NODE', { ids: [node.id] })).length > 0) await control.remove('NODE', node.id, true);
+    logins.remove(node.id);
+    report('removed');
+  });
+  if (data.length > 0)
+    note(io, [`This data remains on ${name}; add the machine again to use it:`, ...data].join('\n  '));
+  print(io, name);
+}
+
+async function otherManagers(context: Context, node: Node): Promise<Node[]> {
+  const nodes = await (await context.control()).list('NODE');
+  const others = nodes.filter(
+    (one) => one.id !== node.id && one.spec.role === 'MANAGER' && nodeProblem(one) === undefined,
+  );
+  if (others.length > 0 || node.manager === undefined) return others;
+  throw new AppError(
+    'failedPrecondition',
+    `${node.description.hostname} is the last working manager; promote another node first`,
+  );
+}
+
+/** Lists the data that only this node has. Throws if there is any, unless the user has accepted leaving it. */
+async function checkData(context: Context, node: Node, { leaveData = false }: RemoveFlags): Promise<string[]> {
+  const control = await context.control();
+  const tracked = await ifSupported(control.call((api, options) => api.listVolumes({}, options)));
+  const copies = (tracked?.copies ?? []).filter(({ nodeId }) => nodeId === node.id);
+  const data = copies
+    .filter(({ status }) => !['unpinned', 'missing', 'stale'].includes(status))
+    .map(({ source, services }) => (services.length === 0 ? source : `${source} (used by ${services.join(', ')})`));
+  if (tracked === undefined) data.push('any bind-mounted directories, which the managers are too old to list');
+  // The managers do not track anonymous volumes.
+  if (node.status.state === 'READY') {
+    const { Volumes } = await (await context.engine(node.id)).json<{ Volumes: { Name: string }[] }>('GET', '/volumes');
+    data.push(...Volumes.map(({ Name }) => Name).filter((name) => !copies.some(({ source }) => source === name)));
+  } else note(context.io, `warning: ${node.description.hostname} is down, so its anonymous volumes cannot be listed`);
+  if (data.length === 0 || leaveData) return data;
+  throw new AppError(
+    'failedPrecondition',
+    [`${node.description.hostname} has data that the cluster would lose access to:`, ...data].join('\n  ') +
+      '\nMove or remove it first (see `tsctl volume --help`), or use --leave-data to leave it on the host.',
+  );
+}
+
+/** The node's host, or undefined if an earlier attempt has already made it leave. */
+async function findMember(logins: LoginStore, fleet: Fleet, node: Node): Promise<Host | undefined> {
+  const login = logins.get(node.id);
+  if (login === undefined) throw new AppError('notFound', noLoginFor(node));
+  const host = fleet.add(login);
+  await host.connect('required');
+  const facts = await collectFacts(host);
+  if (facts.agent === undefined) throw new AppError('unavailable', 'its agent is not responding');
+  if (nodeIdOf(facts) === node.id) return host;
+  if (nodeIdOf(facts) === undefined && node.status.state !== 'READY') return undefined;
+  throw new AppError('failedPrecondition', `${host.name} is no longer that node`);
+}
+
+/** Makes sure that this client can still reach the cluster without the node. */
+async function handOver(context: Context, node: Node, successors: readonly Node[]): Promise<void> {
+  const logins = new LoginStore(context.io);
+  const saved = sshContextOf(context);
+  const own = logins.get(node.id);
+  const url = own && formatEndpoint(own.endpoint);
+  if (saved?.endpoints.some((endpoint) => endpoint === url)) {
+    const rest = { ...saved, endpoints: saved.endpoints.filter((endpoint) => endpoint !== url) };
+    const next = successors.flatMap(({ id }) => logins.get(id) ?? []).reduce<typeof saved>(withManager, rest);
+    if (next.endpoints.length > 0) return new ContextStore(context.io.env).save(next);
+  }
+  if (node.manager === undefined || context.target.endpoints.length > 1 || (await localNodeId(context)) !== node.id)
+    return;
+  const problem = `this client reaches the cluster only through ${node.description.hostname}`;
+  throw new AppError('failedPrecondition', `${problem}; run the command against another manager`);
+}
+
+async function updateNode(control: Control, { id }: Node, change: Partial<Node['spec']>): Promise<void> {
+  await control.change(async () => {
+    const { version, spec } = await control.get('NODE', id);
+    return [{ action: 'UPDATE', object: { node: { id, version, spec: { ...spec, ...change } } } }];
+  });
+}
+
+async function runningTask(control: Control, { id }: Node): Promise<string | undefined> {
+  const tasks = await control.list('TASK', { nodeIds: [id] });
+  const task = tasks.find(({ status }) => status.state === 'RUNNING' || status.state === 'STARTING');
+  return task && `a task of ${task.serviceName} is still running; the node stays drained`;
+}

@@ -1,0 +1,154 @@
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, resolve } from 'node:path';
+import { Command } from 'commander';
+import { version } from '../../../proto/base/version.ts';
+import type { Node, Task } from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { Context } from '../../context.ts';
+import { note, print, type Io } from '../../io.ts';
+import { isOlder } from '../../machine/checks.ts';
+import { clientPath } from '../../machine/client-path.ts';
+import { collectFacts, nodeIdOf, type Facts } from '../../machine/facts.ts';
+import { Fleet, throwFailures, withProgress } from '../../machine/fleet.ts';
+import { nodeProblem } from '../../machine/health.ts';
+import type { Host, Login } from '../../machine/host.ts';
+import { Installer } from '../../machine/installer.ts';
+import { LoginStore, noLoginFor } from '../../machine/logins.ts';
+import { tsctlLine } from '../../machine/provision.ts';
+import { upgradeInTurn, type UpgradeCluster, type UpgradeTarget } from '../../machine/rolling-upgrade.ts';
+import { snapshotCommand } from '../cluster-backup.ts';
+import { localNodeId } from '../find-node.ts';
+import { requireCluster } from './add.ts';
+import { archiveOption, durationOption, identityOption } from './options.ts';
+
+interface UpgradeFlags {
+  readonly archive?: string;
+  readonly identity?: string;
+  readonly snapshot?: string;
+  readonly reinstall?: boolean;
+  readonly timeout: number;
+  readonly monitor: number;
+}
+
+export function upgradeCommand(context: Context): Command {
+  return new Command('upgrade')
+    .description('Take a snapshot, then upgrade machines one at a time while containers keep running')
+    .argument('[machine...]', 'hostnames or SSH destinations (default: all nodes)')
+    .addOption(archiveOption())
+    .addOption(identityOption())
+    .option('--snapshot <file>', 'where to save the snapshot (default: in the client configuration directory)')
+    .option('--reinstall', 'include machines that already have this build')
+    .addOption(durationOption('--monitor', 'time that a machine must stay healthy before the next one starts', '10s'))
+    .addOption(durationOption('--timeout', 'time to wait for a machine to become healthy', '5m'))
+    .action((references: string[], flags: UpgradeFlags) => upgrade(context, references, flags));
+}
+
+async function upgrade(context: Context, references: readonly string[], flags: UpgradeFlags): Promise<void> {
+  const { io } = context;
+  const snapshotFile = snapshotPath(io, flags.snapshot);
+  using installer = new Installer(io, flags.archive);
+  await using fleet = new Fleet(io);
+  const hosts = (await loginsOf(context, references, flags)).map((login) => fleet.add(login));
+  throwFailures(await fleet.connect('required'));
+  const found = new Map<Host, Facts>();
+  const outdated = new Set<Host>();
+  await withProgress(io, hosts, async (host, report) => {
+    report('checking');
+    const facts = await collectFacts(host);
+    if (facts.isDebianPackage)
+      throw new AppError('failedPrecondition', 'Tallship was installed from a .deb; upgrade it with apt');
+    found.set(host, facts);
+    if (!(await installer.isCurrent(facts)) || flags.reinstall) outdated.add(host);
+    report(outdated.has(host) ? 'will be upgraded' : 'up to date');
+  });
+  const manager = context.hasManager ? undefined : hosts.find((host) => found.get(host)?.agent?.isManager);
+  const cluster = manager === undefined ? await throughContext(context) : throughHost(io, manager);
+  const nodes = await cluster.nodes();
+  const targets = new Map<string, UpgradeTarget>();
+  for (const [host, facts] of [...found].toSorted(([a], [b]) => hosts.indexOf(a) - hosts.indexOf(b))) {
+    const node = nodeOf(host, facts, nodes, flags);
+    // A rerun must not step over the host that stopped the previous one.
+    const problem = outdated.has(host) ? undefined : nodeProblem(node);
+    if (problem !== undefined) throw new AppError('failedPrecondition', `${problem}; no host was upgraded`);
+    if (outdated.has(host))
+      targets.set(node.id, { name: host.name, node, install: (report) => installer.install(host, facts, report) });
+  }
+  if (targets.size === 0) return note(io, 'Nothing to upgrade.');
+  mkdirSync(dirname(snapshotFile), { recursive: true, mode: 0o700 });
+  await upgradeInTurn(io, cluster, [...targets.values()], {
+    snapshotFile,
+    timeoutMs: flags.timeout,
+    stableMs: flags.monitor,
+  });
+}
+
+function snapshotPath(io: Io, given: string | undefined): string {
+  if (given === undefined)
+    return clientPath(io, 'snapshots', `${new Date().toISOString().replaceAll(':', '')}.snapshot`);
+  // On a rerun, the existing file is the only snapshot from before the upgrade.
+  if (existsSync(resolve(io.cwd, given))) throw new AppError('alreadyExists', `--snapshot: ${given} already exists`);
+  return resolve(io.cwd, given);
+}
+
+/** Undefined stands for the local host. */
+async function loginsOf(
+  context: Context,
+  references: readonly string[],
+  { identity }: UpgradeFlags,
+): Promise<(Login | undefined)[]> {
+  const logins = new LoginStore(context.io);
+  if (references.length > 0)
+    return references.map((reference) => logins.resolve(context.target.name, reference, identity));
+  if (identity !== undefined) throw new AppError('invalid', '--identity requires a list of machines');
+  const nodes = await (await requireCluster(context)).list('NODE');
+  const localId = context.isRemote ? undefined : await localNodeId(context);
+  const unknown = nodes.filter(({ id }) => id !== localId && logins.get(id) === undefined);
+  if (unknown.length > 0) throw new AppError('failedPrecondition', unknown.map(noLoginFor).join('\n'));
+  return nodes
+    .toSorted((a, b) => a.description.hostname.localeCompare(b.description.hostname))
+    .map(({ id }) => logins.get(id));
+}
+
+function nodeOf(host: Host, facts: Facts, nodes: readonly Node[], { archive }: UpgradeFlags): Node {
+  const isBroken = ({ description, status }: Node): boolean =>
+    facts.agent === undefined &&
+    facts.hasCertificate &&
+    status.state !== 'READY' &&
+    description.hostname === facts.hostname;
+  const node = nodes.find(({ id }) => id === nodeIdOf(facts)) ?? nodes.find(isBroken);
+  if (node === undefined)
+    throw new AppError('failedPrecondition', `${host.name}: ${facts.agentError ?? 'not a node of this cluster'}`);
+  if (archive !== undefined || !isOlder(version, node.description.version)) return node;
+  throw new AppError(
+    'failedPrecondition',
+    `${host.name} runs ${node.description.version}, which is newer than this client (${version})`,
+  );
+}
+
+async function throughContext(context: Context): Promise<UpgradeCluster> {
+  const control = await requireCluster(context);
+  return {
+    nodes: () => control.list('NODE'),
+    tasks: () => control.list('TASK'),
+    ping: async (nodeId) => (await context.engine(nodeId)).json('GET', '/version'),
+    snapshot: (file) => snapshotCommand(context).parseAsync([file], { from: 'user' }),
+  };
+}
+
+/** Uses a manager's own tsctl, which also works on versions that predate contexts. */
+function throughHost(io: Io, host: Host): UpgradeCluster {
+  return {
+    nodes: async () => JSON.parse(await host.run('tsctl node ls -o json')) as Node[],
+    tasks: async () => JSON.parse(await host.run('tsctl node ps -o json')) as Task[],
+    ping: (nodeId) => host.run(tsctlLine('info', '--node', nodeId)),
+    snapshot: async (file) => {
+      const encoded = await host.run(`directory=$(mktemp -d)
+        trap 'rm -rf "$directory"' EXIT
+        tsctl cluster snapshot "$directory/snapshot" >&2
+        base64 "$directory/snapshot"`);
+      const snapshot = Buffer.from(encoded, 'base64');
+      writeFileSync(file, snapshot, { mode: 0o600, flush: true });
+      print(io, `${file}: ${snapshot.length} bytes`);
+    },
+  };
+}

@@ -1,0 +1,26 @@
+import { ContextStore, type SavedContext } from '../client/context-store.ts';
+import { formatEndpoint } from '../client/endpoint.ts';
+import { Context } from '../context.ts';
+import type { Login } from './host.ts';
+
+/** The selected context, if it reaches its managers over SSH. */
+export function sshContextOf({ io, target: { name, endpoints } }: Context): SavedContext | undefined {
+  return name !== undefined && endpoints[0]?.kind === 'ssh' ? new ContextStore(io.env).get(name) : undefined;
+}
+
+/** The context with one more manager to fail over to. */
+export function withManager(saved: SavedContext, login: Login): SavedContext {
+  const { sshOptions = [] } = saved;
+  const hasOptions = login.sshOptions.every((word) => sshOptions.includes(word));
+  return {
+    ...saved,
+    endpoints: [...new Set([...saved.endpoints, formatEndpoint(login.endpoint)])],
+    sshOptions: hasOptions ? sshOptions : [...sshOptions, ...login.sshOptions],
+  };
+}
+
+/** New connections, which see changes to the saved context. */
+export function reopen(context: Context, targetFlags = context.targetFlags): Context & Disposable {
+  const fresh = new Context(context.io);
+  return Object.assign(fresh, { targetFlags, [Symbol.dispose]: () => fresh.close() });
+}

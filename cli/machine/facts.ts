@@ -1,0 +1,127 @@
+import type { Host } from './host.ts';
+
+export interface HostAddress {
+  readonly device: string;
+  readonly address: string;
+  readonly mtu: number;
+}
+
+export interface AgentFacts {
+  /** Empty outside a cluster. */
+  readonly nodeId: string;
+  readonly isManager: boolean;
+}
+
+/** What the checks need to know about a host. Collecting it changes nothing there. */
+export interface Facts {
+  readonly hostname: string;
+  readonly system: string;
+  readonly kernel: string;
+  readonly machine: string;
+  readonly hasSystemd: boolean;
+  readonly missingPrograms: readonly string[];
+  readonly missingModules: readonly string[];
+  /** Without the list, a module that is not loaded may still be built in. */
+  readonly hasModuleList: boolean;
+  readonly hasMemoryCgroup: boolean;
+  readonly freeBytes: number;
+  /** The smallest offset from this computer's clock that the round trip cannot explain. */
+  readonly clockOffsetMs: number;
+  /** The owners of listening ports, by `2377/tcp`. */
+  readonly listeners: ReadonlyMap<string, string>;
+  readonly addresses: readonly HostAddress[];
+  readonly routes: readonly { readonly cidr: string; readonly device: string }[];
+  /** The local address of the SSH connection. */
+  readonly sshAddress: string;
+  readonly agent: AgentFacts | undefined;
+  /** Why an installed agent did not respond. */
+  readonly agentError: string | undefined;
+  readonly hasCertificate: boolean;
+  readonly isDebianPackage: boolean;
+  /** The SHA-256 of the tarball that `tsctl machine` installed, if it did. */
+  readonly archiveDigest: string;
+}
+
+export const digestFile = '/usr/lib/tallship/archive.sha256';
+
+/** Prints lines of `key value`. Uses only what a minimal server has. */
+const script = String.raw`set +e
+echo "uname $(uname -snrm)"
+[ -d /run/systemd/system ] && echo systemd yes
+for name in ip ss tar gzip flock timeout; do command -v $name >/dev/null || echo "missing-program $name"; done
+[ -e "/lib/modules/$(uname -r)/modules.dep" ] && echo module-list yes
+for name in overlay:OVERLAY_FS bridge:BRIDGE veth:VETH vxlan:VXLAN nf_tables:NF_TABLES nf_nat:NF_NAT; do
+  IFS=: read -r module option <<<"$name"
+  [ -d /sys/module/$module ] || modprobe -qn $module || grep -qx CONFIG_$option=y <(gzip -dc /proc/config.gz) ||
+    echo "missing-module $module"
+done
+{ [ -d /sys/fs/cgroup/memory ] || grep -qw memory /sys/fs/cgroup/cgroup.controllers; } && echo memory-cgroup yes
+df -Pk /var/lib/tallship /var/lib | sed -n '2s/^/disk /p'
+ss -Hlntup | sed 's/^/listener /'
+ip -o link | sed 's/^/link /'
+ip -o address show up scope global | sed 's/^/address /'
+{ ip -o route; ip -o -6 route; } | sed 's/^/route /'
+[ -e /var/lib/tallship/agent/node.crt ] && echo certificate yes
+[ -e /var/lib/dpkg/info/tallship.list ] && grep -q /bin/tsagent /var/lib/dpkg/info/tallship.list && echo deb yes
+echo "digest $(cat ${digestFile})"
+command -v tsagent >/dev/null && { timeout 120 tsctl info --format '{{json .}}' 2>&1; [ $? != 124 ] || echo the agent timed out; } | sed 's/^/info /'
+true`;
+
+export async function collectFacts(host: Host): Promise<Facts> {
+  const beforeMs = Date.now();
+  const remoteMs = Number(await host.run('date +%s')) * 1000;
+  const clockOffsetMs = Math.max(0, remoteMs - Date.now()) + Math.min(0, remoteMs + 1000 - beforeMs);
+  return { ...parseFacts(await host.run(script)), clockOffsetMs, sshAddress: host.address };
+}
+
+export function parseFacts(output: string): Omit<Facts, 'clockOffsetMs' | 'sshAddress'> {
+  const lines = Map.groupBy(output.split('\n'), (line) => line.split(' ')[0]);
+  const all = (key: string): string[] => (lines.get(key) ?? []).map((line) => line.slice(key.length).trim());
+  const rows = (key: string): string[][] => all(key).map((line) => line.split(/\s+/));
+  const after = (row: readonly string[], word: string): string => row[row.indexOf(word) + 1] ?? '';
+  const [system = '', hostname = '', kernel = '', machine = ''] = rows('uname')[0] ?? [];
+  const mtus = new Map(rows('link').map((row) => [row[0], Number(after(row, 'mtu'))]));
+  const info = all('info').find((line) => line.startsWith('{'));
+  return {
+    system,
+    hostname,
+    kernel,
+    machine,
+    hasSystemd: lines.has('systemd'),
+    missingPrograms: all('missing-program'),
+    missingModules: all('missing-module'),
+    hasModuleList: lines.has('module-list'),
+    hasMemoryCgroup: lines.has('memory-cgroup'),
+    freeBytes: Number(rows('disk')[0]?.[3]) * 1024,
+    listeners: new Map(
+      rows('listener').map((row) => [
+        `${row[4]?.split(':').at(-1)}/${row[0]}`,
+        /"(.*?)"/.exec(row.join(' '))?.[1] ?? 'another program',
+      ]),
+    ),
+    addresses: rows('address').map(([index, device = '', , cidr = '']) => ({
+      device,
+      address: cidr.replace(/\/\d+$/, ''),
+      mtu: mtus.get(index) ?? 0,
+    })),
+    routes: rows('route').map((row) => ({ cidr: row[0] ?? '', device: after(row, 'dev') })),
+    agent: info === undefined ? undefined : parseAgent(info),
+    agentError: info === undefined ? all('info').at(-1)?.replace('tsctl: ', '') : undefined,
+    hasCertificate: lines.has('certificate'),
+    isDebianPackage: lines.has('deb'),
+    archiveDigest: all('digest')[0] ?? '',
+  };
+}
+
+function parseAgent(json: string): AgentFacts {
+  const info = JSON.parse(json) as { Swarm: { NodeID: string; ControlAvailable: boolean } };
+  return { nodeId: info.Swarm.NodeID, isManager: info.Swarm.ControlAvailable };
+}
+
+export function nodeIdOf({ agent }: Facts): string | undefined {
+  return agent?.nodeId || undefined;
+}
+
+export function architectureOf({ machine }: Facts): 'amd64' | 'arm64' | undefined {
+  return machine === 'x86_64' ? 'amd64' : machine === 'aarch64' ? 'arm64' : undefined;
+}

@@ -1,0 +1,141 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { createInterface } from 'node:readline/promises';
+import { AppError } from '../../proto/rpc/error.ts';
+import { formatEndpoint, type SshEndpoint } from '../client/endpoint.ts';
+import { sshArguments } from '../client/ssh-arguments.ts';
+import { isTerminal, type Io } from '../io.ts';
+import { failureOf, tryProgram, type Input, type ProgramResult } from './program.ts';
+
+/** How to log in to a host. */
+export interface Login {
+  readonly endpoint: SshEndpoint;
+  readonly sshOptions: readonly string[];
+}
+
+export function destinationOf({ endpoint }: Login): string {
+  return formatEndpoint(endpoint).slice('ssh://'.length);
+}
+
+/** Scripts travel on standard input, up to a NUL, so the tokens in them reach neither a process list nor sudo's log. */
+const interpreter = ['bash', '-c', 'IFS= read -rd "" script && eval "$script"'];
+/** Separates a script's output from whatever the user's shell profile prints. */
+const outputMarker = '--- tallship ---';
+const prelude = `set -euo pipefail
+export LC_ALL=C PATH="$PATH:/usr/sbin:/sbin" TALLSHIP_CONTEXT=default
+unset DOCKER_HOST TALLSHIP_HOST
+echo '${outputMarker}'`;
+const sshFailure = 255;
+const passwordAttemptsMax = 3;
+const closeTimeoutMs = 5000;
+
+/** Runs bash scripts on one host: over SSH, or locally when there is no login. */
+export class Host {
+  readonly login: Login | undefined;
+  readonly name: string;
+  readonly #io: Io;
+  #controlDirectory: string | undefined;
+  #sudo: readonly string[] = [];
+  #password: string | undefined;
+  /** The account that logged in. Set by `connect`. */
+  user = '';
+  /** The host's own address in the SSH connection. Set by `connect`. */
+  address = '';
+
+  constructor(io: Io, login: Login | undefined) {
+    this.#io = io;
+    this.login = login;
+    this.name = login === undefined ? 'localhost' : destinationOf(login);
+  }
+
+  /** Logs in and becomes root. Where root is optional, this never asks for a sudo password. */
+  async connect(root: 'required' | 'optional'): Promise<void> {
+    // Not os.tmpdir(): on macOS it is too long for a socket path. OpenSSH for Windows cannot share connections.
+    if (this.login !== undefined && process.platform !== 'win32') this.#controlDirectory = mkdtempSync('/tmp/tsctl-');
+    const answer = await this.run(`id -un
+      if [ "$(id -u)" = 0 ]; then echo root
+      elif ! command -v sudo >/dev/null; then echo none
+      elif sudo -k -n bash -c true 2>/dev/null; then echo sudo
+      else echo password; fi
+      printenv SSH_CONNECTION || true`);
+    const [user = '', access, connection = ''] = answer.split('\n');
+    this.user = user;
+    this.address = connection.split(' ')[2] ?? '';
+    if (access === 'sudo') this.#sudo = ['sudo', '-n'];
+    if (root === 'optional') return;
+    if (access === 'none') throw new AppError('forbidden', `sudo is not installed; log in as root instead of ${user}`);
+    if (access === 'password') await this.#authenticate();
+  }
+
+  /** Returns the script's output. The script can read `data` from its standard input. */
+  async run(script: string, data: Input = []): Promise<string> {
+    const result = await this.#try(script, data);
+    if (result.code === 0) {
+      const start = result.stdout.indexOf(outputMarker);
+      if (start !== -1) return result.stdout.slice(start + outputMarker.length).trim();
+    }
+    const reason = failureOf({ ...result, stderr: result.stderr || result.stdout.replace(outputMarker, '') });
+    if (result.code === sshFailure) throw new AppError('unavailable', `SSH connection failed: ${reason}`);
+    throw new AppError('failedPrecondition', reason);
+  }
+
+  async close(): Promise<void> {
+    if (this.#controlDirectory === undefined) return;
+    const environment = { env: this.#io.env, cwd: this.#io.cwd, signal: AbortSignal.timeout(closeTimeoutMs) };
+    // A connection that this fails to close expires by itself.
+    await tryProgram(environment, this.#command([], ['-O', 'exit'])).catch(() => undefined);
+    rmSync(this.#controlDirectory, { recursive: true, force: true });
+    this.#controlDirectory = undefined;
+  }
+
+  async #authenticate(): Promise<void> {
+    const given = this.#io.env['TALLSHIP_SUDO_PASSWORD'];
+    if (given === undefined && !isTerminal(this.#io.stdin)) {
+      throw new AppError('forbidden', 'sudo needs a password: use a terminal, or set TALLSHIP_SUDO_PASSWORD');
+    }
+    // With -k sudo always consumes the password, which would otherwise be read as the script's first line.
+    this.#sudo = ['sudo', '-k', '-S', '-p', ''];
+    for (let attempt = 1; ; attempt += 1) {
+      this.#password = given ?? (await askPassword(this.#io, `[sudo] password for ${this.name}: `));
+      const command = this.#command([...this.#sudo, 'bash', '-c', 'true']);
+      const result = await tryProgram(this.#io, command, [`${this.#password}\n`]);
+      if (result.code === 0) return;
+      if (given !== undefined || attempt === passwordAttemptsMax) {
+        throw new AppError('forbidden', `cannot become root: ${failureOf(result).split('\n').at(-1)}`);
+      }
+    }
+  }
+
+  #try(script: string, data: Input): Promise<ProgramResult> {
+    const password = this.#password === undefined ? '' : `${this.#password}\n`;
+    async function* input(): AsyncGenerator<string | Buffer> {
+      yield `${password}${prelude}\n${script}\0`;
+      yield* data;
+    }
+    return tryProgram(this.#io, this.#command([...this.#sudo, ...interpreter]), input());
+  }
+
+  #command(words: readonly string[], options: readonly string[] = ['-T']): readonly string[] {
+    if (this.login === undefined) return words;
+    // One shared connection means one prompt for a passphrase or security key.
+    const sharing =
+      this.#controlDirectory === undefined
+        ? []
+        : ['-oControlMaster=auto', '-oControlPersist=600', `-oControlPath=${this.#controlDirectory}/ssh`];
+    // A small VM can stall for a while when it installs packages.
+    const all = [...options, ...sharing, ...this.login.sshOptions, '-oServerAliveCountMax=24'];
+    return ['ssh', ...sshArguments(this.login.endpoint, words, all)];
+  }
+}
+
+async function askPassword(io: Io, prompt: string): Promise<string> {
+  // Without an output stream, readline echoes nothing.
+  const reader = createInterface({ input: io.stdin, terminal: true, signal: io.signal });
+  io.stderr.write(prompt);
+  try {
+    for await (const line of reader) return line;
+    throw new AppError('cancelled', 'no password was entered');
+  } finally {
+    reader.close();
+    io.stderr.write('\n');
+  }
+}

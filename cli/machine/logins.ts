@@ -1,0 +1,89 @@
+import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { resolve } from 'node:path';
+import type { Node } from '../../proto/model/index.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import { formatEndpoint, parseSshEndpoint } from '../client/endpoint.ts';
+import type { Io } from '../io.ts';
+import { clientPath } from './client-path.ts';
+import type { Login } from './host.ts';
+import { listVms } from './vm.ts';
+
+export interface SavedLogin extends Login {
+  readonly nodeId: string;
+  readonly hostname: string;
+  /** The context in which the machine was added. */
+  readonly context: string | undefined;
+}
+
+/** The login for a destination on the command line. A local VM takes precedence over a host of the same name. */
+export function parseLogin(io: Io, destination: string, identity?: string): Login {
+  const endpoint = parseSshEndpoint(destination);
+  const sshOptions = listVms(io).find(({ name }) => name === endpoint.host)?.login.sshOptions ?? [];
+  if (identity === undefined) return { endpoint, sshOptions };
+  const key = resolve(io.cwd, identity);
+  if (!existsSync(key)) throw new AppError('invalid', `--identity: no such file: ${identity}`);
+  return { endpoint, sshOptions: [...sshOptions, '-i', key] };
+}
+
+export function noLoginFor({ description }: Node): string {
+  return `no SSH login is known for ${description.hostname}; record it with \`tsctl machine add USER@HOST\``;
+}
+
+/** Logins stay on the client, one file per node: aliases and key paths mean nothing to other users. */
+export class LoginStore {
+  readonly #io: Io;
+
+  constructor(io: Io) {
+    this.#io = io;
+  }
+
+  get(nodeId: string): SavedLogin | undefined {
+    const path = this.#path(nodeId);
+    if (!existsSync(path)) return undefined;
+    try {
+      const saved = JSON.parse(readFileSync(path, 'utf8')) as Omit<SavedLogin, 'endpoint'> & { endpoint: string };
+      return { ...saved, endpoint: parseSshEndpoint(saved.endpoint) };
+    } catch (error) {
+      throw new AppError('failedPrecondition', `cannot read ${path}: ${toAppError(error).message}`, error);
+    }
+  }
+
+  /** Works without the cluster, which may be what needs repair. */
+  inContext(context: string | undefined): SavedLogin[] {
+    const directory = clientPath(this.#io, 'machines');
+    const files = existsSync(directory) ? readdirSync(directory).filter((file) => file.endsWith('.json')) : [];
+    return files
+      .flatMap((file) => this.get(file.slice(0, -'.json'.length)) ?? [])
+      .filter((one) => one.context === context);
+  }
+
+  /** A machine's hostname in the context, or else an SSH destination. */
+  resolve(context: string | undefined, reference: string, identity?: string): Login {
+    const given = formatEndpoint(parseSshEndpoint(reference));
+    const saved = this.inContext(context).find(
+      ({ hostname, endpoint }) => hostname === reference || formatEndpoint(endpoint) === given,
+    );
+    if (saved !== undefined && identity === undefined) return saved;
+    return parseLogin(this.#io, saved === undefined ? given : formatEndpoint(saved.endpoint), identity);
+  }
+
+  /** Replaces any earlier node of the same hostname in the context. */
+  save(login: SavedLogin): void {
+    const path = this.#path(login.nodeId);
+    const temporary = `${path}.${process.pid}.tmp`;
+    mkdirSync(clientPath(this.#io, 'machines'), { recursive: true, mode: 0o700 });
+    writeFileSync(temporary, JSON.stringify({ ...login, endpoint: formatEndpoint(login.endpoint) }), { flush: true });
+    renameSync(temporary, path);
+    for (const { nodeId, hostname } of this.inContext(login.context)) {
+      if (hostname === login.hostname && nodeId !== login.nodeId) this.remove(nodeId);
+    }
+  }
+
+  remove(nodeId: string): void {
+    rmSync(this.#path(nodeId), { force: true });
+  }
+
+  #path(nodeId: string): string {
+    return clientPath(this.#io, 'machines', `${encodeURIComponent(nodeId)}.json`);
+  }
+}

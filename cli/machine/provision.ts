@@ -1,0 +1,92 @@
+import { AppError } from '../../proto/rpc/error.ts';
+import { quoteForShell } from '../client/ssh-arguments.ts';
+import { note, type Io } from '../io.ts';
+import { examine, type Examination, type Intent, type Layout } from './examine.ts';
+import { collectFacts, nodeIdOf, type Facts } from './facts.ts';
+import { throwFailures, withProgress, type Fleet, type Report } from './fleet.ts';
+import type { Host, Login } from './host.ts';
+import type { Installer } from './installer.ts';
+
+/** A host that has passed the preflight checks. */
+export interface Candidate extends Examination {
+  readonly name: string;
+  readonly host: Host;
+  readonly login: Login;
+  readonly facts: Facts;
+}
+
+export interface PreflightOptions extends Intent {
+  readonly layout: Layout;
+  readonly skipCheck?: readonly string[];
+}
+
+/** Connects to the hosts and checks them all before any is changed. */
+export async function preflight(
+  io: Io,
+  fleet: Fleet,
+  logins: readonly Login[],
+  options: PreflightOptions,
+): Promise<Candidate[]> {
+  const hosts = logins.map((login) => ({ login, host: fleet.add(login) }));
+  throwFailures(await fleet.connect('required'));
+  const candidates: Candidate[] = [];
+  const items = hosts.map((one, at) => ({ ...one, at, name: one.host.name }));
+  await withProgress(io, items, async ({ name, host, login, at }, report) => {
+    report('checking');
+    const facts = await collectFacts(host);
+    if (facts.hasCertificate && facts.agent === undefined) {
+      throw new AppError(
+        'unavailable',
+        'the host is in a cluster, but its agent is not responding; see `journalctl -u tsagent` there',
+      );
+    }
+    candidates[at] = { name, host, login, facts, ...(await examine(host, facts, options.layout, options)) };
+    report('checked');
+  });
+  const failed = new Set<string>();
+  for (const { name, findings, facts } of candidates) {
+    for (const { check, status, detail } of findings.filter((finding) => finding.status !== 'ok')) {
+      const isFatal = status === 'error' && nodeIdOf(facts) === undefined && !options.skipCheck?.includes(check);
+      note(io, `${name}: ${isFatal ? 'error' : 'warning'}: ${check}: ${detail}`);
+      if (isFatal) failed.add(check);
+    }
+  }
+  if (failed.size === 0) return candidates;
+  const override = `--skip-check ${[...failed].join(',')}`;
+  throw new AppError(
+    'failedPrecondition',
+    `checks failed, and no host was changed; fix the errors, or override them with ${override}`,
+  );
+}
+
+/** Installs Tallship where needed and lets the SSH user use it. Nodes keep their version: that is for `machine upgrade`. */
+export async function prepareHost({ host, facts }: Candidate, installer: Installer, report: Report): Promise<void> {
+  const isManagedElsewhere = facts.isDebianPackage || (!facts.hasSystemd && facts.agent !== undefined);
+  if (nodeIdOf(facts) === undefined && !isManagedElsewhere) {
+    report('preparing the package');
+    if (!(await installer.isCurrent(facts))) await installer.install(host, facts, report);
+  }
+  await host.run(`user=${quoteForShell(host.user)}
+    group=$(stat -Lc %G /run/tallship/agent.sock)
+    [ "$group" = root ] || [ "$user" = root ] || [[ " $(id -Gn "$user") " = *" $group "* ]] || usermod -aG "$group" "$user"`);
+}
+
+export function addressArguments({ advertiseAddress, dataPathAddress }: Omit<Examination, 'findings'>): string[] {
+  return [
+    ...(advertiseAddress === undefined ? [] : ['--advertise-addr', advertiseAddress]),
+    ...(dataPathAddress === undefined ? [] : ['--data-path-addr', dataPathAddress]),
+  ];
+}
+
+export function tsctlLine(...args: readonly string[]): string {
+  return ['tsctl', ...args].map(quoteForShell).join(' ');
+}
+
+/** printf is a shell builtin, so the token is never an argument of a process. */
+export function joinScript(token: string, { nodes }: Pick<Layout, 'nodes'>, args: readonly string[]): string {
+  const managers = nodes
+    .flatMap(({ manager }) => manager ?? [])
+    .toSorted((a, b) => Number(b.leader) - Number(a.leader));
+  const join = tsctlLine('cluster', 'join', '--token', '-', ...args, ...managers.map(({ address }) => address));
+  return `printf %s ${quoteForShell(token)} | ${join}`;
+}

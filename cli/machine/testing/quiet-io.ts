@@ -1,0 +1,9 @@
+import { PassThrough } from 'node:stream';
+import type { Io } from '../../io.ts';
+
+/** Has no terminal and discards all output. */
+export function quietIo(env: Io['env'] = {}): Io {
+  const stream = new PassThrough().resume();
+  const { signal } = new AbortController();
+  return { env, signal, cwd: '/', stdin: stream, stdout: stream, stderr: stream, takeSignals: () => () => undefined };
+}

@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, it } from 'node:test';
+import * as lab from '../../deploy/lab/index.ts';
+import { pushImage } from '../../deploy/stacks/push-image.ts';
+import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
+import { patienceMs } from './cluster.ts';
+
+/** Lab hosts come with an agent and without systemd, so installation and upgrades are left to test/vm. */
+
+const programs = process.env['TALLSHIP_TEST_BUNDLE'];
+const name = `${process.env['TALLSHIP_TEST_LAB'] ?? 'e2e'}-mach`;
+const hosts = lab.describeLab({ name, hostCount: 2, managerCount: 1, ...(programs && { programs }) }, undefined);
+
+/** /run and /etc are private to each host. */
+const privateHome = `mkdir -p /run/home/.ssh /run/sshd; cd /run/home/.ssh
+  sed -i 's|^root:.*|root:*:0:0::/run/home:/bin/sh|' /etc/passwd
+  ssh-keygen -q -t ed25519 -N '' -f id_ed25519; cat id_ed25519.pub`;
+const startSshd = `cat >authorized_keys
+  "$(command -v sshd)" -f /dev/null -h "$PWD/id_ed25519" -o SetEnv=PATH="$PATH"`;
+
+const on = (host: string, script: string, input = ''): Promise<string> =>
+  lab.exec(hosts, host, ['sh', '-ec', script], { input });
+
+async function client(line: string, code = 0): Promise<string> {
+  const command = ['env', '-u', 'XDG_CONFIG_HOME', 'HOME=/run/home', 'sh', '-c', `tsctl ${line} 2>&1`];
+  const result = await lab.execResult(hosts, lab.routerName, command, { timeoutMs: patienceMs });
+  assert.equal(result.code, code, result.stdout);
+  return result.stdout;
+}
+
+describe('tsctl machine over SSH', { skip: skipUnless(findProgram('sshd'), 'sshd is not installed') }, () => {
+  before(async () => {
+    await lab.down(hosts);
+    await lab.up(hosts, 'agent');
+    const key = await on(lab.routerName, privateHome);
+    for (const host of ['h1', 'h2']) {
+      const hostKey = await on(host, `${privateHome}\n${startSshd}`, key);
+      await on(lab.routerName, 'cat >>/run/home/.ssh/known_hosts', `${host} ${hostKey.trim()}\n`);
+      await lab.waitForAgent(hosts, host);
+    }
+    await pushImage(hosts, { name: 'test/idle:1', programs: [], command: ['sleep', '600'] });
+  });
+  after(() => lab.down(hosts));
+
+  it('creates a cluster with the given settings, and resumes when the client has recorded nothing', async () => {
+    await client('machine init --task-history-limit 7 root@h1');
+    await on(lab.routerName, 'rm -r /run/home/.config');
+    assert.match(await client('machine init root@h1'), /already a manager/);
+    assert.match(await client('cluster info -o json'), /"taskHistory": 7/);
+  });
+
+  it('does not join a host that cannot reach the manager', async () => {
+    await on('h1', 'iptables -I INPUT -p tcp --dport 4222 ! -i lo -j REJECT');
+    assert.match(await client('machine add root@h2', 1), /error: reachability: 4222\/tcp on h1.*no host was changed/s);
+    await on('h1', 'iptables -D INPUT -p tcp --dport 4222 ! -i lo -j REJECT');
+  });
+
+  it('adds a manager', async () => {
+    assert.doesNotMatch(await client('machine add --role manager root@h2'), /already|reachability/);
+    assert.match(await client('machine ls'), /^h2 +Ready +manager .* root@h2/m);
+    assert.equal(await client("machine ssh h2 'uname -n; exit 7'", 7), 'h2\n');
+    assert.match(await client('doctor'), /^h2 +reachability +ok/m);
+  });
+
+  it('removes a machine with volumes only when told to, and keeps their data', async () => {
+    const mounts = '--mount src=rows,dst=/named --mount dst=/anonymous';
+    const task = `${lab.registryAddress}/test/idle:1 sh -c 'echo kept | tee /named/row /anonymous/row; exec sleep 600'`;
+    await client(
+      `service create --name db --init --update-monitor 100ms --constraint node.hostname==h1 ${mounts} ${task}`,
+    );
+    assert.match(await client('machine rm --force h1', 1), /rows \(used by db\)\n +[\da-f]{64}\n.*--leave-data/);
+    assert.match(await client('machine rm --leave-data h1'), /remains on h1.*rows/s);
+    assert.match(await on('h1', 'find /var/lib/tallship/volumes -name row -exec cat {} +'), /^kept\nkept\n?$/);
+    assert.equal(await client('machine ls -q'), 'h2\n');
+  });
+
+  it('keeps the last manager', async () => {
+    assert.match(await client('machine rm --force h2', 1), /last working manager/);
+  });
+});
