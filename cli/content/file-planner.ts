@@ -1,4 +1,4 @@
-import { join, relative } from 'node:path';
+import { join, relative } from 'node:path/posix';
 import { isWithin, managedPathOf, type SyncPreview } from '../../proto/model/content.ts';
 import { isGlobal, unmetConstraints, type Node } from '../../proto/model/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';

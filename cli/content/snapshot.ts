@@ -82,7 +82,9 @@ function list(root: string, { omitted = [], shadowed = [] }: Exclusions): (reado
 
 /** Undefined for sockets, FIFOs and devices, which mean nothing on another host. */
 function entryOf(root: string, path: string, stats: Stats): TreeEntry | undefined {
-  const attributes = { path, mode: stats.mode & 0o7777, uid: stats.uid, gid: stats.gid };
+  // Windows reports no execute bits, even for directories.
+  const mode = process.platform === 'win32' ? 0o755 : stats.mode & 0o7777;
+  const attributes = { path, mode, uid: stats.uid, gid: stats.gid };
   if (stats.isDirectory()) return { type: 'directory', ...attributes };
   if (stats.isSymbolicLink())
     return { type: 'symlink', ...attributes, mode: 0o777, target: readlinkSync(join(root, path)) };

@@ -1,5 +1,5 @@
 import { statSync } from 'node:fs';
-import { relative, resolve } from 'node:path';
+import { relative, resolve } from 'node:path/posix';
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isWithin } from '../../proto/model/content.ts';

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createWriteStream, existsSync, statSync } from 'node:fs';
-import { basename, dirname, resolve } from 'node:path';
+import { basename, dirname, isAbsolute, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
@@ -41,7 +41,9 @@ interface ContainerPath {
 /** `web:/etc`; a path that begins with `/` or `.` is one of this host though it may hold a colon. */
 function containerPath(text: string): ContainerPath | undefined {
   const colon = text.indexOf(':');
-  return colon < 1 || /^[./]/.test(text) ? undefined : { container: text.slice(0, colon), path: text.slice(colon + 1) };
+  return colon < 1 || text.startsWith('.') || isAbsolute(text)
+    ? undefined
+    : { container: text.slice(0, colon), path: text.slice(colon + 1) };
 }
 
 interface PathStat {

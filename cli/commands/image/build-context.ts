@@ -1,6 +1,6 @@
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, relative, resolve } from 'node:path';
+import { join, relative, resolve, sep } from 'node:path';
 import { Readable } from 'node:stream';
 import dockerignore from '@balena/dockerignore';
 import { AppError } from '../../../proto/rpc/error.ts';
@@ -33,7 +33,7 @@ export async function openBuildContext(
   requireDirectory(root);
   if (file instanceof Uint8Array) return withOwnDockerfile(root, file);
   const path = file === undefined ? defaultDockerfile(root) : resolve(io.cwd, file);
-  const inside = relative(root, path);
+  const inside = relative(root, path).replaceAll(sep, '/');
   const isInside = file !== '-' && !inside.startsWith('..');
   if (isInside && statSync(path, { throwIfNoEntry: false }) === undefined) {
     throw new AppError('notFound', `Dockerfile ${path} does not exist; set its path with -f or build.dockerfile`);

@@ -10,6 +10,7 @@ import { findProject, type Invocation } from '../../compose/settings.ts';
 import { placeText, type Problem } from '../../compose/tree.ts';
 import { interruptible } from '../../interruptible.ts';
 import { note, type Io } from '../../io.ts';
+import { posixPath } from '../../posix-path.ts';
 import { readBytes } from '../../read-file.ts';
 import { repeated } from '../repeated.ts';
 import { readInput, sourceReader } from './sources.ts';
@@ -41,15 +42,18 @@ export async function readCompose(io: Io, flags: ComposeFlags, stack?: string): 
 
 /** Works out which files to load, and with which settings. */
 export async function composeRequest(io: Io, flags: ComposeFlags, stack?: string): Promise<FileRequest> {
+  const local = (path: string): string => posixPath(path, io.cwd);
   const invocation: Invocation = {
-    files: [...(flags.composeFile ?? []).flatMap((value) => splitFiles(io.cwd, value)), ...(flags.file ?? [])],
-    envFiles: flags.envFile ?? [],
+    files: [...(flags.composeFile ?? []).flatMap((value) => splitFiles(io.cwd, value)), ...(flags.file ?? [])].map(
+      local,
+    ),
+    envFiles: (flags.envFile ?? []).map(local),
     profiles: flags.profile ?? [],
-    projectDirectory: flags.projectDirectory,
+    projectDirectory: flags.projectDirectory && local(flags.projectDirectory),
     stack,
     env: io.env,
-    cwd: io.cwd,
-    home: io.env['HOME'] ?? homedir(),
+    cwd: local(io.cwd),
+    home: local(io.env['HOME'] ?? homedir()),
     exists: existsSync,
   };
   const context = new LoadContext(sourceReader(io.cwd));
