@@ -18,7 +18,7 @@ import { pushImage } from './stacks/push-image.ts';
 import { shopImages } from './stacks/shop/images.ts';
 
 const spec = {
-  name: 'lab',
+  name: process.env['TALLSHIP_QUICKSTART_LAB'] ?? 'lab',
   hostCount: 5,
   managerCount: 3,
   ...(bundledPrograms === undefined ? {} : { programs: bundledPrograms }),
@@ -98,6 +98,8 @@ try {
   await (process.argv[2] === 'down' ? stop() : start());
 } catch (error) {
   console.error(`\n\nquickstart: ${error instanceof Error ? error.message : String(error)}`);
-  console.error('Any hosts that started are still running. Their logs are in /var/tmp/tallship-lab/lab/*/log.');
+  console.error(
+    `Any hosts that started are still running. Their logs are in /var/tmp/tallship-lab/${spec.name}/*/log.`,
+  );
   process.exitCode = 1;
 }

@@ -9,8 +9,9 @@ import type { Context } from '../context.ts';
 import { installRoot, isCheckout } from '../distribution/location.ts';
 import { print, type Io } from '../io.ts';
 
+const labName = process.env['TALLSHIP_QUICKSTART_LAB'] ?? 'lab';
 /** The sample cluster runs its own copy of the programs, so npm can upgrade or remove tsctl meanwhile. */
-const programs = '/var/cache/tallship/quickstart';
+const programs = `/var/cache/tallship/quickstart-${encodeURIComponent(labName)}`;
 
 export function quickstartCommand(context: Context): Command {
   const { io } = context;
@@ -75,7 +76,8 @@ async function copyPrograms(signal: AbortSignal): Promise<void> {
   await rename(partial, programs);
 }
 
-async function lab(io: Io, args: readonly string[]): Promise<number> {
+async function lab(io: Io, words: readonly string[]): Promise<number> {
+  const args = ['--name', labName, ...words];
   if (isCheckout) return run(io, join(installRoot, 'deploy/lab/lab'), args);
   if (!existsSync(programs)) await copyPrograms(io.signal);
   return run(io, join(programs, 'bin/node'), ['--', join(programs, 'bin/lab.js'), ...args]);

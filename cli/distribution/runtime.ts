@@ -32,11 +32,11 @@ export async function hostRuntime(architecture: Architecture, workspace: Workspa
   const koffiPath = `bin/node_modules/${koffi}`;
   const bundled = ['bin/node', 'LICENSE.node', koffiPath].map((path) => [path, join(workspace.bundle, path)] as const);
   if (bundled.every(([, source]) => existsSync(source))) return Object.fromEntries(bundled);
-  const node = await findPackage(`node-linux-${cpu}`, workspace);
+  const node = await findPackage(`node-linux-${cpu}`, ['bin/node', 'LICENSE'], workspace);
   return {
     'bin/node': join(node, 'bin/node'),
     'LICENSE.node': join(node, 'LICENSE'),
-    [koffiPath]: await findPackage(koffi, workspace),
+    [koffiPath]: await findPackage(koffi, ['index.js', `linux_${cpu}/koffi.node`], workspace),
   };
 }
 
@@ -45,14 +45,15 @@ function manifestOf(directory: string): { version?: string; hostRuntime?: Record
   return existsSync(file) ? JSON.parse(readFileSync(file, 'utf8')) : {};
 }
 
-async function findPackage(name: string, workspace: Workspace): Promise<string> {
+async function findPackage(name: string, files: readonly string[], workspace: Workspace): Promise<string> {
   const pin = manifestOf(workspace.bundle).hostRuntime?.[name];
   if (pin === undefined)
     throw new AppError('failedPrecondition', `${workspace.bundle} names no version of ${name}; reinstall tsctl`);
+  // A global install from git can leave optional dependencies half unpacked; see deploy/prepare.js.
+  const isComplete = (directory: string): boolean =>
+    manifestOf(directory).version === pin.version && files.every((file) => existsSync(join(directory, file)));
   const candidates = (createRequire(import.meta.url).resolve.paths(name) ?? []).map((modules) => join(modules, name));
-  return (
-    candidates.find((directory) => manifestOf(directory).version === pin.version) ?? download(name, pin, workspace)
-  );
+  return candidates.find(isComplete) ?? download(name, pin, workspace);
 }
 
 /** Goes through npm, which knows the user's registry, proxy and cache. */
