@@ -19,8 +19,15 @@ export async function openBuilder(options: BuilderOptions): Promise<Builder> {
   const keptFiles = join(options.root, keptFilesFolder);
   await pruneKeptFiles(keptFiles, unusedMsOf({}));
   const workshop = { options, cache, locks: new KeyedLock(), usedMounts: new Set<string>() };
+  let running = 0;
   return {
-    buildImage: (request) => buildImage(workshop, request),
+    buildImage: (request) => {
+      running += 1;
+      return buildImage(workshop, request).finally(() => {
+        running -= 1;
+      });
+    },
+    isBuilding: () => running > 0,
     cacheEntries: () => cache.entries(),
     pruneCache: async (prune = {}) => {
       await pruneKeptFiles(keptFiles, unusedMsOf(prune));

@@ -82,15 +82,20 @@ export class BuildCache {
     for (const { image } of this.#steps.values()) images.delete(image);
     for (const image of images)
       if (this.#images.resolve(image)?.hidden === true) await this.#images.remove(image, { force: true });
-    await this.#save();
+    if (old.length > 0) await this.#save();
     return { removed: old.map(({ id }) => id), bytesReclaimed: old.reduce((sum, { bytes }) => sum + bytes, 0) };
   }
 
   #outdated(options: CachePruneOptions): BuildCacheEntry[] {
     const { keepBytes = 0 } = options;
     const limit = Date.now() - unusedMsOf(options);
+    const listed = options.keepShared === true ? this.#images.list() : [];
+    const shared = new Set(listed.flatMap(({ layers }) => layers.map(({ chainId }) => chainId)));
+    const topLayerOf = (key: string): string =>
+      this.#images.resolve(this.#steps.get(key)?.image ?? '')?.layers.at(-1)?.chainId ?? '';
     let kept = 0;
     return this.entries()
+      .filter(({ id }) => !shared.has(topLayerOf(id)))
       .toSorted((a, b) => b.lastUsedMs - a.lastUsedMs)
       .filter(({ bytes, lastUsedMs }) => (kept += bytes) >= keepBytes && lastUsedMs <= limit);
   }

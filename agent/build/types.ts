@@ -171,11 +171,14 @@ export interface CachePruneOptions {
   readonly unusedMs?: number;
   /** Keeps the latest entries, up to this size together. */
   readonly keepBytes?: number;
+  /** Keeps entries whose layers belong to a listed image, since deleting those frees nothing. */
+  readonly keepShared?: boolean;
 }
 
 export interface Builder {
   /** Builds an image and gives its id. Errors are `AppError`s that name line and column of the Dockerfile. */
   buildImage(request: BuildRequest): Promise<string>;
+  isBuilding(): boolean;
   cacheEntries(): readonly BuildCacheEntry[];
   pruneCache(
     options?: CachePruneOptions,

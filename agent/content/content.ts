@@ -122,7 +122,11 @@ export class Content {
     const { images, log } = this.#options;
     this.#session?.report({ removed: [digest] });
     await Promise.all([this.store.drop(digest), this.files.drop(digest)]);
-    const names = images.list().flatMap(({ repoDigests }) => repoDigests.filter((name) => name.endsWith(digest)));
+    // Removing an image's last name deletes it, which must not happen to a user's own.
+    const removable = images
+      .list()
+      .filter(({ clusterUsedMs, repoTags }) => clusterUsedMs !== undefined || repoTags.length > 0);
+    const names = removable.flatMap(({ repoDigests }) => repoDigests.filter((name) => name.endsWith(digest)));
     for (const name of names) {
       await images.remove(name).catch((err: unknown) => log.debug({ err, name }, 'image left for `image prune`'));
     }

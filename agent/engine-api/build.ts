@@ -1,5 +1,5 @@
 import type { BuildProgress } from '../build/types.ts';
-import { parseRegistryAuths } from '../image/index.ts';
+import { forCluster, parseRegistryAuths } from '../image/index.ts';
 import { BuildExtras } from './build-extras.ts';
 import {
   attributesOf,
@@ -25,7 +25,11 @@ export function buildRoutes(context: ApiContext): Route<Handler>[] {
   const build: Handler = (exchange) =>
     exchange.text('version') === '2' ? buildKit.build(exchange) : buildClassic(context, extras, exchange);
   return [
-    { method: 'POST', pattern: '/build', handler: build },
+    {
+      method: 'POST',
+      pattern: '/build',
+      handler: (exchange) => (exchange.flag('forcluster') ? forCluster(async () => build(exchange)) : build(exchange)),
+    },
     { method: 'POST', pattern: '/build/prune', handler: (exchange) => prune(context, exchange) },
     extras.sshRoute,
     ...buildKit.routes,

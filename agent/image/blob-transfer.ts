@@ -3,6 +3,7 @@ import type { ImageManifest } from '../../proto/model/content.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { chainIds, digestOf } from './digest.ts';
 import { parseConfig } from './manifest.ts';
+import { forCluster } from './origin.ts';
 import { nameOf, normalize, parseReference } from './reference.ts';
 import { ensureLayer } from './store/ensure-layer.ts';
 import type { LayerRecord } from './store/layers.ts';
@@ -26,7 +27,7 @@ export function blobTransfers(parts: Parts): Pick<ImageStore, 'findBlob' | 'expo
         return use({ kind: 'image', config, layers }, (digest) => blobs.path(digest));
       }),
     importBlobs: (reference, manifest, pathOf) =>
-      durability.during(() => importBlobs(parts, reference, manifest, pathOf)),
+      durability.during(() => forCluster(() => importBlobs(parts, reference, manifest, pathOf))),
   };
 }
 

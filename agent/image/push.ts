@@ -75,7 +75,7 @@ async function pushPinned(
   pin(digest);
   parts.blobs.write(manifest);
   const record = parts.catalog.record(image.id);
-  if (record !== undefined) parts.catalog.add({ ...record, manifest: digest });
+  if (record !== undefined) parts.catalog.replace({ ...record, manifest: digest });
   await parts.catalog.name(image.id, [`${nameOf(reference)}@${digest}`]);
   report({ id: '', status: `${tag}: digest: ${digest} size: ${manifest.length}` });
   return { digest, size: manifest.length };

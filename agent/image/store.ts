@@ -177,6 +177,10 @@ function makeStore(parts: Parts, lock: number): ImageStore {
       await parts.catalog.settle();
       return { removed, ...reclaimed };
     },
+    markUsed: (ids, nowMs) => {
+      const used = new Set([...ids, ...parts.roots.all().map(({ imageId }) => imageId)]);
+      for (const id of used) parts.catalog.markUsed(id, nowMs);
+    },
     rootBytes: (containerId) => writableBytes(parts, containerId),
     diskUsage: () => diskUsage(parts),
     garbageCollect: () => collectGarbage(parts),

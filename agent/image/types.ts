@@ -85,6 +85,8 @@ export interface Image {
   readonly hidden: boolean;
   /** Milliseconds since 1970 of the last `tag`, `pull` or `build` that named it. */
   readonly lastTaggedMs: number;
+  /** When the cluster last needed an image that it pulled or built. Absent for a user's own images, which are never collected. */
+  readonly clusterUsedMs?: number | undefined;
 }
 
 export interface Platform {
@@ -330,6 +332,8 @@ export interface ImageStore {
   tag(source: string, target: string): Promise<void>;
   remove(reference: string, options?: RemoveOptions): Promise<readonly Removed[]>;
   prune(options?: PruneOptions): Promise<PruneResult>;
+  /** Sets `clusterUsedMs` of those cluster images that are listed or have a container. */
+  markUsed(ids: Iterable<string>, nowMs: number): void;
   /** Uploads what the registry lacks; resolves to the manifest's digest and size. */
   push(reference: string, options?: TransferOptions): Promise<{ readonly digest: string; readonly size: number }>;
   /** Asks a registry (the default one for an empty name) whether it accepts a user; throws `unauthenticated` when not. */

@@ -2,7 +2,7 @@ import { untilAborted } from '../../proto/base/index.ts';
 import { isLocallyNamed } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { parsePlatform } from '../build/index.ts';
-import type { Image, ImageStore, PullOptions, RegistryAuth } from '../image/index.ts';
+import { forCluster, type Image, type ImageStore, type PullOptions, type RegistryAuth } from '../image/index.ts';
 
 export type TaskImages = Pick<ImageStore, 'pull' | 'resolve'>;
 
@@ -70,7 +70,7 @@ export class ImageFetcher {
     const key = JSON.stringify([reference, options, reuseMs]);
     const known = this.#pulls.get(key);
     if (known !== undefined) return known;
-    const pull = this.#pull(reference, options).finally(() => {
+    const pull = forCluster(() => this.#pull(reference, options)).finally(() => {
       if (reuseMs === 0 || this.#stored(reference, options) === undefined) this.#pulls.delete(key);
       else setTimeout(() => this.#pulls.delete(key), reuseMs).unref();
     });

@@ -1,9 +1,10 @@
-import { mkdirSync, readFileSync, readdirSync, rmSync } from 'node:fs';
+import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { writeFileAtomic } from '../../host/index.ts';
 import { chainIds, hexOf } from '../digest.ts';
 import type { Digest } from '../digest.ts';
 import { parseConfig } from '../manifest.ts';
+import { isForCluster } from '../origin.ts';
 import { isFullDisk } from '../work/faults.ts';
 import type { Image, ImageConfig, ImageLog } from '../types.ts';
 import type { BlobStore } from './blobs.ts';
@@ -20,6 +21,8 @@ export interface ImageRecord {
   /** A build's intermediate step: not listed, and deleted with the build cache. */
   readonly hidden: boolean;
   readonly lastTaggedMs: number;
+  /** See `Image.clusterUsedMs`. */
+  readonly clusterUsedMs?: number | undefined;
 }
 
 interface Names {
@@ -64,7 +67,9 @@ export class Catalog {
       }
       try {
         const record: ImageRecord = JSON.parse(readFileSync(path, 'utf8'));
-        this.#remember(record);
+        this.#remember(
+          record.clusterUsedMs === undefined ? record : { ...record, clusterUsedMs: statSync(path).mtimeMs },
+        );
       } catch (error) {
         log.warn({ file: path, error }, 'removing an incomplete image');
         rmSync(path, { force: true });
@@ -120,8 +125,22 @@ export class Catalog {
   add(record: ImageRecord): void {
     const known = this.#records.get(record.id);
     const merged = known === undefined ? record : mergeRecords(known, record);
-    replaceFile(join(this.#folder, `${hexOf(record.id)}.json`), JSON.stringify(merged));
-    this.#remember(merged);
+    this.replace({ ...merged, clusterUsedMs: clusterUseAfter(known, record) });
+  }
+
+  /** Stores a record as it is, without changing who owns the image. */
+  replace(record: ImageRecord): void {
+    replaceFile(join(this.#folder, `${hexOf(record.id)}.json`), JSON.stringify(record));
+    this.#remember(record);
+  }
+
+  /** Kept as the record file's modification time, which needs no free space and cannot damage the record. */
+  markUsed(id: Digest, nowMs: number): void {
+    const record = this.#records.get(id);
+    if (record?.clusterUsedMs === undefined) return;
+    this.#records.set(id, { ...record, clusterUsedMs: nowMs });
+    this.#images = undefined;
+    utimesSync(join(this.#folder, `${hexOf(id)}.json`), nowMs / 1000, nowMs / 1000);
   }
 
   /** Gives names (`name:tag` or `name@sha256:…`) to an image, taking them from any other. */
@@ -200,6 +219,7 @@ export class Catalog {
       parent: record.parent,
       hidden: record.hidden,
       lastTaggedMs: record.lastTaggedMs,
+      clusterUsedMs: record.clusterUsedMs,
     };
   }
 }
@@ -212,6 +232,13 @@ function mergeRecords(known: ImageRecord, record: ImageRecord): ImageRecord {
     parent: known.parent || record.parent,
     manifest: record.manifest || known.manifest,
   };
+}
+
+/** The cluster never takes over an image that a user already has. Build cache steps belong to nobody. */
+function clusterUseAfter(known: ImageRecord | undefined, added: ImageRecord): number | undefined {
+  if (added.hidden) return known?.clusterUsedMs;
+  const isUsers = known !== undefined && !known.hidden && known.clusterUsedMs === undefined;
+  return isForCluster() && !isUsers ? Date.now() : undefined;
 }
 
 function byImage(names: Readonly<Record<string, Digest>>): Map<Digest, string[]> {

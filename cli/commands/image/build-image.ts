@@ -11,6 +11,8 @@ import { showProgress, type ProgressLine } from './pull.ts';
 export interface BuildOptions {
   readonly squash?: boolean;
   readonly quiet?: boolean;
+  /** The image is for a deploy, so the node may collect it once no service needs it. */
+  readonly forCluster?: boolean;
   /** Ids of images that were just built, by name. As named contexts they are never pulled. */
   readonly imageIds?: ReadonlyMap<string, string>;
 }
@@ -52,7 +54,7 @@ export async function buildImage(context: Context, build: ImageBuild, options: B
   return await runBuild(context, withExtras({ query: { ...query, dockerfile }, stream: archive }, extras), sshSockets);
 }
 
-function queryOf(build: ImageBuild, { squash, quiet }: BuildOptions): EngineRequest['query'] {
+function queryOf(build: ImageBuild, { squash, quiet, forCluster }: BuildOptions): EngineRequest['query'] {
   const ulimits = (build.ulimits ?? []).map(({ name, soft, hard }) => ({ Name: name, Soft: soft, Hard: hard }));
   return {
     t: build.tags,
@@ -68,6 +70,7 @@ function queryOf(build: ImageBuild, { squash, quiet }: BuildOptions): EngineRequ
     shmsize: build.shmSizeBytes,
     ulimits: ulimits.length === 0 ? undefined : JSON.stringify(ulimits),
     q: quiet,
+    forcluster: forCluster,
   };
 }
 
@@ -85,11 +88,15 @@ function withExtras(request: EngineRequest, extras: BuildExtras): EngineRequest 
 async function resolveContexts(
   context: Context,
   contexts: Readonly<Record<string, NamedContext>>,
-  { imageIds }: BuildOptions,
+  { imageIds, forCluster }: BuildOptions,
 ): Promise<Record<string, string>> {
   const upload = (directory: string): Promise<string> => {
     const extras = { ...noExtras, dockerfileText: 'FROM scratch\nCOPY . /\n' };
-    return runBuild(context, withExtras({ stream: packContext(directory) }, extras), new Map());
+    return runBuild(
+      context,
+      withExtras({ query: { forcluster: forCluster }, stream: packContext(directory) }, extras),
+      new Map(),
+    );
   };
   const resolved: [string, string][] = [];
   for (const [name, { kind, source }] of Object.entries(contexts)) {

@@ -83,7 +83,7 @@ async function buildAndPublish(
   const id = await buildImage(
     context,
     { ...build, ...(platform === undefined ? {} : { platform }) },
-    { imageIds: ids },
+    { imageIds: ids, forCluster: true },
   );
   ids.set(build.image, id);
   let isInRegistry = false;
