@@ -6,6 +6,7 @@ import { Control, forwardToLeader, type LeaderClient } from './api/index.ts';
 import type { Bus } from './bus/index.ts';
 import { createAuthority } from './ca/index.ts';
 import { dispatcherService, type Dispatcher } from './dispatcher/index.ts';
+import { nodeServices } from './node-services.ts';
 import type { RaftNode } from './raft/index.ts';
 import type { Store } from './store/index.ts';
 
@@ -45,6 +46,7 @@ export function createServices({ store, raft, metrics, bus, leader, dispatcher }
         leader.isLeading ? undefined : leader.to('CertificateAuthority', context).issue(request),
     }),
     RaftTransport: { ...raft.service, Join: admitManagers(store, raft) },
+    ...nodeServices({ store, raft, bus }),
   };
 }
 

@@ -3,6 +3,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type NatsConnection } from 'nats';
 import { createLog, systemClock } from '../../proto/base/index.ts';
 import type { LogsRequestInput } from '../../proto/gen/tallship/v1/LogsRequest.ts';
@@ -23,6 +24,7 @@ describe('bus', () => {
   let root: KeyAndCertificate;
   let store: Store;
   let port: number;
+  let historyPort: number;
   let bus: Bus;
 
   const credentials = async (
@@ -35,9 +37,9 @@ describe('bus', () => {
     return { cert: await issueCertificate(options), key, ca: root.certificate };
   };
 
-  const connectAs = async (nodeId: string): Promise<NatsConnection> => {
+  const connectAs = async (nodeId: string, role: 'worker' | 'manager' = 'worker'): Promise<NatsConnection> => {
     // The client hands all of this to node:tls, whatever its types say.
-    const tls = { ...(await credentials(nodeId, 'worker')), servername: serverName };
+    const tls = { ...(await credentials(nodeId, role)), servername: serverName };
     return connect({
       servers: `127.0.0.1:${port}`,
       tls,
@@ -67,6 +69,7 @@ describe('bus', () => {
     });
     const [client = 0, route = 0, leaf = 0, history = 0] = await findFreePorts(4);
     port = client;
+    historyPort = history;
     bus = new Bus({
       store,
       clock: systemClock,
@@ -127,7 +130,7 @@ describe('bus', () => {
     // The stream exists a moment after the servers: `follow` shows when.
     const repeat = setInterval(() => send('probe', ['x'], 1), 50);
     const probe = async (): Promise<void> => {
-      while ((await logs({ taskIds: ['probe'] }, 1).catch(() => [])).length === 0);
+      while ((await logs({ taskIds: ['probe'] }, 1).catch(() => [])).length === 0) await sleep(20);
     };
     await probe();
     clearInterval(repeat);
@@ -150,6 +153,69 @@ describe('bus', () => {
     await agent.close();
   });
 
+  /** Each character is a line, its position and (as a digit) its time. Returns the manager's cursor. */
+  const append = async (taskId: string, previous: string, lines: string): Promise<string | undefined> => {
+    const records = lines.split('').map((line) => ({ position: line, atMs: Number(line), line: Buffer.from(line) }));
+    const start = { position: previous, atMs: Number(previous) };
+    const batch = encode('LogBatch', { serviceId: 's2', taskId, records, start, end: records.at(-1) ?? {} });
+    return (await bus.appendLogs('w1', [decode('LogBatch', batch)])).cursors[0]?.position;
+  };
+
+  it('does not pass appended batches on to other managers', async () => {
+    const peer = await connectAs('m2', 'manager');
+    const heard: string[] = [];
+    for (const subject of ['ts.log.>', 'ts.net.>'])
+      peer.subscribe(subject, { callback: (_, one) => heard.push(one.subject) });
+    const roundTrip = async (subject: string): Promise<void> => {
+      while (!heard.includes(subject)) {
+        bus.publish(subject, new Uint8Array());
+        await sleep(10);
+      }
+    };
+    await roundTrip('ts.net.before');
+    await append('t5', '', '1');
+    await roundTrip('ts.net.after');
+    await peer.close();
+    assert.deepEqual([...new Set(heard)], ['ts.net.before', 'ts.net.after']);
+  });
+
+  it('stores a batch once and only in sequence, also across a restart of the history server', async () => {
+    assert.equal(await append('t3', '', '12'), '2');
+    assert.equal(await append('t3', '', '12'), '2');
+    assert.equal(await append('t3', '4', '5'), '2');
+    const following = logs({ taskIds: ['t3'], follow: true }, Infinity);
+    process.kill(await serverPid(folder, 'history.log'), 'SIGKILL');
+    await assert.rejects(following, { code: 'unavailable' });
+    while ((await append('t3', '2', '34').catch(() => undefined)) === undefined) await sleep(50);
+    assert.deepEqual(await logs({ taskIds: ['t3'] }, Infinity), ['1', '2', '3', '4']);
+    assert.deepEqual(await logs({ taskIds: ['t3'], after: { t3: '3' } }, Infinity), ['4']);
+    await assert.rejects(append('t3.>', '', '1'), { code: 'invalid' });
+  });
+
+  it('tells an upgraded agent the time of the last line that it published', async () => {
+    const batch = decode('LogBatch', encode('LogBatch', { serviceId: 's1', taskId: 't1' }));
+    assert.equal((await bus.appendLogs('w1', [batch])).cursors[0]?.atMs, 30);
+  });
+
+  it('reports lines that retention discarded, if they were asked for', async () => {
+    await append('t4', '', '12');
+    await append('t4', '2', '34');
+    const { authorization } = JSON.parse(await readFile(join(folder, 'bus', 'history.conf'), 'utf8'));
+    const admin = await connect({ servers: `127.0.0.1:${historyPort}`, user: 'history', pass: authorization.password });
+    await (await admin.jetstreamManager()).streams.purge('LOGS', { keep: 1 });
+    await admin.close();
+    assert.match(
+      (await logs({ taskIds: ['t4'] }, Infinity)).join(),
+      /^tallship: lines up to \S+002Z are missing.*,3,4$/,
+    );
+    assert.deepEqual(await logs({ taskIds: ['t4'], tail: 2 }, Infinity), ['3', '4']);
+    assert.deepEqual(await logs({ taskIds: ['t4'], sinceMs: 3 }, Infinity), ['3', '4']);
+    assert.match(
+      (await logs({ taskIds: ['t3'] }, Infinity)).join(),
+      /^tallship: lines up to \S+004Z are missing[^,]*$/,
+    );
+  });
+
   it('lets a new node in without a restart, and starts again when it was killed', async () => {
     await store.update((tx) => tx.create('NODE', { id: 'w9' }));
     const agent = await connectAs('w9');
@@ -167,7 +233,7 @@ describe('bus', () => {
 });
 
 /** nats-server begins each line of its log with its process id. */
-async function serverPid(folder: string): Promise<number> {
-  const lines = (await readFile(join(folder, 'bus', 'server.log'), 'utf8')).trim().split('\n');
+async function serverPid(folder: string, file = 'server.log'): Promise<number> {
+  const lines = (await readFile(join(folder, 'bus', file), 'utf8')).trim().split('\n');
   return Number(/^\[(\d+)\]/.exec(lines.at(-1) ?? '')?.[1]);
 }

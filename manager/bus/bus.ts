@@ -2,10 +2,13 @@ import { randomBytes } from 'node:crypto';
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import type { AppendLogsResponse } from '../../proto/gen/tallship/v1/AppendLogsResponse.ts';
+import type { LogBatch } from '../../proto/gen/tallship/v1/LogBatch.ts';
 import type { LogRecord } from '../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../proto/gen/tallship/v1/LogsRequest.ts';
 import type { Batch, Store } from '../store/index.ts';
 import { History } from './history.ts';
+import { LogWriter } from './log-writer.ts';
 import { readLogs } from './logs.ts';
 import { hostOf, renderHistory, renderServer, type BusFiles, type BusPorts, type ServerPlan } from './server-config.ts';
 import { ServerProcess } from './server-process.ts';
@@ -33,6 +36,7 @@ export class Bus {
   readonly #options: BusOptions;
   readonly #plan: ServerPlan;
   readonly #history: History;
+  readonly #writer: LogWriter;
   readonly #keeper: Running;
   #servers: ServerProcess[] = [];
   #written = '';
@@ -42,7 +46,13 @@ export class Bus {
     this.#options = options;
     const { ports = defaultPorts } = options;
     this.#plan = { ...options, ports, password: randomBytes(16).toString('hex') };
-    this.#history = new History({ port: ports.history, password: this.#plan.password, log });
+    this.#history = new History({
+      ...this.#plan,
+      port: ports.history,
+      restartServer: () => this.#servers.at(-1)?.restart(),
+      log,
+    });
+    this.#writer = new LogWriter(this.#history);
     let isDue = true;
     this.#keeper = follow({
       source: store.watch(),
@@ -77,6 +87,12 @@ export class Bus {
     this.#history.publish(subject, data);
   }
 
+  /** See `LogStore.Append`. Throws `unavailable` while the bus is down or the disk is full. */
+  async appendLogs(nodeId: string, batches: readonly LogBatch[]): Promise<AppendLogsResponse> {
+    const { epoch } = this.#history;
+    return { cursors: await this.#writer.append(nodeId, batches), epoch };
+  }
+
   /** Throws `unavailable` while the bus does not run. */
   readLogs(request: LogsRequest, signal: AbortSignal): AsyncGenerator<LogRecord> {
     const nodeOfTask = (id: string): string | undefined => this.#options.store.view().get('TASK', id)?.nodeId;
@@ -102,9 +118,9 @@ export class Bus {
     if (text === this.#written) return;
     await mkdir(directory, { recursive: true, mode: 0o700 });
     await writeWhole(files.server, text);
+    if (this.#servers.length === 0) await writeWhole(files.history, renderHistory(this.#plan));
     this.#written = text;
     if (this.#servers.length > 0) return this.reload();
-    await writeWhole(files.history, renderHistory(this.#plan));
     this.#servers = [files.server, files.history].map((configFile) => new ServerProcess({ configFile, clock, log }));
   }
 }

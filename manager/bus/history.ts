@@ -1,95 +1,146 @@
+import { statfs } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
 import {
   connect,
   DeliverPolicy,
   DiscardPolicy,
+  Events,
   nanos,
+  NatsError,
   type ConsumerMessages,
+  type JetStreamManager,
   type JsMsg,
   type NatsConnection,
 } from 'nats';
-import { untilAborted, type Log } from '../../proto/base/index.ts';
+import { newId, untilAborted, type Log } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { historyBytesMax, historyUser } from './server-config.ts';
 
 export interface HistoryOptions {
+  readonly directory: string;
   readonly port: number;
   readonly password: string;
+  readonly restartServer: () => void;
   readonly log: Log;
 }
 
-const streams = [
-  { name: 'LOGS', subjects: ['ts.log.>'], max_bytes: historyBytesMax.logs },
-  { name: 'EVENTS', subjects: ['ts.event.>'], max_bytes: historyBytesMax.events },
-] as const;
-const messagesPerPull = 500;
+export interface ReadOptions {
+  readonly sinceMs?: number;
+  readonly follow?: boolean;
+  readonly signal?: AbortSignal;
+}
+
+type StreamName = 'LOGS' | 'CURSORS';
+
+const messagesPerPull = 200;
 const ageMax = nanos(30 * 24 * 3600_000);
 const reconnectWaitMs = 250;
 const openTimeoutMs = 5000;
+const storeDelayMsMax = 3000;
+const checkPeriodMs = 2000;
+const failedChecksMax = 3;
+/** With less, logs wait on their nodes: a failed write would also stop the reading of stored ones. */
+const freeBytesMin = 4 * 1024 * 1024;
+/** The default limit of the server that agents use. The history server accepts more. */
+const publishBytesMax = 1024 * 1024;
+const noMessageFound = 10037;
 
-/** This manager's connection to its own server, for what is kept there and for all that it publishes. */
+/** This manager's connection to its history server, which stores logs and events and passes on what the manager publishes. */
 export class History {
-  readonly #log: Log;
-  readonly #opening: Promise<void>;
+  /** Changes whenever the server may have lost its latest writes. */
+  epoch = newId();
+  readonly #options: HistoryOptions;
   #connection: NatsConnection | undefined;
+  /** Set while the server is connected and has its streams. */
+  #manager: JetStreamManager | undefined;
+  #connected = new AbortController();
+  #timer: NodeJS.Timeout | undefined;
+  #failedChecks = 0;
   #closed = false;
 
-  constructor({ port, password, log }: HistoryOptions) {
-    this.#log = log;
-    this.#opening = this.#open(port, password).catch((error: unknown) =>
-      log.warn({ err: error }, 'the event bus is unreachable; continuing without it'),
+  constructor(options: HistoryOptions) {
+    this.#options = options;
+    this.#open().catch((error: unknown) =>
+      options.log.warn({ err: error }, 'the event bus is unreachable; continuing without it'),
     );
   }
 
-  /** Drops the message while there is no connection, and one that the server would not take. */
+  /** Drops the message while there is no connection, or if it is too large. */
   publish(subject: string, data: Uint8Array): void {
-    const connection = this.#connection;
-    if (connection === undefined || connection.isClosed() || data.length > (connection.info?.max_payload ?? 0)) return;
-    connection.publish(subject, data);
+    if (this.#connection?.isClosed() === false && data.length <= publishBytesMax)
+      this.#connection.publish(subject, data);
   }
 
   /**
-   * Kept messages of a subject since a time, oldest first; then, with `follow`, new ones until the signal is aborted. `isLast` marks the
-   * newest of those that were kept. Throws `unavailable` while the bus does not run.
+   * Resolves when the message is stored. Like `last` and `read`, throws `unavailable` while the server is down. The message is read back
+   * because the streams send no acknowledgements: a worker could address one to a subject that it may not publish to.
    */
-  async *read(
-    subject: string,
-    options: { sinceMs: number; follow: boolean; signal: AbortSignal },
-  ): AsyncGenerator<{ message: JsMsg; isLast: boolean }> {
+  async append(stream: StreamName, subject: string, data: Buffer): Promise<void> {
+    if (this.#manager === undefined || this.#closed) throw unavailable();
+    this.#connection?.publish(subject, data);
+    for (let delayMs = 1; delayMs < storeDelayMsMax; delayMs *= 2) {
+      await sleep(delayMs);
+      if (data.equals((await this.last(stream, subject)) ?? new Uint8Array())) return;
+    }
+    throw unavailable();
+  }
+
+  async last(stream: StreamName, subject: string): Promise<Uint8Array | undefined> {
+    try {
+      return (await this.#ready.streams.getMessage(stream, { last_by_subj: subject })).data;
+    } catch (error) {
+      if (error instanceof NatsError && error.api_error?.err_code === noMessageFound) return undefined;
+      throw unavailable(error);
+    }
+  }
+
+  async hasSpace(): Promise<boolean> {
+    const space = await statfs(this.#options.directory).catch(() => undefined);
+    return space === undefined || space.bavail * space.bsize >= freeBytesMin;
+  }
+
+  /** The stored messages of a subject, oldest first; then undefined, once; then, with `follow`, new ones until the signal aborts. */
+  async *read(stream: StreamName, subject: string, options: ReadOptions): AsyncGenerator<JsMsg | undefined> {
+    const signal = AbortSignal.any([this.#connected.signal, ...(options.signal === undefined ? [] : [options.signal])]);
+    const opened = this.#consume(stream, subject, options.sinceMs ?? 0);
     // The client would go on trying for minutes.
-    const patience = AbortSignal.any([options.signal, AbortSignal.timeout(openTimeoutMs)]);
-    const opened = this.#consume(subject, options.sinceMs);
-    const { messages, pending } = await untilAborted(opened, patience).catch((error: unknown) => {
+    const deadline = AbortSignal.any([signal, AbortSignal.timeout(openTimeoutMs)]);
+    const { messages, pending } = await untilAborted(opened, deadline).catch((error: unknown) => {
       opened.then((late) => late.messages.stop()).catch(() => undefined);
       throw unavailable(error);
     });
     const stop = (): void => messages.stop();
-    options.signal.addEventListener('abort', stop, { once: true });
+    signal.addEventListener('abort', stop, { once: true });
     try {
-      let isHistory = pending > 0;
-      if (options.signal.aborted || (!isHistory && !options.follow)) return;
-      for await (const message of messages) {
-        const isLast = isHistory && message.info.pending === 0;
-        yield { message, isLast };
-        if (isLast && !options.follow) return;
-        if (isLast) isHistory = false;
+      for await (const message of markEndOfStored(messages, pending)) {
+        yield message;
+        if (message === undefined && options.follow !== true) return;
       }
+      if (options.signal?.aborted !== true) throw unavailable();
     } finally {
-      options.signal.removeEventListener('abort', stop);
+      signal.removeEventListener('abort', stop);
       messages.stop();
     }
   }
 
   async close(): Promise<void> {
     this.#closed = true;
+    clearTimeout(this.#timer);
+    this.#connected.abort();
     await this.#connection?.close();
-    // An attempt that is under way closes itself.
-    void this.#opening;
   }
 
-  async #consume(subject: string, sinceMs: number): Promise<{ messages: ConsumerMessages; pending: number }> {
-    const connection = this.#connection;
-    if (connection === undefined || connection.isClosed()) throw unavailable();
-    const consumer = await connection.jetstream().consumers.get('LOGS', {
+  get #ready(): JetStreamManager {
+    if (this.#manager === undefined) throw unavailable();
+    return this.#manager;
+  }
+
+  async #consume(
+    stream: StreamName,
+    subject: string,
+    sinceMs: number,
+  ): Promise<{ messages: ConsumerMessages; pending: number }> {
+    const consumer = await this.#ready.jetstream().consumers.get(stream, {
       filterSubjects: subject,
       deliver_policy: DeliverPolicy.StartTime,
       opt_start_time: new Date(sinceMs).toISOString(),
@@ -98,50 +149,83 @@ export class History {
     return { messages: await consumer.consume({ max_messages: messagesPerPull }), pending };
   }
 
-  async #open(port: number, pass: string): Promise<void> {
+  async #open(): Promise<void> {
     const connection = await connect({
-      servers: `127.0.0.1:${port}`,
+      servers: `127.0.0.1:${this.#options.port}`,
       user: historyUser,
-      pass,
+      pass: this.#options.password,
       maxReconnectAttempts: -1,
       reconnectTimeWait: reconnectWaitMs,
       waitOnFirstConnect: true,
       ignoreClusterUpdates: true,
-      // A server of the manager before may answer for a moment.
+      // The previous manager process's server may answer for a moment.
       ignoreAuthErrorAbort: true,
     });
     if (this.#closed) return connection.close();
     this.#connection = connection;
-    await this.#prepare(connection);
-    for await (const status of connection.status()) {
-      if (String(status.type) === 'reconnect') await this.#prepare(connection);
+    void this.#check(connection);
+    for await (const { type } of connection.status()) {
+      if (type === Events.Disconnect) {
+        this.#manager = undefined;
+        this.#connected.abort();
+      } else if (type === Events.Reconnect) {
+        this.#connected = new AbortController();
+        this.#failedChecks = 0;
+        this.epoch = newId();
+        void this.#check(connection);
+      }
     }
   }
 
-  /** The streams exist after the first start; they are asked for again in case the disk was replaced. */
-  async #prepare(connection: NatsConnection): Promise<void> {
+  /** nats-server turns JetStream off when a write finds the disk full, and only a restart turns it on again. */
+  async #check(connection: NatsConnection): Promise<void> {
+    if (this.#connected.signal.aborted) return;
     try {
-      const manager = await connection.jetstreamManager();
-      for (const { name, subjects, max_bytes } of streams) {
-        const config = {
-          subjects: [...subjects],
-          max_bytes,
-          max_age: ageMax,
-          discard: DiscardPolicy.Old,
-          no_ack: true,
-        };
-        await manager.streams.add({ name, ...config }).catch(() => manager.streams.update(name, config));
-      }
+      if (this.#manager === undefined) this.#manager = await this.#createStreams(connection);
+      else await this.#manager.getAccountInfo();
+      this.#failedChecks = 0;
     } catch (error) {
-      this.#log.warn({ err: error }, 'log and event history is temporarily unavailable');
+      this.#failedChecks += 1;
+      if (this.#failedChecks === 1) this.#options.log.warn({ err: error }, 'log and event history is unavailable');
+      if (this.#failedChecks >= failedChecksMax && (await this.hasSpace())) this.#options.restartServer();
     }
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => void this.#check(connection), checkPeriodMs).unref();
+  }
+
+  /** Runs at every connection, because the disk may have been replaced or written by an earlier release. */
+  async #createStreams(connection: NatsConnection): Promise<JetStreamManager> {
+    const manager = await connection.jetstreamManager();
+    const { logs, events, cursors } = historyBytesMax;
+    const streams = {
+      LOGS: { subjects: ['ts.log.>'], max_bytes: logs, max_age: ageMax },
+      EVENTS: { subjects: ['ts.event.>'], max_bytes: events, max_age: ageMax },
+      CURSORS: { subjects: ['ts.cursor.>'], max_bytes: cursors, max_msgs_per_subject: 1 },
+    };
+    for (const [name, limits] of Object.entries(streams)) {
+      const config = { ...limits, discard: DiscardPolicy.Old, no_ack: true };
+      await manager.streams.add({ name, ...config }).catch(() => manager.streams.update(name, config));
+    }
+    return manager;
+  }
+}
+
+/** Counts as well as asking the server, so that a reader that is slower than the writers still reaches the end. */
+async function* markEndOfStored(messages: AsyncIterable<JsMsg>, stored: number): AsyncGenerator<JsMsg | undefined> {
+  let left = stored;
+  if (left === 0) yield undefined;
+  for await (const message of messages) {
+    yield message;
+    if (left === 0) continue;
+    left = Math.min(left - 1, message.info.pending);
+    if (left === 0) yield undefined;
   }
 }
 
 function unavailable(cause?: unknown): AppError {
   return new AppError(
     'unavailable',
-    'container logs are unavailable while the event bus is down; it is restarting, try again shortly',
+    "service logs are unavailable: the manager's event bus is restarting or its disk is full; try again shortly",
     cause,
   );
 }

@@ -3,6 +3,13 @@ import type { LogRecord } from '../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../proto/gen/tallship/v1/LogsRequest.ts';
 import { decode } from '../../proto/rpc/index.ts';
 import type { History } from './history.ts';
+import { LogSequence, type StoredBatch } from './log-sequence.ts';
+import { appendedPrefix } from './log-writer.ts';
+
+/** Messages are found by the manager's clock, but lines carry the time of their node. */
+const clockSkewMsMax = 60_000;
+/** Cursors are replaced while they are read, so the server's count of them must not be waited for indefinitely. */
+const cursorsTimeoutMs = 5000;
 
 /** The node of a task that the cluster remembers. */
 type NodeOfTask = (taskId: string) => string | undefined;
@@ -15,38 +22,57 @@ export async function* readLogs(
   signal: AbortSignal,
 ): AsyncGenerator<LogRecord> {
   const isWanted = filterOf(request);
-  const tail = request.tail === undefined ? undefined : new Tail(request.tail);
-  const { sinceMs, follow } = request;
-  let isHistory = true;
-  for await (const { message, isLast } of history.read(subjectOf(request), { sinceMs, follow, signal })) {
-    const records = recordsOf(message, nodeOfTask).filter(isWanted);
-    if (tail === undefined || !isHistory) yield* records;
-    else for (const record of records) tail.add(record);
-    if (!isLast) continue;
-    isHistory = false;
-    if (tail !== undefined) yield* tail.records();
+  const sequence = new LogSequence(request.after);
+  const subject = subjectOf(request);
+  const range = { sinceMs: Math.max(0, request.sinceMs - clockSkewMsMax), signal };
+  // Read before the lines, so that a cursor beyond a task's last line can only mean that lines were discarded.
+  const ends: StoredBatch[] = [];
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(cursorsTimeoutMs)]);
+  for await (const message of history.read('CURSORS', `ts.cursor.${subject}`, { ...range, signal: deadline })) {
+    if (message !== undefined) ends.push(...batchOf(message, nodeOfTask));
+  }
+  let tail = request.tail === undefined ? undefined : new Tail(request.tail);
+  for await (const message of history.read('LOGS', `ts.log.${subject}`, { ...range, follow: request.follow })) {
+    const records =
+      message === undefined
+        ? discardedTasks(ends, sequence, nodeOfTask)
+        : batchOf(message, nodeOfTask).flatMap((batch) => sequence.next(batch));
+    if (tail === undefined) yield* records.filter(isWanted);
+    else for (const record of records.filter(isWanted)) tail.add(record);
+    if (message !== undefined || tail === undefined) continue;
+    yield* tail.records();
+    tail = undefined;
   }
 }
 
-/** The server vouches for the node in the subject, whatever the records say; and a node speaks for its own tasks only. */
-function recordsOf({ subject, data }: Pick<JsMsg, 'subject' | 'data'>, nodeOfTask: NodeOfTask): LogRecord[] {
-  const [, , nodeId = '', serviceId = '', taskId = ''] = subject.split('.');
+/** Notices for tasks that have no line left. An old service has many removed tasks, so the latest stands for them all. */
+function discardedTasks(ends: readonly StoredBatch[], sequence: LogSequence, nodeOfTask: NodeOfTask): LogRecord[] {
+  const gaps = ends.flatMap((batch) => sequence.gapBefore(batch, batch.end));
+  const latestRemoved = gaps.findLast(({ taskId }) => nodeOfTask(taskId) === undefined);
+  return gaps.filter((gap) => gap === latestRemoved || nodeOfTask(gap.taskId) !== undefined);
+}
+
+/** The subject names the authenticated node, whatever the batch says, and a node speaks only for its own tasks. */
+function batchOf({ subject, data }: JsMsg, nodeOfTask: NodeOfTask): StoredBatch[] {
+  const [, , origin = '', serviceId = '', taskId = ''] = subject.split('.');
+  const isPublished = !origin.startsWith(appendedPrefix);
+  const nodeId = isPublished ? origin : origin.slice(appendedPrefix.length);
   if ((nodeOfTask(taskId) ?? nodeId) !== nodeId) return [];
-  return decode('LogBatch', data).records.map((record) => ({ ...record, nodeId, serviceId, taskId }));
+  return [{ ...decode('LogBatch', data), nodeId, serviceId, taskId, isPublished }];
 }
 
 /** One service or task is picked out by the server; several are picked out here, so that their order stays. */
 function subjectOf({ serviceIds, taskIds }: LogsRequest): string {
   const only = (ids: readonly string[]): string => (ids.length === 1 ? (ids[0] ?? '*') : '*');
-  return `ts.log.*.${only(serviceIds)}.${only(taskIds)}`;
+  return `*.${only(serviceIds)}.${only(taskIds)}`;
 }
 
 function filterOf({ serviceIds, taskIds, sinceMs, untilMs }: LogsRequest): (record: LogRecord) => boolean {
-  return ({ serviceId, taskId, atMs }) =>
+  return ({ serviceId, taskId, atMs, gap }) =>
     (serviceIds.length === 0 || serviceIds.includes(serviceId)) &&
     (taskIds.length === 0 || taskIds.includes(taskId)) &&
     atMs >= sinceMs &&
-    (untilMs === 0 || atMs < untilMs);
+    (untilMs === 0 || atMs < untilMs || gap);
 }
 
 /** The last lines of each task, without keeping the others. */

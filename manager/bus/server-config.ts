@@ -33,7 +33,11 @@ export interface ServerPlan {
 
 export const historyUser = 'history';
 /** Bytes on disk for the container logs and events of the whole cluster; the oldest go first. */
-export const historyBytesMax = { logs: 512 * 1024 * 1024, events: 32 * 1024 * 1024 } as const;
+export const historyBytesMax = {
+  logs: 512 * 1024 * 1024,
+  events: 32 * 1024 * 1024,
+  cursors: 16 * 1024 * 1024,
+} as const;
 const logFileBytesMax = 4 * 1024 * 1024;
 
 /** `10.0.0.5:2377` -> `10.0.0.5`; `[fd00::5]:2377` -> `[fd00::5]`. */
@@ -86,12 +90,22 @@ export function renderHistory({ ports, nodeId, directory, password }: ServerPlan
     server_name: `${nodeId}-history`,
     listen: `127.0.0.1:${ports.history}`,
     authorization: login,
+    // A batch can hold a line of the maximum length from each stream.
+    max_payload: 4 * 1024 * 1024,
     jetstream: {
       store_dir: `${directory}/history`,
       max_memory_store: 16 * 1024 * 1024,
-      max_file_store: historyBytesMax.logs + historyBytesMax.events + 32 * 1024 * 1024,
+      max_file_store: historyBytesMax.logs + historyBytesMax.events + historyBytesMax.cursors + 32 * 1024 * 1024,
     },
-    leafnodes: { remotes: [{ url: `nats-leaf://${historyUser}:${password}@127.0.0.1:${ports.leaf}` }] },
+    leafnodes: {
+      remotes: [
+        {
+          url: `nats-leaf://${historyUser}:${password}@127.0.0.1:${ports.leaf}`,
+          // The other managers get their own copies from the agents.
+          deny_exports: ['ts.log.>', 'ts.cursor.>'],
+        },
+      ],
+    },
     ...logTo(`${directory}/history.log`),
   });
 }

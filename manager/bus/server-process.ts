@@ -41,6 +41,16 @@ export class ServerProcess {
     this.#cancelReload = clock.after(settledInMs, () => this.#child?.kill('SIGHUP'));
   }
 
+  restart(): void {
+    const child = this.#child;
+    if (child === undefined) return;
+    child.kill('SIGTERM');
+    child.once(
+      'exit',
+      this.#options.clock.after(stopGraceMs, () => child.kill('SIGKILL')),
+    );
+  }
+
   async stop(): Promise<void> {
     this.#stopped = true;
     this.#cancelRestart();

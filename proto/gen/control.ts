@@ -3,6 +3,8 @@ import type * as grpc from '@grpc/grpc-js';
 import type { EnumTypeDefinition, MessageTypeDefinition } from '@grpc/proto-loader';
 
 import type { AddressPoolInput as _tallship_v1_AddressPoolInput, AddressPool as _tallship_v1_AddressPool } from './tallship/v1/AddressPool.ts';
+import type { AppendLogsRequestInput as _tallship_v1_AppendLogsRequestInput, AppendLogsRequest as _tallship_v1_AppendLogsRequest } from './tallship/v1/AppendLogsRequest.ts';
+import type { AppendLogsResponseInput as _tallship_v1_AppendLogsResponseInput, AppendLogsResponse as _tallship_v1_AppendLogsResponse } from './tallship/v1/AppendLogsResponse.ts';
 import type { CgroupLimitsInput as _tallship_v1_CgroupLimitsInput, CgroupLimits as _tallship_v1_CgroupLimits } from './tallship/v1/CgroupLimits.ts';
 import type { ChangeInput as _tallship_v1_ChangeInput, Change as _tallship_v1_Change } from './tallship/v1/Change.ts';
 import type { ChangeRequestInput as _tallship_v1_ChangeRequestInput, ChangeRequest as _tallship_v1_ChangeRequest } from './tallship/v1/ChangeRequest.ts';
@@ -25,8 +27,10 @@ import type { ListRequestInput as _tallship_v1_ListRequestInput, ListRequest as 
 import type { ListStackRevisionsRequestInput as _tallship_v1_ListStackRevisionsRequestInput, ListStackRevisionsRequest as _tallship_v1_ListStackRevisionsRequest } from './tallship/v1/ListStackRevisionsRequest.ts';
 import type { ListVolumesRequestInput as _tallship_v1_ListVolumesRequestInput, ListVolumesRequest as _tallship_v1_ListVolumesRequest } from './tallship/v1/ListVolumesRequest.ts';
 import type { LogBatchInput as _tallship_v1_LogBatchInput, LogBatch as _tallship_v1_LogBatch } from './tallship/v1/LogBatch.ts';
+import type { LogCursorInput as _tallship_v1_LogCursorInput, LogCursor as _tallship_v1_LogCursor } from './tallship/v1/LogCursor.ts';
 import type { LogDriverInput as _tallship_v1_LogDriverInput, LogDriver as _tallship_v1_LogDriver } from './tallship/v1/LogDriver.ts';
 import type { LogRecordInput as _tallship_v1_LogRecordInput, LogRecord as _tallship_v1_LogRecord } from './tallship/v1/LogRecord.ts';
+import type { LogStoreClient as _tallship_v1_LogStoreClient, LogStoreDefinition as _tallship_v1_LogStoreDefinition } from './tallship/v1/LogStore.ts';
 import type { LogsRequestInput as _tallship_v1_LogsRequestInput, LogsRequest as _tallship_v1_LogsRequest } from './tallship/v1/LogsRequest.ts';
 import type { ManagerStatusInput as _tallship_v1_ManagerStatusInput, ManagerStatus as _tallship_v1_ManagerStatus } from './tallship/v1/ManagerStatus.ts';
 import type { MetricsAnswerInput as _tallship_v1_MetricsAnswerInput, MetricsAnswer as _tallship_v1_MetricsAnswer } from './tallship/v1/MetricsAnswer.ts';
@@ -93,6 +97,8 @@ export interface ProtoGrpcType {
   tallship: {
     v1: {
       AddressPool: MessageTypeDefinition<_tallship_v1_AddressPoolInput, _tallship_v1_AddressPool>
+      AppendLogsRequest: MessageTypeDefinition<_tallship_v1_AppendLogsRequestInput, _tallship_v1_AppendLogsRequest>
+      AppendLogsResponse: MessageTypeDefinition<_tallship_v1_AppendLogsResponseInput, _tallship_v1_AppendLogsResponse>
       Availability: EnumTypeDefinition
       CgroupLimits: MessageTypeDefinition<_tallship_v1_CgroupLimitsInput, _tallship_v1_CgroupLimits>
       Change: MessageTypeDefinition<_tallship_v1_ChangeInput, _tallship_v1_Change>
@@ -124,8 +130,13 @@ export interface ProtoGrpcType {
       ListStackRevisionsRequest: MessageTypeDefinition<_tallship_v1_ListStackRevisionsRequestInput, _tallship_v1_ListStackRevisionsRequest>
       ListVolumesRequest: MessageTypeDefinition<_tallship_v1_ListVolumesRequestInput, _tallship_v1_ListVolumesRequest>
       LogBatch: MessageTypeDefinition<_tallship_v1_LogBatchInput, _tallship_v1_LogBatch>
+      LogCursor: MessageTypeDefinition<_tallship_v1_LogCursorInput, _tallship_v1_LogCursor>
       LogDriver: MessageTypeDefinition<_tallship_v1_LogDriverInput, _tallship_v1_LogDriver>
       LogRecord: MessageTypeDefinition<_tallship_v1_LogRecordInput, _tallship_v1_LogRecord>
+      /**
+       * Between agents and every manager, leader or not: each manager keeps its own copy of the service logs.
+       */
+      LogStore: SubtypeConstructor<typeof grpc.Client, _tallship_v1_LogStoreClient> & { service: _tallship_v1_LogStoreDefinition }
       LogsRequest: MessageTypeDefinition<_tallship_v1_LogsRequestInput, _tallship_v1_LogsRequest>
       ManagerStatus: MessageTypeDefinition<_tallship_v1_ManagerStatusInput, _tallship_v1_ManagerStatus>
       MetricsAnswer: MessageTypeDefinition<_tallship_v1_MetricsAnswerInput, _tallship_v1_MetricsAnswer>

@@ -26,6 +26,7 @@ import type { HeartbeatInput as _tallship_v1_HeartbeatInput, Heartbeat as _talls
 import type { HeartbeatAnswerInput as _tallship_v1_HeartbeatAnswerInput, HeartbeatAnswer as _tallship_v1_HeartbeatAnswer } from './tallship/v1/HeartbeatAnswer.ts';
 import type { HelloInput as _tallship_v1_HelloInput, Hello as _tallship_v1_Hello } from './tallship/v1/Hello.ts';
 import type { HookInput as _tallship_v1_HookInput, Hook as _tallship_v1_Hook } from './tallship/v1/Hook.ts';
+import type { ImageRetentionClient as _tallship_v1_ImageRetentionClient, ImageRetentionDefinition as _tallship_v1_ImageRetentionDefinition } from './tallship/v1/ImageRetention.ts';
 import type { LeaveAnswerInput as _tallship_v1_LeaveAnswerInput, LeaveAnswer as _tallship_v1_LeaveAnswer } from './tallship/v1/LeaveAnswer.ts';
 import type { LeaveRequestInput as _tallship_v1_LeaveRequestInput, LeaveRequest as _tallship_v1_LeaveRequest } from './tallship/v1/LeaveRequest.ts';
 import type { ListVolumesRequestInput as _tallship_v1_ListVolumesRequestInput, ListVolumesRequest as _tallship_v1_ListVolumesRequest } from './tallship/v1/ListVolumesRequest.ts';
@@ -60,6 +61,8 @@ import type { ReplicateContentRequestInput as _tallship_v1_ReplicateContentReque
 import type { ReplicationStatusInput as _tallship_v1_ReplicationStatusInput, ReplicationStatus as _tallship_v1_ReplicationStatus } from './tallship/v1/ReplicationStatus.ts';
 import type { ResourcesInput as _tallship_v1_ResourcesInput, Resources as _tallship_v1_Resources } from './tallship/v1/Resources.ts';
 import type { RestartPolicyInput as _tallship_v1_RestartPolicyInput, RestartPolicy as _tallship_v1_RestartPolicy } from './tallship/v1/RestartPolicy.ts';
+import type { RetainedImagesInput as _tallship_v1_RetainedImagesInput, RetainedImages as _tallship_v1_RetainedImages } from './tallship/v1/RetainedImages.ts';
+import type { RetainedImagesRequestInput as _tallship_v1_RetainedImagesRequestInput, RetainedImagesRequest as _tallship_v1_RetainedImagesRequest } from './tallship/v1/RetainedImagesRequest.ts';
 import type { SecretInput as _tallship_v1_SecretInput, Secret as _tallship_v1_Secret } from './tallship/v1/Secret.ts';
 import type { ServiceInput as _tallship_v1_ServiceInput, Service as _tallship_v1_Service } from './tallship/v1/Service.ts';
 import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as _tallship_v1_ServiceSpec } from './tallship/v1/ServiceSpec.ts';
@@ -123,6 +126,10 @@ export interface ProtoGrpcType {
       HeartbeatAnswer: MessageTypeDefinition<_tallship_v1_HeartbeatAnswerInput, _tallship_v1_HeartbeatAnswer>
       Hello: MessageTypeDefinition<_tallship_v1_HelloInput, _tallship_v1_Hello>
       Hook: MessageTypeDefinition<_tallship_v1_HookInput, _tallship_v1_Hook>
+      /**
+       * Tells agents which images they must not collect. Any manager answers.
+       */
+      ImageRetention: SubtypeConstructor<typeof grpc.Client, _tallship_v1_ImageRetentionClient> & { service: _tallship_v1_ImageRetentionDefinition }
       Kind: EnumTypeDefinition
       LeaveAnswer: MessageTypeDefinition<_tallship_v1_LeaveAnswerInput, _tallship_v1_LeaveAnswer>
       LeaveRequest: MessageTypeDefinition<_tallship_v1_LeaveRequestInput, _tallship_v1_LeaveRequest>
@@ -165,6 +172,8 @@ export interface ProtoGrpcType {
       Resources: MessageTypeDefinition<_tallship_v1_ResourcesInput, _tallship_v1_Resources>
       RestartCondition: EnumTypeDefinition
       RestartPolicy: MessageTypeDefinition<_tallship_v1_RestartPolicyInput, _tallship_v1_RestartPolicy>
+      RetainedImages: MessageTypeDefinition<_tallship_v1_RetainedImagesInput, _tallship_v1_RetainedImages>
+      RetainedImagesRequest: MessageTypeDefinition<_tallship_v1_RetainedImagesRequestInput, _tallship_v1_RetainedImagesRequest>
       Secret: MessageTypeDefinition<_tallship_v1_SecretInput, _tallship_v1_Secret>
       Service: MessageTypeDefinition<_tallship_v1_ServiceInput, _tallship_v1_Service>
       ServiceMode: EnumTypeDefinition

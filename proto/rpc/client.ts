@@ -3,6 +3,8 @@ import * as grpc from '@grpc/grpc-js';
 import type { CertificateAuthorityClient } from '../gen/tallship/v1/CertificateAuthority.ts';
 import type { ControlClient } from '../gen/tallship/v1/Control.ts';
 import type { DispatcherClient } from '../gen/tallship/v1/Dispatcher.ts';
+import type { ImageRetentionClient } from '../gen/tallship/v1/ImageRetention.ts';
+import type { LogStoreClient } from '../gen/tallship/v1/LogStore.ts';
 import type { RaftTransportClient } from '../gen/tallship/v1/RaftTransport.ts';
 import { actorHeader } from './actor.ts';
 import { isDirect } from './direct.ts';
@@ -19,6 +21,8 @@ interface ClientsByService {
   Dispatcher: DispatcherClient;
   CertificateAuthority: CertificateAuthorityClient;
   RaftTransport: RaftTransportClient;
+  LogStore: LogStoreClient;
+  ImageRetention: ImageRetentionClient;
 }
 
 export interface CallOptions {

@@ -16,7 +16,13 @@ type MessageName = { [Name in keyof V1]: V1[Name] extends { deserialize: unknown
 type Encodable<Name extends MessageName> = V1[Name] extends { serialize: (value: infer T) => Buffer } ? T : never;
 type Decoded<Name extends MessageName> = V1[Name] extends { deserialize: (bytes: Buffer) => infer T } ? T : never;
 
-export type ServiceName = 'Control' | 'Dispatcher' | 'CertificateAuthority' | 'RaftTransport';
+export type ServiceName =
+  | 'Control'
+  | 'Dispatcher'
+  | 'CertificateAuthority'
+  | 'RaftTransport'
+  | 'LogStore'
+  | 'ImageRetention';
 
 const packageName = 'tallship.v1';
 const files = ['ca', 'control', 'dispatcher', 'raft', 'store'].map((name) => `tallship/v1/${name}.proto`);

@@ -4,6 +4,8 @@ import * as grpc from '@grpc/grpc-js';
 import type { CertificateAuthorityHandlers } from '../gen/tallship/v1/CertificateAuthority.ts';
 import type { ControlHandlers } from '../gen/tallship/v1/Control.ts';
 import type { DispatcherHandlers } from '../gen/tallship/v1/Dispatcher.ts';
+import type { ImageRetentionHandlers } from '../gen/tallship/v1/ImageRetention.ts';
+import type { LogStoreHandlers } from '../gen/tallship/v1/LogStore.ts';
 import type { RaftTransportHandlers } from '../gen/tallship/v1/RaftTransport.ts';
 import { directProtocol, isDirect } from './direct.ts';
 import { serveDirectly, type DirectService } from './direct-server.ts';
@@ -51,6 +53,8 @@ interface HandlersByService {
   Dispatcher: DispatcherHandlers;
   CertificateAuthority: CertificateAuthorityHandlers;
   RaftTransport: RaftTransportHandlers;
+  LogStore: LogStoreHandlers;
+  ImageRetention: ImageRetentionHandlers;
 }
 
 /** What a component implements to serve one service; the methods carry the proto's names. */
@@ -90,6 +94,8 @@ const callers: Readonly<Record<ServiceName, readonly Identity['role'][] | undefi
   Control: ['manager', 'operator'],
   Dispatcher: ['manager', 'worker'],
   RaftTransport: ['manager'],
+  LogStore: ['manager', 'worker'],
+  ImageRetention: ['manager', 'worker'],
 };
 
 function findRefusal(path: string, peer: Identity | undefined): AppError | undefined {

@@ -1,5 +1,6 @@
 import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { resumeLogs } from '../../../proto/rpc/resume-logs.ts';
 import type { Exchange } from '../exchange.ts';
 import { contentTypeOf, frame, writeAll } from '../streams.ts';
 import { parseMoment } from '../times.ts';
@@ -18,14 +19,15 @@ export async function sendLogs(
   }
   const tail = exchange.text('tail');
   const since = parseMoment(exchange.text('since'), Date.now());
-  const records = cluster.control.logs(
+  const records = resumeLogs(
+    (request) => cluster.control.logs(request, { signal: exchange.signal }),
     {
       ...of,
       follow: exchange.flag('follow'),
       sinceMs: since === undefined ? 0 : Date.parse(since),
       ...(/^\d+$/.test(tail) ? { tail: Number(tail) } : {}),
     },
-    { signal: exchange.signal },
+    exchange.signal,
   );
   const style = { timestamps: exchange.flag('timestamps'), details: exchange.flag('details') };
   const output = exchange.stream(contentTypeOf(tty));

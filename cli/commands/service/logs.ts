@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import type { Task } from '../../../proto/model/index.ts';
 import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { resumeLogs } from '../../../proto/rpc/resume-logs.ts';
 import type { Control } from '../../client/control.ts';
 import { parseMoment } from '../moment.ts';
 import { parseCount } from '../../compose/values/quantity.ts';
@@ -42,7 +43,8 @@ export function logsCommand(context: Context): Command {
       const control = await context.control();
       const prefixes = flags.raw && !flags.details ? undefined : new Prefixes(control, flags);
       const request = { ...(await narrow(control, reference)), ...rangeOf(flags) };
-      for await (const record of control.api.logs(request, { signal: context.io.signal })) {
+      const { signal } = context.io;
+      for await (const record of resumeLogs((next) => control.api.logs(next, { signal }), request, signal)) {
         const front = prefixes === undefined ? '' : await prefixes.of(record);
         const time = flags.timestamps ? `${new Date(record.atMs).toISOString()} ` : '';
         const stream = record.stream === 2 ? context.io.stderr : context.io.stdout;
@@ -74,10 +76,12 @@ async function narrow(control: Control, reference: string): Promise<{ serviceIds
   throw new AppError('notFound', `no such service or task: ${reference}`);
 }
 
-function prefixOf(task: Task, host: string, { raw, details, trunc, resolve, taskIds }: LogsFlags): string {
+type TaskName = Pick<Task, 'id' | 'slot' | 'nodeId' | 'serviceId' | 'serviceName'>;
+
+function prefixOf(task: TaskName, host: string, { trunc, resolve, taskIds }: LogsFlags): string {
   const slot = task.slot || shortId(task.nodeId, !trunc);
   const name = `${resolve ? task.serviceName : task.serviceId}.${slot}${!trunc && taskIds ? `.${task.id}` : ''}`;
-  return `${raw ? '' : `${name}@${resolve ? host : task.nodeId} | `}${details ? `${detailsOf(task)} ` : ''}`;
+  return `${name}@${resolve ? host : task.nodeId} | `;
 }
 
 /** The attributes that the log options `labels`, `env`, `labels-regex` and `env-regex` select. */
@@ -96,29 +100,43 @@ function detailsOf({ spec: { container, logDriver } }: Task): string {
 class Prefixes {
   readonly #flags: LogsFlags;
   readonly #control: Control;
-  readonly #names = new Map<string, string>();
+  readonly #prefixes = new Map<string, string>();
+  readonly #tasks = new Map<string, Task>();
+  #hosts: ReadonlyMap<string, string> = new Map();
+  #serviceName: string | undefined;
 
   constructor(control: Control, flags: LogsFlags) {
     this.#flags = flags;
     this.#control = control;
   }
 
-  async of({ taskId, serviceId, nodeId }: LogRecord): Promise<string> {
-    if (!this.#names.has(taskId)) await this.#load(serviceId);
-    const { raw, trunc } = this.#flags;
-    const name = this.#names.get(taskId) ?? (raw ? '' : `${shortId(taskId, !trunc)}@${shortId(nodeId, !trunc)} | `);
-    // A task that is gone from the store must not cost a call per line.
-    this.#names.set(taskId, name);
-    return name;
+  async of(record: LogRecord): Promise<string> {
+    const known = this.#prefixes.get(record.taskId);
+    if (known !== undefined) return known;
+    if (!this.#tasks.has(record.taskId)) await this.#load(record.serviceId);
+    const task = this.#tasks.get(record.taskId);
+    const details = this.#flags.details && task !== undefined ? `${detailsOf(task)} ` : '';
+    const prefix = (this.#flags.raw ? '' : this.#nameOf(record, task?.slot ?? record.slot)) + details;
+    this.#prefixes.set(record.taskId, prefix);
+    return prefix;
+  }
+
+  /** The slot is unknown only for a removed task whose agent did not record it. */
+  #nameOf({ taskId: id, serviceId, nodeId }: LogRecord, slot: number | undefined): string {
+    const isFull = !this.#flags.trunc;
+    if (slot === undefined) return `${shortId(id, isFull)}@${shortId(nodeId, isFull)} | `;
+    const name = { id, slot, nodeId, serviceId, serviceName: this.#serviceName ?? serviceId };
+    return prefixOf(name, this.#hosts.get(nodeId) ?? nodeId, this.#flags);
   }
 
   async #load(serviceId: string): Promise<void> {
-    const [tasks, nodes] = await Promise.all([
+    const [tasks, nodes, [service]] = await Promise.all([
       this.#control.list('TASK', { serviceIds: [serviceId] }),
       this.#control.list('NODE'),
+      this.#control.list('SERVICE', { ids: [serviceId] }),
     ]);
-    const hosts = hostnames(nodes);
-    const nameOf = (task: Task): string => prefixOf(task, hosts.get(task.nodeId) ?? task.nodeId, this.#flags);
-    for (const task of tasks) this.#names.set(task.id, nameOf(task));
+    for (const task of tasks) this.#tasks.set(task.id, task);
+    this.#hosts = hostnames(nodes);
+    this.#serviceName ??= tasks[0]?.serviceName ?? service?.spec.name;
   }
 }

@@ -16,6 +16,18 @@ export interface LogRecordInput {
    * One line without its end.
    */
   'line'?: (Buffer | Uint8Array | string);
+  /**
+   * Increases within a task, compared as text, and is the same on every manager. Empty from agents that predate it.
+   */
+  'position'?: (string);
+  /**
+   * Lines are missing here. `line` is Tallship's explanation, not the task's output.
+   */
+  'gap'?: (boolean);
+  /**
+   * The task's slot, to name it after its removal.
+   */
+  'slot'?: (number);
 }
 
 export interface LogRecord {
@@ -31,4 +43,16 @@ export interface LogRecord {
    * One line without its end.
    */
   'line': (Buffer);
+  /**
+   * Increases within a task, compared as text, and is the same on every manager. Empty from agents that predate it.
+   */
+  'position': (string);
+  /**
+   * Lines are missing here. `line` is Tallship's explanation, not the task's output.
+   */
+  'gap': (boolean);
+  /**
+   * The task's slot, to name it after its removal.
+   */
+  'slot'?: (number);
 }

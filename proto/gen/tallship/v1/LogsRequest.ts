@@ -16,6 +16,10 @@ export interface LogsRequestInput {
    * 0: no end.
    */
   'untilMs'?: (number | string | Long);
+  /**
+   * Resumes an interrupted call: by task ID, the position of the last record received.
+   */
+  'after'?: ({[key: string]: string});
 }
 
 export interface LogsRequest {
@@ -31,4 +35,8 @@ export interface LogsRequest {
    * 0: no end.
    */
   'untilMs': (number);
+  /**
+   * Resumes an interrupted call: by task ID, the position of the last record received.
+   */
+  'after': ({[key: string]: string});
 }

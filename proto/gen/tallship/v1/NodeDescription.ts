@@ -31,6 +31,10 @@ export interface NodeDescriptionInput {
    * Subnets that the host is attached to or has a route for, which address pools must avoid.
    */
   'networks'?: (string)[];
+  /**
+   * Says which file system is nearly full. While it is set, the node gets no new tasks.
+   */
+  'diskPressure'?: (string);
 }
 
 export interface NodeDescription {
@@ -59,4 +63,8 @@ export interface NodeDescription {
    * Subnets that the host is attached to or has a route for, which address pools must avoid.
    */
   'networks': (string)[];
+  /**
+   * Says which file system is nearly full. While it is set, the node gets no new tasks.
+   */
+  'diskPressure'?: (string);
 }

@@ -1,0 +1,76 @@
+import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import type { LogBatch } from '../../proto/gen/tallship/v1/LogBatch.ts';
+import type { LogCursor } from '../../proto/gen/tallship/v1/LogCursor.ts';
+import { AppError, decode, encode } from '../../proto/rpc/index.ts';
+import type { History } from './history.ts';
+
+/** Goes before the node ID in the subject, where no worker may publish. */
+export const appendedPrefix = 'from-';
+const cachedCursorsMax = 50_000;
+const idPattern = /^[\w-]{1,64}$/;
+
+/** Appends to the logs of tasks. A batch is stored only if it starts where the stored log ends, which makes retries harmless. */
+export class LogWriter {
+  readonly #history: History;
+  readonly #lock = new KeyedLock();
+  readonly #cursors = new Map<string, { readonly cursor: LogCursor; readonly epoch: string }>();
+
+  constructor(history: History) {
+    this.#history = history;
+  }
+
+  /** Returns where each batch's task now ends. */
+  async append(nodeId: string, batches: readonly LogBatch[]): Promise<LogCursor[]> {
+    if (!batches.every(({ serviceId, taskId }) => idPattern.test(serviceId) && idPattern.test(taskId))) {
+      throw new AppError('invalid', 'a log batch has an invalid service or task ID');
+    }
+    if (!(await this.#history.hasSpace())) {
+      throw new AppError('unavailable', 'this manager has no disk space left for service logs');
+    }
+    if (this.#cursors.size > cachedCursorsMax) this.#cursors.clear();
+    return Promise.all(
+      batches.map((batch) => {
+        const key = `${nodeId}.${batch.serviceId}.${batch.taskId}`;
+        return this.#lock.run(key, () => this.#append(key, batch));
+      }),
+    );
+  }
+
+  async #append(key: string, batch: LogBatch): Promise<LogCursor> {
+    const { epoch } = this.#history;
+    const cached = this.#cursors.get(key);
+    // After a failed write only the server knows whether it was stored.
+    this.#cursors.delete(key);
+    let cursor = cached?.epoch === epoch ? cached.cursor : await this.#load(key);
+    if (batch.records.length > 0 && batch.start.position === cursor.position) {
+      await this.#history.append('LOGS', `ts.log.${appendedPrefix}${key}`, encode('LogBatch', batch));
+      await this.#history.append('CURSORS', `ts.cursor.${key}`, encode('LogBatch', { ...batch, records: [] }));
+      cursor = batch.end;
+    }
+    this.#cursors.set(key, { cursor, epoch });
+    return cursor;
+  }
+
+  async #load(key: string): Promise<LogCursor> {
+    const history = this.#history;
+    const stored =
+      (await history.last('LOGS', `ts.log.${appendedPrefix}${key}`)) ??
+      (await history.last('CURSORS', `ts.cursor.${key}`));
+    if (stored !== undefined) return decode('LogBatch', stored).end;
+    const published = await history.last('LOGS', `ts.log.${key}`);
+    const { records, end } = decode('LogBatch', published ?? new Uint8Array());
+    // An upgraded agent publishes too while some manager is not upgraded; readers ignore those batches.
+    const atMs = end.position === '' ? records.at(-1)?.atMs : await this.#lastUnpositionedMs(key);
+    return { position: '', atMs: atMs ?? 0, stdout: '', stderr: '' };
+  }
+
+  async #lastUnpositionedMs(key: string): Promise<number> {
+    let atMs = 0;
+    for await (const message of this.#history.read('LOGS', `ts.log.${key}`, {})) {
+      const last = message && decode('LogBatch', message.data).records.at(-1);
+      if (last?.position !== '') break;
+      atMs = last.atMs;
+    }
+    return atMs;
+  }
+}

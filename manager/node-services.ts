@@ -1,0 +1,50 @@
+import { isFinal } from '../proto/model/index.ts';
+import { AppError, type CallContext, type Implementations } from '../proto/rpc/index.ts';
+import type { Bus } from './bus/index.ts';
+import type { RaftNode } from './raft/index.ts';
+import { retainedContainers, type Store, type View } from './store/index.ts';
+
+interface NodeServicesOptions {
+  readonly store: Store;
+  readonly raft: Pick<RaftNode, 'linearizableRead'>;
+  readonly bus: Pick<Bus, 'appendLogs'>;
+}
+
+const quorumTimeoutMs = 2000;
+
+/** What agents ask of any manager, outside their session with the leader. */
+export function nodeServices({ store, raft, bus }: NodeServicesOptions): Implementations {
+  return {
+    LogStore: {
+      Append: async ({ batches }, context) => bus.appendLogs(requireMember(store.view(), context), batches),
+    },
+    ImageRetention: {
+      async List({ allowStale }, context) {
+        const nodeId = requireMember(store.view(), context);
+        await raft.linearizableRead(AbortSignal.timeout(quorumTimeoutMs)).catch((error: unknown) => {
+          if (!allowStale) throw new AppError('unavailable', 'the managers have no quorum', error);
+        });
+        return { references: retainedImages(store.view(), nodeId) };
+      },
+    },
+  };
+}
+
+/** Any service may be scheduled or rolled back onto the node, perhaps while its registry is down. */
+function retainedImages(view: View, nodeId: string): string[] {
+  const tasks = view.tasksOfNode(nodeId).filter(({ status }) => !isFinal(status.state));
+  const containers = [...retainedContainers(view), ...tasks.map(({ spec }) => spec.container)];
+  const references = containers.flatMap(({ image, imageContent, mounts, preStart }) => [
+    image,
+    imageContent,
+    ...mounts.filter(({ type }) => type === 'IMAGE').map(({ source }) => source),
+    ...preStart.map((hook) => hook.image),
+  ]);
+  return [...new Set(references)].filter((reference) => reference !== '');
+}
+
+/** A removed node's certificate stays valid until it expires. */
+function requireMember(view: View, { peer }: CallContext): string {
+  if (typeof peer === 'object' && view.get('NODE', peer.nodeId) !== undefined) return peer.nodeId;
+  throw new AppError('forbidden', 'only a node of this cluster may do this');
+}

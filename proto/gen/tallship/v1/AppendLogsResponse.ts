@@ -1,0 +1,26 @@
+// @ts-nocheck
+// Original file: control.proto
+
+import type { LogCursorInput as _tallship_v1_LogCursorInput, LogCursor as _tallship_v1_LogCursor } from '../../tallship/v1/LogCursor.ts';
+
+export interface AppendLogsResponseInput {
+  /**
+   * For each batch, where its task's stored log ends now.
+   */
+  'cursors'?: (_tallship_v1_LogCursorInput)[];
+  /**
+   * Changes when the store restarts, which may lose its latest writes: the agent then asks for all cursors again.
+   */
+  'epoch'?: (string);
+}
+
+export interface AppendLogsResponse {
+  /**
+   * For each batch, where its task's stored log ends now.
+   */
+  'cursors': (_tallship_v1_LogCursor)[];
+  /**
+   * Changes when the store restarts, which may lose its latest writes: the agent then asks for all cursors again.
+   */
+  'epoch': (string);
+}

@@ -1,0 +1,11 @@
+// @ts-nocheck
+// Original file: dispatcher.proto
+
+
+export interface RetainedImagesInput {
+  'references'?: (string)[];
+}
+
+export interface RetainedImages {
+  'references': (string)[];
+}

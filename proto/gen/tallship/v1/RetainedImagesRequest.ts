@@ -1,0 +1,17 @@
+// @ts-nocheck
+// Original file: dispatcher.proto
+
+
+export interface RetainedImagesRequestInput {
+  /**
+   * Accepts the manager's last known state when there is no quorum, which full disks can cause.
+   */
+  'allowStale'?: (boolean);
+}
+
+export interface RetainedImagesRequest {
+  /**
+   * Accepts the manager's last known state when there is no quorum, which full disks can cause.
+   */
+  'allowStale': (boolean);
+}
