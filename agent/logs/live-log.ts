@@ -3,7 +3,15 @@ import type { FSWatcher } from 'node:fs';
 import { rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { untilAborted } from '../../proto/base/abort.ts';
-import { closedSegments, compressSegment, currentName, deleteSegment, segmentName } from './segments.ts';
+import {
+  closedSegments,
+  compressSegment,
+  currentName,
+  currentNumber,
+  deleteSegment,
+  reserveNumber,
+  segmentName,
+} from './segments.ts';
 
 export interface Retention {
   /** A file is closed when it is longer; Infinity for no limit. */
@@ -62,8 +70,7 @@ export class LiveLog {
     retention: Retention,
     complain: (error: unknown) => void,
   ): Promise<LiveLog> {
-    const closed = await closedSegments(target.directory);
-    const log = new LiveLog(target, retention, (closed.at(-1) ?? 0) + 1, complain);
+    const log = new LiveLog(target, retention, await currentNumber(target.directory), complain);
     // An agent that died while it turned the file over has left conmon writing to the closed one.
     if (!existsSync(join(log.directory, currentName))) log.#askToReopen();
     log.#checkSoon();
@@ -142,6 +149,7 @@ export class LiveLog {
     const closed = await closedSegments(this.directory);
     const keep = Math.max(0, this.#retention.filesMax - 1);
     const kept = keep === 0 ? [] : closed.slice(-keep);
+    if (keep === 0 && closed.length > 0) await reserveNumber(this.directory, Math.max(...closed)).catch(this.#complain);
     for (const number of closed.slice(0, closed.length - kept.length)) await deleteSegment(this.directory, number);
     if (!this.#retention.compress) return;
     for (const number of kept) {

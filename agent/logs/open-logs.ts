@@ -2,6 +2,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
 import { Forwarder } from './forwarder.ts';
+import { readLines } from './lines.ts';
 import { LiveLog } from './live-log.ts';
 import { checkOptions, retentionOf } from './options.ts';
 import { readRecords } from './read.ts';
@@ -12,7 +13,7 @@ import { journaldSink } from './sinks/journald.ts';
 import { jsonFileSink, jsonPath } from './sinks/json-file.ts';
 import type { LogSink } from './sinks/sink.ts';
 import { syslogSink } from './sinks/syslog.ts';
-import type { ContainerLogs, LogQuery, LogRecord, LogSetting, LogTarget } from './types.ts';
+import type { ContainerLogs, LogQuery, LogRecord, LogSetting, LogSource, LogTarget } from './types.ts';
 
 export interface LogsOptions {
   /** For containers that name no driver, and for those of this driver the options that they leave out; `local` when absent. */
@@ -93,6 +94,12 @@ class Logs implements ContainerLogs {
       throw new AppError('unsupported', 'configured logging driver does not support reading');
     }
     yield* readRecords(target.directory, this.#running.get(target.id)?.live, query);
+  }
+
+  source({ id, driver, directory }: LogTarget): LogSource | undefined {
+    if (driver === 'none') return undefined;
+    const live = this.#running.get(id)?.live;
+    return { directory, lines: (after, signal) => readLines(directory, live, after, signal) };
   }
 
   async close(): Promise<void> {

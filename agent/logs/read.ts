@@ -3,7 +3,7 @@ import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
 import { LineCutter, parseRecord } from './format.ts';
 import type { LiveLog } from './live-log.ts';
-import { closedSegments, currentName, openClosed } from './segments.ts';
+import { closedSegments, currentName, currentNumber, openClosed } from './segments.ts';
 import { findTail } from './tail.ts';
 import type { Position } from './tail.ts';
 import type { LogQuery, LogRecord } from './types.ts';
@@ -23,7 +23,7 @@ export async function* readRecords(
   live: LiveLog | undefined,
   query: LogQuery,
 ): AsyncGenerator<LogRecord> {
-  const last = live?.number ?? ((await closedSegments(directory)).at(-1) ?? 0) + 1;
+  const last = live?.number ?? (await currentNumber(directory));
   const from = query.tail === undefined ? undefined : await findTail(directory, last, query.tail);
   // The container writes on while we read: who does not follow wants the lines that were there.
   let linesLeft = query.follow === true ? Infinity : (query.tail ?? Infinity);
@@ -56,7 +56,7 @@ export async function* followRecords(
 /** What was read at once stays together: handing on each record by itself takes longer than reading it. */
 type Batch = readonly PlacedRecord[];
 
-async function* followBatches(
+export async function* followBatches(
   directory: string,
   live: LiveLog | undefined,
   options: FollowOptions,
@@ -97,7 +97,7 @@ async function openCurrent(
 ): Promise<{ number: number; file: FileHandle | undefined }> {
   const start = async (): Promise<FileHandle | undefined> => open(join(directory, currentName)).catch(() => undefined);
   if (live !== undefined) return live.undisturbed(async () => ({ number: live.number, file: await start() }));
-  return { number: ((await closedSegments(directory)).at(-1) ?? 0) + 1, file: await start() };
+  return { number: await currentNumber(directory), file: await start() };
 }
 
 /** Packed files cannot be entered in the middle: what comes before `skip` is read and passed over. */

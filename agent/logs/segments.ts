@@ -1,5 +1,5 @@
 import { createReadStream, createWriteStream } from 'node:fs';
-import { readdir, rename, rm } from 'node:fs/promises';
+import { readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
@@ -27,6 +27,19 @@ export async function closedSegments(directory: string): Promise<number[]> {
     return match === null ? [] : [Number(match[1])];
   });
   return [...new Set(numbers)].toSorted((a, b) => a - b);
+}
+
+/** The number of `current.log`. Numbers are never used twice, because cursors refer to them. */
+export async function currentNumber(directory: string): Promise<number> {
+  const names = await readdir(directory).catch(() => []);
+  return Math.max(0, ...names.map((name) => Number(/^(\d{10})\./.exec(name)?.[1] ?? 0))) + 1;
+}
+
+/** Leaves an empty file to carry the highest number, for a log that keeps no closed file. */
+export async function reserveNumber(directory: string, number: number): Promise<void> {
+  const path = join(directory, `${segmentName(number)}.deleted`);
+  const previous = (await readdir(directory)).find((name) => name.endsWith('.deleted'));
+  await (previous === undefined ? writeFile(path, '') : rename(join(directory, previous), path));
 }
 
 /** The content of a closed file from a position on; undefined when it has been deleted. */

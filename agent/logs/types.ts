@@ -1,3 +1,5 @@
+import type { LogCursor } from '../../proto/gen/tallship/v1/LogCursor.ts';
+
 /** One line, or a piece of a long or unfinished one, of what a container wrote. */
 export interface LogRecord {
   readonly stream: 'stdout' | 'stderr';
@@ -5,6 +7,27 @@ export interface LogRecord {
   readonly time: string;
   /** Exactly the bytes written; ends with a line feed unless the line goes on in the next record of the stream. */
   readonly data: Buffer;
+}
+
+/** A whole line, with the fields of the cluster's `LogRecord` message. */
+export interface Line {
+  readonly position: string;
+  readonly atMs: number;
+  readonly stream: 1 | 2;
+  readonly line: Buffer;
+  readonly gap?: boolean;
+}
+
+export interface LineBatch {
+  readonly records: Line[];
+  readonly end: LogCursor;
+}
+
+/** A container's log as whole lines, which can be resumed from the end of any batch. */
+export interface LogSource {
+  readonly directory: string;
+  /** Ends when the container has stopped. Throws when the signal aborts. */
+  lines(after: LogCursor, signal: AbortSignal): AsyncIterable<LineBatch>;
 }
 
 export interface LogQuery {
@@ -57,5 +80,7 @@ export interface ContainerLogs {
   end(id: string): Promise<void>;
   /** Throws `unsupported` for the driver `none`. */
   read(target: LogTarget, query: LogQuery): AsyncIterable<LogRecord>;
+  /** Undefined for the driver `none`. */
+  source(target: LogTarget): LogSource | undefined;
   close(): Promise<void>;
 }

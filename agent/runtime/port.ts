@@ -1,6 +1,6 @@
 import type { Readable, Writable } from 'node:stream';
 import type { StepRunner } from '../build/types.ts';
-import type { LogQuery, LogRecord } from '../logs/types.ts';
+import type { LogQuery, LogRecord, LogSource } from '../logs/types.ts';
 import type { AttachmentRequest } from '../network/types.ts';
 import type { ContainerConfig, Limits, RestartPolicy } from './config.ts';
 import type { Container } from './container.ts';
@@ -153,6 +153,8 @@ export interface Runtime {
   attach(ref: string): Promise<ProcessStreams>;
   resize(ref: string, size: TerminalSize): Promise<void>;
   logs(ref: string, query?: LogQuery): AsyncIterable<LogRecord>;
+  /** Undefined unless the container exists, has been started and keeps a log. */
+  logSource(ref: string): LogSource | undefined;
 
   /** A tar archive of the path, as `docker cp` expects it. */
   copyOut(ref: string, path: string): Promise<{ stat: PathStat; archive: Readable }>;

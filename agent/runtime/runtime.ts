@@ -2,7 +2,7 @@ import type { FSWatcher } from 'node:fs';
 import type { Readable } from 'node:stream';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { StepRunner } from '../build/types.ts';
-import type { LogQuery, LogRecord } from '../logs/types.ts';
+import type { LogQuery, LogRecord, LogSource } from '../logs/types.ts';
 import type { AttachmentRequest } from '../network/types.ts';
 import { adoptAll } from './adopt.ts';
 import type { ContainerConfig } from './config.ts';
@@ -217,6 +217,11 @@ export class ContainerRuntime implements Runtime {
 
   logs(ref: string, query: LogQuery = {}): AsyncIterable<LogRecord> {
     return this.#context.logs.read(logTarget(this.#context, this.#unit(ref)), query);
+  }
+
+  logSource(ref: string): LogSource | undefined {
+    if ((this.find(ref)?.status ?? 'created') === 'created') return undefined;
+    return this.#context.logs.source(logTarget(this.#context, this.#unit(ref)));
   }
 
   copyOut(ref: string, path: string): Promise<{ stat: PathStat; archive: Readable }> {
