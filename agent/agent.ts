@@ -87,7 +87,7 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
 
   const containerGid = userNamespace.userNamespace?.gids[0]?.hostId;
   const content = await Content.open({ stateDirectory, images, containerGid, log });
-  const place = await openMembership(config, socket, { content, images, network, runtime, volumes }, log);
+  const place = await openMembership(config, socket, { builder, content, images, network, runtime, volumes }, log);
   return {
     images,
     volumes,
@@ -110,9 +110,9 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
 
 /** Takes the host into clusters and out of them; while it is in one, a `ClusterNode` does what that asks for. */
 async function openMembership(
-  { stateDirectory, runDirectory, labels, genericResources }: AgentConfig,
+  { stateDirectory, runDirectory, labels, genericResources, disk }: AgentConfig,
   socket: string,
-  parts: Pick<AgentParts, 'content' | 'images' | 'network' | 'runtime' | 'volumes'>,
+  parts: Pick<AgentParts, 'builder' | 'content' | 'images' | 'network' | 'runtime' | 'volumes'>,
   log: Log,
 ): Promise<{ readonly membership: Membership; readonly stop: () => Promise<void> }> {
   let node: ClusterNode | undefined;
@@ -124,7 +124,7 @@ async function openMembership(
     await (member?.nodeId === before?.nodeId ? before?.stop() : before?.leave());
     if (member === undefined) return;
     const options = { ...parts, membership: () => membership, stateDirectory, socket, labels, capabilities, log };
-    node = new ClusterNode(member, { ...options, genericResources });
+    node = new ClusterNode(member, { ...options, genericResources, disk });
     await node.start();
   };
   const membership = new Membership({

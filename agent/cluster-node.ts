@@ -21,9 +21,10 @@ import {
   type DispatcherClient,
 } from './session/index.ts';
 import type { VolumeStore } from './volume/index.ts';
+import { DiskMonitor, ImageCollector, retainedImages, type DiskOptions } from './worker/disk/index.ts';
 import { dialTask, NetworkSync, NodeStorage, Worker } from './worker/index.ts';
 
-export interface ClusterNodeOptions {
+export interface ClusterNodeOptions extends DiskOptions {
   readonly stateDirectory: string;
   /** The agent's own API, at which tunnels end. */
   readonly socket: string;
@@ -53,11 +54,13 @@ export class ClusterNode {
   readonly #storage: NodeStorage;
   readonly #worker: Worker;
   #busAddresses: readonly string[] = [];
+  readonly #disk: DiskMonitor;
   #client: DispatcherClient | undefined;
 
   constructor(member: Member, options: ClusterNodeOptions) {
     const { log, network } = options;
     const credentials = () => options.membership().credentials();
+    const managers = () => options.membership().managerAddresses;
     this.#options = options;
     this.#member = member;
     this.#bus = openBus({ name: `agent ${member.nodeId}`, credentials, log });
@@ -73,7 +76,7 @@ export class ClusterNode {
       log,
     });
     this.#session = new Session({
-      managers: () => options.membership().managerAddresses,
+      managers,
       credentials,
       hello: () => this.#hello(),
       acknowledged: () => this.#networks.acknowledged(),
@@ -98,8 +101,12 @@ export class ClusterNode {
       tasks: () => this.#worker.tasks(),
       onChange: () => this.#session.reportDescription(),
     });
+    const collector = new ImageCollector({ ...options, retained: retainedImages(managers, credentials) });
+    this.#disk = new DiskMonitor({ ...options, collector, onChange: () => this.#session.reportDescription() });
     this.#worker = new Worker({
       ...options,
+      managers,
+      credentials,
       directory: join(options.stateDirectory, 'agent'),
       node,
       storage: this.#storage,
@@ -122,6 +129,7 @@ export class ClusterNode {
     await this.#options.network.joinCluster(this.#member.nodeId);
     await this.#worker.start();
     this.#storage.start();
+    await this.#disk.start();
     this.#session.start();
     this.#options.network.onUplinksChange(() => {
       this.#session.reportDescription();
@@ -132,6 +140,7 @@ export class ClusterNode {
   /** Containers and their network stay as they are. */
   async stop(): Promise<void> {
     await this.#session.stop();
+    await this.#disk.stop();
     await this.#worker.stop();
     await this.#storage.stop();
     await this.#networks.stop();
@@ -143,6 +152,7 @@ export class ClusterNode {
     // A leader that does not hear it will notice the silence.
     if (this.connected) await this.#client?.leave({}, { timeoutMs: leaveTimeoutMs }).catch(() => undefined);
     await this.#session.stop();
+    await this.#disk.stop();
     await this.#worker.clear();
     await this.#storage.stop();
     await this.#networks.clear();
@@ -154,6 +164,7 @@ export class ClusterNode {
     const description = {
       ...describeNode(this.#options, this.#options.network.uplinks),
       storage: this.#storage.inventory(),
+      ...this.#disk.describe(),
     };
     return { description, address: advertiseAddress, vtepAddress };
   }

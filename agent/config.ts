@@ -3,6 +3,7 @@ import { parseDocument } from 'yaml';
 import * as z from 'zod';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
 import { AppError } from '../proto/rpc/error.ts';
+import { parseMinFree } from './worker/disk/space.ts';
 
 const text = (description: string): z.ZodString => z.string().describe(description);
 const list = (description: string): z.ZodDefault<z.ZodArray<z.ZodString>> =>
@@ -83,6 +84,30 @@ export const schema = z.strictObject({
     })
     .default({ driver: 'local', options: {} })
     .describe('Default logging for containers.'),
+  disk: z
+    .strictObject({
+      minFree: z.coerce
+        .string()
+        .refine(
+          (value) => parseMinFree(value, 0) !== undefined,
+          'expected a size such as 5g, or a percentage up to 50%',
+        )
+        .optional()
+        .describe(
+          'Free space below which the node takes no new tasks, such as `5g` or `10%`; `0` disables the check. If unset, the smaller of 10% and 2 GiB.',
+        ),
+      collectImages: z
+        .boolean()
+        .default(true)
+        .describe('Delete unused build cache, and unused images that the cluster pulled or built.'),
+      unusedImageHours: z
+        .number()
+        .positive()
+        .default(168)
+        .describe('How long they are kept while there is enough space.'),
+    })
+    .default({ collectImages: true, unusedImageHours: 168 })
+    .describe('Disk pressure and image collection.'),
   containers: z
     .strictObject({
       init: z.boolean().optional().describe('Run an init process as PID 1.'),

@@ -1,85 +1,210 @@
-import type { Log } from '../../proto/base/index.ts';
-import type { LogRecordInput } from '../../proto/gen/tallship/v1/LogRecord.ts';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { LogCursor } from '../../proto/gen/tallship/v1/LogCursor.ts';
 import type { Task } from '../../proto/model/index.ts';
 import { encode } from '../../proto/rpc/index.ts';
+import type { LogSource } from '../logs/index.ts';
 import type { Runtime } from '../runtime/index.ts';
+import { LogLink, type LogLinkPorts } from './log-link.ts';
+import { LogSpool, type LogOwner } from './log-spool.ts';
 
-export interface LogShipperPorts {
-  readonly runtime: Pick<Runtime, 'logs'>;
+export interface LogShipperPorts extends LogLinkPorts {
+  readonly runtime: Pick<Runtime, 'logSource'>;
   readonly nodeId: string;
-  /** False while the bus is away: the records stay in the agent's own copy and are not sent later. */
+  readonly directory: string;
+  /** `host:port` of every manager. */
+  readonly managers: () => readonly string[];
+  /** For managers that predate LogStore. False while the bus is down. */
   readonly publish: (subject: string, data: Uint8Array) => boolean;
-  readonly log: Log;
 }
 
-const batchRecordsMax = 500;
-const batchBytesMax = 256 * 1024;
-/** Lines of a burst travel together; nobody waits longer for a line than this. */
-const batchDelayMs = 50;
+/** The copying of one task's log to one destination. */
+interface Transfer {
+  readonly abort: AbortController;
+  readonly ended: Promise<void>;
+}
+
+interface TaskLog {
+  readonly owner: LogOwner;
+  source: LogSource;
+  /** The files are being moved to the spool. */
+  isPaused: boolean;
+  readonly transfers: Map<string, Transfer>;
+  /** Destinations that have the last line. */
+  readonly complete: Set<string>;
+  /** The bus acknowledges nothing, so its cursor is kept here. */
+  published: LogCursor;
+}
+
+/** The destination that stands for all managers that predate LogStore. */
+const bus = 'bus';
+const busMessageBytesMax = 1024 * 1024;
+const reviewPeriodMs = 1000;
 
 /**
- * Sends what tasks write to the bus, where it outlives container and node. One follower per running task; it ends with the task's
- * container, and is cancelled before the container is removed.
+ * Copies the logs of tasks to every manager. The container's log files are the queue and each manager remembers its own cursor, so
+ * a restart or an outage on either side neither loses nor repeats a line, and a slow manager delays no other.
  */
 export class LogShipper {
   readonly #ports: LogShipperPorts;
-  readonly #followers = new Map<string, { readonly abort: AbortController; readonly done: Promise<void> }>();
+  readonly #spool: LogSpool;
+  readonly #links = new Map<string, LogLink>();
+  readonly #logs = new Map<string, TaskLog>();
+  readonly #startedMs = Date.now();
+  #destinations: readonly string[] = [];
+  #timer: NodeJS.Timeout | undefined;
 
   constructor(ports: LogShipperPorts) {
     this.#ports = ports;
+    this.#spool = new LogSpool(join(ports.directory, 'unsent-logs'), ports.nodeId);
   }
 
-  /** `since` (RFC 3339) leaves out what an agent before has sent already; all when absent. */
-  follow(task: Task, since?: string): void {
-    if (this.#followers.has(task.id) || task.status.containerId === '') return;
-    const abort = new AbortController();
-    const done = this.#ship(task, abort.signal, since)
-      .catch((error: unknown) => {
-        if (!abort.signal.aborted) this.#ports.log.warn({ err: error, task: task.id }, 'failed to forward task logs');
-      })
-      .finally(() => this.#followers.delete(task.id));
-    this.#followers.set(task.id, { abort, done });
+  async start(): Promise<void> {
+    for (const { owner, source } of await this.#spool.load()) this.#add(owner, source);
+    this.#review();
+    this.#timer = setInterval(() => this.#review(), reviewPeriodMs).unref();
   }
 
-  /** Resolves when nothing reads the container's log any more. */
+  /** Call at every change of status. Does nothing until the container has been started. */
+  follow({ id: taskId, serviceId, slot, status }: Task): void {
+    if (this.#logs.has(taskId) || status.containerId === '') return;
+    const source = this.#ports.runtime.logSource(status.containerId);
+    if (source !== undefined) this.#add({ serviceId, taskId, slot }, source);
+  }
+
+  /** Resolves when the stopped container may be removed. Lines that a manager still lacks are sent from the spool. */
   async stop(taskId: string): Promise<void> {
-    const follower = this.#followers.get(taskId);
-    follower?.abort.abort();
-    await follower?.done;
+    const log = this.#logs.get(taskId);
+    if (log === undefined || log.isPaused) return;
+    await pause(log);
+    if (this.#isComplete(log)) return this.#forget(taskId);
+    try {
+      log.source = await this.#spool.save(log.owner, log.source);
+      log.isPaused = false;
+      this.#reconcile(log);
+    } catch (error) {
+      this.#ports.log.warn({ err: error, task: taskId }, 'cannot keep the unsent logs of a removed task');
+      await this.#forget(taskId);
+    }
   }
 
   async close(): Promise<void> {
-    await Promise.all([...this.#followers.keys()].map((taskId) => this.stop(taskId)));
+    clearInterval(this.#timer);
+    this.#destinations = [];
+    await Promise.all([...this.#logs.values()].map(pause));
+    for (const link of this.#links.values()) link.disconnect();
   }
 
-  async #ship(task: Task, signal: AbortSignal, since?: string): Promise<void> {
-    const { nodeId, runtime, publish } = this.#ports;
-    const subject = `ts.log.${nodeId}.${task.serviceId}.${task.id}`;
-    const common = { nodeId, serviceId: task.serviceId, taskId: task.id };
-    let batch: LogRecordInput[] = [];
-    let bytes = 0;
-    let timer: NodeJS.Timeout | undefined;
-    const flush = (): void => {
-      clearTimeout(timer);
-      timer = undefined;
-      if (batch.length > 0) publish(subject, encode('LogBatch', { records: batch }));
-      batch = [];
-      bytes = 0;
-    };
-    try {
-      for await (const { stream, time, data } of runtime.logs(task.status.containerId, {
-        follow: true,
-        signal,
-        ...(since === undefined ? {} : { since }),
-      })) {
-        const line = data.at(-1) === 0x0a ? data.subarray(0, -1) : data;
-        batch.push({ ...common, atMs: Date.parse(time), stream: stream === 'stderr' ? 2 : 1, line });
-        bytes += line.length;
-        if (batch.length >= batchRecordsMax || bytes >= batchBytesMax) flush();
-        else timer ??= setTimeout(flush, batchDelayMs);
+  #add(owner: LogOwner, source: LogSource): void {
+    const published = { position: '', atMs: this.#startedMs, stdout: '', stderr: '' };
+    const log: TaskLog = { owner, source, published, isPaused: false, transfers: new Map(), complete: new Set() };
+    this.#logs.set(owner.taskId, log);
+    this.#reconcile(log);
+  }
+
+  async #forget(taskId: string): Promise<void> {
+    const log = this.#logs.get(taskId);
+    this.#logs.delete(taskId);
+    if (log !== undefined) await pause(log);
+    await this.#spool.remove(taskId).catch((error: unknown) => {
+      this.#ports.log.warn({ err: error, task: taskId }, 'cannot delete the spooled logs of a task');
+    });
+  }
+
+  #isComplete({ complete }: TaskLog): boolean {
+    return this.#destinations.length > 0 && this.#destinations.every((one) => complete.has(one));
+  }
+
+  /** Follows changes of the managers, restarts failed transfers and trims the spool. */
+  #review(): void {
+    const managers = this.#ports.managers();
+    for (const [address, link] of this.#links) {
+      if (managers.includes(address)) {
+        if (link.pollRestart()) this.#rewind(address);
+        continue;
       }
-    } finally {
-      flush();
+      link.disconnect();
+      this.#links.delete(address);
+    }
+    for (const address of managers) {
+      if (!this.#links.has(address)) this.#links.set(address, new LogLink(address, this.#ports));
+    }
+    this.#destinations = [...this.#links.values()].some(({ isLegacy }) => isLegacy) ? [...managers, bus] : managers;
+    for (const log of this.#logs.values()) this.#reconcile(log);
+    this.#trimSpool();
+  }
+
+  /** Makes every task ask the manager for its cursor again. */
+  #rewind(address: string): void {
+    for (const { complete, transfers } of this.#logs.values()) {
+      complete.delete(address);
+      transfers.get(address)?.abort.abort();
     }
   }
+
+  #trimSpool(): void {
+    for (const taskId of this.#spool.taskIds()) {
+      const log = this.#logs.get(taskId);
+      if (log !== undefined && this.#isComplete(log)) void this.#forget(taskId);
+    }
+    for (const taskId of this.#spool.overflow(Date.now())) {
+      this.#ports.log.warn({ task: taskId }, 'discarding logs of a removed task that not every manager has received');
+      void this.#forget(taskId);
+    }
+  }
+
+  #reconcile(log: TaskLog): void {
+    const { transfers, complete } = log;
+    for (const [destination, { abort }] of transfers) if (!this.#destinations.includes(destination)) abort.abort();
+    for (const destination of complete) if (!this.#destinations.includes(destination)) complete.delete(destination);
+    for (const destination of this.#destinations) {
+      if (log.isPaused || transfers.has(destination) || complete.has(destination)) continue;
+      const abort = new AbortController();
+      transfers.set(destination, { abort, ended: this.#transfer(log, destination, abort.signal) });
+    }
+  }
+
+  async #transfer(log: TaskLog, destination: string, signal: AbortSignal): Promise<void> {
+    const link = this.#links.get(destination);
+    try {
+      if (await (link === undefined ? this.#publish(log, signal) : send(log, link, signal))) {
+        log.complete.add(destination);
+      }
+    } catch (error) {
+      if (!signal.aborted) this.#ports.log.warn({ err: error, task: log.owner.taskId }, 'cannot read the task log');
+    } finally {
+      log.transfers.delete(destination);
+    }
+  }
+
+  async #publish(log: TaskLog, signal: AbortSignal): Promise<boolean> {
+    const { nodeId, publish } = this.#ports;
+    const subject = `ts.log.${nodeId}.${log.owner.serviceId}.${log.owner.taskId}`;
+    for await (const batch of log.source.lines(log.published, signal)) {
+      const data = encode('LogBatch', { ...log.owner, ...batch, start: log.published });
+      // A batch that the bus would refuse reaches those managers after their upgrade.
+      while (data.length <= busMessageBytesMax && !publish(subject, data)) {
+        await sleep(reviewPeriodMs, undefined, { signal });
+      }
+      log.published = batch.end;
+    }
+    return true;
+  }
+}
+
+/** False when the manager's log does not end where expected, as after it lost power. The next transfer starts from its cursor. */
+async function send({ owner, source }: TaskLog, link: LogLink, signal: AbortSignal): Promise<boolean> {
+  let start = await link.append(owner, signal);
+  for await (const batch of source.lines(start, signal)) {
+    start = await link.append({ ...owner, ...batch, start }, signal);
+    if (start.position !== batch.end.position) return false;
+  }
+  return true;
+}
+
+async function pause(log: TaskLog): Promise<void> {
+  log.isPaused = true;
+  const transfers = [...log.transfers.values()];
+  for (const { abort } of transfers) abort.abort();
+  await Promise.all(transfers.map(({ ended }) => ended));
 }

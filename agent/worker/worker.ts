@@ -7,6 +7,7 @@ import { parseRegistryAuth } from '../image/index.ts';
 import { processEnd } from '../host/index.ts';
 import type { ContainerConfig, Runtime } from '../runtime/index.ts';
 import { containerConfigOf, containerNameOf, taskIdLabel } from './container-config.ts';
+import type { LogLinkPorts } from './log-link.ts';
 import { LogShipper } from './log-shipper.ts';
 import { ImageFetcher, type TaskImages } from './image-fetcher.ts';
 import type { NetworkSync } from './network-sync.ts';
@@ -25,7 +26,9 @@ export interface WorkerOptions {
   readonly storage: NodeStorage;
   /** Lets a container take connections to its service's published ports, or (undefined) no more. */
   readonly serve: (containerId: string, serviceId: string | undefined) => Promise<void>;
-  /** Puts container logs on the bus; see LogShipper. */
+  /** Where task logs go; see LogShipper. */
+  readonly managers: () => readonly string[];
+  readonly credentials: LogLinkPorts['credentials'];
   readonly publish: (subject: string, data: Uint8Array) => boolean;
   /** Tells the leader of a new status. */
   readonly report: (task: Task) => void;
@@ -62,11 +65,12 @@ export class Worker {
         this.#runners.get(taskId ?? '')?.observe(container);
       }
     });
+    await this.#logs.start();
     for (const task of await this.#store.load()) {
       const runner = this.#add(task);
       if (runtime.find(containerNameOf(task)) === undefined) continue;
       runner.start();
-      if (task.status.state === 'RUNNING') this.#logs.follow(task, new Date().toISOString());
+      this.#logs.follow(task);
     }
   }
 
@@ -127,7 +131,7 @@ export class Worker {
       tasks: () => this.tasks(),
       onStatus: (changed) => {
         this.#save(changed);
-        if (changed.status.state === 'STARTING' || changed.status.healthy) this.#logs.follow(changed);
+        this.#logs.follow(changed);
         this.#options.report(changed);
       },
       log: this.#options.log,

@@ -28,7 +28,7 @@ const nodeListing: Listing<Node> = {
   columns: [
     { title: 'ID', value: (node, full) => shortId(node.id, full) },
     { title: 'HOSTNAME', value: ({ description }) => description.hostname },
-    { title: 'STATUS', value: ({ status }) => capitalized(status.state.replace(/^NODE_/, '')) },
+    { title: 'STATUS', value: statusOf },
     { title: 'AVAILABILITY', value: ({ spec }) => capitalized(spec.availability) },
     { title: 'MANAGER STATUS', value: managerStatus },
     { title: 'ADDRESS', value: ({ status }) => status.address },
@@ -48,6 +48,11 @@ function capitalized(word: string): string {
 
 function platformOf({ description: { platform } }: Node): string {
   return `${platform.os}/${platform.architecture}`;
+}
+
+function statusOf({ status, description }: Node): string {
+  if (status.state === 'READY' && description.diskPressure !== undefined) return 'Ready (disk pressure)';
+  return capitalized(status.state.replace(/^NODE_/, ''));
 }
 
 function managerStatus({ manager, spec }: Node): string {

@@ -41,7 +41,7 @@ function strip(
       return { ...object, spec: { ...spec, task: withoutCredentials(spec.task) }, ...previous };
     }
     case 'NODE':
-      return withRaftStatus(withoutStorage(object), raft);
+      return withRaftStatus(withDiskPressure(withoutStorage(object)), raft);
     case 'NETWORK':
     case 'ENDPOINT':
     case 'CONFIG':
@@ -53,6 +53,12 @@ function strip(
 export function withoutStorage({ storageRequest: _request, ...node }: Node): Node {
   const { storage: _storage, ...description } = node.description;
   return { ...node, description };
+}
+
+function withDiskPressure(node: Node): Node {
+  const { status, description } = node;
+  if (description.diskPressure === undefined || status.message !== '') return node;
+  return { ...node, status: { ...status, message: `disk pressure: ${description.diskPressure}` } };
 }
 
 function withRaftStatus(node: Node, raft: RaftStatus): Node {

@@ -21,7 +21,12 @@ const mebibyte = 1024 * 1024;
 
 /** What does not change while tasks are placed: judged once per group and node. */
 export function lackingForGood(node: Node, needs: Needs): Reason | undefined {
-  return lackingReadiness(node) ?? lackingPlacement(node, needs) ?? lackingCapability(node, needs);
+  return lackingReadiness(node) ?? lackingPlacement(node, needs) ?? lackingCapability(node, needs) ?? lackingDisk(node);
+}
+
+function lackingDisk({ description }: Node): Reason | undefined {
+  if (description.diskPressure === undefined) return undefined;
+  return { one: 'is under disk pressure', many: 'are under disk pressure' };
 }
 
 function lackingReadiness({ status, spec }: Node): Reason | undefined {
