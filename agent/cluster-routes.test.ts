@@ -76,11 +76,12 @@ describe('the recovery of a cluster', () => {
     const never = (): never => assert.fail('nothing else was to be asked');
     const others = { List: never, Change: never, Watch: never, Logs: never, Tunnel: never, Snapshot: never };
     const stacks = { ListStackRevisions: never, RecordStackRevision: never, RestoreStackRevision: never };
+    const clients = { CreateCredential: never, ListCredentials: never, RevokeCredential: never };
     const volumes = { ListVolumes: never, PlanVolumes: never, ForgetVolume: never, AdoptVolume: never };
     const services = {
       Control: {
         ...others,
-        ...stacks,
+        ...stacks, ...clients,
         ...volumes,
         Rebalance: never,
         RotateToken: never,

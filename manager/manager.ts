@@ -5,7 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { createLog, systemClock, type Log } from '../proto/base/index.ts';
 import { AppError, identityOf, serve, TlsListener, type Implementations, type RpcServer } from '../proto/rpc/index.ts';
 import { startAnnouncing } from './announce.ts';
-import { LeaderClient } from './api/index.ts';
+import type { AdmitClient } from '../proto/rpc/server.ts';
+import { admitClients, LeaderClient } from './api/index.ts';
 import { Bus, type BusOptions } from './bus/index.ts';
 import { readCredentials, type ManagerConfig } from './config.ts';
 import type { Dispatcher } from './dispatcher/index.ts';
@@ -80,7 +81,9 @@ export async function startManager({ config, log, onFailure }: ManagerOptions): 
     },
   };
   try {
-    servers.push(...(await listen(config, listener, services)));
+    servers.push(
+      ...(await listen(config, listener, services, admitClients({ control: services.Control, store, raft }))),
+    );
     if (config.mode !== 'restart') await untilKnown(store);
     // Whoever made the cluster asks it something next, and on a slow host leading takes a while.
     if (config.mode === 'init') await untilLeading(raft);
@@ -112,9 +115,14 @@ function busOptions(config: ManagerConfig, clusterId: string, store: Store): Bus
 }
 
 /** For other nodes by mTLS, and for root on this machine by a socket that only root can open. */
-async function listen(config: ManagerConfig, listener: TlsListener, services: Implementations): Promise<RpcServer[]> {
+async function listen(
+  config: ManagerConfig,
+  listener: TlsListener,
+  services: Implementations,
+  admitClient: AdmitClient,
+): Promise<RpcServer[]> {
   const onError = callErrors();
-  const remote = await serve({ address: config.listenAddress, listener, services, onError });
+  const remote = await serve({ address: config.listenAddress, listener, services, admitClient, onError });
   await mkdir(dirname(config.socket), { recursive: true });
   // A manager that was killed leaves its socket behind.
   await rm(config.socket, { force: true });

@@ -23,7 +23,14 @@ export interface ServicesOptions {
 }
 
 /** What every manager answers, leading or not. */
-export function createServices({ store, raft, metrics, bus, leader, dispatcher }: ServicesOptions): Implementations {
+export function createServices({
+  store,
+  raft,
+  metrics,
+  bus,
+  leader,
+  dispatcher,
+}: ServicesOptions): Required<Implementations> {
   const control = new Control({
     store,
     raft,

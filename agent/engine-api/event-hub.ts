@@ -1,5 +1,6 @@
 import { attributesOf } from '../runtime/index.ts';
 import type { Container, Runtime, RuntimeEvent } from '../runtime/index.ts';
+import { actorAttribute, currentActor } from './actor.ts';
 import { Companions, type CompanionSources } from './companions.ts';
 
 /** One line of `docker events`. */
@@ -67,7 +68,7 @@ export class EventHub {
     const event: ApiEvent = {
       Type: type,
       Action: action,
-      Actor: { ID: id, Attributes: attributes },
+      Actor: { ID: id, Attributes: { ...attributes, ...actorAttribute(currentActor()) } },
       scope,
       time: Math.floor(ms / 1000),
       timeNano: ms * 1e6,

@@ -6,6 +6,7 @@ import type { Duplex } from 'node:stream';
 import { createWebSocketStream, WebSocketServer } from 'ws';
 import { errorCodes, toAppError } from '../../proto/rpc/error.ts';
 import type { AppError } from '../../proto/rpc/error.ts';
+import { withActor } from './actor.ts';
 import { Exchange, responseAnswer } from './exchange.ts';
 import type { Answer } from './exchange.ts';
 import type { TlsIdentity } from './listen.ts';
@@ -70,7 +71,7 @@ async function serve(router: Router<Handler>, log: ServerLog, call: Call): Promi
     const target = { version, query: url.searchParams, parameters: match?.parameters ?? {} };
     const exchange = new Exchange({ headers: request.headers, body: call.body, signal: call.signal }, target, answer);
     if (match === undefined) exchange.send(404, { message: 'page not found' });
-    else await match.handler(exchange);
+    else await withActor(request.headers, () => match.handler(exchange));
   } catch (error) {
     fail(toAppError(error), call, log);
   }

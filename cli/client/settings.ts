@@ -13,7 +13,7 @@ export interface Settings {
   readonly certificates: string;
 }
 
-export function settingsOf({ env }: Io): Settings {
+export function settingsOf({ env }: Pick<Io, 'env'>): Settings {
   const chosen = (name: string): string | undefined => (env[name] === '' ? undefined : env[name]);
   return {
     agentSocket: chosen('TALLSHIP_AGENT_SOCKET') ?? '/run/tallship/agent.sock',

@@ -74,7 +74,7 @@ function credentialFromEnvironment({ env, cwd }: Environment): ClientCredential 
 }
 
 /** The warning for a user whose `docker` and `tsctl` act on different hosts. */
-export function dockerHostWarning(io: Io, { name, endpoints }: Target): string | undefined {
+export function dockerHostWarning(io: Pick<Io, 'env'>, { name, endpoints }: Target): string | undefined {
   const value = io.env['DOCKER_HOST'] ?? '';
   const { agentSocket, manager } = settingsOf(io);
   if (value === '' || name === undefined || manager !== undefined) return undefined;

@@ -184,7 +184,9 @@ function tokenCommand(context: Context): Command {
 
 async function tokenOf(context: Context, role: Role): Promise<string> {
   const [cluster] = await (await context.control()).list('CLUSTER');
-  return (role === 'worker' ? cluster?.workerToken : cluster?.managerToken) ?? '';
+  const token = (role === 'worker' ? cluster?.workerToken : cluster?.managerToken) ?? '';
+  if (token !== '' || context.target.credential === undefined) return token;
+  throw new AppError('forbidden', 'permission denied: a read-only credential cannot read join tokens');
 }
 
 async function joinLine(context: Context, role: Role): Promise<string> {

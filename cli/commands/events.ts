@@ -68,6 +68,7 @@ async function hostEvents(context: Context, flags: EventsFlags): Promise<void> {
 interface ClusterEvent {
   readonly type: string;
   readonly action: string;
+  readonly actor: string;
   readonly object: ObjectOfKind[KnownKind];
 }
 
@@ -76,6 +77,7 @@ const eventFilters: Listing<ClusterEvent> = {
   columns: [
     { title: 'TYPE', value: ({ type }) => type },
     { title: 'EVENT', value: ({ action }) => action },
+    { title: 'ACTOR', value: ({ actor }) => actor },
     { title: 'SCOPE', value: () => 'swarm' },
   ],
   labels: ({ object }) => ('spec' in object && 'labels' in object.spec ? object.spec.labels : {}),
@@ -96,15 +98,20 @@ async function clusterEvents(context: Context, flags: EventsFlags): Promise<void
   const control = await context.control();
   const matches = matcherOf(eventFilters, flags.filter ?? []);
   let isNew = false;
-  for await (const { action, object, version } of control.api.watch({}, { signal: context.io.signal })) {
+  for await (const { action, object, version, actor } of control.api.watch({}, { signal: context.io.signal })) {
     isNew ||= action === 'CAUGHT_UP';
     const found = object === undefined ? undefined : unwrap(object);
     if (!isNew || found === undefined) continue;
     const kind = found.kind.toLowerCase();
     const time = new Date(action === 'REMOVED' ? Date.now() : found.object.updatedAtMs).toISOString();
-    const event = { time, type: kind, action: action.toLowerCase(), version, object: found.object };
+    const event = { time, type: kind, action: action.toLowerCase(), version, actor, object: found.object };
     if (!matches(event)) continue;
-    await printEvent(context, event, `${time} ${kind} ${event.action} ${describe(found.object)}`, flags);
+    await printEvent(
+      context,
+      event,
+      `${time} ${kind} ${event.action} ${describe(found.object)}${actor && ` by ${actor}`}`,
+      flags,
+    );
   }
 }
 

@@ -41,6 +41,10 @@ export const verbs: Readonly<Record<string, Verb>> = {
     async () => (await import('./machine/index.ts')).machineCommand,
   ),
   doctor: inCluster('Check hosts for problems', async () => (await import('./machine/doctor.ts')).doctorCommand),
+  credential: inCluster(
+    'Manage client credentials for people and pipelines',
+    async () => (await import('./credential.ts')).credentialCommand,
+  ),
   node: inCluster('Manage cluster nodes', async () => (await import('./node.ts')).nodeCommand),
   stack: inCluster('Deploy and manage Compose stacks', async () => (await import('./stack/index.ts')).stackCommand),
   service: inCluster('Manage services', async () => (await import('./service/index.ts')).serviceCommand),

@@ -186,6 +186,9 @@ export class FakeManager {
         await this.behaviour.onTunnel?.(stream);
       },
       Rebalance: async () => ({ moves: [] }),
+      CreateCredential: unsupported,
+      ListCredentials: unsupported,
+      RevokeCredential: unsupported,
       ListStackRevisions: unsupported,
       RecordStackRevision: unsupported,
       RestoreStackRevision: unsupported,

@@ -1,3 +1,4 @@
+import { actorKey, parseActor } from '../../proto/rpc/actor.ts';
 import { AppError, type CallContext } from '../../proto/rpc/index.ts';
 import type { View } from '../store/index.ts';
 
@@ -17,4 +18,11 @@ export function requireOperator({ peer }: CallContext, view: View): void {
   const node = view.get('NODE', peer.nodeId);
   if (peer.role === 'manager' && (node?.spec.role === 'MANAGER' || node?.manager !== undefined)) return;
   throw new AppError('forbidden', `node ${peer.nodeId} is not a manager; only managers may do this`);
+}
+
+/** Who is calling. A credential's name is verified; root and managers, who can do anything, are taken at their word. */
+export function actorOf({ peer, metadata }: CallContext): string {
+  if (typeof peer !== 'object') return peer === 'local' ? parseActor(metadata.get(actorKey)[0]) || 'local' : '';
+  if (peer.role === 'operator') return `credential:${peer.nodeId}`;
+  return (peer.role === 'manager' && parseActor(metadata.get(actorKey)[0])) || `node:${peer.nodeId}`;
 }

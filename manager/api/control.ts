@@ -9,11 +9,11 @@ import type { TunnelFrame } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
 import type { TunnelFrameInput } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
 import type { LogRecord } from '../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../proto/gen/tallship/v1/LogsRequest.ts';
-import { createToken } from '../ca/index.ts';
+import { createCredential, createToken, listCredentials, revokeCredential } from '../ca/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import { listCopies, planMoves } from '../scheduler/index.ts';
 import type { Store, View } from '../store/index.ts';
-import { requireOperator } from './access.ts';
+import { actorOf, requireOperator } from './access.ts';
 import { planChanges, type Changed } from './change.ts';
 import { present } from './present.ts';
 import { find } from './resolve.ts';
@@ -70,7 +70,7 @@ export class Control implements Implementation<'Control'> {
     let changed: Changed[] = [];
     await store.update((tx) => {
       changed = planChanges(tx, wishes, raft.status());
-    });
+    }, actorOf(context));
     const view = store.view();
     const status = raft.status();
     return { objects: changed.map(({ kind, object }) => present(kind, view.get(kind, object.id) ?? object, status)) };
@@ -92,9 +92,24 @@ export class Control implements Implementation<'Control'> {
       const cluster = find(tx.view, 'CLUSTER', '');
       const token = createToken(cluster.rootCertificate);
       tx.patch('CLUSTER', cluster.id, role === 'MANAGER' ? { managerToken: token } : { workerToken: token });
-    });
+    }, actorOf(context));
     return { ...find(store.view(), 'CLUSTER', ''), rootKey: '' };
   }
+
+  readonly CreateCredential: Implementation<'Control'>['CreateCredential'] = async (request, context) => {
+    await this.#enter(context);
+    return createCredential(this.#options.store, request, actorOf(context));
+  };
+
+  readonly ListCredentials: Implementation<'Control'>['ListCredentials'] = async (_request, context) => {
+    await this.#enter(context);
+    return { credentials: listCredentials(this.#options.store.view()) };
+  };
+
+  readonly RevokeCredential: Implementation<'Control'>['RevokeCredential'] = async ({ name }, context) => {
+    await this.#enter(context);
+    return revokeCredential(this.#options.store, name, actorOf(context));
+  };
 
   async Rebalance({ services, dryRun }: RebalanceRequest, context: CallContext): Promise<RebalanceAnswer> {
     await this.#enter(context);
@@ -105,9 +120,13 @@ export class Control implements Implementation<'Control'> {
     const moves = await planMoves(view, chosen, Date.now());
     if (!dryRun) {
       const leaving = moves.filter(({ stays }) => stays === '');
-      await store.updateMany(leaving, (tx, { taskId }) => {
-        if (tx.get('TASK', taskId) !== undefined) tx.patch('TASK', taskId, { leaving: true });
-      });
+      await store.updateMany(
+        leaving,
+        (tx, { taskId }) => {
+          if (tx.get('TASK', taskId) !== undefined) tx.patch('TASK', taskId, { leaving: true });
+        },
+        actorOf(context),
+      );
     }
     return { moves };
   }
@@ -120,7 +139,7 @@ export class Control implements Implementation<'Control'> {
   readonly RecordStackRevision: Implementation<'Control'>['RecordStackRevision'] = async (request, context) => {
     await this.#enter(context);
     const { store } = this.#options;
-    await store.update((tx) => recordRevision(tx, request, ''));
+    await store.update((tx) => recordRevision(tx, request, actorOf(context)));
     return listRevisions(store.view(), request.stack);
   };
 
@@ -130,7 +149,7 @@ export class Control implements Implementation<'Control'> {
     let warnings: string[] = [];
     await store.update((tx) => {
       warnings = restoreRevision(tx, request, raft.status());
-    });
+    }, actorOf(context));
     return { warnings };
   };
 
@@ -146,12 +165,12 @@ export class Control implements Implementation<'Control'> {
 
   readonly ForgetVolume: Implementation<'Control'>['ForgetVolume'] = async (request, context) => {
     await this.#enter(context);
-    return forgetVolume(this.#options.store, request);
+    return forgetVolume(this.#options.store, request, actorOf(context));
   };
 
   readonly AdoptVolume: Implementation<'Control'>['AdoptVolume'] = async (request, context) => {
     await this.#enter(context);
-    return adoptVolume(this.#options.store, request);
+    return adoptVolume(this.#options.store, request, actorOf(context));
   };
 
   readonly Snapshot: Implementation<'Control'>['Snapshot'] = (_request, context) => this.#snapshot(context);

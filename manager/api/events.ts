@@ -1,7 +1,7 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import { encode } from '../../proto/rpc/index.ts';
 import type { RaftNode } from '../raft/index.ts';
-import type { Batch, Store } from '../store/index.ts';
+import type { Batch, ChangeEvent, Store } from '../store/index.ts';
 import { isVisible, toWatchEvent } from './watch.ts';
 
 export interface EventsOptions {
@@ -23,10 +23,11 @@ export function startEvents({ store, raft, clock, log, publish }: EventsOptions)
     follower: {
       observe: (batch: Batch) => waiting.push(batch.events),
       async work() {
-        const events = waiting.flat().filter(isVisible);
+        const events = waiting.flat();
         waiting = [];
         const status = raft.status();
-        for (const event of events) {
+        for (const event of events) logChange(log, event);
+        for (const event of events.filter(isVisible)) {
           const subject = `ts.event.${event.kind.toLowerCase()}.${event.object.id}`;
           publish(subject, encode('WatchEvent', toWatchEvent(event, status)));
         }
@@ -34,4 +35,12 @@ export function startEvents({ store, raft, clock, log, publish }: EventsOptions)
       },
     },
   });
+}
+
+/** The lasting record of what users changed, including credentials and other internal records. */
+function logChange(log: Log, { actor, action, kind, object }: ChangeEvent): void {
+  if (actor === undefined) return;
+  const objectName = 'spec' in object && 'name' in object.spec ? object.spec.name : undefined;
+  const isRemoving = 'removing' in object && object.removing;
+  log.info({ actor, action: isRemoving ? 'removed' : action, kind, id: object.id, objectName }, 'audit');
 }

@@ -20,6 +20,12 @@ export function forwardToLeader(own: Control, leader: LeaderClient, store: Store
     Get: async (request, context) => remote(context)?.get(request) ?? own.Get(request, context),
     List: async (request, context) => remote(context)?.list(request) ?? own.List(request, context),
     Change: async (request, context) => remote(context)?.change(request) ?? own.Change(request, context),
+    CreateCredential: async (request, context) =>
+      remote(context)?.createCredential(request) ?? own.CreateCredential(request, context),
+    ListCredentials: async (request, context) =>
+      remote(context)?.listCredentials(request) ?? own.ListCredentials(request, context),
+    RevokeCredential: async (request, context) =>
+      remote(context)?.revokeCredential(request) ?? own.RevokeCredential(request, context),
     Rebalance: async (request, context) => remote(context)?.rebalance(request) ?? own.Rebalance(request, context),
     RotateToken: async (request, context) => remote(context)?.rotateToken(request) ?? own.RotateToken(request, context),
     ListStackRevisions: async (request, context) =>

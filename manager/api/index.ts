@@ -1,3 +1,4 @@
+export { admitClients } from './client-access.ts';
 export { Control, type ControlOptions } from './control.ts';
 export { startEvents } from './events.ts';
 export { forwardToLeader } from './forward.ts';

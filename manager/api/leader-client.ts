@@ -7,7 +7,9 @@ import {
   type Client,
   type Credentials,
 } from '../../proto/rpc/index.ts';
+import { actorHeader } from '../../proto/rpc/actor.ts';
 import type { RaftNode } from '../raft/index.ts';
+import { actorOf } from './access.ts';
 
 /** Marks a call that another manager has passed on, so that two managers who take each other for the leader do not go on for ever. */
 const forwardedKey = 'ts-forwarded';
@@ -66,7 +68,10 @@ export class LeaderClient {
     const known = clients.get(service) ?? connect<Forwarded>(service, { address: leader.address, credentials });
     clients.set(service, known);
     const signal = AbortSignal.any([context.signal, closing.signal]);
-    return withOptions(known as Client<Name>, { signal, metadata: { [forwardedKey]: '1' } });
+    return withOptions(known as Client<Name>, {
+      signal,
+      metadata: { [forwardedKey]: '1', ...actorHeader(actorOf(context)) },
+    });
   }
 
   close(): void {

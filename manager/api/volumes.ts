@@ -14,15 +14,15 @@ export async function planVolumes(store: Store, { stack, services, dryRun }: Pla
   return plan;
 }
 
-export async function forgetVolume(store: Store, request: VolumeCopyRequest): Promise<VolumeList> {
+export async function forgetVolume(store: Store, request: VolumeCopyRequest, actor?: string): Promise<VolumeList> {
   const source = normalizeSource(request.source);
-  await store.update((tx) => forgetCopy(tx, source, request.node));
+  await store.update((tx) => forgetCopy(tx, source, request.node), actor);
   return copiesOf(store, source);
 }
 
-export async function adoptVolume(store: Store, request: VolumeCopyRequest): Promise<VolumeList> {
+export async function adoptVolume(store: Store, request: VolumeCopyRequest, actor?: string): Promise<VolumeList> {
   const source = normalizeSource(request.source);
-  await store.update((tx) => adoptCopy(tx, source, find(tx.view, 'NODE', request.node)));
+  await store.update((tx) => adoptCopy(tx, source, find(tx.view, 'NODE', request.node)), actor);
   return copiesOf(store, source);
 }
 

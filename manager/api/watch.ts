@@ -28,10 +28,10 @@ export async function* watchObjects(
     const status = raft();
     for (const kind of kinds) {
       for (const object of select(view, kind, { ...request, ids: [], names: [], labels: [] })) {
-        yield { action: 'CREATED', object: present(kind, object, status), version: object.version };
+        yield { action: 'CREATED', object: present(kind, object, status), version: object.version, actor: '' };
       }
     }
-    yield { action: 'CAUGHT_UP', version: view.version };
+    yield { action: 'CAUGHT_UP', version: view.version, actor: '' };
     for await (const batch of watch) {
       if (batch.overflow) throw new AppError('unavailable', 'the watch fell too far behind; restart it');
       for (const event of batch.events) {
@@ -53,8 +53,8 @@ export function isVisible(event: ChangeEvent): boolean {
 }
 
 /** A change as it may leave the managers. */
-export function toWatchEvent({ action, kind, object, version }: ChangeEvent, raft: RaftStatus): WatchEvent {
-  return { action: actions[action], object: present(kind, object, raft), version };
+export function toWatchEvent({ action, kind, object, version, actor = '' }: ChangeEvent, raft: RaftStatus): WatchEvent {
+  return { action: actions[action], object: present(kind, object, raft), version, actor };
 }
 
 function kindsOf({ kinds }: WatchRequest): KnownKind[] {

@@ -1,2 +1,9 @@
 export { createAuthority, type AuthorityOptions } from './authority.ts';
 export { createToken } from './token.ts';
+export {
+  createCredential,
+  findCredential,
+  isCredentialValid,
+  listCredentials,
+  revokeCredential,
+} from './client-credentials.ts';

@@ -17,6 +17,7 @@ export function provenIdentity(cluster: Cluster, request: IssueRequest): Identit
       'the current certificate was not issued by this cluster; join again with a token',
     );
   }
+  if (identity.role === 'operator') throw new AppError('forbidden', 'only the certificates of nodes can be renewed');
   if (!verify('sha256', Buffer.from(request.signingRequest), certificate.publicKey, request.proof)) {
     throw new AppError('unauthenticated', 'the renewal request is not signed by the key of the current certificate');
   }

@@ -10,6 +10,8 @@ export type ChangeEvent = {
   [K in KnownKind]: {
     readonly version: number;
     readonly action: 'created' | 'updated' | 'removed';
+    /** Who requested the change; absent when the cluster made it by itself. */
+    readonly actor?: string;
     readonly kind: K;
     readonly object: ObjectOfKind[K];
     /** The state before; undefined for `created`. */

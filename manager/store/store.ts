@@ -67,14 +67,15 @@ export class Store {
   /**
    * Stores what `build` plans, all of it or nothing, and gives the store's version after it. When another writer was faster, `build` runs
    * again on the newer state: it must only read the transaction's view and decide. What it throws comes back to the caller.
+   * `actor` is the user who requested the change, for its events.
    */
-  async update(build: (tx: Transaction) => void): Promise<number> {
+  async update(build: (tx: Transaction) => void, actor?: string): Promise<number> {
     for (let attempt = 1; ; attempt += 1) {
       const tx = new Transaction(this.#view, this.#surroundings);
       build(tx);
       if (tx.size === 0) return this.#view.version;
       try {
-        return await this.#propose(tx);
+        return await this.#propose(tx, actor);
       } catch (error) {
         if (toAppError(error).code !== 'conflict' || attempt === attemptsMax) throw error;
       }
@@ -85,7 +86,11 @@ export class Store {
    * For loops that write thousands of objects: one step per item, put together into log entries of bounded size. Steps whose objects have
    * changed since (`conflict`) are left out and given back: their planner sees the change and plans again.
    */
-  async updateMany<Item>(items: readonly Item[], build: (tx: Transaction, item: Item) => void): Promise<Item[]> {
+  async updateMany<Item>(
+    items: readonly Item[],
+    build: (tx: Transaction, item: Item) => void,
+    actor?: string,
+  ): Promise<Item[]> {
     const leftOut: Item[] = [];
     for (let start = 0; start < items.length;) {
       let end = start;
@@ -99,19 +104,19 @@ export class Store {
           if (attempt(tx, () => build(tx, item))) bytes += tx.bytesOfAttempt();
           else skipped.push(item);
         }
-      });
+      }, actor);
       leftOut.push(...skipped);
       start = end;
     }
     return leftOut;
   }
 
-  async #propose(tx: Transaction): Promise<number> {
+  async #propose(tx: Transaction, actor: string | undefined): Promise<number> {
     const id = this.#surroundings.newId();
     const pending: Pending = { outcome: undefined };
     this.#pending.set(id, pending);
     try {
-      await this.#proposer.propose(tx.encode(id));
+      await this.#proposer.propose(tx.encode(id, actor));
     } finally {
       this.#pending.delete(id);
     }
@@ -143,13 +148,14 @@ export class Store {
   }
 
   #applyOne(data: Uint8Array): void {
-    const { id, actions } = decode('Transaction', data);
+    const { id, actions, actor } = decode('Transaction', data);
     const pending = this.#pending.get(id);
     try {
       const { view, events } = applyActions(this.#view, actions);
       this.#view = view;
       if (pending !== undefined) pending.outcome = { version: view.version };
-      for (const watcher of this.#watchers) watcher.push(events);
+      const attributed = actor === '' ? events : events.map((event) => ({ ...event, actor }));
+      for (const watcher of this.#watchers) watcher.push(attributed);
     } catch (error) {
       // Anything else is a bug: this member must not go on with a state that others may not share.
       if (!(error instanceof AppError)) throw error;

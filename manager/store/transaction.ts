@@ -113,9 +113,9 @@ export class Transaction {
   }
 
   /** For the store: the log entry, with the changes in the order in which objects were first touched. */
-  encode(id: string): Buffer {
+  encode(id: string, actor?: string): Buffer {
     const actions = [...this.#planned.values()].flatMap((planned) => asField(actionsField, bytesOf(planned)));
-    return Buffer.concat([encode('Transaction', { id }), ...actions]);
+    return Buffer.concat([encode('Transaction', actor ? { id, actor } : { id }), ...actions]);
   }
 
   /** For the store: how many bytes the entry grows by the changes of the last `attempt`. */

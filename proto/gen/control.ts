@@ -8,11 +8,14 @@ import type { AppendLogsResponseInput as _tallship_v1_AppendLogsResponseInput, A
 import type { CgroupLimitsInput as _tallship_v1_CgroupLimitsInput, CgroupLimits as _tallship_v1_CgroupLimits } from './tallship/v1/CgroupLimits.ts';
 import type { ChangeInput as _tallship_v1_ChangeInput, Change as _tallship_v1_Change } from './tallship/v1/Change.ts';
 import type { ChangeRequestInput as _tallship_v1_ChangeRequestInput, ChangeRequest as _tallship_v1_ChangeRequest } from './tallship/v1/ChangeRequest.ts';
+import type { ClientCredentialInput as _tallship_v1_ClientCredentialInput, ClientCredential as _tallship_v1_ClientCredential } from './tallship/v1/ClientCredential.ts';
 import type { ClusterInput as _tallship_v1_ClusterInput, Cluster as _tallship_v1_Cluster } from './tallship/v1/Cluster.ts';
 import type { ClusterSpecInput as _tallship_v1_ClusterSpecInput, ClusterSpec as _tallship_v1_ClusterSpec } from './tallship/v1/ClusterSpec.ts';
 import type { ConfigInput as _tallship_v1_ConfigInput, Config as _tallship_v1_Config } from './tallship/v1/Config.ts';
 import type { ContainerSpecInput as _tallship_v1_ContainerSpecInput, ContainerSpec as _tallship_v1_ContainerSpec } from './tallship/v1/ContainerSpec.ts';
 import type { ControlClient as _tallship_v1_ControlClient, ControlDefinition as _tallship_v1_ControlDefinition } from './tallship/v1/Control.ts';
+import type { CreateCredentialRequestInput as _tallship_v1_CreateCredentialRequestInput, CreateCredentialRequest as _tallship_v1_CreateCredentialRequest } from './tallship/v1/CreateCredentialRequest.ts';
+import type { CredentialListInput as _tallship_v1_CredentialListInput, CredentialList as _tallship_v1_CredentialList } from './tallship/v1/CredentialList.ts';
 import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from './tallship/v1/DataSpec.ts';
 import type { DeviceRateInput as _tallship_v1_DeviceRateInput, DeviceRate as _tallship_v1_DeviceRate } from './tallship/v1/DeviceRate.ts';
 import type { DeviceWeightInput as _tallship_v1_DeviceWeightInput, DeviceWeight as _tallship_v1_DeviceWeight } from './tallship/v1/DeviceWeight.ts';
@@ -23,6 +26,7 @@ import type { GenericResourceInput as _tallship_v1_GenericResourceInput, Generic
 import type { GetRequestInput as _tallship_v1_GetRequestInput, GetRequest as _tallship_v1_GetRequest } from './tallship/v1/GetRequest.ts';
 import type { HealthCheckInput as _tallship_v1_HealthCheckInput, HealthCheck as _tallship_v1_HealthCheck } from './tallship/v1/HealthCheck.ts';
 import type { HookInput as _tallship_v1_HookInput, Hook as _tallship_v1_Hook } from './tallship/v1/Hook.ts';
+import type { ListCredentialsRequestInput as _tallship_v1_ListCredentialsRequestInput, ListCredentialsRequest as _tallship_v1_ListCredentialsRequest } from './tallship/v1/ListCredentialsRequest.ts';
 import type { ListRequestInput as _tallship_v1_ListRequestInput, ListRequest as _tallship_v1_ListRequest } from './tallship/v1/ListRequest.ts';
 import type { ListStackRevisionsRequestInput as _tallship_v1_ListStackRevisionsRequestInput, ListStackRevisionsRequest as _tallship_v1_ListStackRevisionsRequest } from './tallship/v1/ListStackRevisionsRequest.ts';
 import type { ListVolumesRequestInput as _tallship_v1_ListVolumesRequestInput, ListVolumesRequest as _tallship_v1_ListVolumesRequest } from './tallship/v1/ListVolumesRequest.ts';
@@ -59,6 +63,7 @@ import type { ResourcesInput as _tallship_v1_ResourcesInput, Resources as _talls
 import type { RestartPolicyInput as _tallship_v1_RestartPolicyInput, RestartPolicy as _tallship_v1_RestartPolicy } from './tallship/v1/RestartPolicy.ts';
 import type { RestoreStackRevisionRequestInput as _tallship_v1_RestoreStackRevisionRequestInput, RestoreStackRevisionRequest as _tallship_v1_RestoreStackRevisionRequest } from './tallship/v1/RestoreStackRevisionRequest.ts';
 import type { RestoreStackRevisionResponseInput as _tallship_v1_RestoreStackRevisionResponseInput, RestoreStackRevisionResponse as _tallship_v1_RestoreStackRevisionResponse } from './tallship/v1/RestoreStackRevisionResponse.ts';
+import type { RevokeCredentialRequestInput as _tallship_v1_RevokeCredentialRequestInput, RevokeCredentialRequest as _tallship_v1_RevokeCredentialRequest } from './tallship/v1/RevokeCredentialRequest.ts';
 import type { RotateTokenRequestInput as _tallship_v1_RotateTokenRequestInput, RotateTokenRequest as _tallship_v1_RotateTokenRequest } from './tallship/v1/RotateTokenRequest.ts';
 import type { SecretInput as _tallship_v1_SecretInput, Secret as _tallship_v1_Secret } from './tallship/v1/Secret.ts';
 import type { ServiceInput as _tallship_v1_ServiceInput, Service as _tallship_v1_Service } from './tallship/v1/Service.ts';
@@ -104,6 +109,7 @@ export interface ProtoGrpcType {
       Change: MessageTypeDefinition<_tallship_v1_ChangeInput, _tallship_v1_Change>
       ChangeAction: EnumTypeDefinition
       ChangeRequest: MessageTypeDefinition<_tallship_v1_ChangeRequestInput, _tallship_v1_ChangeRequest>
+      ClientCredential: MessageTypeDefinition<_tallship_v1_ClientCredentialInput, _tallship_v1_ClientCredential>
       Cluster: MessageTypeDefinition<_tallship_v1_ClusterInput, _tallship_v1_Cluster>
       ClusterSpec: MessageTypeDefinition<_tallship_v1_ClusterSpecInput, _tallship_v1_ClusterSpec>
       Config: MessageTypeDefinition<_tallship_v1_ConfigInput, _tallship_v1_Config>
@@ -113,6 +119,8 @@ export interface ProtoGrpcType {
        * operator's certificate. Any manager answers; what only the leader can do is passed on to it.
        */
       Control: SubtypeConstructor<typeof grpc.Client, _tallship_v1_ControlClient> & { service: _tallship_v1_ControlDefinition }
+      CreateCredentialRequest: MessageTypeDefinition<_tallship_v1_CreateCredentialRequestInput, _tallship_v1_CreateCredentialRequest>
+      CredentialList: MessageTypeDefinition<_tallship_v1_CredentialListInput, _tallship_v1_CredentialList>
       DataSpec: MessageTypeDefinition<_tallship_v1_DataSpecInput, _tallship_v1_DataSpec>
       DeviceRate: MessageTypeDefinition<_tallship_v1_DeviceRateInput, _tallship_v1_DeviceRate>
       DeviceWeight: MessageTypeDefinition<_tallship_v1_DeviceWeightInput, _tallship_v1_DeviceWeight>
@@ -126,6 +134,7 @@ export interface ProtoGrpcType {
       HealthCheck: MessageTypeDefinition<_tallship_v1_HealthCheckInput, _tallship_v1_HealthCheck>
       Hook: MessageTypeDefinition<_tallship_v1_HookInput, _tallship_v1_Hook>
       Kind: EnumTypeDefinition
+      ListCredentialsRequest: MessageTypeDefinition<_tallship_v1_ListCredentialsRequestInput, _tallship_v1_ListCredentialsRequest>
       ListRequest: MessageTypeDefinition<_tallship_v1_ListRequestInput, _tallship_v1_ListRequest>
       ListStackRevisionsRequest: MessageTypeDefinition<_tallship_v1_ListStackRevisionsRequestInput, _tallship_v1_ListStackRevisionsRequest>
       ListVolumesRequest: MessageTypeDefinition<_tallship_v1_ListVolumesRequestInput, _tallship_v1_ListVolumesRequest>
@@ -172,6 +181,7 @@ export interface ProtoGrpcType {
       RestartPolicy: MessageTypeDefinition<_tallship_v1_RestartPolicyInput, _tallship_v1_RestartPolicy>
       RestoreStackRevisionRequest: MessageTypeDefinition<_tallship_v1_RestoreStackRevisionRequestInput, _tallship_v1_RestoreStackRevisionRequest>
       RestoreStackRevisionResponse: MessageTypeDefinition<_tallship_v1_RestoreStackRevisionResponseInput, _tallship_v1_RestoreStackRevisionResponse>
+      RevokeCredentialRequest: MessageTypeDefinition<_tallship_v1_RevokeCredentialRequestInput, _tallship_v1_RevokeCredentialRequest>
       RotateTokenRequest: MessageTypeDefinition<_tallship_v1_RotateTokenRequestInput, _tallship_v1_RotateTokenRequest>
       Secret: MessageTypeDefinition<_tallship_v1_SecretInput, _tallship_v1_Secret>
       Service: MessageTypeDefinition<_tallship_v1_ServiceInput, _tallship_v1_Service>

@@ -86,6 +86,22 @@ export async function createSigningRequest(): Promise<{ key: string; signingRequ
   return { key: await exportKey(keys.privateKey), signingRequest: request.toString('pem') };
 }
 
+/** A self-signed certificate, which is worth nothing until a cluster records it as a client credential. */
+export async function createClientCertificate(nowMs: number, lifetimeMs: number): Promise<KeyAndCertificate> {
+  const x509 = await library();
+  const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
+  const certificate = await x509.X509CertificateGenerator.createSelfSigned({
+    serialNumber: serialNumber(),
+    name: 'CN=tallship-client',
+    notBefore: new Date(nowMs - clockSkewMs),
+    notAfter: new Date(nowMs + lifetimeMs),
+    signingAlgorithm: algorithm,
+    keys,
+    extensions: [new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.clientAuth])],
+  });
+  return { key: await exportKey(keys.privateKey), certificate: certificate.toString('pem') };
+}
+
 export interface IssueOptions {
   readonly root: KeyAndCertificate;
   readonly signingRequest: string;

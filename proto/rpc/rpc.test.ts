@@ -113,7 +113,7 @@ describe('rpc', () => {
     }
     const foreign = { ...(await issue(await createRoot('c1', Date.now()), 'manager')), root: root.certificate };
     const stranger = connect('Dispatcher', { address, credentials: foreign });
-    await assert.rejects(stranger.getNetworkState({ networkId: 'a' }), { code: 'unavailable' });
+    await assert.rejects(stranger.getNetworkState({ networkId: 'a' }), { code: 'unauthenticated' });
     stranger.close();
   });
 

@@ -72,7 +72,20 @@ type AnyCall = grpc.ServerUnaryCall<object, object> &
   grpc.ServerDuplexStream<object, object>;
 type AnyMethod = (input: unknown, context: CallContext) => unknown;
 
+interface AdmittedClient {
+  /** The only services on the client's connection. */
+  readonly services: Implementations;
+  /** The connection is closed when this turns false. */
+  readonly isValid: () => boolean;
+}
+
+/** Recognizes a DER certificate that the root has not signed. TLS has verified that the peer has its key. */
+export type AdmitClient = (certificate: Uint8Array) => AdmittedClient | undefined;
+
+const clientCheckPeriodMs = 250;
+
 export interface ServerOptions {
+  readonly admitClient?: AdmitClient;
   /** `host:port` or `unix:/path`. */
   readonly address: string;
   /** Absent for unix sockets, whose callers are `local`. */
@@ -105,7 +118,7 @@ function findRefusal(path: string, peer: Identity | undefined): AppError | undef
   if (peer === undefined) {
     return new AppError(
       'unauthenticated',
-      'a valid cluster certificate is required; on a manager, root can use the local socket instead',
+      'a valid cluster certificate is required; a client credential may have been revoked or have expired',
     );
   }
   return new AppError(
@@ -179,10 +192,28 @@ async function serveRemotely(options: ServerOptions, listener: TlsListener): Pro
     const raw = socket.authorized ? socket.getPeerCertificate().raw : undefined;
     const peer = raw && identityOf(raw);
     if (socket.alpnProtocol === directProtocol) return answerDirectly(socket, peer, direct, options);
+    const unsigned: Buffer | undefined = socket.authorized ? undefined : socket.getPeerCertificate()?.raw;
+    const client = unsigned && options.admitClient?.(unsigned);
+    if (client !== undefined) return serveClient(socket, client, options);
     entrances.find(({ caller }) => caller === (peer?.role ?? 'stranger'))?.connections.injectConnection(socket);
   });
   const servers = entrances.map(({ server }) => server);
   return { port, stop: (graceMs) => stop(servers, listener, graceMs) };
+}
+
+function serveClient(socket: TLSSocket, { services, isValid }: AdmittedClient, options: ServerOptions): void {
+  const server = createServer(servicesOf({ ...options, services }), options);
+  const validityCheck = setInterval(() => {
+    if (isValid()) return;
+    clearInterval(validityCheck);
+    // The delay lets a client that revokes its own credential receive the response.
+    setTimeout(() => socket.destroy(), clientCheckPeriodMs);
+  }, clientCheckPeriodMs);
+  socket.once('close', () => {
+    clearInterval(validityCheck);
+    server.forceShutdown();
+  });
+  server.createConnectionInjector(grpc.ServerCredentials.createInsecure()).injectConnection(socket);
 }
 
 function createServer(

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { powerOff } from '../../deploy/lab/index.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
-import { allReady, closeCluster, openCluster, type Cluster } from './cluster.ts';
+import { allReady, closeCluster, listNodes, openCluster, type Cluster } from './cluster.ts';
 import { asUser, setUpSsh } from './ssh-access.ts';
 
 let cluster: Cluster;
@@ -65,10 +65,28 @@ describe('an ordinary user on a machine that is not a node', needs('sshd'), () =
     assert.match(await succeeds('docker -H ssh://alice@h2 service ls'), /far_app/);
   });
 
+  test('credentials work through a follower, within their role, until they are revoked', async () => {
+    const nodes = await listNodes(cluster);
+    const follower = nodes.find(({ manager }) => manager?.leader === false)?.manager?.address;
+    const holder = (name: string): string => `TALLSHIP_CREDENTIAL_FILE=${name} tsctl -H tcp://${follower}`;
+    const [admin, viewer] = [holder('ci'), holder('viewer')];
+    await succeeds(`
+      tsctl credential create --role admin ci >ci
+      ${admin} credential create --role read-only viewer >viewer
+      echo value | ${admin} secret create far-key -`);
+    const events = await succeeds(`${viewer} events --since 10m --until 0s --filter scope=swarm`);
+    assert.match(events, /service create .*name=far_app, tallship.actor=alice@router/);
+    assert.match(events, /secret create .*name=far-key, tallship.actor=credential:ci/);
+    await fails(`${viewer} task exec far_app true`, /permission denied/);
+    await fails(`${viewer} cluster token worker`, /permission denied/);
+    await fails(`${admin} credential revoke viewer; ${viewer} node ls`, /revoked/);
+  });
+
   test('cluster commands fail over to the next manager, and host commands do not', async () => {
     await powerOff(cluster.lab, 'h1');
     const [scale] = await Promise.all([
       asUser(cluster, 'tsctl service scale --detach far_app=2'),
+      succeeds('TALLSHIP_CREDENTIAL=$(cat ci) tsctl -H tcp://h1,tcp://h3 service ls'),
       fails('tsctl volume prune -f', /does not fail over/),
     ]);
     assert.equal(scale.code, 0, scale.stderr);

@@ -1,8 +1,10 @@
+import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
 import type { ListRequestInput } from '../../../proto/gen/tallship/v1/ListRequest.ts';
 import { fieldOfKind, type KnownKind, type ObjectOfKind } from '../../../proto/model/index.ts';
 import { AppError, connect, type Client } from '../../../proto/rpc/index.ts';
+import { currentActor } from '../actor.ts';
 
 /** This host's place in a cluster. */
 export interface SwarmMember {
@@ -66,7 +68,10 @@ export class Cluster {
   get control(): Client<'Control'> {
     if (this.member === undefined) throw new AppError('unavailable', refusals.outside);
     if (this.member.role !== 'manager') throw new AppError('unavailable', refusals.worker);
-    this.#client ??= connect('Control', { address: `unix:${this.#options.managerSocket}` });
+    this.#client ??= connect('Control', {
+      address: `unix:${this.#options.managerSocket}`,
+      actor: () => currentActor() || `docker-api@${hostname()}`,
+    });
     return this.#client;
   }
 

@@ -1,5 +1,6 @@
 import type { WatchEvent } from '../../../proto/gen/tallship/v1/WatchEvent.ts';
 import { unwrap, type KnownKind, type Network, type Node, type Service } from '../../../proto/model/index.ts';
+import { actorAttribute } from '../actor.ts';
 import { reachabilityOf, showAvailability, showNodeState, showRole } from './node-object.ts';
 import { updateStateOf } from './service-object.ts';
 
@@ -29,13 +30,27 @@ export class EventBook {
   /** What the present watch has shown; undefined once it has caught up. */
   #shown: Set<string> | undefined = new Set();
   #isFirst = true;
+  /** Who marked an object for removal, by id. The cluster completes the removal later. */
+  readonly #removers = new Map<string, string>();
 
   /** A new watch begins. */
   restart(): void {
     this.#shown = new Set();
   }
 
-  take({ action, object }: WatchEvent, nowMs: number): SwarmEvent[] {
+  take(change: WatchEvent, nowMs: number): SwarmEvent[] {
+    const object = change.object && unwrap(change.object)?.object;
+    if (object !== undefined && 'removing' in object && object.removing && change.actor !== '') {
+      this.#removers.set(object.id, change.actor);
+    }
+    return this.#eventsOf(change, nowMs).map((event) => {
+      const remover = event.action === 'remove' ? this.#removers.get(event.id) : undefined;
+      if (remover !== undefined) this.#removers.delete(event.id);
+      return { ...event, attributes: { ...event.attributes, ...actorAttribute(remover ?? change.actor) } };
+    });
+  }
+
+  #eventsOf({ action, object }: WatchEvent, nowMs: number): SwarmEvent[] {
     if (action === 'CAUGHT_UP') return this.#catchUp(nowMs);
     const content = object === undefined ? undefined : unwrap(object);
     if (content === undefined) return [];

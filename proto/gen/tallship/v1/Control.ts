@@ -4,8 +4,12 @@
 import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
 import type { ChangeRequestInput as _tallship_v1_ChangeRequestInput, ChangeRequest as _tallship_v1_ChangeRequest } from '../../tallship/v1/ChangeRequest.ts';
+import type { ClientCredentialInput as _tallship_v1_ClientCredentialInput, ClientCredential as _tallship_v1_ClientCredential } from '../../tallship/v1/ClientCredential.ts';
 import type { ClusterInput as _tallship_v1_ClusterInput, Cluster as _tallship_v1_Cluster } from '../../tallship/v1/Cluster.ts';
+import type { CreateCredentialRequestInput as _tallship_v1_CreateCredentialRequestInput, CreateCredentialRequest as _tallship_v1_CreateCredentialRequest } from '../../tallship/v1/CreateCredentialRequest.ts';
+import type { CredentialListInput as _tallship_v1_CredentialListInput, CredentialList as _tallship_v1_CredentialList } from '../../tallship/v1/CredentialList.ts';
 import type { GetRequestInput as _tallship_v1_GetRequestInput, GetRequest as _tallship_v1_GetRequest } from '../../tallship/v1/GetRequest.ts';
+import type { ListCredentialsRequestInput as _tallship_v1_ListCredentialsRequestInput, ListCredentialsRequest as _tallship_v1_ListCredentialsRequest } from '../../tallship/v1/ListCredentialsRequest.ts';
 import type { ListRequestInput as _tallship_v1_ListRequestInput, ListRequest as _tallship_v1_ListRequest } from '../../tallship/v1/ListRequest.ts';
 import type { ListStackRevisionsRequestInput as _tallship_v1_ListStackRevisionsRequestInput, ListStackRevisionsRequest as _tallship_v1_ListStackRevisionsRequest } from '../../tallship/v1/ListStackRevisionsRequest.ts';
 import type { ListVolumesRequestInput as _tallship_v1_ListVolumesRequestInput, ListVolumesRequest as _tallship_v1_ListVolumesRequest } from '../../tallship/v1/ListVolumesRequest.ts';
@@ -21,6 +25,7 @@ import type { RebalanceRequestInput as _tallship_v1_RebalanceRequestInput, Rebal
 import type { RecordStackRevisionRequestInput as _tallship_v1_RecordStackRevisionRequestInput, RecordStackRevisionRequest as _tallship_v1_RecordStackRevisionRequest } from '../../tallship/v1/RecordStackRevisionRequest.ts';
 import type { RestoreStackRevisionRequestInput as _tallship_v1_RestoreStackRevisionRequestInput, RestoreStackRevisionRequest as _tallship_v1_RestoreStackRevisionRequest } from '../../tallship/v1/RestoreStackRevisionRequest.ts';
 import type { RestoreStackRevisionResponseInput as _tallship_v1_RestoreStackRevisionResponseInput, RestoreStackRevisionResponse as _tallship_v1_RestoreStackRevisionResponse } from '../../tallship/v1/RestoreStackRevisionResponse.ts';
+import type { RevokeCredentialRequestInput as _tallship_v1_RevokeCredentialRequestInput, RevokeCredentialRequest as _tallship_v1_RevokeCredentialRequest } from '../../tallship/v1/RevokeCredentialRequest.ts';
 import type { RotateTokenRequestInput as _tallship_v1_RotateTokenRequestInput, RotateTokenRequest as _tallship_v1_RotateTokenRequest } from '../../tallship/v1/RotateTokenRequest.ts';
 import type { SnapshotChunkInput as _tallship_v1_SnapshotChunkInput, SnapshotChunk as _tallship_v1_SnapshotChunk } from '../../tallship/v1/SnapshotChunk.ts';
 import type { SnapshotRequestInput as _tallship_v1_SnapshotRequestInput, SnapshotRequest as _tallship_v1_SnapshotRequest } from '../../tallship/v1/SnapshotRequest.ts';
@@ -68,6 +73,21 @@ export interface ControlClient extends grpc.Client {
   change(argument: _tallship_v1_ChangeRequestInput, callback: grpc.requestCallback<_tallship_v1_ObjectList>): grpc.ClientUnaryCall;
   
   /**
+   * Lets the holder of a self-signed certificate call this service, and no other.
+   */
+  CreateCredential(argument: _tallship_v1_CreateCredentialRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  CreateCredential(argument: _tallship_v1_CreateCredentialRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  CreateCredential(argument: _tallship_v1_CreateCredentialRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  CreateCredential(argument: _tallship_v1_CreateCredentialRequestInput, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  /**
+   * Lets the holder of a self-signed certificate call this service, and no other.
+   */
+  createCredential(argument: _tallship_v1_CreateCredentialRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  createCredential(argument: _tallship_v1_CreateCredentialRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  createCredential(argument: _tallship_v1_CreateCredentialRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  createCredential(argument: _tallship_v1_CreateCredentialRequestInput, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  
+  /**
    * Gives up one node's copy, so that its tasks can start without it. Returns the remaining copies.
    */
   ForgetVolume(argument: _tallship_v1_VolumeCopyRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeList>): grpc.ClientUnaryCall;
@@ -99,6 +119,15 @@ export interface ControlClient extends grpc.Client {
   list(argument: _tallship_v1_ListRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_ObjectList>): grpc.ClientUnaryCall;
   list(argument: _tallship_v1_ListRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ObjectList>): grpc.ClientUnaryCall;
   list(argument: _tallship_v1_ListRequestInput, callback: grpc.requestCallback<_tallship_v1_ObjectList>): grpc.ClientUnaryCall;
+  
+  ListCredentials(argument: _tallship_v1_ListCredentialsRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_CredentialList>): grpc.ClientUnaryCall;
+  ListCredentials(argument: _tallship_v1_ListCredentialsRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_CredentialList>): grpc.ClientUnaryCall;
+  ListCredentials(argument: _tallship_v1_ListCredentialsRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_CredentialList>): grpc.ClientUnaryCall;
+  ListCredentials(argument: _tallship_v1_ListCredentialsRequestInput, callback: grpc.requestCallback<_tallship_v1_CredentialList>): grpc.ClientUnaryCall;
+  listCredentials(argument: _tallship_v1_ListCredentialsRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_CredentialList>): grpc.ClientUnaryCall;
+  listCredentials(argument: _tallship_v1_ListCredentialsRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_CredentialList>): grpc.ClientUnaryCall;
+  listCredentials(argument: _tallship_v1_ListCredentialsRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_CredentialList>): grpc.ClientUnaryCall;
+  listCredentials(argument: _tallship_v1_ListCredentialsRequestInput, callback: grpc.requestCallback<_tallship_v1_CredentialList>): grpc.ClientUnaryCall;
   
   ListStackRevisions(argument: _tallship_v1_ListStackRevisionsRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
   ListStackRevisions(argument: _tallship_v1_ListStackRevisionsRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_StackHistory>): grpc.ClientUnaryCall;
@@ -210,6 +239,21 @@ export interface ControlClient extends grpc.Client {
   restoreStackRevision(argument: _tallship_v1_RestoreStackRevisionRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_RestoreStackRevisionResponse>): grpc.ClientUnaryCall;
   restoreStackRevision(argument: _tallship_v1_RestoreStackRevisionRequestInput, callback: grpc.requestCallback<_tallship_v1_RestoreStackRevisionResponse>): grpc.ClientUnaryCall;
   
+  /**
+   * Also closes the credential's open connections.
+   */
+  RevokeCredential(argument: _tallship_v1_RevokeCredentialRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  RevokeCredential(argument: _tallship_v1_RevokeCredentialRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  RevokeCredential(argument: _tallship_v1_RevokeCredentialRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  RevokeCredential(argument: _tallship_v1_RevokeCredentialRequestInput, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  /**
+   * Also closes the credential's open connections.
+   */
+  revokeCredential(argument: _tallship_v1_RevokeCredentialRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  revokeCredential(argument: _tallship_v1_RevokeCredentialRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  revokeCredential(argument: _tallship_v1_RevokeCredentialRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  revokeCredential(argument: _tallship_v1_RevokeCredentialRequestInput, callback: grpc.requestCallback<_tallship_v1_ClientCredential>): grpc.ClientUnaryCall;
+  
   RotateToken(argument: _tallship_v1_RotateTokenRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_Cluster>): grpc.ClientUnaryCall;
   RotateToken(argument: _tallship_v1_RotateTokenRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_Cluster>): grpc.ClientUnaryCall;
   RotateToken(argument: _tallship_v1_RotateTokenRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_Cluster>): grpc.ClientUnaryCall;
@@ -270,6 +314,11 @@ export interface ControlHandlers extends grpc.UntypedServiceImplementation {
   Change: grpc.handleUnaryCall<_tallship_v1_ChangeRequest, _tallship_v1_ObjectListInput>;
   
   /**
+   * Lets the holder of a self-signed certificate call this service, and no other.
+   */
+  CreateCredential: grpc.handleUnaryCall<_tallship_v1_CreateCredentialRequest, _tallship_v1_ClientCredentialInput>;
+  
+  /**
    * Gives up one node's copy, so that its tasks can start without it. Returns the remaining copies.
    */
   ForgetVolume: grpc.handleUnaryCall<_tallship_v1_VolumeCopyRequest, _tallship_v1_VolumeListInput>;
@@ -277,6 +326,8 @@ export interface ControlHandlers extends grpc.UntypedServiceImplementation {
   Get: grpc.handleUnaryCall<_tallship_v1_GetRequest, _tallship_v1_ObjectInput>;
   
   List: grpc.handleUnaryCall<_tallship_v1_ListRequest, _tallship_v1_ObjectListInput>;
+  
+  ListCredentials: grpc.handleUnaryCall<_tallship_v1_ListCredentialsRequest, _tallship_v1_CredentialListInput>;
   
   ListStackRevisions: grpc.handleUnaryCall<_tallship_v1_ListStackRevisionsRequest, _tallship_v1_StackHistoryInput>;
   
@@ -315,6 +366,11 @@ export interface ControlHandlers extends grpc.UntypedServiceImplementation {
    */
   RestoreStackRevision: grpc.handleUnaryCall<_tallship_v1_RestoreStackRevisionRequest, _tallship_v1_RestoreStackRevisionResponseInput>;
   
+  /**
+   * Also closes the credential's open connections.
+   */
+  RevokeCredential: grpc.handleUnaryCall<_tallship_v1_RevokeCredentialRequest, _tallship_v1_ClientCredentialInput>;
+  
   RotateToken: grpc.handleUnaryCall<_tallship_v1_RotateTokenRequest, _tallship_v1_ClusterInput>;
   
   /**
@@ -337,9 +393,11 @@ export interface ControlHandlers extends grpc.UntypedServiceImplementation {
 export interface ControlDefinition extends grpc.ServiceDefinition {
   AdoptVolume: MethodDefinition<_tallship_v1_VolumeCopyRequestInput, _tallship_v1_VolumeListInput, _tallship_v1_VolumeCopyRequest, _tallship_v1_VolumeList>
   Change: MethodDefinition<_tallship_v1_ChangeRequestInput, _tallship_v1_ObjectListInput, _tallship_v1_ChangeRequest, _tallship_v1_ObjectList>
+  CreateCredential: MethodDefinition<_tallship_v1_CreateCredentialRequestInput, _tallship_v1_ClientCredentialInput, _tallship_v1_CreateCredentialRequest, _tallship_v1_ClientCredential>
   ForgetVolume: MethodDefinition<_tallship_v1_VolumeCopyRequestInput, _tallship_v1_VolumeListInput, _tallship_v1_VolumeCopyRequest, _tallship_v1_VolumeList>
   Get: MethodDefinition<_tallship_v1_GetRequestInput, _tallship_v1_ObjectInput, _tallship_v1_GetRequest, _tallship_v1_Object>
   List: MethodDefinition<_tallship_v1_ListRequestInput, _tallship_v1_ObjectListInput, _tallship_v1_ListRequest, _tallship_v1_ObjectList>
+  ListCredentials: MethodDefinition<_tallship_v1_ListCredentialsRequestInput, _tallship_v1_CredentialListInput, _tallship_v1_ListCredentialsRequest, _tallship_v1_CredentialList>
   ListStackRevisions: MethodDefinition<_tallship_v1_ListStackRevisionsRequestInput, _tallship_v1_StackHistoryInput, _tallship_v1_ListStackRevisionsRequest, _tallship_v1_StackHistory>
   ListVolumes: MethodDefinition<_tallship_v1_ListVolumesRequestInput, _tallship_v1_VolumeListInput, _tallship_v1_ListVolumesRequest, _tallship_v1_VolumeList>
   Logs: MethodDefinition<_tallship_v1_LogsRequestInput, _tallship_v1_LogRecordInput, _tallship_v1_LogsRequest, _tallship_v1_LogRecord>
@@ -348,6 +406,7 @@ export interface ControlDefinition extends grpc.ServiceDefinition {
   Rebalance: MethodDefinition<_tallship_v1_RebalanceRequestInput, _tallship_v1_RebalanceAnswerInput, _tallship_v1_RebalanceRequest, _tallship_v1_RebalanceAnswer>
   RecordStackRevision: MethodDefinition<_tallship_v1_RecordStackRevisionRequestInput, _tallship_v1_StackHistoryInput, _tallship_v1_RecordStackRevisionRequest, _tallship_v1_StackHistory>
   RestoreStackRevision: MethodDefinition<_tallship_v1_RestoreStackRevisionRequestInput, _tallship_v1_RestoreStackRevisionResponseInput, _tallship_v1_RestoreStackRevisionRequest, _tallship_v1_RestoreStackRevisionResponse>
+  RevokeCredential: MethodDefinition<_tallship_v1_RevokeCredentialRequestInput, _tallship_v1_ClientCredentialInput, _tallship_v1_RevokeCredentialRequest, _tallship_v1_ClientCredential>
   RotateToken: MethodDefinition<_tallship_v1_RotateTokenRequestInput, _tallship_v1_ClusterInput, _tallship_v1_RotateTokenRequest, _tallship_v1_Cluster>
   Snapshot: MethodDefinition<_tallship_v1_SnapshotRequestInput, _tallship_v1_SnapshotChunkInput, _tallship_v1_SnapshotRequest, _tallship_v1_SnapshotChunk>
   Tunnel: MethodDefinition<_tallship_v1_TunnelFrameInput, _tallship_v1_TunnelFrameInput, _tallship_v1_TunnelFrame, _tallship_v1_TunnelFrame>

@@ -12,6 +12,10 @@ export interface TransactionInput {
    */
   'id'?: (string);
   'actions'?: (_tallship_v1_StoreActionInput)[];
+  /**
+   * Who requested it. Only events use this: it has no effect on the state.
+   */
+  'actor'?: (string);
 }
 
 /**
@@ -23,4 +27,8 @@ export interface Transaction {
    */
   'id': (string);
   'actions': (_tallship_v1_StoreAction)[];
+  /**
+   * Who requested it. Only events use this: it has no effect on the state.
+   */
+  'actor': (string);
 }

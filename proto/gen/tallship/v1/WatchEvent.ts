@@ -12,6 +12,10 @@ export interface WatchEventInput {
    */
   'object'?: (_tallship_v1_ObjectInput);
   'version'?: (number | string | Long);
+  /**
+   * Who requested the change; empty when the cluster made it by itself.
+   */
+  'actor'?: (string);
 }
 
 export interface WatchEvent {
@@ -21,4 +25,8 @@ export interface WatchEvent {
    */
   'object'?: (_tallship_v1_Object);
   'version': (number);
+  /**
+   * Who requested the change; empty when the cluster made it by itself.
+   */
+  'actor': (string);
 }

@@ -1,0 +1,25 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
+import type { IncomingHttpHeaders } from 'node:http';
+import { actorKey, parseActor } from '../../proto/rpc/actor.ts';
+
+const requests = new AsyncLocalStorage<{ actor: string }>();
+
+/** Attributes what `handle` does to the user that the request names. */
+export async function withActor(headers: IncomingHttpHeaders, handle: () => void | Promise<void>): Promise<void> {
+  const request = { actor: parseActor(headers[actorKey]) };
+  try {
+    await requests.run(request, handle);
+  } finally {
+    // Timers inherit the request's context, but a later automatic restart is not that user's doing.
+    request.actor = '';
+  }
+}
+
+/** Empty outside a request, and for clients other than tsctl. */
+export function currentActor(): string {
+  return requests.getStore()?.actor ?? '';
+}
+
+export function actorAttribute(actor: string): Record<string, string> {
+  return actor === '' ? {} : { 'tallship.actor': actor };
+}

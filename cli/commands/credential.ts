@@ -1,0 +1,109 @@
+import { Command, Option } from 'commander';
+import { nanosecondsPerMs, parseDuration } from '../../proto/base/duration.ts';
+import type { ClientCredential } from '../../proto/gen/tallship/v1/ClientCredential.ts';
+import { createClientCertificate } from '../../proto/rpc/certificates.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import { encodeCredential } from '../client/credential.ts';
+import { formatEndpoint, parseEndpoint } from '../client/endpoint.ts';
+import type { Context } from '../context.ts';
+import { note, print } from '../io.ts';
+import { printList, withListFlags, type ListFlags, type Listing } from '../output/list.ts';
+import { forEachArgument } from './for-each.ts';
+import { repeated } from './repeated.ts';
+
+export function credentialCommand(context: Context): Command {
+  return new Command('credential')
+    .description('Manage client credentials for people and pipelines')
+    .addCommand(createCommand(context))
+    .addCommand(listCommand(context))
+    .addCommand(revokeCommand(context));
+}
+
+interface CreateFlags {
+  readonly role: string;
+  readonly expires: string;
+  readonly endpoint?: readonly string[];
+}
+
+function createCommand(context: Context): Command {
+  const role = new Option('--role <role>', 'what the credential may do').choices(['admin', 'read-only']);
+  return new Command('create')
+    .alias('issue')
+    .description(
+      'Print a new credential for TALLSHIP_CREDENTIAL, TALLSHIP_CREDENTIAL_FILE or `context create --credential`',
+    )
+    .argument('<name>', 'identifies the holder in events')
+    .addOption(role.makeOptionMandatory())
+    .option('--expires <duration>', 'lifetime, such as 12h or 365d', '90d')
+    .addOption(
+      repeated('--endpoint <address>', "manager address for the holder (default: the managers' advertised addresses)"),
+    )
+    .action((name: string, flags: CreateFlags) => create(context, name, flags));
+}
+
+async function create(context: Context, name: string, { role, expires, endpoint }: CreateFlags): Promise<void> {
+  const lifetimeMs = parseLifetimeMs(expires);
+  const control = await context.control();
+  const addresses = endpoint ?? (await control.list('NODE')).flatMap(({ manager }) => manager?.address ?? []);
+  const endpoints = addresses.map((address) =>
+    formatEndpoint(parseEndpoint(address.replace(/^(tcp:\/\/)?/, 'tcp://'))),
+  );
+  const { rootCertificate: root } = await control.get('CLUSTER', '');
+  const { key, certificate } = await createClientCertificate(Date.now(), lifetimeMs);
+  const { expiresAtMs } = await control
+    .call((api, options) => api.createCredential({ name, role, lifetimeMs, certificate }, options))
+    .catch(explainUnsupported);
+  print(context.io, encodeCredential({ name, certificate, key, root, endpoints }));
+  note(context.io, `Created ${role} credential ${name}, which expires at ${formatTime(expiresAtMs)}.`);
+  note(context.io, 'Store it securely: it contains a private key and cannot be shown again.');
+}
+
+function parseLifetimeMs(text: string): number {
+  const dayNs = 24 * 3600e9;
+  const lifetimeNs = parseDuration(text, { d: dayNs }) ?? 0;
+  if (lifetimeNs >= 1e9 && lifetimeNs <= 3650 * dayNs) return Math.round(lifetimeNs / nanosecondsPerMs);
+  throw new AppError('invalid', `--expires: invalid value '${text}': use a duration from 1s to 3650d`);
+}
+
+const listing: Listing<ClientCredential> = {
+  id: ({ name }) => name,
+  columns: [
+    { title: 'NAME', value: ({ name }) => name },
+    { title: 'ROLE', value: ({ role }) => role },
+    { title: 'STATUS', value: ({ expiresAtMs }) => (Date.now() < expiresAtMs ? 'active' : 'expired') },
+    { title: 'EXPIRES', value: ({ expiresAtMs }) => formatTime(expiresAtMs) },
+    { title: 'CREATED BY', value: ({ createdBy }) => createdBy },
+  ],
+};
+
+function listCommand(context: Context): Command {
+  const command = new Command('ls').alias('list').description('List credentials');
+  return withListFlags(command).action(async (flags: ListFlags) => {
+    const control = await context.control();
+    const list = await control.call((api, options) => api.listCredentials({}, options)).catch(explainUnsupported);
+    await printList(context.io, listing, list.credentials, flags);
+  });
+}
+
+function revokeCommand(context: Context): Command {
+  return new Command('revoke')
+    .alias('rm')
+    .description('Revoke credentials and close their open connections')
+    .argument('<name...>')
+    .action((names: string[]) =>
+      forEachArgument(context.io, names, async (name) => {
+        const control = await context.control();
+        await control.call((api, options) => api.revokeCredential({ name }, options)).catch(explainUnsupported);
+        print(context.io, name);
+      }),
+    );
+}
+
+function explainUnsupported(error: unknown): never {
+  if (toAppError(error).code !== 'unsupported') throw error;
+  throw new AppError('unsupported', 'this manager or the leader does not support credentials; upgrade it', error);
+}
+
+function formatTime(atMs: number): string {
+  return new Date(atMs).toISOString().replace(/\.\d+/, '');
+}

@@ -1,0 +1,236 @@
+import assert from 'node:assert/strict';
+import { sign } from 'node:crypto';
+import { globSync, readFileSync } from 'node:fs';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { connect as connectBus } from 'nats';
+import * as certificates from '../proto/rpc/certificates.ts';
+import { AppError, connect } from '../proto/rpc/index.ts';
+import type { Client, ConnectOptions, Credentials, ServiceName } from '../proto/rpc/index.ts';
+import { serviceDefinition } from '../proto/rpc/protocol.ts';
+import { issueFor, patiently, pauseMs, TestManager } from './testing/test-manager.ts';
+
+/** `foreign` is a manager of another cluster; `demoted` is a worker that still has its manager certificate. */
+const outsiders = ['anonymous', 'foreign', 'revoked'] as const;
+const admins = ['local', 'manager', 'operator', 'admin'] as const;
+const readers = [...admins, 'read-only'] as const;
+const nodes = ['manager', 'demoted', 'worker'] as const;
+const roles = [...new Set([...outsiders, ...readers, ...nodes])];
+type Role = (typeof roles)[number];
+
+/** Who may call each RPC with an empty request. Every other role must be denied. */
+const access: Readonly<Record<string, readonly Role[]>> = {
+  // These take a join token or proof of a node's key in the request instead.
+  'CertificateAuthority.GetRoot': [...outsiders, ...nodes, 'local', 'operator'],
+  'CertificateAuthority.Issue': [...outsiders, ...nodes, 'local', 'operator'],
+  'Control.Get': readers,
+  'Control.List': readers,
+  'Control.Watch': readers,
+  'Control.Logs': readers,
+  'Control.Metrics': readers,
+  'Control.ListVolumes': readers,
+  'Control.Tunnel': readers,
+  'Control.ListStackRevisions': readers,
+  'Control.RecordStackRevision': admins,
+  'Control.RestoreStackRevision': admins,
+  'Control.Change': admins,
+  'Control.RotateToken': admins,
+  'Control.Rebalance': admins,
+  'Control.Snapshot': admins,
+  'Control.PlanVolumes': admins,
+  'Control.ForgetVolume': admins,
+  'Control.AdoptVolume': admins,
+  'Control.CreateCredential': admins,
+  'Control.ListCredentials': admins,
+  'Control.RevokeCredential': admins,
+  'RaftTransport.Stream': ['manager'],
+  'RaftTransport.SendSnapshot': ['manager'],
+  'RaftTransport.Join': ['manager'],
+  'Dispatcher.Session': nodes,
+  'Dispatcher.GetNetworkState': nodes,
+  'Dispatcher.AcceptTunnel': nodes,
+  'Dispatcher.FetchContent': nodes,
+  'Dispatcher.ReplicateContent': ['manager'],
+  'Dispatcher.Leave': nodes,
+};
+
+const hourMs = 3600_000;
+const callers = new Map<Role, ConnectOptions>();
+const clients: { close(): void }[] = [];
+let directory: string;
+let root: certificates.KeyAndCertificate;
+let manager: TestManager;
+
+async function createCredential(name: string, role: string, lifetimeMs = hourMs): Promise<Credentials> {
+  const { key, certificate } = await certificates.createClientCertificate(Date.now(), hourMs);
+  await manager.control.createCredential({ name, role, lifetimeMs, certificate });
+  return { key, certificate, root: root.certificate };
+}
+
+function open<Name extends ServiceName>(service: Name, caller: Role | Credentials): Client<Name> {
+  const options = typeof caller === 'string' ? callers.get(caller) : { credentials: caller };
+  const client = connect(service, { address: manager.config.advertiseAddress, actor: () => 'claimed', ...options });
+  clients.push(client);
+  return client;
+}
+
+function credentialsOf(role: Role): Credentials {
+  return callers.get(role)?.credentials ?? assert.fail(`${role} has no certificate`);
+}
+
+before(async () => {
+  directory = await mkdtemp(join(tmpdir(), 'ts-access-'));
+  root = await certificates.createRoot('c', Date.now());
+  const own = await issueFor(root, 'm1', 'c');
+  manager = await TestManager.prepare(directory, 'm1', own);
+  const init = { clusterId: 'c', rootKey: root.key, rootCertificate: root.certificate, spec: { name: 'test' } };
+  await manager.start({ mode: 'init', init });
+  const { cluster } = await patiently(() => manager.control.get({ kind: 'CLUSTER' }));
+  const address = manager.config.advertiseAddress;
+  const add = (role: Role, pair: certificates.KeyAndCertificate): unknown =>
+    callers.set(role, { address, credentials: { ...pair, root: root.certificate } });
+  callers.set('local', { address: `unix:${manager.config.socket}` });
+  callers.set('anonymous', { address, root: root.certificate });
+  const { key, signingRequest } = await certificates.createSigningRequest();
+  const token = cluster?.workerToken ?? '';
+  const { certificate, nodeId } = await open('CertificateAuthority', 'anonymous').issue({ signingRequest, token });
+  const operator = { root, signingRequest, nodeId: 'op', clusterId: 'c', nowMs: Date.now(), lifetimeMs: hourMs };
+  add('manager', own);
+  add('worker', { key, certificate });
+  add('demoted', await issueFor(root, nodeId, 'c'));
+  add('operator', { key, certificate: await certificates.issueCertificate({ ...operator, role: 'operator' }) });
+  add('foreign', await issueFor(await certificates.createRoot('c', Date.now()), 'm1', 'c'));
+  add('admin', await createCredential('ci', 'admin'));
+  add('read-only', await createCredential('viewer', 'read-only'));
+  add('revoked', await createCredential('former', 'admin'));
+  await manager.control.revokeCredential({ name: 'former' });
+});
+
+after(async () => {
+  for (const client of clients) client.close();
+  await manager.dispose();
+  await rm(directory, { recursive: true, force: true });
+});
+
+describe('a client credential', () => {
+  it('is the actor of its changes, whatever name it claims', async () => {
+    const change = { action: 'CREATE', object: { config: { spec: { name: 'c', data: Buffer.from('x') } } } } as const;
+    let actor = '';
+    for await (const event of manager.control.watch({ kinds: ['CONFIG'] })) {
+      if (event.action === 'CAUGHT_UP') await open('Control', 'admin').change({ changes: [change] });
+      ({ actor } = event);
+      if (event.action === 'CREATED') break;
+    }
+    assert.equal(actor, 'credential:ci');
+  });
+
+  it('gets no join tokens, secrets or registry logins when it is read-only', async () => {
+    const secret = { spec: { name: 's', data: Buffer.from('password') } };
+    const service = { spec: { name: 'web', task: { container: { image: 'web', registryAuth: 'bG9naW4=' } } } };
+    await manager.control.change({ changes: [{ object: { secret } }, { object: { service } }] });
+    const viewer = open('Control', 'read-only');
+    const seen: unknown[] = [await viewer.get({ kind: 'CLUSTER' }), await viewer.list({ kind: 'CLUSTER' })];
+    for await (const { action, object } of viewer.watch({})) {
+      if (action === 'CAUGHT_UP') break;
+      seen.push(object, object?.secret?.spec.data.toString());
+    }
+    assert.match(JSON.stringify(seen), /"name":"web"/);
+    assert.doesNotMatch(JSON.stringify(seen), /TSTKN|PRIVATE KEY|password|bG9naW4/);
+    assert.match(JSON.stringify(await open('Control', 'admin').get({ kind: 'CLUSTER' })), /TSTKN/);
+    assert.deepEqual((await viewer.planVolumes({ dryRun: true })).errors, []);
+  });
+
+  it('loses its open streams when it is revoked, even if its name is reused', async () => {
+    const credentials = await createCredential('laptop', 'admin');
+    await assert.rejects(async () => {
+      for await (const { action } of open('Control', credentials).watch({})) {
+        if (action !== 'CAUGHT_UP') continue;
+        await manager.control.revokeCredential({ name: 'laptop' });
+        await createCredential('laptop', 'admin');
+      }
+    }, AppError);
+    await assert.rejects(open('Control', credentials).list({ kind: 'NODE' }), { code: 'unauthenticated' });
+  });
+
+  it("expires at the recorded time, not at the certificate's", async () => {
+    const credentials = await createCredential('brief', 'admin', 1000);
+    await assert.rejects(Array.fromAsync(open('Control', credentials).watch({})), AppError);
+    await assert.rejects(open('Control', credentials).list({ kind: 'NODE' }), { code: 'unauthenticated' });
+  });
+
+  it('needs a free name, a known role and a lifetime', async () => {
+    await assert.rejects(createCredential('ci', 'admin'), { code: 'alreadyExists' });
+    await assert.rejects(createCredential('a b', 'admin'), /invalid credential name/);
+    await assert.rejects(createCredential('new', 'manager'), /admin or read-only/);
+    await assert.rejects(createCredential('new', 'admin', 0), /lifetime/);
+  });
+
+  it('cannot be renewed into a node certificate', async () => {
+    const { signingRequest } = await certificates.createSigningRequest();
+    const renew = ({ key, certificate: previousCertificate }: Credentials): Promise<{ role: string }> => {
+      const proof = sign('sha256', Buffer.from(signingRequest), key);
+      return open('CertificateAuthority', 'anonymous').issue({ signingRequest, previousCertificate, proof });
+    };
+    assert.equal((await renew(credentialsOf('worker'))).role, 'WORKER');
+    await assert.rejects(renew(credentialsOf('admin')), /not issued by this cluster/);
+    await assert.rejects(renew(credentialsOf('operator')), /only the certificates of nodes/);
+  });
+
+  it('is rejected by NATS', { timeout: 120_000 }, async () => {
+    const isAccepted = ({ key, certificate: cert, root: ca }: Credentials): Promise<boolean> =>
+      connectBus({ servers: `localhost:${manager.config.busPorts?.client}`, tls: { key, cert, ca }, reconnect: false }).then(
+        (connection) => connection.close().then(() => true),
+        () => false,
+      );
+    while (!(await isAccepted(credentialsOf('manager')))) await sleep(pauseMs);
+    assert.equal(await isAccepted(credentialsOf('admin')), false);
+  });
+});
+
+type Call = Partial<AsyncIterable<unknown>> & { end?(): void; write?(message: object): Promise<void>; answer?: unknown };
+
+/** Whether a call gets past access control. It may well fail afterwards, because its request is empty. */
+async function isAdmitted(rpc: string, role: Role): Promise<boolean> {
+  const [service, name] = rpc.split('.') as [ServiceName, string];
+  const client = open(service, role);
+  const method: (...args: object[]) => Call = Reflect.get(client, name.charAt(0).toLowerCase() + name.slice(1));
+  const done = new AbortController();
+  const options = { signal: done.signal };
+  try {
+    const call = serviceDefinition(service)[name]?.requestStream ? method(options) : method({}, options);
+    call.write?.({}).catch(() => undefined);
+    call.end?.();
+    await (call[Symbol.asyncIterator]?.().next() ?? call.answer ?? call);
+    return true;
+  } catch (error) {
+    assert.ok(error instanceof AppError, String(error));
+    // The dispatcher admits a node, and then limits it to what its tasks need.
+    if (error.message.startsWith('no task on this node')) return true;
+    return !['forbidden', 'unauthenticated', 'unsupported'].includes(error.code);
+  } finally {
+    done.abort();
+    client.close();
+  }
+}
+
+describe('access to RPCs', () => {
+  it('has a row in the table for every RPC of every service', () => {
+    const files = globSync(join(import.meta.dirname, '../proto/tallship/**/*.proto'));
+    const services = files.flatMap((file) => [...readFileSync(file, 'utf8').matchAll(/^service (\w+)/gm)]);
+    const rpcs = services.flatMap(([, name]) =>
+      Object.keys(serviceDefinition(name as ServiceName)).map((method) => `${name}.${method}`),
+    );
+    assert.deepEqual(Object.keys(access).toSorted(), rpcs.toSorted());
+  });
+
+  for (const [rpc, allowed] of Object.entries(access)) {
+    it(`${rpc} admits only ${allowed.join(', ')}`, async () => {
+      const admitted: Role[] = [];
+      for (const role of roles) if (await isAdmitted(rpc, role)) admitted.push(role);
+      assert.deepEqual(admitted.toSorted(), allowed.toSorted());
+    });
+  }
+});

@@ -1,0 +1,89 @@
+import { createHash, X509Certificate } from 'node:crypto';
+import type { ClientCredential } from '../../proto/gen/tallship/v1/ClientCredential.ts';
+import type { CreateCredentialRequest } from '../../proto/gen/tallship/v1/CreateCredentialRequest.ts';
+import { AppError } from '../../proto/rpc/index.ts';
+import { RecordTable, type Store, type View } from '../store/index.ts';
+
+/**
+ * A client's certificate is self-signed, and valid only while its fingerprint is recorded here. The root never signs it,
+ * so everything that trusts the root rejects it: Raft, the dispatcher, certificate renewal, NATS and older managers.
+ */
+const credentials = new RecordTable<ClientCredential>('credential');
+
+const lifetimeDaysMax = 3650;
+
+export function listCredentials(view: View): ClientCredential[] {
+  return credentials.list(view);
+}
+
+/** The unexpired credential with this DER certificate. */
+export function findCredential(view: View, certificate: Uint8Array, nowMs: number): ClientCredential | undefined {
+  const fingerprint = fingerprintOf(certificate);
+  return listCredentials(view).find((one) => one.fingerprint === fingerprint && nowMs < one.expiresAtMs);
+}
+
+/** False once the credential has expired, or has been revoked or replaced. */
+export function isCredentialValid(view: View, credential: ClientCredential, nowMs: number): boolean {
+  const stored = credentials.get(view, credential.name);
+  return (
+    stored?.fingerprint === credential.fingerprint && stored.role === credential.role && nowMs < stored.expiresAtMs
+  );
+}
+
+/** Repeating a request changes nothing. The name of an expired credential may be reused. */
+export async function createCredential(
+  store: Store,
+  request: CreateCredentialRequest,
+  actor: string,
+): Promise<ClientCredential> {
+  const { name, role, lifetimeMs } = request;
+  const fingerprint = fingerprintOf(validate(request).raw);
+  await store.update((tx) => {
+    const { nowMs } = tx;
+    const active = listCredentials(tx.view).filter(({ expiresAtMs }) => nowMs < expiresAtMs);
+    const other = active.find((one) => one.name === name || one.fingerprint === fingerprint);
+    if (other?.name === name && other.fingerprint === fingerprint && other.role === role) return;
+    if (other !== undefined) {
+      throw new AppError('alreadyExists', `credential ${other.name} already exists; revoke it or choose another name`);
+    }
+    const times = { createdAtMs: nowMs, expiresAtMs: nowMs + lifetimeMs };
+    credentials.put(tx, name, { name, role, fingerprint, createdBy: actor, ...times });
+  }, actor);
+  return requireCredential(store.view(), name);
+}
+
+export async function revokeCredential(store: Store, name: string, actor: string): Promise<ClientCredential> {
+  const credential = requireCredential(store.view(), name);
+  await store.update((tx) => credentials.remove(tx, name), actor);
+  return credential;
+}
+
+function requireCredential(view: View, name: string): ClientCredential {
+  const credential = credentials.get(view, name);
+  if (credential === undefined) throw new AppError('notFound', `credential ${name} does not exist`);
+  return credential;
+}
+
+function validate({ name, role, lifetimeMs, certificate }: CreateCredentialRequest): X509Certificate {
+  if (!/^[a-z\d][\w.@-]{0,63}$/i.test(name)) {
+    throw new AppError(
+      'invalid',
+      `invalid credential name ${JSON.stringify(name)}: use up to 64 letters, digits and _.@-, starting with a letter or digit`,
+    );
+  }
+  if (role !== 'admin' && role !== 'read-only') throw new AppError('invalid', 'the role must be admin or read-only');
+  if (lifetimeMs < 1000 || lifetimeMs > lifetimeDaysMax * 24 * 3600_000) {
+    throw new AppError('invalid', `a credential's lifetime must be between 1s and ${lifetimeDaysMax}d`);
+  }
+  try {
+    const parsed = new X509Certificate(certificate);
+    if (parsed.verify(parsed.publicKey)) return parsed;
+  } catch (error) {
+    throw new AppError('invalid', 'cannot parse the client certificate', error);
+  }
+  throw new AppError('invalid', 'the client certificate must be self-signed');
+}
+
+function fingerprintOf(certificate: Uint8Array): string {
+  return createHash('sha256').update(certificate).digest('hex');
+}

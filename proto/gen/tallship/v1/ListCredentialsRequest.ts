@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: control.proto
+
+
+export interface ListCredentialsRequestInput {
+}
+
+export interface ListCredentialsRequest {
+}
