@@ -46,8 +46,9 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Control.CreateCredential': admins,
   'Control.ListCredentials': admins,
   'Control.RevokeCredential': admins,
-  'RaftTransport.Stream': ['manager'],
-  'RaftTransport.SendSnapshot': ['manager'],
+  // Once a stream is open, Raft's own gate checks the sender of each message against the members.
+  'RaftTransport.Stream': ['manager', 'demoted'],
+  'RaftTransport.SendSnapshot': ['manager', 'demoted'],
   'RaftTransport.Join': ['manager'],
   'Dispatcher.Session': nodes,
   'Dispatcher.GetNetworkState': nodes,

@@ -23,6 +23,7 @@ const setUp: readonly Step[] = [
   ['secret create all $DIR/Dockerfile', /^\w{25}$/m],
   ['config create all $DIR/Dockerfile', /^\w{25}$/m],
   ['volume create all', /^all$/m],
+  ['credential create --role read-only all', /^TSCRED-1-/],
   ['pull $IMAGE', /box/],
   ["run -d --init --name all -p 80 $IMAGE sh -c 'echo hello; touch /made; exec sleep 600'", /^\w{64}$/m],
 ];
@@ -80,6 +81,8 @@ const steps: readonly Step[] = [
   ['rmi all:built all:committed $REGISTRY/test/all:1', /all:built/],
   ['system df', /Local Volumes/],
   ['info', /Host: h1/],
+  ['context show', /^default$/m],
+  ['credential revoke all', /^all$/m],
   ['version', /^tsagent \d/m],
   ['machine cloud-init', /^#cloud-config/],
   ['doctor', /^h1 +reachability +ok/m],
