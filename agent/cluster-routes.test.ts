@@ -81,7 +81,8 @@ describe('the recovery of a cluster', () => {
     const services = {
       Control: {
         ...others,
-        ...stacks, ...clients,
+        ...stacks,
+        ...clients,
         ...volumes,
         Rebalance: never,
         RotateToken: never,

@@ -4,6 +4,7 @@ import { globSync, readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect as connectBus } from 'nats';
@@ -158,7 +159,7 @@ describe('a client credential', () => {
 
   it("expires at the recorded time, not at the certificate's", async () => {
     const credentials = await createCredential('brief', 'admin', 1000);
-    await assert.rejects(Array.fromAsync(open('Control', credentials).watch({})), AppError);
+    await assert.rejects(Readable.from(open('Control', credentials).watch({})).toArray(), AppError);
     await assert.rejects(open('Control', credentials).list({ kind: 'NODE' }), { code: 'unauthenticated' });
   });
 
@@ -182,7 +183,11 @@ describe('a client credential', () => {
 
   it('is rejected by NATS', { timeout: 120_000 }, async () => {
     const isAccepted = ({ key, certificate: cert, root: ca }: Credentials): Promise<boolean> =>
-      connectBus({ servers: `localhost:${manager.config.busPorts?.client}`, tls: { key, cert, ca }, reconnect: false }).then(
+      connectBus({
+        servers: `localhost:${manager.config.busPorts?.client}`,
+        tls: { key, cert, ca },
+        reconnect: false,
+      }).then(
         (connection) => connection.close().then(() => true),
         () => false,
       );
@@ -191,19 +196,27 @@ describe('a client credential', () => {
   });
 });
 
-type Call = Partial<AsyncIterable<unknown>> & { end?(): void; write?(message: object): Promise<void>; answer?: unknown };
+type Call = Partial<AsyncIterable<unknown>> & {
+  end?(): void;
+  write?(message: object): Promise<void>;
+  answer?: unknown;
+};
+
+const connections = new Map<string, object>();
 
 /** Whether a call gets past access control. It may well fail afterwards, because its request is empty. */
 async function isAdmitted(rpc: string, role: Role): Promise<boolean> {
   const [service, name] = rpc.split('.') as [ServiceName, string];
-  const client = open(service, role);
+  const client = connections.get(service + role) ?? open(service, role);
+  connections.set(service + role, client);
   const method: (...args: object[]) => Call = Reflect.get(client, name.charAt(0).toLowerCase() + name.slice(1));
   const done = new AbortController();
   const options = { signal: done.signal };
   try {
-    const call = serviceDefinition(service)[name]?.requestStream ? method(options) : method({}, options);
+    const isStreaming = serviceDefinition(service)[name]?.requestStream;
+    const call = isStreaming ? method(options) : method({}, options);
     call.write?.({}).catch(() => undefined);
-    call.end?.();
+    if (isStreaming) call.end?.();
     await (call[Symbol.asyncIterator]?.().next() ?? call.answer ?? call);
     return true;
   } catch (error) {
@@ -213,7 +226,6 @@ async function isAdmitted(rpc: string, role: Role): Promise<boolean> {
     return !['forbidden', 'unauthenticated', 'unsupported'].includes(error.code);
   } finally {
     done.abort();
-    client.close();
   }
 }
 

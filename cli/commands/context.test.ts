@@ -12,7 +12,13 @@ import { FakeEngine } from '../testing/fake-engine.ts';
 import { runTsctl, type Outcome } from '../testing/run-tsctl.ts';
 
 let engine: FakeEngine;
-beforeEach(async () => (engine = await FakeEngine.start({ 'GET /version': { Version: 'far' } }, { 'POST /tallship/control': (socket) => socket.end().resume() })));
+beforeEach(
+  async () =>
+    (engine = await FakeEngine.start(
+      { 'GET /version': { Version: 'far' } },
+      { 'POST /tallship/control': (socket) => socket.end().resume() },
+    )),
+);
 afterEach(() => engine.stop());
 
 function tsctl(line: string, env: Record<string, string> = {}, stdin = ''): Promise<Outcome> {

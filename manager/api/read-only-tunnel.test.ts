@@ -11,7 +11,9 @@ async function forwarded(address: string, ...chunks: string[]): Promise<string> 
       for (const chunk of chunks) yield { ...empty, data: Buffer.from(chunk) };
     },
   });
-  return Buffer.concat(await Array.fromAsync(tunnel, ({ data }) => data)).toString();
+  let text = '';
+  for await (const { data } of tunnel) text += Buffer.from(data).toString();
+  return text;
 }
 
 test('denies changes, exec, files and tokens', () => {

@@ -17,7 +17,16 @@ it("says in Docker's words that too few managers answer", async (t) => {
   const stacks = { ListStackRevisions: never, RecordStackRevision: never, RestoreStackRevision: never };
   const clients = { CreateCredential: never, ListCredentials: never, RevokeCredential: never };
   const volumes = { ListVolumes: never, PlanVolumes: never, ForgetVolume: never, AdoptVolume: never };
-  const Control = { ...rest, ...stacks, ...clients, ...volumes, Rebalance: never, RotateToken: never, Metrics: never, Get };
+  const Control = {
+    ...rest,
+    ...stacks,
+    ...clients,
+    ...volumes,
+    Rebalance: never,
+    RotateToken: never,
+    Metrics: never,
+    Get,
+  };
   const server = await serve({ address: `unix:${managerSocket}`, services: { Control }, onError: () => undefined });
   const member = { nodeId: 'a', role: 'manager', advertiseAddress: '10.0.0.1', managers: [] } as const;
   const cluster = new Cluster({ member: () => member, managerSocket });
