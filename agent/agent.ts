@@ -124,7 +124,7 @@ async function openMembership(
     await (member?.nodeId === before?.nodeId ? before?.stop() : before?.leave());
     if (member === undefined) return;
     const options = { ...parts, membership: () => membership, stateDirectory, socket, labels, capabilities, log };
-    node = new ClusterNode(member, { ...options, genericResources, disk });
+    node = new ClusterNode(member, { ...options, genericResources, disk, runDirectory });
     await node.start();
   };
   const membership = new Membership({

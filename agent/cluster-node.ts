@@ -26,6 +26,7 @@ import { dialTask, NetworkSync, NodeStorage, Worker } from './worker/index.ts';
 
 export interface ClusterNodeOptions extends DiskOptions {
   readonly stateDirectory: string;
+  readonly runDirectory: string;
   /** The agent's own API, at which tunnels end. */
   readonly socket: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -111,6 +112,7 @@ export class ClusterNode {
       node,
       storage: this.#storage,
       networks: this.#networks,
+      leader: () => (this.connected ? this.#client : undefined),
       serve: (containerId, serviceId) => network.serve(containerId, serviceId),
       publish: (subject, data) => this.#bus.publish(subject, data),
       report: (task) => this.#session.report(task.id, task.status),

@@ -3,6 +3,7 @@ import type { NodeDescriptionInput } from '../proto/gen/tallship/v1/NodeDescript
 import { version } from '../proto/base/version.ts';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
 import { contentCapability } from '../proto/model/content.ts';
+import { fenceCapability } from '../proto/model/outage.ts';
 import { createLink, hostFacts, linkDump, Netlink, parseLink, removeLink, type LinkKind } from './host/index.ts';
 
 /** OCI's names for what Node calls otherwise. */
@@ -31,7 +32,7 @@ export function describeNode(
     version,
     kernel: facts.kernelRelease,
     labels,
-    capabilities: capabilities.length === 0 ? [] : [...capabilities, contentCapability],
+    capabilities: capabilities.length === 0 ? [] : [...capabilities, contentCapability, fenceCapability],
     addresses: [...addresses],
     networks: [...networks],
   };

@@ -25,10 +25,15 @@ export function startLeading({ store, raft, bus }: LeadingOptions): { dispatcher
     log: createLog({ component }),
   });
   const publish = (subject: string, data: Uint8Array): void => bus.publish(subject, data);
+  const { term } = raft.status();
   const dispatcher = startDispatcher({
     ...common('dispatcher'),
     publish,
     busAddresses: () => bus.addresses(),
+    async confirmTerm() {
+      await raft.linearizableRead();
+      return raft.status().term === term;
+    },
   });
   const allocator = startAllocator({
     ...common('allocator'),

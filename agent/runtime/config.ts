@@ -39,6 +39,8 @@ export interface ContainerConfig extends SpecFields {
   readonly attachStderr?: boolean;
   /** Grace between the stop signal and SIGKILL; default 10 s. -1 waits for ever. */
   readonly stopTimeoutMs?: number;
+  /** The container runs only until the deadline in this file, with or without an agent; see watchdog.ts. */
+  readonly leaseFile?: string;
   readonly healthcheck?: HealthCheck;
   readonly mounts?: readonly MountSpec[];
   /** Where the user and the image want volumes, whatever is mounted there: to be shown, and for images made of the container. */

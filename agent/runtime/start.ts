@@ -20,6 +20,7 @@ import { saveState, saveWish } from './records.ts';
 import { cgroupPathOf, gatherSurroundings, hostnameOf } from './surroundings.ts';
 import type { Unit } from './unit.ts';
 import { idMapOf } from './user-namespace.ts';
+import { startWatchdog } from './watchdog.ts';
 
 /** Makes the container's surroundings and starts process 1. The caller holds the container's lock. Leaves nothing when it fails. */
 export async function startUnit(context: Context, unit: Unit): Promise<void> {
@@ -40,6 +41,7 @@ export async function startUnit(context: Context, unit: Unit): Promise<void> {
     );
     connectAwaited(context, unit);
     await context.seccompCache.learn(unit.id, spec);
+    enforceLease(context, unit);
     await startProcess(context.tools, unit.id, spec.hooks?.poststart !== undefined);
     await saveWish(context, unit);
     context.events.emit(unit.container, 'start');
@@ -47,6 +49,11 @@ export async function startUnit(context: Context, unit: Unit): Promise<void> {
     await failStart(context, unit, error);
     throw error;
   }
+}
+
+function enforceLease(context: Context, { id, container: { config, pid }, hidden: { pidTicks } }: Unit): void {
+  if (config.leaseFile === undefined) return;
+  startWatchdog(context.tools, { id, pid, pidTicks, runMark: runMark(context, id), leaseFile: config.leaseFile });
 }
 
 const freshRun = { status: 'running', exitCode: 0, error: '', oomKilled: false } as const;

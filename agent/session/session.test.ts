@@ -45,6 +45,7 @@ describe('Session', () => {
         GetNetworkState: async () => ({}),
         AcceptTunnel: async () => undefined,
         Leave: async () => ({}),
+        RenewLease: async () => ({}),
         async *FetchContent() {
           yield {};
         },

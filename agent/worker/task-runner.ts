@@ -3,6 +3,7 @@ import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
 import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Container, ContainerConfig, Runtime } from '../runtime/index.ts';
+import type { Fence } from './fence.ts';
 import { execHooks, runInitContainers, type HookRuntime } from './hooks.ts';
 import { joinSiblings, namespaceOwners } from './siblings.ts';
 
@@ -21,6 +22,8 @@ export interface TaskPorts {
   readonly processEnd: (pid: number) => Promise<void>;
   /** Called for every new status; it is stored and told to the leader. */
   readonly onStatus: (task: Task) => void;
+  /** Only for fenced tasks. Their final status frees the lease, so it must not be reported while the container runs. */
+  readonly fence?: Pick<Fence, 'leaseFile' | 'hasExpired' | 'hold' | 'leave' | 'release'> | undefined;
   readonly log: Log;
 }
 
@@ -81,6 +84,7 @@ export class TaskRunner {
   /** Another runner takes over the task, as it is: nothing more is begun or told of it here. */
   leave(): void {
     this.#left.abort(new AppError('cancelled', 'another runner has the task'));
+    this.#ports.fence?.leave();
   }
 
   /** Takes the stopped task's container away. */
@@ -98,8 +102,10 @@ export class TaskRunner {
       const container = this.#ports.runtime.find(this.#name) ?? (await this.#create());
       await this.#bringUp(container);
     } catch (error) {
+      if (this.#ports.fence !== undefined && !this.#left.signal.aborted) await this.#endRest();
       this.#fail(error);
     }
+    if (!this.#left.signal.aborted) this.#ports.fence?.release();
   }
 
   /** The agent before may have ended between the word that the task has failed and the end of its container. */
@@ -124,7 +130,19 @@ export class TaskRunner {
 
   async #prepare(task: Task, signal: AbortSignal): Promise<ContainerConfig> {
     const onWaiting = (service: string): void => this.#set('PREPARING', { message: `waiting for ${service} to start` });
-    return joinSiblings(await this.#ports.prepare(task, signal), task, { ...this.#ports, onWaiting, signal });
+    const config = await joinSiblings(await this.#ports.prepare(task, signal), task, {
+      ...this.#ports,
+      onWaiting,
+      signal,
+    });
+    return this.#ports.fence === undefined ? config : { ...config, leaseFile: this.#ports.fence.leaseFile };
+  }
+
+  async #holdLease(): Promise<void> {
+    await this.#ports.fence?.hold((reason) => {
+      const error = `waiting for a lease: ${reason}`;
+      if (this.#task.status.error !== error) this.#set('TASK_READY', { error });
+    });
   }
 
   /** Creates the container again if a namespace owner was replaced while the task waited for its turn. */
@@ -142,6 +160,8 @@ export class TaskRunner {
   async #startContainer(prepared: Container): Promise<Container> {
     const { runtime } = this.#ports;
     const signal = AbortSignal.any([this.#shutdown.signal, this.#left.signal]);
+    if (this.#ports.fence !== undefined) await untilAborted(this.#holdLease(), signal);
+    signal.throwIfAborted();
     const container = await this.#withLiveOwners(prepared, signal);
     this.#set('STARTING', { containerId: container.id, message: 'starting' });
     await runInitContainers(this.#task, container, { runtime, signal, prepare: (task) => this.#prepare(task, signal) });
@@ -186,6 +206,8 @@ export class TaskRunner {
       this.#shutdown.signal.throwIfAborted();
       this.#left.signal.throwIfAborted();
       current = await this.#startContainer(container);
+    } else if (isLive(container)) {
+      void this.#holdLease();
     }
     if (isLive(current) && (current.health === undefined || current.health.status === 'healthy'))
       await this.#running(current);
@@ -211,6 +233,7 @@ export class TaskRunner {
     ended.abort();
     signal.removeEventListener('abort', stop);
     const wanted = compareTaskStates(this.#task.desiredState, 'RUNNING') > 0 || signal.aborted;
+    if (exitCode !== 0 && this.#ports.fence?.hasExpired === true) this.#failure ??= 'fenced: its lease expired';
     if (this.#failure !== undefined) this.#set('FAILED', { exitCode, message: 'failed', error: this.#failure });
     else if (wanted) this.#set('SHUTDOWN', { exitCode, message: 'shut down' });
     else if (exitCode === 0 && error === '') this.#set('COMPLETE', { exitCode, message: 'finished' });
@@ -244,7 +267,13 @@ export class TaskRunner {
 
   #failUnhealthy(container: Container): void {
     const last = container.health?.log.at(-1)?.output.trim() ?? '';
-    this.#set('FAILED', { message: 'failed', error: `the container is unhealthy${last === '' ? '' : `: ${last}`}` });
+    const error = `the container is unhealthy${last === '' ? '' : `: ${last}`}`;
+    if (this.#ports.fence !== undefined) {
+      this.#silence();
+      this.#abandon(error);
+      return;
+    }
+    this.#set('FAILED', { message: 'failed', error });
     // The leader gives the task up, too: whoever is first stops the container.
     this.#shutdown.abort(new AppError('cancelled', 'the task is unhealthy'));
   }

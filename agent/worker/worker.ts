@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { Log } from '../../proto/base/index.ts';
 import type { Assignments } from '../../proto/gen/tallship/v1/Assignments.ts';
 import type { Config, Endpoint, Network, Secret, Task } from '../../proto/model/index.ts';
+import { isFenced } from '../../proto/model/outage.ts';
 import type { Content } from '../content/index.ts';
 import { parseRegistryAuth } from '../image/index.ts';
 import { processEnd } from '../host/index.ts';
@@ -9,13 +10,14 @@ import type { ContainerConfig, Runtime } from '../runtime/index.ts';
 import { containerConfigOf, containerNameOf, taskIdLabel } from './container-config.ts';
 import type { LogLinkPorts } from './log-link.ts';
 import { LogShipper } from './log-shipper.ts';
+import { Fence, type FenceOptions } from './fence.ts';
 import { ImageFetcher, type TaskImages } from './image-fetcher.ts';
 import type { NetworkSync } from './network-sync.ts';
 import type { NodeStorage } from './storage/node-storage.ts';
 import { TaskRunner } from './task-runner.ts';
 import { TaskStore } from './task-store.ts';
 
-export interface WorkerOptions {
+export interface WorkerOptions extends FenceOptions {
   /** `/var/lib/tallship/agent` */
   readonly directory: string;
   readonly node: { readonly nodeId: string; readonly hostname: string };
@@ -128,6 +130,7 @@ export class Worker {
       },
       serve: (changed, ready) => this.#serve(changed, ready),
       processEnd,
+      fence: isFenced(task) ? new Fence(task.id, this.#options) : undefined,
       tasks: () => this.tasks(),
       onStatus: (changed) => {
         this.#save(changed);

@@ -9,6 +9,7 @@ import { relayContent } from './content-relay.ts';
 import { ContentReplicator } from './content-replicator.ts';
 import { Drains } from './drains.ts';
 import { Touched } from './events.ts';
+import { Leases, type LeaseOptions } from './leases.ts';
 import { Liveness } from './liveness.ts';
 import { NetworkBook } from './network-book.ts';
 import { CommonKnowledge } from './published.ts';
@@ -18,7 +19,7 @@ import { SilenceWatch } from './silence.ts';
 import { StatusWriter } from './status-writer.ts';
 import { Tunnels, type Tunnel } from './tunnels.ts';
 
-export interface DispatcherOptions {
+export interface DispatcherOptions extends Pick<LeaseOptions, 'confirmTerm'> {
   readonly store: Store;
   readonly clock: Clock;
   readonly log: Log;
@@ -44,6 +45,7 @@ export class Dispatcher implements Running {
       return this.#tunnels.accept(id.toString(), nodeIdOf(context), stream, context.signal);
     },
     Leave: (_, context) => this.#leave(nodeIdOf(context)),
+    RenewLease: ({ taskId }, context) => this.#leases.renew(nodeIdOf(context), taskId),
     FetchContent: (request, context) =>
       relayContent(request, {
         nodeId: nodeIdOf(context),
@@ -65,6 +67,7 @@ export class Dispatcher implements Running {
   readonly #tunnels: Tunnels;
   readonly #content: ContentReplicator;
   readonly #liveness: Liveness;
+  readonly #leases: Leases;
   readonly #running: Running;
   #book: NetworkBook;
   #common: CommonKnowledge;
@@ -92,6 +95,7 @@ export class Dispatcher implements Running {
     this.#common = CommonKnowledge.of(view);
     this.#version = view.version;
     this.#statuses = new StatusWriter(options);
+    this.#leases = new Leases(options);
     this.#tunnels = new Tunnels(clock, options.newId ?? newId);
     this.#content = new ContentReplicator({
       clock,
@@ -149,6 +153,7 @@ export class Dispatcher implements Running {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#silence.stop();
+    this.#leases.stop();
     this.#content.stop();
     this.#cancelReview();
     for (const session of this.#sessions.values())

@@ -101,6 +101,7 @@ function concernsAgent(task: Task, previous: Task | undefined): boolean {
   return (
     !wasAssigned ||
     previous.desiredState !== task.desiredState ||
+    previous.evictedAtMs !== task.evictedAtMs ||
     isFinal(previous.status.state) !== isFinal(task.status.state) ||
     task.status.state === 'ORPHANED'
   );

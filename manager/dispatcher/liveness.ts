@@ -58,6 +58,12 @@ export class Liveness {
     return silence !== undefined && silence.deadlineMs < nowMs;
   }
 
+  /** How many nodes have missed a heartbeat. Nodes that fail together reach their deadlines up to a period apart. */
+  countSuspects(nowMs: number): number {
+    const sinceMs = nowMs - 1.5 * this.#periodMs();
+    return [...this.#nodes.values()].filter(({ heardMs }) => heardMs < sinceMs).length;
+  }
+
   silent(nowMs: number): string[] {
     return [...this.#nodes.keys()].filter((id) => this.isSilent(id, nowMs));
   }

@@ -9,6 +9,7 @@ import {
   type Secret,
   type Task,
 } from '../../proto/model/index.ts';
+import { isAdoptable } from '../../proto/model/outage.ts';
 import type { View } from '../store/index.ts';
 
 /** What one node has to know to run its tasks, and nothing more: secrets never reach a node that does not need them. */
@@ -45,7 +46,7 @@ export function needsOf(view: View, nodeId: string, isHeld: (task: Task) => bool
   const endpoints = live.flatMap((task) => task.endpointIds);
   const occupied = new Set(live.filter((task) => compareTaskStates(task.desiredState, 'RUNNING') > 0).map(slotOf));
   const orderOf = (task: Task): Task => {
-    if (isHeld(task)) return { ...task, desiredState: 'RUNNING' };
+    if (isAdoptable(task) || isHeld(task)) return { ...task, desiredState: 'RUNNING' };
     return isToStart(task) && occupied.has(slotOf(task)) ? { ...task, desiredState: 'TASK_READY' } : task;
   };
   return {

@@ -27,6 +27,7 @@ export function dispatcherService({ dispatcher, leader }: Leadership): Implement
       yield* current().FetchContent(request, context);
     },
     ReplicateContent: async (request, context) => current().ReplicateContent(request, context),
+    RenewLease: async (request, context) => current().RenewLease(request, context),
     Leave: async (request, context) => current().Leave(request, context),
   };
 }

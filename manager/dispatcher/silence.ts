@@ -1,5 +1,6 @@
 import type { Clock, Log } from '../../proto/base/index.ts';
 import type { Store } from '../store/index.ts';
+import { EvictionQueue } from './eviction-queue.ts';
 import type { Liveness } from './liveness.ts';
 
 /** Between two looks there is at least this part of a heartbeat period; by as much a look may be late without meaning anything. */
@@ -18,6 +19,7 @@ export interface SilenceOptions {
 /** Looks for silent nodes and marks them as down, until it is stopped. */
 export class SilenceWatch {
   readonly #options: SilenceOptions;
+  readonly #evictions = new EvictionQueue();
   #cancel: () => void = () => undefined;
   #isStopped = false;
 
@@ -70,12 +72,14 @@ export class SilenceWatch {
     const restarting = await Promise.all(silent.map((id) => this.#isRestarting(id)));
     const nodeIds = silent.filter((_, at) => restarting[at] !== true);
     const isSilent = (id: string): boolean => liveness.isSilent(id, clock.now());
+    this.#evictions.add(nodeIds, liveness.countSuspects(clock.now()), store.view(), clock.now());
     await store.updateMany(nodeIds, (tx, id) => {
       const node = tx.get('NODE', id);
       // It may have come back while the change was on its way.
       if (node?.status.state !== 'READY' || !isSilent(id)) return;
       const message = `no heartbeat for ${(3 * periodMs()) / 1000} s`;
-      tx.patch('NODE', id, { status: { ...node.status, state: 'DOWN', message } });
+      const evictionPosition = this.#evictions.positionOf(id);
+      tx.patch('NODE', id, { status: { ...node.status, state: 'DOWN', message, evictionPosition } });
     });
     for (const id of nodeIds.filter(isSilent)) {
       liveness.forget(id);

@@ -18,6 +18,10 @@ export type Action =
   | { readonly type: 'release'; readonly taskId: string }
   /** SHUTDOWN keeps the task in the history, REMOVE does not. */
   | { readonly type: 'stop'; readonly taskId: string; readonly wish: 'SHUTDOWN' | 'REMOVE' }
+  /** Shuts down a task whose node is down. An evicted task can be adopted again; one that is written off cannot. */
+  | { readonly type: 'evict' | 'writeOff'; readonly taskId: string; readonly reason: string }
+  /** An evicted task runs on, and its replacements are removed. */
+  | { readonly type: 'adopt'; readonly taskId: string; readonly replacementIds: readonly string[] }
   | { readonly type: 'orphan'; readonly taskId: string }
   | { readonly type: 'forget'; readonly taskId: string }
   | { readonly type: 'progress'; readonly update: UpdateStatus }

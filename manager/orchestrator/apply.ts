@@ -1,8 +1,10 @@
-import { hostPortsOf, type Service, type Task } from '../../proto/model/index.ts';
+import { compareTaskStates, hostPortsOf, isFinal, type Service, type Task } from '../../proto/model/index.ts';
+import { holdsLease, isAdoptable, isFenced, outagePolicyLabel, outagePolicyOf } from '../../proto/model/outage.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { findObstacle } from './obstacle.ts';
+import { OutageFacts } from './outage-facts.ts';
 import { isAssigned, isWished } from './slot.ts';
 
 /**
@@ -18,22 +20,20 @@ export function applyAction(tx: Transaction, planned: Service, action: Action, n
         if (task.desiredState === 'TASK_READY') tx.patch('TASK', task.id, { desiredState: 'RUNNING' });
       });
     case 'stop':
-      return withTask(tx, action.taskId, (task) => {
-        // No agent knows of it, so nobody would say that it has stopped.
-        if (!isAssigned(task)) tx.remove('TASK', task.id);
-        else if (isWished(task) || action.wish === 'REMOVE') tx.patch('TASK', task.id, { desiredState: action.wish });
-      });
+      return withTask(tx, action.taskId, (task) => stopTask(tx, task, action.wish));
+    case 'evict':
+      return withTask(tx, action.taskId, (task) => evictTask(tx, task, action.reason, nowMs));
+    case 'writeOff':
+      return withTask(tx, action.taskId, (task) => writeOffTask(tx, task, action.reason));
+    case 'adopt':
+      return withTask(tx, action.taskId, (task) => adoptTask(tx, task, action.replacementIds));
     case 'orphan':
-      return withTask(tx, action.taskId, (task) => {
-        const isNodeKnown = tx.get('NODE', task.nodeId) !== undefined;
-        const message = isNodeKnown
-          ? 'its node has been down for too long; its state is unknown'
-          : 'its node was removed';
-        tx.patch('TASK', task.id, { status: { ...task.status, state: 'ORPHANED', atMs: nowMs, message } });
-      });
+      return withTask(tx, action.taskId, (task) => orphanTask(tx, task, nowMs));
     case 'forget':
-      tx.remove('TASK', action.taskId);
-      return;
+      return withTask(tx, action.taskId, (task) => {
+        if (holdsLease(task)) stopTask(tx, task, 'REMOVE');
+        else tx.remove('TASK', task.id);
+      });
     case 'progress':
       expectSameSpec(tx, planned);
       tx.patch('SERVICE', planned.id, { update: action.update });
@@ -59,6 +59,45 @@ function withTask(tx: Transaction, id: string, change: (task: Task) => void): vo
   if (task !== undefined) change(task);
 }
 
+function stopTask(tx: Transaction, task: Task, desiredState: 'SHUTDOWN' | 'REMOVE'): void {
+  // No agent knows of it, so nobody would report that it has stopped.
+  if (!isAssigned(task)) tx.remove('TASK', task.id);
+  else if (compareTaskStates(task.desiredState, desiredState) < 0) tx.patch('TASK', task.id, { desiredState });
+}
+
+function evictTask(tx: Transaction, task: Task, error: string, nowMs: number): void {
+  if (isFinal(task.status.state) || !(isWished(task) || isAdoptable(task))) return;
+  const evictedAtMs = task.evictedAtMs ?? nowMs;
+  tx.patch('TASK', task.id, { desiredState: 'SHUTDOWN', evictedAtMs, status: { ...task.status, error } });
+}
+
+function writeOffTask(tx: Transaction, stored: Task, error: string): void {
+  const { evictedAtMs: _, ...task } = stored;
+  if (!isFinal(task.status.state)) tx.update('TASK', { ...task, status: { ...task.status, error } });
+  stopTask(tx, task, 'SHUTDOWN');
+}
+
+function adoptTask(tx: Transaction, task: Task, replacementIds: readonly string[]): void {
+  if (!isAdoptable(task) || !new OutageFacts(tx.view).isIntact(task)) return;
+  for (const id of task.endpointIds) tx.expect('ENDPOINT', id);
+  const { evictedAtMs: _, ...adopted } = task;
+  tx.update('TASK', { ...adopted, desiredState: 'RUNNING', status: { ...task.status, error: '' } });
+  for (const id of replacementIds) withTask(tx, id, (replacement) => stopTask(tx, replacement, 'REMOVE'));
+}
+
+function orphanTask(tx: Transaction, task: Task, nowMs: number): void {
+  if (holdsLease(task)) return;
+  const isNodeKnown = tx.get('NODE', task.nodeId) !== undefined;
+  const message = isNodeKnown ? 'its node has been down for too long; its state is unknown' : 'its node was removed';
+  tx.patch('TASK', task.id, { status: { ...task.status, state: 'ORPHANED', atMs: nowMs, message } });
+}
+
+/** Whether a task is fenced belongs to the spec version that it runs. */
+function labelsOf({ spec }: Service, model: Task | undefined): Task['labels'] {
+  if (model === undefined || isFenced(model) === isFenced(spec)) return spec.labels;
+  return { ...spec.labels, [outagePolicyLabel]: outagePolicyOf(model) };
+}
+
 function expectSameSpec(tx: Transaction, planned: Service): Service {
   const service = tx.get('SERVICE', planned.id);
   if (service === undefined || service.removing !== planned.removing || service.specVersion !== planned.specVersion) {
@@ -78,7 +117,7 @@ function startTask(tx: Transaction, planned: Service, action: Action & { type: '
     spec: model?.spec ?? service.spec.task,
     specVersion: model?.specVersion ?? service.specVersion,
     hostPorts: model?.hostPorts ?? hostPortsOf(service),
-    labels: service.spec.labels,
+    labels: labelsOf(service, model),
     desiredState: action.waits ? 'TASK_READY' : 'RUNNING',
     notBeforeMs: action.notBeforeMs,
     attemptsAtMs: action.attemptsAtMs,

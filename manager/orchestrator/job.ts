@@ -8,6 +8,8 @@ import { isDrained, type FindNode, type Slot } from './slot.ts';
 interface Job {
   readonly service: Service;
   readonly findNode: FindNode;
+  /** Slots that wait for a node or a lease; see `planOutage`. */
+  readonly held: ReadonlySet<Slot>;
   readonly nowMs: number;
   readonly plan: Plan;
 }
@@ -18,7 +20,7 @@ export function planJob(slots: readonly Slot[], job: Job): void {
   if (job.service.waits) return;
   for (const slot of slots) stopOthers(slot, job);
   const open = slots.filter((slot) => !hasCompleted(slot, job));
-  const idle = open.filter((slot) => slot.runners.length === 0 && slot.stopping.length === 0);
+  const idle = open.filter((slot) => slot.runners.length === 0 && slot.stopping.length === 0 && !job.held.has(slot));
   const { maxConcurrent } = job.service.spec;
   const free = maxConcurrent === 0 ? idle.length : Math.max(0, maxConcurrent - (open.length - idle.length));
   const due = idle.filter((slot) => isDue(slot, job));
@@ -31,11 +33,11 @@ export function planJob(slots: readonly Slot[], job: Job): void {
 }
 
 /** Times that passed while nobody led are made up for by one run. */
-function keepSchedule(slots: readonly Slot[], { service, nowMs, plan }: Job): void {
+function keepSchedule(slots: readonly Slot[], { service, held, nowMs, plan }: Job): void {
   const schedule = scheduleOf(service.spec);
   if (schedule === undefined) return;
   const nextMs = timeAfter(schedule, pastTime(service.scheduledAtMs, nowMs));
-  const skips = slots.some(({ runners, stopping }) => runners.length + stopping.length > 0);
+  const skips = held.size > 0 || slots.some(({ runners, stopping }) => runners.length + stopping.length > 0);
   if (nextMs === undefined) return;
   if (nextMs > nowMs) plan.wakeAt(nextMs);
   else plan.add({ type: 'run', skips });

@@ -3,6 +3,7 @@ import { isEqual, isFinal, isGlobal, type Node, type Task } from '../../proto/mo
 import { claimedSlots, type Batch, type ChangeEvent, type Store, type View } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { applyAction } from './apply.ts';
+import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
 import { isGood } from './slot.ts';
 
@@ -57,13 +58,17 @@ function serviceOf(view: View, id: string): ReturnType<typeof view.get<'SERVICE'
 function planAll(ids: readonly string[], view: View, nowMs: number, services: DirtyServices): Step[] {
   const historyMax = view.cluster()?.spec.taskHistory ?? taskHistoryDefault;
   const findNode = (id: string): Node | undefined => view.get('NODE', id);
+  const outage = new OutageFacts(view);
   return ids.flatMap((id) => {
     const service = serviceOf(view, id);
     if (service === undefined) return [];
     const tasks = view.tasksOfService(id);
     services.rest(id, nowMs + Math.floor(tasks.length / tasksPlannedPerMs));
     const claimed = claimedSlots(view, service);
-    const plan = planService({ service, tasks, findNode, nodes: () => view.list('NODE'), historyMax, claimed }, nowMs);
+    const plan = planService(
+      { service, tasks, findNode, nodes: () => view.list('NODE'), historyMax, claimed, outage },
+      nowMs,
+    );
     if (plan.wakeAtMs !== undefined) services.wakeAt(id, plan.wakeAtMs);
     return plan.actions.map((action) => ({ service, action }));
   });
@@ -146,6 +151,8 @@ function matters(previous: Task | undefined, task: Task): boolean {
     isFinal(previous.status.state) !== isFinal(task.status.state) ||
     previous.desiredState !== task.desiredState ||
     previous.nodeId !== task.nodeId ||
+    previous.evictedAtMs !== task.evictedAtMs ||
+    previous.status.error !== task.status.error ||
     previous.leaving !== task.leaving ||
     previous.storage?.stopFirst !== task.storage?.stopFirst
   );

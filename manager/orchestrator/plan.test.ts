@@ -9,6 +9,7 @@ import { isGlobal, serviceModes, type Task } from '../../proto/model/index.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { applyAction } from './apply.ts';
+import { OutageFacts } from './outage-facts.ts';
 import { planService } from './plan.ts';
 
 const nowMs = 1_000_000;
@@ -36,7 +37,10 @@ function planNow(store: Store, atMs = nowMs): readonly Action[] {
   if (service === undefined) return [];
   const findNode = (id: string): ReturnType<typeof view.get<'NODE'>> => view.get('NODE', id);
   const tasks = view.tasksOfService('s');
-  return planService({ service, tasks, findNode, nodes: () => view.list('NODE'), historyMax: 5 }, atMs).actions;
+  return planService(
+    { service, tasks, findNode, nodes: () => view.list('NODE'), historyMax: 5, outage: new OutageFacts(view) },
+    atMs,
+  ).actions;
 }
 
 async function carryOut(store: Store, actions: readonly Action[]): Promise<void> {

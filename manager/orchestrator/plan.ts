@@ -3,14 +3,13 @@ import { isGlobal, isJob, type Node, type Service, type Task } from '../../proto
 import { Plan } from './action.ts';
 import { dirtyCheck, type IsDirty } from './dirty.ts';
 import { planJob } from './job.ts';
+import type { OutageFacts } from './outage-facts.ts';
+import { planOutage } from './outage.ts';
 import { attemptsUntil, delayOf, restartTime } from './restart.ts';
 import { assessRollout, currentTask, type Rollout } from './rollout.ts';
 import { groupSlots, isAssigned, isDrained, isGood, isWished, type FindNode, type Slot } from './slot.ts';
 import { settleTimes } from './times.ts';
 import { globalSlots, replicatedSlots } from './wanted.ts';
-
-/** A task that was told to stop on a node that stays down is given up after this time; its addresses are free then. */
-const orphanAfterMs = 5 * 60_000;
 
 /** Everything that decides about one service. */
 export interface ServiceSnapshot {
@@ -22,6 +21,7 @@ export interface ServiceSnapshot {
   readonly nodes: () => readonly Node[];
   /** Finished tasks kept per slot. */
   readonly historyMax: number;
+  readonly outage: OutageFacts;
   /** See `claimedSlots`. */
   readonly claimed?: readonly number[] | undefined;
 }
@@ -31,6 +31,8 @@ interface Basis {
   readonly findNode: FindNode;
   readonly nowMs: number;
   readonly plan: Plan;
+  /** Slots that wait for a node or a lease; see `planOutage`. */
+  readonly held: ReadonlySet<Slot>;
 }
 
 interface Context extends Basis {
@@ -67,13 +69,11 @@ export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
     dismiss(slot, mayReturn ? 'SHUTDOWN' : 'REMOVE', plan);
   }
 
-  const basis = { service, findNode, nowMs, plan };
+  const common = { service, findNode, nowMs, plan, outage: snapshot.outage };
+  const basis = { ...common, held: new Set(wanted.slots.filter((slot) => planOutage(slot, common))) };
   if (isJob(service.spec.mode)) planJob(wanted.slots, basis);
   else keepRunning(wanted.slots, basis);
-  for (const slot of wanted.slots) {
-    giveUpLost(slot, basis);
-    forgetOld(slot, Math.max(snapshot.historyMax, 1), plan);
-  }
+  for (const slot of wanted.slots) forgetOld(slot, Math.max(snapshot.historyMax, 1), plan);
   return plan;
 }
 
@@ -114,6 +114,7 @@ function dismiss(slot: Slot, wish: 'SHUTDOWN' | 'REMOVE', plan: Plan): void {
 /** Sees to it that the slot has the right task. Returns whether it used up one of the replacements that the update allows. */
 function keepSlot(slot: Slot, mayUpdate: boolean, context: Context): boolean {
   const { plan, rollout, isDirty } = context;
+  if (context.held.has(slot)) return false;
   const mayStay = slot.runners.find((task) => !isDirty(task) && !isDrained(task, context.findNode));
   const current = mayStay ?? currentTask(slot, isDirty);
   const others = slot.runners.filter((task) => task !== current);
@@ -214,15 +215,6 @@ function release(slot: Slot, current: Task, { plan, nowMs, service }: Context): 
   const notBeforeMs = pastTime(current.notBeforeMs - delayMs, nowMs) + delayMs;
   if (notBeforeMs > nowMs) plan.wakeAt(notBeforeMs);
   else if (slot.stopping.length === 0) plan.add({ type: 'release', taskId: current.id });
-}
-
-function giveUpLost(slot: Slot, { plan, nowMs, findNode }: Basis): void {
-  for (const task of slot.lost) {
-    const orphanAtMs = findNode(task.nodeId) === undefined ? nowMs : task.updatedAtMs + orphanAfterMs;
-    if (isWished(task)) plan.add({ type: 'stop', taskId: task.id, wish: 'SHUTDOWN' });
-    else if (orphanAtMs <= nowMs) plan.add({ type: 'orphan', taskId: task.id });
-    else plan.wakeAt(orphanAtMs);
-  }
 }
 
 function forgetOld(slot: Slot, historyMax: number, plan: Plan): void {

@@ -1,5 +1,6 @@
 import { architectureOf, unmetConstraints, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { canFetchContent, imageContentOf } from '../../proto/model/content.ts';
+import { canFence, isFenced } from '../../proto/model/outage.ts';
 import { portKey, type NodeLoad } from './node-load.ts';
 
 /** What a node must have for the tasks of one group. */
@@ -52,6 +53,9 @@ export function lackingPlacement(node: Node, { placement }: Pick<Needs, 'placeme
 function lackingCapability(node: Node, { task, capabilities }: Needs): Reason | undefined {
   if (!canFetchContent(node) && imageContentOf(task.spec.container) !== undefined) {
     return { one: 'needs an upgrade to fetch built images', many: 'need an upgrade to fetch built images' };
+  }
+  if (isFenced(task) && !canFence(node)) {
+    return { one: 'needs an upgrade to fence tasks', many: 'need an upgrade to fence tasks' };
   }
   const known = node.description.capabilities;
   // An agent that says nothing of its host is believed to serve everything.

@@ -27,6 +27,8 @@ import type { HeartbeatAnswerInput as _tallship_v1_HeartbeatAnswerInput, Heartbe
 import type { HelloInput as _tallship_v1_HelloInput, Hello as _tallship_v1_Hello } from './tallship/v1/Hello.ts';
 import type { HookInput as _tallship_v1_HookInput, Hook as _tallship_v1_Hook } from './tallship/v1/Hook.ts';
 import type { ImageRetentionClient as _tallship_v1_ImageRetentionClient, ImageRetentionDefinition as _tallship_v1_ImageRetentionDefinition } from './tallship/v1/ImageRetention.ts';
+import type { LeaseInput as _tallship_v1_LeaseInput, Lease as _tallship_v1_Lease } from './tallship/v1/Lease.ts';
+import type { LeaseRequestInput as _tallship_v1_LeaseRequestInput, LeaseRequest as _tallship_v1_LeaseRequest } from './tallship/v1/LeaseRequest.ts';
 import type { LeaveAnswerInput as _tallship_v1_LeaveAnswerInput, LeaveAnswer as _tallship_v1_LeaveAnswer } from './tallship/v1/LeaveAnswer.ts';
 import type { LeaveRequestInput as _tallship_v1_LeaveRequestInput, LeaveRequest as _tallship_v1_LeaveRequest } from './tallship/v1/LeaveRequest.ts';
 import type { ListVolumesRequestInput as _tallship_v1_ListVolumesRequestInput, ListVolumesRequest as _tallship_v1_ListVolumesRequest } from './tallship/v1/ListVolumesRequest.ts';
@@ -131,6 +133,8 @@ export interface ProtoGrpcType {
        */
       ImageRetention: SubtypeConstructor<typeof grpc.Client, _tallship_v1_ImageRetentionClient> & { service: _tallship_v1_ImageRetentionDefinition }
       Kind: EnumTypeDefinition
+      Lease: MessageTypeDefinition<_tallship_v1_LeaseInput, _tallship_v1_Lease>
+      LeaseRequest: MessageTypeDefinition<_tallship_v1_LeaseRequestInput, _tallship_v1_LeaseRequest>
       LeaveAnswer: MessageTypeDefinition<_tallship_v1_LeaveAnswerInput, _tallship_v1_LeaveAnswer>
       LeaveRequest: MessageTypeDefinition<_tallship_v1_LeaveRequestInput, _tallship_v1_LeaveRequest>
       ListVolumesRequest: MessageTypeDefinition<_tallship_v1_ListVolumesRequestInput, _tallship_v1_ListVolumesRequest>

@@ -2,6 +2,7 @@ import type { PublishedPort } from '../gen/tallship/v1/PublishedPort.ts';
 import type { TaskSpec } from '../gen/tallship/v1/TaskSpec.ts';
 import { isEqual } from './equal.ts';
 import type { Service, Task } from './objects.ts';
+import { isFenced } from './outage.ts';
 
 /** Ports that each task takes on its own node, and keeps as long as it runs. */
 export function hostPortsOf(service: Service): PublishedPort[] {
@@ -25,6 +26,7 @@ function runtimePart(spec: TaskSpec): unknown {
 export function isUpToDate(task: Task, service: Service): boolean {
   // Newer than the service: whoever asks has read the service first.
   if (task.specVersion >= service.specVersion) return true;
+  if (isFenced(task) !== isFenced(service.spec)) return false;
   return (
     isEqual(runtimePart(task.spec), runtimePart(service.spec.task)) && isEqual(task.hostPorts, hostPortsOf(service))
   );

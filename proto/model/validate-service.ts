@@ -4,6 +4,7 @@ import type { UpdatePolicy } from '../gen/tallship/v1/UpdatePolicy.ts';
 import { parseConstraint } from './constraint.ts';
 import { parseAddress } from './cidr.ts';
 import { problemsOfGenericResources } from './generic-resources.ts';
+import { problemsOfOutagePolicy } from './outage.ts';
 import { isGlobal } from './service-mode.ts';
 import { problemsOfContainer } from './validate-container.ts';
 import { problemsOfLabels, problemsOfName, repeated } from './validate-name.ts';
@@ -28,6 +29,7 @@ export function problemsOfService(spec: ServiceSpec): string[] {
     ...repeated(spec.task.networks.map((wish) => wish.network)).map((name) => `network ${name} is named twice`),
     ...problemsOfAddresses(spec),
     ...problemsOfSharing(spec),
+    ...problemsOfOutagePolicy(spec),
     ...problemsOfPolicy('update', spec.update),
     ...(spec.rollback === undefined ? [] : problemsOfPolicy('rollback', spec.rollback)),
   ];

@@ -60,6 +60,7 @@ const dispatcher: Implementation<'Dispatcher'> = {
   async AcceptTunnel() {
     throw new AppError('unsupported', 'no tunnels here');
   },
+  RenewLease: async () => ({}),
   Leave: async () => ({}),
   async *FetchContent() {
     yield {};

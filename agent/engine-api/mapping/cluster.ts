@@ -30,6 +30,11 @@ const period = convert(
   (ns) => toMs(ns) || undefined,
   (ms) => ms * nanosecondsPerMs,
 );
+const delay = convert(
+  number,
+  (ns, context) => (ns < 0 ? invalid(context, 'must not be negative') : toMs(ns)),
+  (ms) => ms * nanosecondsPerMs,
+);
 const history = convert(
   number,
   (limit, context) => (limit < 0 ? invalid(context, 'unlimited history is not supported') : limit),
@@ -44,6 +49,10 @@ export const clusterSpec = fields<ClusterSpec>({
   logEntriesForSlowFollowers: sparse('Raft.LogEntriesForSlowFollowers', count, 10_000),
   heartbeatPeriodMs: key('Dispatcher.HeartbeatPeriod', period, 1e9),
   certificateLifetimeMs: key('CAConfig.NodeCertExpiry', period, 90 * 24 * 3600e9),
+  // Tallship extensions, shown once they are set.
+  evictionDelayMs: key('Dispatcher.EvictionDelay', delay),
+  massEvictionIntervalMs: key('Dispatcher.MassEvictionInterval', delay),
+  fenceLeaseMs: key('Dispatcher.FenceLease', delay),
   // Docker has these two next to the spec, and only at creation.
   addressPools: 'unmapped',
   dataPathPort: 'unmapped',

@@ -131,6 +131,7 @@ export const containerConfig = fields<ContainerConfig>(
     cdiDevices: 'computed',
     explicitLogDriver: 'computed',
     files: 'unmapped',
+    leaseFile: 'unmapped',
     // These two are query parameters.
     name: 'unmapped',
     platform: 'unmapped',

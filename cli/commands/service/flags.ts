@@ -3,6 +3,7 @@ import type { LogDriver } from '../../../proto/gen/tallship/v1/LogDriver.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { UpdatePolicy } from '../../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import { isGlobal, scheduleLabel } from '../../../proto/model/index.ts';
+import { outagePolicyLabel } from '../../../proto/model/outage.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Parsed } from '../../compose/values/parsed.ts';
 import { pairOf } from '../../compose/values/pairs.ts';
@@ -297,6 +298,14 @@ const serviceFlags: readonly ServiceFlag[] = [
   plain('--schedule <times>', 'cron schedule of a job in UTC, such as "0 3 * * *"', (spec, value) => {
     spec.labels[scheduleLabel] = value;
   }),
+  choice(
+    '--outage-policy <policy>',
+    'what happens to a task whose node is unreachable',
+    { replace: 'replace', wait: 'wait', fence: 'fence' },
+    (spec, value) => {
+      spec.labels[outagePolicyLabel] = value;
+    },
+  ),
   parsed('--replicas-max-per-node <count>', 'maximum tasks per node; 0 means unlimited', parseCount, (spec, value) => {
     spec.task.placement.maxReplicasPerNode = value;
   }),

@@ -10,6 +10,7 @@ import {
   type Service,
   type Task,
 } from '../../../proto/model/index.ts';
+import { isAdoptable } from '../../../proto/model/outage.ts';
 import type { Context } from '../../context.ts';
 import { print } from '../../io.ts';
 import type { Listing } from '../../output/list.ts';
@@ -133,7 +134,11 @@ const taskListing: Listing<TaskRow> = {
       title: 'CURRENT STATE',
       value: ({ task, nowMs }) => `${stateName(task.status.state)} ${ago(task.status.atMs, nowMs)}`,
     },
-    { title: 'ERROR', value: ({ task }, full) => shorten(reasonOf(task), 80, full || task.status.state === 'PENDING') },
+    {
+      title: 'ERROR',
+      value: ({ task }, full) =>
+        shorten(reasonOf(task), 80, full || task.status.state === 'PENDING' || isAdoptable(task)),
+    },
     { title: 'CONTAINER', wide: true, value: ({ task }, full) => shortId(task.status.containerId, full) },
   ],
 };

@@ -80,6 +80,7 @@ export class Host {
         throw new Error('simulated hosts store no content');
       },
       ReplicateContent: (request) => this.#ask((client) => client.replicateContent(request)),
+      RenewLease: (request) => this.#ask((client) => client.renewLease(request, { timeoutMs: 4000 })),
       Leave: (request) => this.#ask((client) => client.leave(request)),
     };
   }

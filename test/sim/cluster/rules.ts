@@ -1,7 +1,9 @@
 import type { ChangeEvent, Store, View } from '../../../manager/store/index.ts';
 import { compareTaskStates, isFinal, isJob, type Endpoint, type Task } from '../../../proto/model/index.ts';
+import { isAdoptable } from '../../../proto/model/outage.ts';
 import type { World } from '../machine/world.ts';
 import { Violation } from '../violation.ts';
+import { findDoubleRun } from './fence-rule.ts';
 import type { Host } from './host.ts';
 import { RollbackRule } from './rollback-rule.ts';
 
@@ -88,7 +90,7 @@ export class Rules {
     if (compareTaskStates(task.status.state, before.status.state) < 0) {
       this.#break('task states only grow', change(before.status.state, task.status.state));
     }
-    if (compareTaskStates(task.desiredState, before.desiredState) < 0) {
+    if (compareTaskStates(task.desiredState, before.desiredState) < 0 && !isAdoptable(before)) {
       this.#break('task states only grow', `the wish for ${change(before.desiredState, task.desiredState)}`);
     }
     if (before.nodeId !== '' && before.nodeId !== task.nodeId) {
@@ -169,6 +171,8 @@ export class Rules {
   #lookAtHosts(): void {
     const { world, hosts, isReachable, dateErrorMs } = this.#options;
     this.#hadWrongDate ||= dateErrorMs() > dateErrorMsMax;
+    const violation = findDoubleRun(hosts.map(({ agent }) => agent));
+    if (violation !== undefined) this.#options.report(violation);
     const slots = new Map<string, Task>();
     const addresses = new Map<string, Task>();
     for (const host of hosts) {

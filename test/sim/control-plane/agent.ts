@@ -1,4 +1,5 @@
 import { Metadata } from '@grpc/grpc-js';
+import { renewLease } from '../../../agent/worker/task-lease.ts';
 import type { Clock, Random } from '../../../proto/base/index.ts';
 import type { AgentMessage } from '../../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { AgentMessageInput } from '../../../proto/gen/tallship/v1/AgentMessage.ts';
@@ -15,6 +16,8 @@ import {
   type Endpoint,
   type Task,
 } from '../../../proto/model/index.ts';
+import { contentCapability } from '../../../proto/model/content.ts';
+import { fenceCapability, isFenced } from '../../../proto/model/outage.ts';
 import { decode, encode, type CallContext, type Implementation } from '../../../proto/rpc/index.ts';
 import { SimulatedDisk } from './disk.ts';
 import { Pipe } from './pipe.ts';
@@ -50,7 +53,10 @@ export class SimulatedAgent {
   readonly networks = new Map<string, NetworkState>();
   /** Networks whose state was fetched since the session began. */
   readonly upToDate = new Set<string>();
+  capabilities = ['vxlan', 'macvlan', contentCapability, fenceCapability];
   readonly #options: AgentOptions;
+  /** Lease deadlines by task id; 0 until the first grant. */
+  readonly #deadlines = new Map<string, number>();
   #stream: { readonly up: Pipe<AgentMessage>; readonly abort: AbortController } | undefined;
   /** Published ports that this host leads to its tasks. */
   #meshVersion = 0;
@@ -155,7 +161,13 @@ export class SimulatedAgent {
   #describe(): NodeDescriptionInput {
     const platform = { os: 'linux', architecture: 'amd64' };
     const resources = { nanoCpus: 4e9, memoryBytes: 4 * 2 ** 30 };
-    return { hostname: this.#options.nodeId, platform, resources, storage: this.disk.inventory() };
+    return {
+      hostname: this.#options.nodeId,
+      platform,
+      resources,
+      capabilities: this.capabilities,
+      storage: this.disk.inventory(),
+    };
   }
 
   /** Sends the inventory if the disk has changed. */
@@ -280,6 +292,43 @@ export class SimulatedAgent {
     });
   }
 
+  #hasLease(taskId: string): boolean {
+    if (!this.#deadlines.has(taskId)) this.#acquireLease(taskId);
+    return (this.#deadlines.get(taskId) ?? 0) > this.#options.clock.now();
+  }
+
+  #acquireLease(taskId: string): void {
+    const { clock, dispatcher } = this.#options;
+    this.#deadlines.set(taskId, 0);
+    const stop = renewLease({
+      clock,
+      uptimeMs: () => clock.now(),
+      request: async () => {
+        if (this.#stream === undefined || this.#isCut) throw new Error('not connected to the leader');
+        const lease = await dispatcher().RenewLease({ taskId }, this.#context(this.#stream.abort.signal));
+        return decode('Lease', encode('Lease', lease));
+      },
+      extend: (deadlineMs) => {
+        this.#deadlines.set(taskId, deadlineMs);
+        if (this.tasks.get(taskId)?.status.state === 'TASK_READY') this.#step(taskId);
+      },
+      onRefusal: () => undefined,
+    });
+    this.#watchLease(taskId, stop);
+  }
+
+  /** The container's watchdog, which runs on while the agent is away. */
+  #watchLease(taskId: string, onEnd: () => void): void {
+    const task = this.tasks.get(taskId);
+    if (task === undefined || isFinal(task.status.state)) return onEnd();
+    if (task.status.state !== 'TASK_READY' && !this.#hasLease(taskId)) {
+      const status = { ...task.status, state: 'FAILED', healthy: false, error: 'fenced: its lease expired' } as const;
+      this.tasks.set(taskId, { ...task, status });
+      this.#send({ reports: [{ taskId, status }] });
+    }
+    this.#options.clock.after(1000, () => this.#watchLease(taskId, onEnd));
+  }
+
   #next(task: Task): TaskState | undefined {
     const { state } = task.status;
     if (state === 'PREPARING') {
@@ -288,6 +337,7 @@ export class SimulatedAgent {
       if (!isPrepared) return 'REJECTED';
     }
     if (state === 'TASK_READY' && task.desiredState === 'TASK_READY') return undefined;
+    if (state === 'TASK_READY' && isFenced(task) && !this.#hasLease(task.id)) return undefined;
     if (state === 'STARTING' || state === 'RUNNING') return this.#options.fate(task);
     return way.find((one) => compareTaskStates(one, state) > 0);
   }

@@ -1,7 +1,9 @@
 import assert from 'node:assert/strict';
 import type { VirtualClock } from '../../../proto/base/index.ts';
 import { compareTaskStates, type Endpoint, type Task } from '../../../proto/model/index.ts';
+import { isAdoptable } from '../../../proto/model/outage.ts';
 import type { ChangeEvent, Store, Watcher } from '../../../manager/store/index.ts';
+import { findDoubleRun } from '../cluster/fence-rule.ts';
 import type { SimulatedAgent } from './agent.ts';
 
 const periodMs = 20;
@@ -48,7 +50,7 @@ export class Checker {
   #lookAtTask(task: Task, previous: Task): void {
     const back = compareTaskStates(task.status.state, previous.status.state) < 0;
     if (back) this.#report(`task ${task.id} went from ${previous.status.state} back to ${task.status.state}`);
-    if (compareTaskStates(task.desiredState, previous.desiredState) < 0) {
+    if (compareTaskStates(task.desiredState, previous.desiredState) < 0 && !isAdoptable(previous)) {
       this.#report(`the wish for task ${task.id} went from ${previous.desiredState} back to ${task.desiredState}`);
     }
     if (previous.nodeId !== '' && previous.nodeId !== task.nodeId) this.#report(`task ${task.id} changed its node`);
@@ -70,6 +72,8 @@ export class Checker {
 
   /** One running task per slot, and one owner per address, over all hosts that the leader can hear. */
   #lookAtHosts(): void {
+    const violation = findDoubleRun(this.#agents);
+    if (violation !== undefined) this.#report(violation.message);
     const slots = new Map<string, Task>();
     const addresses = new Map<string, Task>();
     for (const agent of this.#agents.filter((one) => one.isReachable)) {

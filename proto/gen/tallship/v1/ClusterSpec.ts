@@ -42,6 +42,18 @@ export interface ClusterSpecInput {
    * IPv4 /16 for the routing mesh; empty: chosen by the allocator.
    */
   'meshSubnet'?: (string);
+  /**
+   * How long a node is down before its tasks are replaced; 0 when absent.
+   */
+  'evictionDelayMs'?: (number | string | Long);
+  /**
+   * Time between the evictions of nodes that went silent together; 10000 when absent.
+   */
+  'massEvictionIntervalMs'?: (number | string | Long);
+  /**
+   * How long a fenced task runs without contact to the leader; 30000 when absent.
+   */
+  'fenceLeaseMs'?: (number | string | Long);
 }
 
 export interface ClusterSpec {
@@ -82,4 +94,16 @@ export interface ClusterSpec {
    * IPv4 /16 for the routing mesh; empty: chosen by the allocator.
    */
   'meshSubnet': (string);
+  /**
+   * How long a node is down before its tasks are replaced; 0 when absent.
+   */
+  'evictionDelayMs'?: (number);
+  /**
+   * Time between the evictions of nodes that went silent together; 10000 when absent.
+   */
+  'massEvictionIntervalMs'?: (number);
+  /**
+   * How long a fenced task runs without contact to the leader; 30000 when absent.
+   */
+  'fenceLeaseMs'?: (number);
 }

@@ -5,6 +5,8 @@ import type * as grpc from '@grpc/grpc-js'
 import type { MethodDefinition } from '@grpc/proto-loader'
 import type { AgentMessageInput as _tallship_v1_AgentMessageInput, AgentMessage as _tallship_v1_AgentMessage } from '../../tallship/v1/AgentMessage.ts';
 import type { FetchContentRequestInput as _tallship_v1_FetchContentRequestInput, FetchContentRequest as _tallship_v1_FetchContentRequest } from '../../tallship/v1/FetchContentRequest.ts';
+import type { LeaseInput as _tallship_v1_LeaseInput, Lease as _tallship_v1_Lease } from '../../tallship/v1/Lease.ts';
+import type { LeaseRequestInput as _tallship_v1_LeaseRequestInput, LeaseRequest as _tallship_v1_LeaseRequest } from '../../tallship/v1/LeaseRequest.ts';
 import type { LeaveAnswerInput as _tallship_v1_LeaveAnswerInput, LeaveAnswer as _tallship_v1_LeaveAnswer } from '../../tallship/v1/LeaveAnswer.ts';
 import type { LeaveRequestInput as _tallship_v1_LeaveRequestInput, LeaveRequest as _tallship_v1_LeaveRequest } from '../../tallship/v1/LeaveRequest.ts';
 import type { ManagerMessageInput as _tallship_v1_ManagerMessageInput, ManagerMessage as _tallship_v1_ManagerMessage } from '../../tallship/v1/ManagerMessage.ts';
@@ -74,6 +76,21 @@ export interface DispatcherClient extends grpc.Client {
   leave(argument: _tallship_v1_LeaveRequestInput, callback: grpc.requestCallback<_tallship_v1_LeaveAnswer>): grpc.ClientUnaryCall;
   
   /**
+   * Acquires or extends a fenced task's right to run.
+   */
+  RenewLease(argument: _tallship_v1_LeaseRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_Lease>): grpc.ClientUnaryCall;
+  RenewLease(argument: _tallship_v1_LeaseRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_Lease>): grpc.ClientUnaryCall;
+  RenewLease(argument: _tallship_v1_LeaseRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_Lease>): grpc.ClientUnaryCall;
+  RenewLease(argument: _tallship_v1_LeaseRequestInput, callback: grpc.requestCallback<_tallship_v1_Lease>): grpc.ClientUnaryCall;
+  /**
+   * Acquires or extends a fenced task's right to run.
+   */
+  renewLease(argument: _tallship_v1_LeaseRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_Lease>): grpc.ClientUnaryCall;
+  renewLease(argument: _tallship_v1_LeaseRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_Lease>): grpc.ClientUnaryCall;
+  renewLease(argument: _tallship_v1_LeaseRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_Lease>): grpc.ClientUnaryCall;
+  renewLease(argument: _tallship_v1_LeaseRequestInput, callback: grpc.requestCallback<_tallship_v1_Lease>): grpc.ClientUnaryCall;
+  
+  /**
    * Starts replicating content that no service refers to yet, and reports the progress. Only for agents of manager nodes.
    */
   ReplicateContent(argument: _tallship_v1_ReplicateContentRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_ReplicationStatus>): grpc.ClientUnaryCall;
@@ -128,6 +145,11 @@ export interface DispatcherHandlers extends grpc.UntypedServiceImplementation {
   Leave: grpc.handleUnaryCall<_tallship_v1_LeaveRequest, _tallship_v1_LeaveAnswerInput>;
   
   /**
+   * Acquires or extends a fenced task's right to run.
+   */
+  RenewLease: grpc.handleUnaryCall<_tallship_v1_LeaseRequest, _tallship_v1_LeaseInput>;
+  
+  /**
    * Starts replicating content that no service refers to yet, and reports the progress. Only for agents of manager nodes.
    */
   ReplicateContent: grpc.handleUnaryCall<_tallship_v1_ReplicateContentRequest, _tallship_v1_ReplicationStatusInput>;
@@ -144,6 +166,7 @@ export interface DispatcherDefinition extends grpc.ServiceDefinition {
   FetchContent: MethodDefinition<_tallship_v1_FetchContentRequestInput, _tallship_v1_TunnelFrameInput, _tallship_v1_FetchContentRequest, _tallship_v1_TunnelFrame>
   GetNetworkState: MethodDefinition<_tallship_v1_NetworkStateRequestInput, _tallship_v1_NetworkStateInput, _tallship_v1_NetworkStateRequest, _tallship_v1_NetworkState>
   Leave: MethodDefinition<_tallship_v1_LeaveRequestInput, _tallship_v1_LeaveAnswerInput, _tallship_v1_LeaveRequest, _tallship_v1_LeaveAnswer>
+  RenewLease: MethodDefinition<_tallship_v1_LeaseRequestInput, _tallship_v1_LeaseInput, _tallship_v1_LeaseRequest, _tallship_v1_Lease>
   ReplicateContent: MethodDefinition<_tallship_v1_ReplicateContentRequestInput, _tallship_v1_ReplicationStatusInput, _tallship_v1_ReplicateContentRequest, _tallship_v1_ReplicationStatus>
   Session: MethodDefinition<_tallship_v1_AgentMessageInput, _tallship_v1_ManagerMessageInput, _tallship_v1_AgentMessage, _tallship_v1_ManagerMessage>
 }

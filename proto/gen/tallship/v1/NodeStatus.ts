@@ -10,6 +10,10 @@ export interface NodeStatusInput {
    * Address by which other nodes reach this one, without port.
    */
   'address'?: (string);
+  /**
+   * Set when the node went silent: the number of mass eviction intervals for which its tasks are not replaced.
+   */
+  'evictionPosition'?: (number);
 }
 
 export interface NodeStatus {
@@ -19,4 +23,8 @@ export interface NodeStatus {
    * Address by which other nodes reach this one, without port.
    */
   'address': (string);
+  /**
+   * Set when the node went silent: the number of mass eviction intervals for which its tasks are not replaced.
+   */
+  'evictionPosition'?: (number);
 }

@@ -30,7 +30,7 @@ export interface TaskInput {
    */
   'specVersion'?: (number | string | Long);
   /**
-   * What the system wants: TASK_READY (start-first waits), RUNNING, SHUTDOWN or REMOVE. Only grows.
+   * What the system wants: TASK_READY (start-first waits), RUNNING, SHUTDOWN or REMOVE. Only grows, but see `evicted_at_ms`.
    */
   'desiredState'?: (_tallship_v1_TaskStateInput);
   'status'?: (_tallship_v1_TaskStatusInput);
@@ -60,6 +60,11 @@ export interface TaskInput {
    * The node's generic resources that the scheduler assigned to this task.
    */
   'genericResources'?: (_tallship_v1_GenericResourceInput)[];
+  /**
+   * Set with the desired state SHUTDOWN when the node went down. While it is set the agent is not told to stop the task, and the
+   * desired state may return to RUNNING.
+   */
+  'evictedAtMs'?: (number | string | Long);
 }
 
 export interface Task {
@@ -83,7 +88,7 @@ export interface Task {
    */
   'specVersion': (number);
   /**
-   * What the system wants: TASK_READY (start-first waits), RUNNING, SHUTDOWN or REMOVE. Only grows.
+   * What the system wants: TASK_READY (start-first waits), RUNNING, SHUTDOWN or REMOVE. Only grows, but see `evicted_at_ms`.
    */
   'desiredState': (_tallship_v1_TaskState);
   'status': (_tallship_v1_TaskStatus);
@@ -113,4 +118,9 @@ export interface Task {
    * The node's generic resources that the scheduler assigned to this task.
    */
   'genericResources': (_tallship_v1_GenericResource)[];
+  /**
+   * Set with the desired state SHUTDOWN when the node went down. While it is set the agent is not told to stop the task, and the
+   * desired state may return to RUNNING.
+   */
+  'evictedAtMs'?: (number);
 }

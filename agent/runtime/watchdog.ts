@@ -1,0 +1,68 @@
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { AppError } from '../../proto/rpc/error.ts';
+import { spawnDetached } from '../host/index.ts';
+import { environment, type Tools } from './monitor.ts';
+
+/** Milliseconds since boot. This clock cannot be set, counts during suspend, and is the same for every process. */
+export function uptimeMs(): number {
+  return Math.round(Number.parseFloat(readFileSync('/proc/uptime', 'utf8')) * 1000);
+}
+
+/** The uptime until which a lease file lets its containers run; 0 when it cannot be read. */
+export function readDeadline(leaseFile: string): number {
+  try {
+    return Number(readFileSync(leaseFile, 'utf8')) || 0;
+  } catch {
+    return 0;
+  }
+}
+
+/** Synchronous, because the file is on a tmpfs and must not queue behind disk I/O. */
+export function writeDeadline(leaseFile: string, deadlineMs: number): void {
+  mkdirSync(dirname(leaseFile), { recursive: true, mode: 0o700 });
+  writeFileSync(`${leaseFile}.new`, `${Math.floor(deadlineMs)}\n`);
+  renameSync(`${leaseFile}.new`, leaseFile);
+}
+
+/**
+ * The kill is an exit trap that begins with builtins, so it also happens when the shell cannot fork. The OCI runtime then covers a
+ * shared PID namespace, and a paused container, which cgroup v1 does not kill until it is resumed.
+ */
+const script = `
+lease=$1 pid=$2 ticks=$3 id=$4
+shift 4
+alive() { read -r stat <"/proc/$pid/stat" && set -- \${stat##*) } && [ "\${20}" = "$ticks" ]; }
+valid() { read -r deadline <"$lease" && IFS='. ' read -r s cs _ </proc/uptime && [ "$s$cs"0 -lt "$deadline" ]; }
+in_use() { [ -e "$MARK" ]; }
+trap '' HUP INT TERM
+trap 'if alive; then kill -KILL "$pid"; fi; if in_use; then "$@" kill --all "$id" KILL; "$@" resume "$id"; fi' EXIT
+echo -1000 >/proc/self/oom_score_adj
+while valid; do
+  in_use || { trap - EXIT; exit; }
+  sleep 1
+done
+`;
+
+interface Guarded {
+  readonly id: string;
+  readonly pid: number;
+  /** See `startTicks`. */
+  readonly pidTicks: string;
+  /** See `runMark`. */
+  readonly runMark: string;
+  readonly leaseFile: string;
+}
+
+/**
+ * Starts a process that outlives the agent and kills the container when its lease expires. Call it while process 1 exists but has not
+ * been started: however long the agent stalls afterwards, the container cannot run without a lease.
+ */
+export function startWatchdog(tools: Pick<Tools, 'runtime' | 'runtimeArgs'>, container: Guarded): void {
+  const { id, pid, pidTicks, runMark, leaseFile } = container;
+  const args = [leaseFile, String(pid), pidTicks, id, tools.runtime, ...tools.runtimeArgs];
+  spawnDetached('sh', ['-c', script, 'lease-watchdog', ...args], { cwd: '/', env: environment({ MARK: runMark }) });
+  if (readDeadline(leaseFile) <= uptimeMs()) {
+    throw new AppError('failedPrecondition', 'the container belongs to a fenced task that holds no lease');
+  }
+}

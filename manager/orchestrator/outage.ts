@@ -1,0 +1,107 @@
+import { pastTime } from '../../proto/base/index.ts';
+import { compareTaskStates, describeSource, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import { holdsLease, isAdoptable, outagePolicyOf } from '../../proto/model/outage.ts';
+import type { Plan } from './action.ts';
+import type { OutageFacts } from './outage-facts.ts';
+import { isDrained, isWished, type FindNode, type Slot } from './slot.ts';
+
+/** A replaced task on a node that stays down is given up after this time, which frees its addresses. */
+const orphanAfterMs = 5 * 60_000;
+/** An agent reports every task when it connects, but a report that overtakes the eviction leaves no trace. */
+const reportMsMax = 5000;
+/** Changes of volume locations do not wake the orchestrator. */
+const pinCheckMs = 5000;
+
+interface Context {
+  readonly service: Service;
+  readonly findNode: FindNode;
+  readonly outage: OutageFacts;
+  readonly nowMs: number;
+  readonly plan: Plan;
+}
+
+/** Evicts the slot's tasks from nodes that are down, and adopts those that return. True when the slot must get no other action now. */
+export function planOutage(slot: Slot, context: Context): boolean {
+  const holds = slot.lost.map((task) => planLost(task, slot, context));
+  for (const task of slot.stopping.filter(isAdoptable)) {
+    if (!mayReturn(task, slot, context)) {
+      context.plan.add({ type: 'writeOff', taskId: task.id, reason: '' });
+    } else if (isReported(task, context)) {
+      // Failed replacements go too, because the restart policy judges a slot by its newest task.
+      const successors = [...slot.runners, ...slot.tasks.slice(0, slot.tasks.indexOf(task))];
+      const replacementIds = [...new Set(successors.map(({ id }) => id))];
+      context.plan.add({ type: 'adopt', taskId: task.id, replacementIds });
+      return true;
+    } else {
+      holds.push(true);
+    }
+  }
+  return slot.runners.length === 0 && holds.includes(true);
+}
+
+/** Returns whether the task's replacement has to wait. */
+function planLost(task: Task, slot: Slot, context: Context): boolean {
+  const { plan, findNode, nowMs } = context;
+  const node = findNode(task.nodeId);
+  const wasRunning = task.desiredState === 'RUNNING' && compareTaskStates(task.status.state, 'STARTING') >= 0;
+  if (node !== undefined && (wasRunning || isAdoptable(task)) && mayReturn(task, slot, context)) {
+    const wait = slot.runners.length === 0 ? explainWait(task, node, context) : undefined;
+    const reason = wait ?? `node ${node.description.hostname} is down`;
+    if (wasRunning || task.status.error !== reason) plan.add({ type: 'evict', taskId: task.id, reason });
+    return wait !== undefined;
+  }
+  const reason = holdsLease(task) ? 'its node is unreachable; waiting for its lease to expire' : '';
+  if (isWished(task) || isAdoptable(task)) plan.add({ type: 'writeOff', taskId: task.id, reason });
+  else if (!holdsLease(task) && hasPassed(node === undefined ? nowMs : task.updatedAtMs + orphanAfterMs, context))
+    plan.add({ type: 'orphan', taskId: task.id });
+  return holdsLease(task);
+}
+
+function mayReturn(task: Task, slot: Slot, context: Context): boolean {
+  const isReplaced =
+    slot.runners.some(({ status }) => status.state === 'RUNNING') ||
+    slot.ended.some(({ status, createdAtMs }) => status.state === 'COMPLETE' && createdAtMs > task.createdAtMs);
+  if (isReplaced || isDrained(task, context.findNode) || !context.outage.isIntact(task)) return false;
+  // In a full subnet the replacement needs this task's address.
+  return !slot.runners.some(
+    ({ status, createdAtMs }) => status.state === 'NEW' && hasPassed(createdAtMs + orphanAfterMs, context),
+  );
+}
+
+/** The container may have died during the outage. Its agent's report says so, or else clears the error that the eviction set. */
+function isReported(task: Task, context: Context): boolean {
+  const returnedAtMs = pastTime(context.findNode(task.nodeId)?.updatedAtMs ?? 0, context.nowMs);
+  return task.status.error === '' || hasPassed(returnedAtMs + reportMsMax, context);
+}
+
+/** Why an evicted task gets no replacement yet; undefined when it gets one. */
+function explainWait(task: Task, node: Node, context: Context): string | undefined {
+  const { hostname } = node.description;
+  const wait = explainPolicy(task, node, context);
+  const source = context.outage.pinOf(task);
+  if (source === undefined) return wait === undefined ? undefined : `node ${hostname} is down; ${wait}`;
+  // A replacement would take a fixed address from the task, and could not run anywhere else with it.
+  if (wait === undefined && task.spec.networks.every(({ ipv4, ipv6 }) => ipv4 === '' && ipv6 === '')) return undefined;
+  context.plan.wakeAt(context.nowMs + pinCheckMs);
+  const word = /^[\w./@:=+-]+$/.test(source) ? source : 'SOURCE';
+  const advice = `bring it back, or give up the data with \`tsctl volume forget ${word} ${hostname}\``;
+  return `${describeSource(source)} is on ${hostname}, which is down; ${advice}`;
+}
+
+function explainPolicy(task: Task, node: Node, context: Context): string | undefined {
+  const { service, outage, nowMs } = context;
+  // A task that predates its service's fence has no lease that could expire.
+  if (outagePolicyOf(service.spec) !== 'replace' && !holdsLease(task)) {
+    return `bring it back, or replace the task with \`tsctl node update --availability drain ${node.description.hostname}\``;
+  }
+  if (holdsLease(task)) return "waiting for the task's lease to expire";
+  const delayMs = outage.evictionDelayOf(node);
+  if (delayMs === 0 || hasPassed(pastTime(task.evictedAtMs ?? nowMs, nowMs) + delayMs, context)) return undefined;
+  const cause = (node.status.evictionPosition ?? 0) > 0 ? ' because many nodes went silent at once' : '';
+  return `replacement is delayed by ${delayMs / 1000}s${cause}`;
+}
+
+function hasPassed(atMs: number, { nowMs, plan }: Context): boolean {
+  if (atMs > nowMs) plan.wakeAt(atMs);
+  return atMs <= nowMs;
+}
