@@ -222,6 +222,22 @@ export const mutations: readonly Mutation[] = [
     replace: '',
   },
   {
+    name: 'a new leader forgets the leases of fenced tasks',
+    world: 'cluster',
+    seed: 3,
+    file: 'manager/dispatcher/leases.ts',
+    find: 'if (holdsLease(task)) this.#extend(task.id, leaseMsOf(task));',
+    replace: 'if (holdsLease(task)) void this.#expire(task.id);',
+  },
+  {
+    name: 'the leader does not wait out the lease of a fenced task',
+    world: 'cluster',
+    seed: 3,
+    file: 'manager/dispatcher/leases.ts',
+    find: 'durationMs * clockRateMax + killMsMax',
+    replace: 'killMsMax',
+  },
+  {
     name: 'the store does not compare versions',
     world: 'cluster',
     seed: 7,

@@ -4,6 +4,7 @@ import { chooseFaults, type FaultName } from '../raft/faults.ts';
 import { Violation } from '../violation.ts';
 import { overlappingBadUpdates } from './bad-updates.ts';
 import type { Host } from './host.ts';
+import { disruptFencedService } from './outages.ts';
 import { becomeModest, createStatefulService, wishes, wishForService, type Wish } from './users.ts';
 import { WholeCluster } from './whole.ts';
 
@@ -60,6 +61,7 @@ export async function runWholeChaos({ seed, listener, only, troubleMs = 40_000 }
   const { managers } = cluster;
   const { world } = managers;
   await cluster.begin();
+  if (seed % 3 === 0) await disruptFencedService(cluster);
   managers.clients.start(2);
   cluster.failureRate = 0.003;
   // Pinned tasks cannot move, so most seeds stay stateless to keep exercising the rest of the scheduler.
