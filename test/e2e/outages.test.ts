@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
 import { down } from '../../deploy/lab/index.ts';
+import { pushImage } from '../../deploy/stacks/push-image.ts';
 import {
   converged,
   deploy,
@@ -30,6 +31,7 @@ async function isAlive(service: string): Promise<boolean> {
 before(async () => {
   cluster = await openOwnCluster('outages', { hostCount: 2, managerCount: 1 });
   const { image } = cluster;
+  await pushImage(cluster.lab, { name: 'test/box:1', programs: [], command: ['busybox', 'sleep', '3600'] });
   await tsctl(cluster, ['node', 'update', '--availability', 'pause', 'h1']);
   await tsctl(cluster, ['cluster', 'update', '--fence-lease', '10m']);
   const services = {
