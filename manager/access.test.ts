@@ -51,6 +51,8 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'RaftTransport.Stream': ['manager', 'demoted'],
   'RaftTransport.SendSnapshot': ['manager', 'demoted'],
   'RaftTransport.Join': ['manager'],
+  'LogStore.Append': nodes,
+  'ImageRetention.List': nodes,
   'Dispatcher.Session': nodes,
   'Dispatcher.GetNetworkState': nodes,
   'Dispatcher.AcceptTunnel': nodes,

@@ -30,7 +30,7 @@ export function createServices({
   bus,
   leader,
   dispatcher,
-}: ServicesOptions): Required<Implementations> {
+}: ServicesOptions): Implementations & { Control: Implementation<'Control'> } {
   const control = new Control({
     store,
     raft,
