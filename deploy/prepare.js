@@ -8,14 +8,22 @@ import { basename, join, resolve } from 'node:path';
 const { npm_command: command, npm_config_global: isGlobal, INIT_CWD: calledIn } = process.env;
 const isTemporaryClone = basename(process.cwd()).startsWith('git-clone');
 // Installing dependencies needs no build. In its own clone, npm runs this script again when it packs.
-if ((command === 'install' || command === 'ci') && (isGlobal !== 'true' || isTemporaryClone) && calledIn === process.cwd()) process.exit(0);
+if (
+  (command === 'install' || command === 'ci') &&
+  (isGlobal !== 'true' || isTemporaryClone) &&
+  calledIn === process.cwd()
+)
+  process.exit(0);
 
 // Standard output belongs to npm: `npm pack` prints the file name there.
 const options = { stdio: [0, 2, 2] };
 if (!existsSync('node_modules/esbuild')) {
   // The flags override what the calling npm passes on in the environment.
   const local = '--global=false --location=project --prefix=. --dry-run=false --include=dev --include=optional';
-  execSync(`npm install ${local} --ignore-scripts --no-save --no-audit --no-fund --prefer-offline --loglevel=error`, options);
+  execSync(
+    `npm install ${local} --ignore-scripts --no-save --no-audit --no-fund --prefer-offline --loglevel=error`,
+    options,
+  );
 }
 
 const { build } = await import('esbuild');
@@ -36,7 +44,11 @@ execFileSync(process.execPath, [outfile, '--portable', 'dist/npm'], options);
 const prefix = process.env['npm_config_global_prefix'];
 if (isTemporaryClone && prefix !== undefined) {
   const destination = join(prefix, process.platform === 'win32' ? '' : 'lib', 'node_modules/tallship');
-  if (existsSync(destination) && lstatSync(destination).isSymbolicLink() && realpathSync(destination) === realpathSync('.')) {
+  if (
+    existsSync(destination) &&
+    lstatSync(destination).isSymbolicLink() &&
+    realpathSync(destination) === realpathSync('.')
+  ) {
     unlinkSync(destination);
     mkdirSync(destination);
   }

@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict';
+import { cpSync, existsSync, globSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { after, before, it } from 'node:test';
+import { run } from '../../../deploy/lab/run.ts';
+import { listFiles, projectFolder } from '../../tidy/sources.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'tallship-npm-'));
+const labName = `${process.env['TALLSHIP_TEST_LAB'] ?? 'e2e'}-npm`;
+/** Without the project's own Node, so that npm and tsctl run on the machine's. */
+const path = (process.env['PATH'] ?? '')
+  .split(delimiter)
+  .filter((entry) => !entry.includes('node_modules'))
+  .join(delimiter);
+const install = 'npm install --global --prefer-offline --no-audit --no-fund --loglevel=error';
+
+function shell(script: string): Promise<string> {
+  const variables = [`PATH=${path}`, `TALLSHIP_QUICKSTART_LAB=${labName}`];
+  return run('env', ['-C', directory, ...variables, 'sh', '-ec', script], { timeoutMs: 600_000 });
+}
+
+async function expectWorkingClient(tsctl: string): Promise<void> {
+  assert.match(await shell(`${tsctl} stack config --env-file app.env`), /image: registry:5000\/web:7/);
+}
+
+before(() => {
+  for (const file of listFiles()) cpSync(join(projectFolder, file), join(directory, 'source', file));
+  writeFileSync(join(directory, 'compose.yaml'), 'services: { web: { image: "registry:5000/web:${TAG}" } }');
+  // The app's Node options must not reach the Node that runs tsctl.
+  writeFileSync(join(directory, 'app.env'), 'TAG=7\nNODE_OPTIONS=--require=./missing.js\n');
+});
+after(() => rmSync(directory, { recursive: true }));
+
+it('installs from a git URL and runs the sample cluster', async (t) => {
+  await shell(
+    'cd source; git init -q; git add .; git -c user.name=test -c user.email=test@example.test commit -qm test',
+  );
+  await shell(`${install} --prefix "$PWD/git" "git+file://$PWD/source"`);
+  const tsctl = join(directory, 'git/bin/tsctl');
+  await expectWorkingClient(tsctl);
+
+  t.after(async () => {
+    await shell(`${tsctl} quickstart down`);
+    assert.deepEqual(
+      [`/var/tmp/tallship-lab/${labName}`, `/var/cache/tallship/quickstart-${labName}`].filter(existsSync),
+      [],
+    );
+  });
+  assert.match(await shell(`${tsctl} quickstart`), /The cluster is ready.*tsctl quickstart down/s);
+  const onHost = `${tsctl} quickstart lab exec h1 env PATH="$PATH" ${tsctl}`;
+  await shell(`mkdir app; cd app; echo FROM registry:5000/shop/web:1 >Dockerfile; echo hello >page
+    echo 'services: { web: { build: ., volumes: ["./page:/page:ro"] } }' >compose.yaml
+    ${onHost} stack deploy -c "$PWD/compose.yaml" app`);
+  assert.equal(await shell(`${onHost} task exec app_web cat /page`), 'hello\n');
+});
+
+it('installs from npm pack, with no native code on macOS', async () => {
+  symlinkSync(join(projectFolder, 'node_modules'), join(directory, 'source/node_modules'));
+  await shell(
+    `${install} --prefix "$PWD/packed" --os darwin --ignore-scripts "./source/$(cd source; npm pack --silent)"`,
+  );
+  const root = join(directory, 'packed/lib/node_modules/tallship');
+  assert.deepEqual(globSync(['**/*.node', '**/bin/node'], { cwd: root }), []);
+  await expectWorkingClient('packed/bin/tsctl');
+});
