@@ -56,6 +56,12 @@ export async function findManagerOfCluster(addresses: readonly string[], root: s
   return Promise.any(addresses.map(probe)).catch(() => Promise.reject(failure));
 }
 
+/** Probes in parallel, so that unreachable managers cost one timeout together. */
+export async function reachableManagers(addresses: readonly string[]): Promise<string[]> {
+  const results = await Promise.allSettled(addresses.map((address) => getRoot(address, probeTimeoutMs)));
+  return addresses.filter((_, index) => results[index]?.status === 'fulfilled');
+}
+
 function digestOfRoot(certificate: string): string {
   return createHash('sha256').update(new X509Certificate(certificate).raw).digest('hex');
 }

@@ -14,6 +14,7 @@ import {
   findManagerOfCluster,
   isRenewalDue,
   isTokenOfCluster,
+  reachableManagers,
   renewCertificate,
   requestCertificate,
 } from './certificate.ts';
@@ -446,8 +447,10 @@ export class Membership {
   async #requestRenewal(): Promise<Credentials> {
     const credentials = this.credentials();
     const remote = this.#record === undefined ? [] : otherManagers(this.#record);
-    const local = this.#manager.running ? [`unix:${this.managerSocket}`] : [];
-    return firstThatAnswers([...remote, ...local], (address) => renewCertificate(address, credentials));
+    const managers = this.#manager.running
+      ? [...(await reachableManagers(remote)), `unix:${this.managerSocket}`]
+      : remote;
+    return firstThatAnswers(managers, (address) => renewCertificate(address, credentials));
   }
 
   async #saveCredentials(renewed: Credentials): Promise<void> {
