@@ -55,6 +55,6 @@ export function restoreCommand(context: Context): Command {
       const id = await (await context.engine()).json('POST', '/swarm/init', { body });
       print(context.io, String(id));
       note(context.io, 'Existing nodes reconnect automatically if this manager has an address they know.');
-      note(context.io, 'Other nodes must leave and rejoin; see `tsctl cluster token`.');
+      note(context.io, 'On other nodes, run `tsctl cluster reconnect` with the address of this host.');
     });
 }
