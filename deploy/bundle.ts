@@ -17,7 +17,7 @@ const programs = join(target, 'bin');
 /** Output name -> source. The image thread is loaded by name beside the agent. */
 const entryPoints = {
   tsctl: 'cli/main.ts',
-  'tsctl-npm': 'cli/distribution/npm-main.ts',
+  'tsctl-npm': 'cli/npm-main.ts',
   lab: 'deploy/lab/main.ts',
   quickstart: 'deploy/quickstart.ts',
   tsagent: 'agent/main.ts',

@@ -5,5 +5,5 @@ if (typeof process.getBuiltinModule !== 'function') {
   console.error(`tsctl: Node.js 20.16, 22.3 or later is required; this is ${process.version}`);
   process.exit(1);
 }
-if (Number.parseInt(process.versions.node) < 24) await import('./polyfills.ts');
-await import('../main.ts');
+if (Number.parseInt(process.versions.node) < 24) await import('./distribution/polyfills.ts');
+await import('./main.ts');
