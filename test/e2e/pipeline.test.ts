@@ -1,0 +1,130 @@
+import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { after, before, test } from 'node:test';
+import { parse } from 'yaml';
+import { execResult, type RunResult } from '../../deploy/lab/index.ts';
+import {
+  closeCluster,
+  converged,
+  inTask,
+  listServices,
+  onHost,
+  openCluster,
+  patienceMs,
+  tsctl,
+  type Cluster,
+} from './cluster.ts';
+
+interface Workflow {
+  readonly env: { readonly STACK: string };
+  readonly jobs: Record<
+    'diff' | 'deploy',
+    { readonly steps: readonly { run?: string; env?: Record<string, string> }[] }
+  >;
+}
+
+const workflow: Workflow = parse(
+  await readFile(new URL('../../deploy/stacks/github-actions.yaml', import.meta.url), 'utf8'),
+);
+/** A worker, which can change the cluster only with a credential. No other host sees its /run. */
+const runner = 'h5';
+const directory = `/run/pipeline-${process.pid}`;
+const stack = `${workflow.env.STACK}${process.pid}`;
+const secrets = new Map<string, string>();
+
+let cluster: Cluster;
+before(async () => (cluster = await openCluster()));
+after(() => closeCluster(cluster));
+
+/** Runs the steps that have a credential. The others check out the project and install tsctl. */
+async function runJob(job: keyof Workflow['jobs']): Promise<RunResult[]> {
+  const results: RunResult[] = [];
+  for (const { run, env } of workflow.jobs[job].steps) {
+    if (run === undefined || env === undefined) continue;
+    const variables = [
+      `STACK=${stack}`,
+      'GITHUB_SHA=0123456789abcdef',
+      'GITHUB_ACTOR=bot',
+      `RUNNER_TEMP=${directory}`,
+      `GITHUB_STEP_SUMMARY=${directory}/summary`,
+      ...Object.entries(env).map(([name, value]) => `${name}=${secrets.get(value) ?? value}`),
+    ];
+    const command = ['env', '-C', `${directory}/checkout`, ...variables, 'bash', '-ec', run];
+    results.push(await execResult(cluster.lab, runner, command, { timeoutMs: patienceMs }));
+  }
+  return results;
+}
+
+/** Puts the version into a built image, a project file and a secret. */
+async function checkOut(version: string, moreServices: object = {}): Promise<void> {
+  const app = {
+    build: '.',
+    init: true,
+    secrets: ['key'],
+    volumes: ['${PWD}/version:/mounted:ro', 'data:/data'],
+    deploy: { update_config: { monitor: '100ms' }, placement: { constraints: ['node.hostname == h4'] } },
+  };
+  const compose = { services: { app, ...moreServices }, secrets: { key: { file: 'version' } }, volumes: { data: {} } };
+  const files = {
+    version,
+    Dockerfile: `FROM ${cluster.image}\nCOPY version /built\n`,
+    'compose.yaml': JSON.stringify(compose),
+  };
+  for (const [name, input] of Object.entries(files))
+    await onHost(
+      cluster,
+      runner,
+      ['sh', '-c', `mkdir -p ${directory}/checkout && cat >${directory}/checkout/${name}`],
+      { input },
+    );
+}
+
+async function inApp(script: string): Promise<string> {
+  const [replica] = await converged(cluster, `${stack}_app`, 1);
+  assert.ok(replica);
+  return inTask(cluster, replica, ['sh', '-c', script]);
+}
+
+test('the GitHub Actions example shows a diff, deploys, and rolls the stack back after a bad commit', async () => {
+  for (const [secret, role] of Object.entries({ TALLSHIP_ADMIN: 'admin', TALLSHIP_READ_ONLY: 'read-only' })) {
+    const line = await tsctl(cluster, [
+      'credential',
+      'create',
+      `${stack}-${role}`,
+      '--role',
+      role,
+      '--expires',
+      '720h',
+    ]);
+    secrets.set(`\${{ secrets.${secret} }}`, line.trim());
+  }
+  await checkOut('1');
+  for (const { code, stderr } of await runJob('deploy')) assert.equal(code, 0, stderr);
+  await inApp('printf rows >/data/table');
+
+  await checkOut('2', {
+    check: {
+      image: cluster.image,
+      command: 'sh -c "exit 1"',
+      healthcheck: { test: 'exit 1' },
+      restart: 'no',
+      depends_on: ['app'],
+    },
+  });
+  const [diff] = await runJob('diff');
+  assert.deepEqual([diff?.code, diff?.stderr], [0, '']);
+  assert.match(diff?.stdout ?? '', /~ service \w+_app: update[^]*files at \/mounted[^]*\+ service \w+_check: create/);
+
+  const [deploy] = await runJob('deploy');
+  assert.equal(deploy?.code, 6, deploy?.stderr);
+  assert.equal(await inApp('cat /built /mounted /run/secrets/key /data/table'), '111rows');
+  assert.deepEqual(
+    (await listServices(cluster)).map(({ spec }) => spec.name),
+    [`${stack}_app`],
+  );
+  const summary = await onHost(cluster, runner, ['cat', `${directory}/summary`]);
+  assert.match(
+    summary,
+    /2 .*-admin +deploy +failed +0123456789ab by bot[^]*rollback to 1 +healthy[^]*"outcome": "rolled-back"/,
+  );
+});
