@@ -17,17 +17,20 @@ import type { Unit } from './unit.ts';
  * watch for exits must be on already, so that none falls between looking and watching.
  */
 export async function adoptAll(context: Context, lifecycle: Lifecycle): Promise<void> {
-  const { units, remains } = await loadUnits(context.paths);
+  const { units, remains, quarantined } = await loadUnits(context.paths);
   for (const unit of units) {
     context.units.add(unit);
     context.units.claimName(unit.container.name, unit.id);
   }
-  const known = new Set(units.map(({ id }) => id));
+  const known = new Set([...units.map(({ id }) => id), ...quarantined.keys()]);
   const bundles = await readdir(dirname(context.paths.bundle('x'))).catch(() => []);
   const strangers = new Set([...remains, ...bundles.filter((id) => !known.has(id))]);
   await Promise.all([
     ...units.map((unit) =>
       adoptOne(context, lifecycle, unit).catch((error: unknown) => report(context, unit.id, error)),
+    ),
+    ...[...quarantined].map(([id, reason]) =>
+      quarantine(context, id, reason).catch((error: unknown) => report(context, id, error)),
     ),
     ...[...strangers].map((id) => clearStranger(context, id).catch((error: unknown) => report(context, id, error))),
   ]);
@@ -40,6 +43,16 @@ export async function adoptAll(context: Context, lifecycle: Lifecycle): Promise<
 
 function report(context: Context, id: string, error: unknown): void {
   context.log.error({ id, error }, 'failed to restore a container');
+}
+
+/** Keeps all of the container's files. Its process is killed, because a replacement task would write to the same volumes. */
+async function quarantine(context: Context, id: string, reason: string): Promise<void> {
+  const record = context.paths.record(id);
+  context.log.error(
+    { id, record },
+    `quarantined a container because ${reason}; its writable layer, volumes and logs are kept`,
+  );
+  await clearUnfinishedRun(context, id);
 }
 
 /** A container without a record: its creation was cut short, or its removal. */

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import type { Runtime } from './index.ts';
@@ -85,5 +85,24 @@ if (inOwnMounts(import.meta.filename)) {
     }
     assert.deepEqual(host.complaints, []);
     runtime = await host.open();
+  });
+
+  test('a container with an unusable record keeps its writable layer until the record is repaired', async () => {
+    const { id } = await runtime.create({ name: 'damaged', image: 'busybox', command: ['sleep', '1000'] });
+    await runtime.start(id);
+    await runtime.execCollect(id, { command: ['sh', '-c', 'echo kept >/written'] });
+    const record = join(host.directory, 'containers', id, 'container.json');
+    const intact = readFileSync(record, 'utf8');
+    for (const text of ['', intact.slice(0, 40), 'null', '{}', '{"version":2}', undefined, intact]) {
+      await runtime.close();
+      if (text === undefined) rmSync(record);
+      else writeFileSync(record, text);
+      runtime = await host.open();
+      assert.equal(runtime.find(id) !== undefined, text === intact);
+    }
+    assert.match(JSON.stringify(host.complaints), /quarantined/);
+    await runtime.start(id);
+    assert.equal((await runtime.execCollect(id, { command: ['cat', '/written'] })).output, 'kept\n');
+    await runtime.remove(id, { force: true });
   });
 }

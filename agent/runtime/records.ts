@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { mkdir, readFile, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { writeFileAtomic } from '../host/index.ts';
 import type { Container } from './container.ts';
@@ -56,24 +57,38 @@ export async function makeHome(paths: Paths, id: string): Promise<void> {
   await mkdir(paths.home(id), { recursive: true, mode: 0o710 });
 }
 
-/** All containers on disk. Folders without a record are the remains of a creation or removal that a crash cut short. */
-export async function loadUnits(paths: Paths): Promise<{ units: Unit[]; remains: string[] }> {
-  await mkdir(paths.root, { recursive: true, mode: 0o710 });
-  const units: Unit[] = [];
-  const remains: string[] = [];
-  for (const id of await readdir(paths.root)) {
-    const unit = await loadUnit(paths, id);
-    if (unit === undefined) remains.push(id);
-    else units.push(unit);
-  }
-  return { units, remains };
+interface LoadedUnits {
+  readonly units: Unit[];
+  /** IDs of containers whose creation or removal a crash interrupted. */
+  readonly remains: string[];
+  /** Why a container's record cannot be used, by ID. Nothing of such a container may be deleted. */
+  readonly quarantined: Map<string, string>;
 }
 
-async function loadUnit(paths: Paths, id: string): Promise<Unit | undefined> {
-  const record = await readJson<StoredContainer>(paths.record(id));
-  if (record === undefined) return undefined;
-  const state = await readJson<StoredState>(paths.state(id));
-  return new Unit({ ...record.container, ...state?.container }, state?.hidden ?? record.hidden);
+export async function loadUnits(paths: Paths): Promise<LoadedUnits> {
+  await mkdir(paths.root, { recursive: true, mode: 0o710 });
+  const loaded: LoadedUnits = { units: [], remains: [], quarantined: new Map() };
+  for (const id of await readdir(paths.root)) {
+    const [record, state] = await Promise.all([
+      readJson<Partial<StoredContainer> | null>(paths.record(id)).catch(ignoreUnreadable),
+      readJson<Partial<StoredState> | null>(paths.state(id)).catch(ignoreUnreadable),
+    ]);
+    const version = Math.max(record?.version ?? 1, state?.version ?? 1);
+    const hasRun = Boolean(state?.container?.startedAt) && state?.container?.status !== 'removing';
+    if (version > 1) loaded.quarantined.set(id, `its record has the newer version ${version}`);
+    else if (record?.container?.id === id && record.container.config && record.container.mounts && record.hidden) {
+      loaded.units.push(new Unit({ ...record.container, ...state?.container }, state?.hidden ?? record.hidden));
+    } else if (existsSync(paths.record(id))) loaded.quarantined.set(id, 'its record is unreadable');
+    else if (hasRun) loaded.quarantined.set(id, 'its record is missing');
+    else loaded.remains.push(id);
+  }
+  return loaded;
+}
+
+/** Errors of the file itself affect one container. Others, such as EMFILE, must not quarantine a healthy one. */
+function ignoreUnreadable(error: NodeJS.ErrnoException): undefined {
+  if (!['EIO', 'EISDIR', 'EACCES'].includes(error.code ?? '')) throw error;
+  return undefined;
 }
 
 /** Undefined for a file that is missing, or that a power cut left empty. Others throw: what cannot be read now may be whole. */

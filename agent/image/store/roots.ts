@@ -1,4 +1,4 @@
-import { mkdirSync, readFileSync, readdirSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, readdirSync } from 'node:fs';
 import { open, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
@@ -52,6 +52,8 @@ export class RootStore {
   async open(): Promise<void> {
     for (const name of readdirSync(this.#folder)) {
       const record = this.#read(name);
+      // A damaged record is written again when its container starts, so the writable layer must stay.
+      if (record === undefined && existsSync(join(this.#folder, name, 'root.json'))) continue;
       if (record === undefined) await this.#erase({ folder: join(this.#folder, name), lower: [] });
       else {
         this.#records.set(name, record);
@@ -127,8 +129,9 @@ export class RootStore {
   async remove(containerId: string): Promise<void> {
     await this.#lock.run(containerId, async () => {
       const record = this.#records.get(containerId);
-      if (record === undefined) return;
-      await this.#erase(this.place(record));
+      const folder = join(this.#folder, containerId);
+      if (record !== undefined) await this.#erase(this.place(record));
+      else if (idPattern.test(containerId) && existsSync(folder)) await this.#erase({ folder, lower: [] });
       this.#records.delete(containerId);
       this.#inUse.delete(containerId);
     });
