@@ -10,6 +10,7 @@ import { listChanges, loadStack, planLines, specsOf, type PlannedChange } from '
 import { keepInactive } from './clean-up.ts';
 import { prepareContent } from './content.ts';
 import type { ImageFlags } from './images.ts';
+import { checkImplicitName } from './implicit-name.ts';
 import { readCompose, type ComposeFlags } from './read.ts';
 import type { Report } from './report.ts';
 import { planVolumes } from './volume-plan.ts';
@@ -30,8 +31,10 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   const { dryRun = false, prune = false } = flags;
   const loaded = await readCompose(context.io, flags, report.stack ?? undefined);
   const { project, inactiveServices } = loaded;
+  const isNamed = Boolean(report.stack);
   report.stack = project.name;
   const control = await context.control();
+  if (!isNamed) await checkImplicitName(control, loaded);
   const specs = specsOf(project);
   await prepareContent(context, loaded, specs.services, { ...flags, timeoutMs: waitOptionsOf(flags).timeoutMs });
   await adaptToCluster(context.io, control, project, specs);

@@ -45,6 +45,14 @@ describe('tsctl stack', () => {
     assert.deepEqual(names, [['shop_db'], ['shop_web']]);
   });
 
+  it('asks for the name when COMPOSE_PROJECT_NAME would start a second copy on empty volumes', async () => {
+    await writeFile(join(manager.folder, 'name.yaml'), 'name: shop');
+    const deploy = 'stack deploy --dry-run -c compose.yaml -c name.yaml';
+    const env = { COMPOSE_PROJECT_NAME: 'other' };
+    assert.match((await tsctl(deploy, env)).err, /pass "shop" as the argument to update it/);
+    assert.equal((await tsctl(`${deploy} other`, env)).code, 0);
+  });
+
   it('changes nothing when the file has not changed', async () => {
     const before = manager.transactions.length;
     const { out } = await tsctl('stack deploy -c compose.yaml shop');
