@@ -67,6 +67,13 @@ export const schema = z.strictObject({
     .partial()
     .default({})
     .describe("Proxies for registry access. The agent's environment applies if unset."),
+  snapshots: z
+    .strictObject({
+      intervalHours: z.number().min(0.0001).default(6).describe('Time between snapshots.'),
+      keep: z.number().int().min(0).default(12).describe('Snapshots to keep; 0 takes none.'),
+    })
+    .default({ intervalHours: 6, keep: 12 })
+    .describe('Scheduled backups of the cluster state on a manager.'),
   layers: z
     .strictObject({
       allowDevices: z.boolean().default(true).describe('Allow device nodes.'),

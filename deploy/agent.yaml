@@ -63,3 +63,6 @@
 #logLevel: info
 #stateDirectory: /var/lib/tallship
 #runDirectory: /run/tallship
+
+# Scheduled backups of the cluster state on a manager.
+#snapshots: { intervalHours: 6, keep: 12 }
