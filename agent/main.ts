@@ -10,8 +10,10 @@ import { openEngineApi, type TlsIdentity } from './engine-api/index.ts';
 import { taskSocketRoutes } from './engine-api/task-socket/routes.ts';
 import { describeHost } from './host-description.ts';
 import { returnFreeMemory } from './host/index.ts';
+import { scheduleSnapshots } from './scheduled-snapshots.ts';
 import { stopContainers } from './shutdown.ts';
 import { repairSocketMounts, socketPaths } from './socket-mounts.ts';
+import { claimStateDirectory } from './state-format.ts';
 
 /** `tsagent [--config FILE]`: runs this host's containers. SIGTERM ends the agent, not the containers. */
 
@@ -42,6 +44,8 @@ function fail(error: unknown): never {
 
 process.on('uncaughtException', fail);
 
+await claimStateDirectory(config.stateDirectory).catch(fail);
+
 if (values['stop-containers'] === true) {
   await stopContainers(config, log).catch(fail);
   process.exit(0);
@@ -71,6 +75,7 @@ const api = await openEngineApi({
 }).catch(fail);
 await repairSocketMounts(config, agent, log);
 await agent.resume().catch(fail);
+scheduleSnapshots(config, agent.membership, log);
 log.info({ version, socketPath }, 'tsagent is ready');
 // Node keeps compiled code only when a process ends by itself: after a power cut the next start would take twice as long.
 flushCompileCache();

@@ -1,4 +1,5 @@
 import { arch, availableParallelism, hostname, totalmem } from 'node:os';
+import { formatCapability } from '../proto/model/format.ts';
 import type { NodeDescriptionInput } from '../proto/gen/tallship/v1/NodeDescription.ts';
 import { version } from '../proto/base/version.ts';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
@@ -32,7 +33,7 @@ export function describeNode(
     version,
     kernel: facts.kernelRelease,
     labels,
-    capabilities: capabilities.length === 0 ? [] : [...capabilities, contentCapability, fenceCapability],
+    capabilities: capabilities.length === 0 ? [] : [...capabilities, formatCapability, contentCapability, fenceCapability],
     addresses: [...addresses],
     networks: [...networks],
   };

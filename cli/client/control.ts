@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { newFeatures, upgradeRefusal } from '../../proto/model/feature-gate.ts';
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { ListRequestInput } from '../../proto/gen/tallship/v1/ListRequest.ts';
 import { fieldOfKind, type KnownKind, type ObjectOfKind, type StoredObject } from '../../proto/model/index.ts';
@@ -63,6 +64,7 @@ export class Control {
     return this.#patiently(async (attempt) => {
       const changes = await plan(attempt > 0);
       if (changes.length === 0) return [];
+      await this.#requireUpgraded(changes);
       const { objects } = await this.api.change({ changes }, { signal: this.signal });
       return objects;
     });
@@ -79,6 +81,13 @@ export class Control {
   /** Makes an idempotent call, and retries it across a change of leader. */
   async call<T>(send: (api: Client<'Control'>, options: { signal: AbortSignal }) => Promise<T>): Promise<T> {
     return this.#patiently(() => send(this.api, { signal: this.signal }));
+  }
+
+  /** The managers check this too, but not those that are too old to know of it. */
+  async #requireUpgraded(changes: readonly ChangeInput[]): Promise<void> {
+    const change = changes.find((one) => newFeatures(one).length > 0);
+    const refusal = change && upgradeRefusal(change, await this.list('NODE'), () => false);
+    if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
   }
 
   async #patiently<T>(call: (attempt: number) => Promise<T>): Promise<T> {

@@ -2,6 +2,7 @@ import type { TunnelFrame, TunnelFrameInput } from '../../proto/gen/tallship/v1/
 import type { CallContext, Duplex, Implementation } from '../../proto/rpc/index.ts';
 import type { Store } from '../store/index.ts';
 import { requireOperator } from './access.ts';
+import { requireUpgraded } from './feature-gate.ts';
 import type { LeaderClient } from './leader-client.ts';
 
 type Control = Implementation<'Control'>;
@@ -19,13 +20,17 @@ export function forwardToLeader(own: Control, leader: LeaderClient, store: Store
   return {
     Get: async (request, context) => remote(context)?.get(request) ?? own.Get(request, context),
     List: async (request, context) => remote(context)?.list(request) ?? own.List(request, context),
-    Change: async (request, context) => remote(context)?.change(request) ?? own.Change(request, context),
     CreateCredential: async (request, context) =>
       remote(context)?.createCredential(request) ?? own.CreateCredential(request, context),
     ListCredentials: async (request, context) =>
       remote(context)?.listCredentials(request) ?? own.ListCredentials(request, context),
     RevokeCredential: async (request, context) =>
       remote(context)?.revokeCredential(request) ?? own.RevokeCredential(request, context),
+    async Change(request, context) {
+      requireOperator(context, store.view());
+      requireUpgraded(store.view(), request.changes);
+      return remote(context)?.change(request) ?? own.Change(request, context);
+    },
     Rebalance: async (request, context) => remote(context)?.rebalance(request) ?? own.Rebalance(request, context),
     RotateToken: async (request, context) => remote(context)?.rotateToken(request) ?? own.RotateToken(request, context),
     ListStackRevisions: async (request, context) =>

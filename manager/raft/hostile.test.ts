@@ -51,6 +51,7 @@ describe('a member that hostile peers write to', () => {
     assert.match(await attack(manager, [{ ...send(heartbeat), clusterId: 'other' }]), /another cluster/);
     assert.match(await attack(manager, [{ ...send(heartbeat), epoch: 0 }]), /recovery/);
     assert.match(await attack(manager, [{ ...send(heartbeat), epoch: 2 }]), /recovered without/);
+    assert.match(await attack(manager, [{ ...send(heartbeat), protocolVersion: 2 }]), /newer Raft protocol/);
     const stranger = await issueCredentials(await createRoot(clusterId, Date.now()), 'evil');
     await assert.rejects(attack({ ...stranger, root: manager.root }, [send(heartbeat)]));
   });

@@ -1,3 +1,5 @@
+import { newTaskFeatures } from '../../proto/model/feature-gate.ts';
+import { needsUpgrade } from '../../proto/model/format.ts';
 import { architectureOf, unmetConstraints, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { canFetchContent, imageContentOf } from '../../proto/model/content.ts';
 import { canFence, isFenced } from '../../proto/model/outage.ts';
@@ -56,6 +58,9 @@ function lackingCapability(node: Node, { task, capabilities }: Needs): Reason | 
   }
   if (isFenced(task) && !canFence(node)) {
     return { one: 'needs an upgrade to fence tasks', many: 'need an upgrade to fence tasks' };
+  }
+  if (needsUpgrade(node) && newTaskFeatures(task.spec).length > 0) {
+    return { one: "needs an upgrade for the service's settings", many: "need an upgrade for the service's settings" };
   }
   const known = node.description.capabilities;
   // An agent that says nothing of its host is believed to serve everything.

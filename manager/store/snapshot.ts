@@ -1,5 +1,6 @@
 import { setImmediate } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
+import { formatVersion } from '../../proto/model/format.ts';
 import type { SnapshotRecordInput } from '../../proto/gen/tallship/v1/SnapshotRecord.ts';
 import { fieldOfKind, unwrap, type KnownKind } from '../../proto/model/index.ts';
 import { AppError, encode } from '../../proto/rpc/index.ts';
@@ -48,7 +49,10 @@ async function* piecesOf(view: View): AsyncGenerator<Buffer[]> {
 }
 
 function frame(record: SnapshotRecordInput, objects: readonly Buffer[] = []): Buffer {
-  const parts = [encode('SnapshotRecord', record), ...objects.flatMap((object) => asField(objectsField, object))];
+  const parts = [
+    encode('SnapshotRecord', { ...record, formatVersion }),
+    ...objects.flatMap((object) => asField(objectsField, object)),
+  ];
   const length = parts.reduce((sum, part) => sum + part.length, 0);
   return Buffer.concat([varint(length), ...parts]);
 }

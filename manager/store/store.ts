@@ -1,3 +1,4 @@
+import { formatVersion, newerFormatMessage } from '../../proto/model/format.ts';
 import { newId } from '../../proto/base/index.ts';
 import { AppError, decode, toAppError } from '../../proto/rpc/index.ts';
 import { applyActions } from './apply.ts';
@@ -148,7 +149,8 @@ export class Store {
   }
 
   #applyOne(data: Uint8Array): void {
-    const { id, actions, actor } = decode('Transaction', data);
+    const { id, actions, actor, formatVersion: found } = decode('Transaction', data);
+    if (found > formatVersion) throw new Error(newerFormatMessage('the Raft log', found));
     const pending = this.#pending.get(id);
     try {
       const { view, events } = applyActions(this.#view, actions);

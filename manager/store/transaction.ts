@@ -1,3 +1,4 @@
+import { formatVersion } from '../../proto/model/format.ts';
 import type { ObjectInput } from '../../proto/gen/tallship/v1/Object.ts';
 import type { StoreActionKind } from '../../proto/gen/tallship/v1/StoreActionKind.ts';
 import { fieldOfKind, type KnownKind, type ObjectOfKind } from '../../proto/model/index.ts';
@@ -115,7 +116,7 @@ export class Transaction {
   /** For the store: the log entry, with the changes in the order in which objects were first touched. */
   encode(id: string, actor?: string): Buffer {
     const actions = [...this.#planned.values()].flatMap((planned) => asField(actionsField, bytesOf(planned)));
-    return Buffer.concat([encode('Transaction', actor ? { id, actor } : { id }), ...actions]);
+    return Buffer.concat([encode('Transaction', { id, formatVersion, ...(actor && { actor }) }), ...actions]);
   }
 
   /** For the store: how many bytes the entry grows by the changes of the last `attempt`. */

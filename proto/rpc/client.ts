@@ -1,5 +1,6 @@
 import type { Readable } from 'node:stream';
 import * as grpc from '@grpc/grpc-js';
+import { protocolKey, protocolVersion } from '../model/format.ts';
 import type { CertificateAuthorityClient } from '../gen/tallship/v1/CertificateAuthority.ts';
 import type { ControlClient } from '../gen/tallship/v1/Control.ts';
 import type { DispatcherClient } from '../gen/tallship/v1/Dispatcher.ts';
@@ -192,6 +193,7 @@ function prepareCall(
 ): { metadata: grpc.Metadata; settings: grpc.CallOptions } {
   const metadata = new grpc.Metadata();
   for (const [key, value] of Object.entries({ ...actorHeader(actor), ...options.metadata })) metadata.set(key, value);
+  if (metadata.get(protocolKey).length === 0) metadata.set(protocolKey, String(protocolVersion));
   const settings = options.timeoutMs === undefined ? {} : { deadline: Date.now() + options.timeoutMs };
   return { metadata, settings };
 }

@@ -45,5 +45,5 @@ export function decodeMessages(bytes: Buffer): RaftBatch | undefined {
     messages.push(bytes.subarray(at, at + length));
     at += length;
   }
-  return { clusterId: '', epoch: 0, messages };
+  return { clusterId: '', epoch: 0, protocolVersion: 0, messages };
 }

@@ -213,3 +213,16 @@ describe('rpc', () => {
     await stopped.promise;
   });
 });
+
+it('refuses a call that needs a newer protocol', async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), 'ts-rpc-'));
+  const address = `unix:${directory}/socket`;
+  const server = await serve({ address, services: { Dispatcher: dispatcher }, onError: () => undefined });
+  const client = connect('Dispatcher', { address });
+  context.after(async () => {
+    client.close();
+    await server.stop();
+    rmSync(directory, { recursive: true });
+  });
+  await assert.rejects(client.getNetworkState({}, { metadata: { 'ts-protocol': '2' } }), /needs protocol version 2/);
+});

@@ -1,6 +1,7 @@
 import type { TLSSocket } from 'node:tls';
 import { promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
+import { protocolKey, protocolVersion } from '../model/format.ts';
 import type { CertificateAuthorityHandlers } from '../gen/tallship/v1/CertificateAuthority.ts';
 import type { ControlHandlers } from '../gen/tallship/v1/Control.ts';
 import type { DispatcherHandlers } from '../gen/tallship/v1/Dispatcher.ts';
@@ -232,11 +233,22 @@ function createServer(
   for (const { definition, handlers } of services) {
     const adapted = Object.entries(handlers).map(([name, { method, handle }]) => [
       name,
-      adapt(handle, method, options),
+      adapt(withProtocolCheck(handle), method, options),
     ]);
     server.addService(definition, Object.fromEntries(adapted));
   }
   return server;
+}
+
+function withProtocolCheck(handle: AnyMethod): AnyMethod {
+  return (input, context) => {
+    const required = Number(context.metadata.get(protocolKey)[0] ?? 1);
+    if (required <= protocolVersion) return handle(input, context);
+    throw new AppError(
+      'unsupported',
+      `the client needs protocol version ${required}, but this manager has version ${protocolVersion}; upgrade it`,
+    );
+  };
 }
 
 function servicesOf({ services }: ServerOptions): readonly Service[] {

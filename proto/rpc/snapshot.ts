@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib';
+import { formatVersion, newerFormatMessage } from '../model/format.ts';
 import type { SnapshotEnd } from '../gen/tallship/v1/SnapshotEnd.ts';
 import type { SnapshotRecord } from '../gen/tallship/v1/SnapshotRecord.ts';
 import { AppError } from './error.ts';
@@ -23,6 +24,12 @@ export async function* readSnapshot(
   let end: SnapshotEnd | undefined;
   for await (const { frame, body } of framesOf(chunks)) {
     const record = parse(body);
+    if (record.formatVersion > formatVersion) {
+      throw new AppError(
+        'invalid',
+        `${newerFormatMessage('the snapshot', record.formatVersion)}, unless the file is damaged`,
+      );
+    }
     if (end !== undefined) throw damaged();
     end = record.end;
     if (end === undefined) {

@@ -1,3 +1,4 @@
+import { protocolVersion } from '../../../proto/model/format.ts';
 import type { CallContext } from '../../../proto/rpc/index.ts';
 import type { Roster } from '../roster.ts';
 import type { RaftPeer } from '../types.ts';
@@ -30,8 +31,13 @@ export class Gate {
     this.#roster = roster;
   }
 
-  /** The cluster and the history are the same. */
-  findForeign(from: { readonly clusterId: string; readonly epoch: number }): Refusal | undefined {
+  /** Checks that the peer speaks a known protocol and belongs to the same cluster and epoch. */
+  findForeign(from: {
+    readonly clusterId: string;
+    readonly epoch: number;
+    readonly protocolVersion?: number;
+  }): Refusal | undefined {
+    if ((from.protocolVersion ?? 1) > protocolVersion) return 'newerProtocol';
     if (from.clusterId !== this.#self.clusterId) return 'foreignCluster';
     if (from.epoch < this.#self.epoch) return 'oldEpoch';
     return from.epoch > this.#self.epoch ? 'newerEpoch' : undefined;

@@ -1,4 +1,5 @@
 import type { Counter } from 'prom-client';
+import { protocolVersion } from '../../../proto/model/format.ts';
 import type { Log } from '../../../proto/base/index.ts';
 import type { RaftBatchInput } from '../../../proto/gen/tallship/v1/RaftBatch.ts';
 import { connect, type Client, type Credentials, type Sink } from '../../../proto/rpc/index.ts';
@@ -231,7 +232,9 @@ export class Link {
     this.#sender = undefined;
     this.#mustGreet = false;
     bytesSent.inc(bytes);
-    return sender === undefined ? { messages } : { clusterId: self.clusterId, epoch: self.epoch, sender, messages };
+    return sender === undefined
+      ? { messages }
+      : { clusterId: self.clusterId, epoch: self.epoch, protocolVersion, sender, messages };
   }
 }
 

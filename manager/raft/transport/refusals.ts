@@ -7,6 +7,7 @@ export type Refusal =
   | 'foreignCluster'
   | 'oldEpoch'
   | 'newerEpoch'
+  | 'newerProtocol'
   | 'removed'
   | 'foreignId'
   | 'oversized'
@@ -22,6 +23,7 @@ const sentences: { readonly [Kind in Refusal]: string } = {
   foreignCluster: 'the sender belongs to another cluster',
   oldEpoch: 'the sender predates a cluster recovery: it must leave and join again',
   newerEpoch: 'the cluster was recovered without this manager: this node must leave and join again',
+  newerProtocol: 'the sender uses a newer Raft protocol: upgrade Tallship on the receiving manager',
   removed: 'the sender was removed from the cluster: it must leave and join again',
   foreignId: "the sender's certificate belongs to another member",
   oversized: 'message too large',

@@ -14,6 +14,10 @@ export interface RaftBatchInput {
    */
   'messages'?: (Buffer | Uint8Array | string)[];
   'sender'?: (_tallship_v1_RaftMemberInput);
+  /**
+   * First batch only: the protocol version that the receiver must support. 0: version 1.
+   */
+  'protocolVersion'?: (number);
 }
 
 export interface RaftBatch {
@@ -27,4 +31,8 @@ export interface RaftBatch {
    */
   'messages': (Buffer)[];
   'sender'?: (_tallship_v1_RaftMember);
+  /**
+   * First batch only: the protocol version that the receiver must support. 0: version 1.
+   */
+  'protocolVersion': (number);
 }

@@ -15,6 +15,10 @@ export interface SnapshotRecordInput {
    * Only in the last record, which holds no objects: whatever ends without it was cut off.
    */
   'end'?: (_tallship_v1_SnapshotEndInput);
+  /**
+   * As in Transaction.
+   */
+  'formatVersion'?: (number);
 }
 
 /**
@@ -27,4 +31,8 @@ export interface SnapshotRecord {
    * Only in the last record, which holds no objects: whatever ends without it was cut off.
    */
   'end'?: (_tallship_v1_SnapshotEnd);
+  /**
+   * As in Transaction.
+   */
+  'formatVersion': (number);
 }

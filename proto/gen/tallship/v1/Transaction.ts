@@ -16,6 +16,10 @@ export interface TransactionInput {
    * Who requested it. Only events use this: it has no effect on the state.
    */
   'actor'?: (string);
+  /**
+   * A manager that reads only older formats stops instead of applying the transaction. 0: version 1.
+   */
+  'formatVersion'?: (number);
 }
 
 /**
@@ -31,4 +35,8 @@ export interface Transaction {
    * Who requested it. Only events use this: it has no effect on the state.
    */
   'actor': (string);
+  /**
+   * A manager that reads only older formats stops instead of applying the transaction. 0: version 1.
+   */
+  'formatVersion': (number);
 }
