@@ -59,10 +59,7 @@ export async function openCluster(): Promise<Cluster> {
 }
 
 /** A separate cluster, for a test that needs another size. The caller takes its lab down. */
-export async function openOwnCluster(
-  suffix: string,
-  size: { hostCount: number; managerCount: number },
-): Promise<Cluster> {
+export async function openOwnCluster(suffix: string, size: Omit<Lab['spec'], 'name'>): Promise<Cluster> {
   const name = `${process.env['TALLSHIP_TEST_LAB'] ?? 'e2e'}-${suffix}`;
   const own = lab.describeLab({ ...spec, ...size, name }, undefined);
   await lab.down(own);
