@@ -1,7 +1,7 @@
-import { joinedServicesOf, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import { isDisposable, joinedServicesOf, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { failuresMax, findCandidates, takeFor, type Candidates } from './candidates.ts';
 import { affinityOf, anonymousHomeOf, type Affinity } from './data/affinity.ts';
-import { hasAnonymousVolumes } from './data/inventory.ts';
+import { hasAnonymousVolumes, holdsSlot } from './data/inventory.ts';
 import { followersOf, isLive } from './data/joins.ts';
 import { copyOn } from './data/locations.ts';
 import type { DataContext } from './data/pin.ts';
@@ -18,12 +18,12 @@ export interface Pass {
 }
 
 /** Whether mounts, anonymous volumes or other services can affect where the tasks of this spec run. */
-export function hasAffinity({ spec, serviceId, serviceName, slot }: Task, { locations, users }: DataContext): boolean {
+export function hasAffinity({ spec, serviceId, serviceName }: Task, { locations, users }: DataContext): boolean {
   return (
     spec.container.mounts.some(({ type }) => type === 'VOLUME' || type === 'BIND') ||
     joinedServicesOf(spec.container).length > 0 ||
     users.joining(serviceName).length > 0 ||
-    (slot !== 0 && locations.nodes.some((node) => hasAnonymousVolumes(node, serviceId)))
+    locations.nodes.some((node) => hasAnonymousVolumes(node, serviceId))
   );
 }
 
@@ -133,7 +133,21 @@ export class DataPlacer {
       .some(({ nodeId }) => view.get('NODE', nodeId)?.spec.availability === 'DRAIN' && holdsData(nodeId));
   }
 
+  /** Whether a start-first update would put two writers on the slot's anonymous volumes. */
+  #wouldShareAnonymous(task: Task, node: Node): boolean {
+    const { model, data } = this.#pass;
+    if (task.desiredState !== 'RUNNING' || !holdsSlot(node, task) || isDisposable(this.#service.spec.labels))
+      return false;
+    return data.locations.view
+      .tasksOfSlot(task.serviceId, task)
+      .some(({ id, nodeId }) => id !== task.id && nodeId === node.id && model.heldTask(id) !== undefined);
+  }
+
   #assign(task: Task, node: Node, home: Node | undefined): Decision {
+    if (this.#wouldShareAnonymous(task, node)) {
+      const message = 'stopping the previous task first, because both use the same anonymous volumes';
+      return { type: 'explain', task, message, stopFirst: true };
+    }
     const { locations, users } = this.#pass.data;
     const mounts = mountsOfTask(task, locations.view);
     for (const mount of mounts) locations.claim(task, mount, node);
