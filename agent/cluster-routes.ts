@@ -4,6 +4,7 @@ import { defaultDataPathPort } from '../proto/model/address-plan.ts';
 import { defaultIpv4Pool, isEqual, problemsOfCluster } from '../proto/model/index.ts';
 import { AppError, decode, encode } from '../proto/rpc/index.ts';
 import type { AgentParts } from './agent.ts';
+import { backupRoutes } from './backup-routes.ts';
 import { contentRoutes } from './content-routes.ts';
 import { controlRoute } from './control-route.ts';
 import {
@@ -57,13 +58,14 @@ const refusedInitKeys = {
 
 const defaultSubnetSize = 24;
 
-type Parts = Pick<AgentParts, 'membership' | 'network' | 'content' | 'hasDefaultRegistry'>;
+type Parts = Pick<AgentParts, 'membership' | 'network' | 'content' | 'hasDefaultRegistry' | 'volumes' | 'runtime'>;
 
 export function clusterRoutes(parts: Parts): (own: OwnApi) => Route<Handler>[] {
   return (own) => [
     ...membershipRoutes(parts),
     ...contentRoutes(parts),
     controlRoute(clusterOptions(parts.membership)),
+    ...backupRoutes(parts),
     ...networkRoutes(parts.network),
     ...openSwarmApi(clusterOptions(parts.membership), own),
   ];

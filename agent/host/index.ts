@@ -20,6 +20,8 @@ export {
 export type { DeviceNode, FilePath } from './files.ts';
 export { diskFileOptions, makeDiskFile } from './disk-file.ts';
 export { download } from './download.ts';
+export { exchangePaths } from './exchange-paths.ts';
+export { runStreaming, type ByteStreams } from './run-streaming.ts';
 export { FastGunzip } from './fast-gunzip.ts';
 export { createNamespace, deleteNamespace, inNamespace, isNamespace, userNamespaceOf } from './namespace.ts';
 export { containerOwner, hostOwner } from './id-map.ts';

@@ -58,7 +58,7 @@ class LocalVolumes implements VolumeStore {
         this.#volumes.set(name, volume);
         this.#mounts.restore(volume, folder);
       } else if (name.startsWith(temporaryPrefix)) await rm(folder, { recursive: true, force: true });
-      else this.#log.warn({ folder }, 'ignoring a directory without volume.json');
+      else if (!name.startsWith('.')) this.#log.warn({ folder }, 'ignoring a directory without volume.json');
     }
   }
 
@@ -76,6 +76,7 @@ class LocalVolumes implements VolumeStore {
       const known = this.#volumes.get(name);
       // Its files may have been deleted behind the agent's back.
       if (known === undefined || !existsSync(this.#folder(name))) return await this.#create(name, request);
+      if (request.content !== undefined) throw new AppError('conflict', `volume ${name} already exists`);
       if (deviceOf(known) === undefined) mkdirSync(known.path, { recursive: true, mode: 0o755 });
       if (!differs(request.driverOptions, known.options)) return known;
       throw new AppError(
@@ -93,6 +94,18 @@ class LocalVolumes implements VolumeStore {
 
   find(name: string): Volume | undefined {
     return this.#volumes.get(name);
+  }
+
+  directoryOf(name: string): string {
+    checkName(name);
+    return this.#folder(name);
+  }
+
+  load(name: string): void {
+    const volume = this.#read(name);
+    if (volume === undefined) throw new AppError('notFound', `volume ${name} has no readable volume.json`);
+    this.#volumes.set(name, volume);
+    for (const listener of this.#listeners) listener('create', volume);
   }
 
   subscribe(listener: VolumeListener): () => void {
@@ -182,6 +195,7 @@ class LocalVolumes implements VolumeStore {
       mkdirSync(join(fresh, '_data'), { recursive: true });
       chmodSync(fresh, 0o701);
       chmodSync(join(fresh, '_data'), 0o755);
+      if (request.content !== undefined) renameSync(request.content, join(fresh, '_data'));
       const limitBytes = limitOf(file.options);
       if (limitBytes !== undefined) await makeDiskFile(diskOf(fresh), limitBytes);
       await writeFileAtomic(join(fresh, 'volume.json'), JSON.stringify(file));
@@ -217,4 +231,4 @@ class LocalVolumes implements VolumeStore {
 }
 
 /** Volumes' names never start with a dot. */
-const temporaryPrefix = '.new-';
+export const temporaryPrefix = '.new-';

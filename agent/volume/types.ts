@@ -19,6 +19,8 @@ export interface VolumeRequest {
   readonly name: string;
   /** Made for one container; a volume without a name always is. */
   readonly anonymous?: boolean;
+  /** A directory on the store's file system that becomes the content. The volume must not exist yet. */
+  readonly content?: string;
   readonly driver: string;
   readonly driverOptions: Readonly<Record<string, string>>;
   readonly labels: Readonly<Record<string, string>>;
@@ -55,6 +57,10 @@ export interface VolumeStore {
   /** Throws `notFound` for an unknown name. */
   inspect(name: string): Volume;
   find(name: string): Volume | undefined;
+  /** Where a volume's metadata and content are, or would be. Throws `invalid` for a bad name. */
+  directoryOf(name: string): string;
+  /** Registers a complete volume that was renamed to `directoryOf(name)`. */
+  load(name: string): void;
   /** Returns the function that unsubscribes. */
   subscribe(listener: VolumeListener): () => void;
   /** By name. */
