@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import type { Log } from '../proto/base/index.ts';
 import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts';
 import { contentTunnelPrefix } from '../proto/model/content.ts';
+import { moveTunnelAddress } from '../proto/model/volume-move.ts';
 import { AppError } from '../proto/rpc/index.ts';
 import type { Content } from './content/index.ts';
 import type { ImageStore } from './image/index.ts';
@@ -15,6 +16,7 @@ import {
   dial,
   openBus,
   serveContentTunnel,
+  serveMoveTunnel,
   serveTunnel,
   Session,
   type Bus,
@@ -22,7 +24,7 @@ import {
 } from './session/index.ts';
 import type { VolumeStore } from './volume/index.ts';
 import { DiskMonitor, ImageCollector, retainedImages, type DiskOptions } from './worker/disk/index.ts';
-import { dialTask, NetworkSync, NodeStorage, Worker } from './worker/index.ts';
+import { dialTask, MoveSteps, NetworkSync, NodeStorage, Worker } from './worker/index.ts';
 
 export interface ClusterNodeOptions extends DiskOptions {
   readonly stateDirectory: string;
@@ -53,6 +55,7 @@ export class ClusterNode {
   readonly #bus: Bus;
   readonly #networks: NetworkSync;
   readonly #storage: NodeStorage;
+  readonly #moves: MoveSteps;
   readonly #worker: Worker;
   #busAddresses: readonly string[] = [];
   readonly #disk: DiskMonitor;
@@ -104,6 +107,7 @@ export class ClusterNode {
     });
     const collector = new ImageCollector({ ...options, retained: retainedImages(managers, credentials) });
     this.#disk = new DiskMonitor({ ...options, collector, onChange: () => this.#session.reportDescription() });
+    this.#moves = new MoveSteps({ ...options, storage: this.#storage });
     this.#worker = new Worker({
       ...options,
       managers,
@@ -190,10 +194,7 @@ export class ClusterNode {
     this.#storage.handle(message.node?.storageRequest);
     if (message.content !== undefined) content.apply(message.content);
     if (message.tunnel !== undefined) {
-      const serving = message.tunnel.address.startsWith(contentTunnelPrefix)
-        ? serveContentTunnel(client, message.tunnel, (digest, blobs) => content.store.read(digest, blobs))
-        : serveTunnel(client, message.tunnel, (address) => this.#openTunnel(address));
-      serving.catch((error: unknown) => log.debug({ err: error }, 'tunnel failed'));
+      this.#serveTunnel(client, message.tunnel).catch((error: unknown) => log.debug({ err: error }, 'tunnel failed'));
     }
   }
 
@@ -206,6 +207,13 @@ export class ClusterNode {
     const isStale = current.length > 0 && !current.some((address) => known.includes(address));
     this.#busAddresses = isStale ? current : known;
     this.#bus.use(this.#busAddresses);
+  }
+
+  #serveTunnel(client: DispatcherClient, tunnel: NonNullable<ManagerMessage['tunnel']>): Promise<void> {
+    if (tunnel.address === moveTunnelAddress) return serveMoveTunnel(client, tunnel, this.#moves);
+    return tunnel.address.startsWith(contentTunnelPrefix)
+      ? serveContentTunnel(client, tunnel, (digest, blobs) => this.#options.content.store.read(digest, blobs))
+      : serveTunnel(client, tunnel, (address) => this.#openTunnel(address));
   }
 
   /** Only what the leader may reach: this agent's API, and ports of this node's tasks. */

@@ -77,7 +77,13 @@ describe('the recovery of a cluster', () => {
     const others = { List: never, Change: never, Watch: never, Logs: never, Tunnel: never, Snapshot: never };
     const stacks = { ListStackRevisions: never, RecordStackRevision: never, RestoreStackRevision: never };
     const clients = { CreateCredential: never, ListCredentials: never, RevokeCredential: never };
-    const volumes = { ListVolumes: never, PlanVolumes: never, ForgetVolume: never, AdoptVolume: never };
+    const volumes = {
+      ListVolumes: never,
+      PlanVolumes: never,
+      ForgetVolume: never,
+      AdoptVolume: never,
+      MoveVolume: never,
+    };
     const services = {
       Control: {
         ...others,

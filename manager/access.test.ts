@@ -44,6 +44,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Control.PlanVolumes': admins,
   'Control.ForgetVolume': admins,
   'Control.AdoptVolume': admins,
+  'Control.MoveVolume': admins,
   'Control.CreateCredential': admins,
   'Control.ListCredentials': admins,
   'Control.RevokeCredential': admins,

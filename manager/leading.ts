@@ -1,23 +1,30 @@
 import { createLog, createRandom, systemClock, type Running } from '../proto/base/index.ts';
+import type { RunMoveSteps } from '../proto/model/volume-move.ts';
 import { startAllocator } from './allocator/index.ts';
 import { startEvents, startSweeper } from './api/index.ts';
 import type { Bus } from './bus/index.ts';
 import { startDispatcher, type Dispatcher } from './dispatcher/index.ts';
+import { relayMoveSteps } from './dispatcher/move-relay.ts';
 import { startMembers } from './members.ts';
 import { startOrchestrator } from './orchestrator/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import { startRejoinCleanup } from './rejoin-cleanup.ts';
-import { startScheduler } from './scheduler/index.ts';
+import { startMover, startScheduler } from './scheduler/index.ts';
 import type { Store } from './store/index.ts';
 
 export interface LeadingOptions {
   readonly store: Store;
   readonly raft: RaftNode;
   readonly bus: Pick<Bus, 'publish' | 'addresses'>;
+  /** How volume moves reach the agents. Default: through the dispatcher's tunnels. */
+  readonly runMoveSteps?: RunMoveSteps;
 }
 
 /** Everything that only the leader runs, for one term. They know nothing of each other: they meet in the store. */
-export function startLeading({ store, raft, bus }: LeadingOptions): { dispatcher: Dispatcher; running: Running[] } {
+export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions): {
+  dispatcher: Dispatcher;
+  running: Running[];
+} {
   const clock = systemClock;
   const common = (component: string): { store: Store; clock: typeof clock; log: ReturnType<typeof createLog> } => ({
     store,
@@ -40,7 +47,9 @@ export function startLeading({ store, raft, bus }: LeadingOptions): { dispatcher
     random: createRandom(Date.now()),
     acknowledged: (networkId) => dispatcher.acknowledgedVersion(networkId),
   });
+  const runSteps = runMoveSteps ?? relayMoveSteps((nodeId, address) => dispatcher.openTunnel(nodeId, address));
   const running = [
+    startMover({ ...common('mover'), runSteps }),
     dispatcher,
     allocator,
     startOrchestrator(common('orchestrator')),

@@ -98,7 +98,10 @@ export class Content {
     const context = { nodeId: task.nodeId, fetch: (one: string) => this.#fetcher.fetch(one) };
     const resolving = container.mounts.map(async (mount) => ({
       ...mount,
-      source: await naming(`project files for ${mount.target}`, this.files.resolve(mount, context)),
+      source: await naming(
+        `project files for ${mount.target}`,
+        this.files.resolve(this.files.withWrittenCopy(mount, task.storage?.required), context),
+      ),
     }));
     const loading =
       digest === undefined

@@ -6,6 +6,8 @@ import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { ProjectSource } from '../../proto/gen/tallship/v1/ProjectSource.ts';
 import { isWithin, managedPathOf, type SyncPreview, type TreeEntry } from '../../proto/model/content.ts';
+import { isWritableProjectFile } from '../../proto/model/data-mounts.ts';
+import type { SyncRecords } from '../../proto/model/volume-move.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { writeFileAtomic } from '../host/index.ts';
 import { flush } from './disk.ts';
@@ -63,6 +65,27 @@ export class ProjectFiles {
   /** Records which snapshot the project's own path on this node was last deployed as. */
   async recordOrigin(key: string, digest: string): Promise<void> {
     if ((await this.#read('origins', key)) !== digest) await writeFileAtomic(this.#recordPath('origins', key), digest);
+  }
+
+  /** These move with the data, or the next deploy could not tell a container's changes from the project's. */
+  async exportRecords(paths: readonly string[]): Promise<SyncRecords> {
+    const records: Record<string, string> = {};
+    for (const path of paths) records[path] = JSON.stringify(await this.#state(path));
+    return records;
+  }
+
+  async importRecords(records: SyncRecords): Promise<void> {
+    for (const [path, text] of Object.entries(records)) await writeFileAtomic(this.#recordPath('sync', path), text);
+  }
+
+  /** Makes a file's mount use the written copy that the task was placed with. See `TaskStorage.required`. */
+  withWrittenCopy(mount: Mount, required: readonly string[] = []): Mount {
+    const { project, source } = mount;
+    if (project === undefined || !isWritableProjectFile(mount)) return mount;
+    const dataRoot = [source, managedPathOf(this.projectsDirectory, project.key)].find((path) =>
+      required.includes(path),
+    );
+    return dataRoot === undefined ? mount : { ...mount, project: { ...project, dataRoot } };
   }
 
   /** The path to bind for a mount. */

@@ -2,3 +2,4 @@ export { dialTask } from './dial-task.ts';
 export { NetworkSync, type ClusterNetwork } from './network-sync.ts';
 export { Worker, type WorkerOptions } from './worker.ts';
 export { NodeStorage } from './storage/node-storage.ts';
+export { MoveSteps } from './move/steps.ts';

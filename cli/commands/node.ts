@@ -1,6 +1,7 @@
 import { Command, Option } from 'commander';
 import type { NodeSpec } from '../../proto/gen/tallship/v1/NodeSpec.ts';
 import { isEqual, type Node } from '../../proto/model/index.ts';
+import { AppError } from '../../proto/rpc/error.ts';
 import { pairsOf } from '../compose/values/pairs.ts';
 import type { Context } from '../context.ts';
 import { print } from '../io.ts';
@@ -14,6 +15,7 @@ import { forEachArgument } from './for-each.ts';
 import { hasLabel } from '../output/match.ts';
 import { pairLines, renderOutline } from '../output/outline.ts';
 import { findNode, localNodeId } from './find-node.ts';
+import { moveVolumesOff, reportVolumesOn } from './volume-move.ts';
 
 const nodeListing: Listing<Node> = {
   id: (node, full) => shortId(node.id, full),
@@ -125,6 +127,7 @@ function listCommand(context: Context): Command {
 interface UpdateFlags {
   readonly availability?: string;
   readonly role?: string;
+  readonly moveVolumes?: boolean;
   readonly labelAdd?: string[];
   readonly labelRm?: string[];
 }
@@ -140,10 +143,17 @@ function updateCommand(context: Context): Command {
         'drain',
       ]),
     )
+    .option('--move-volumes', "with --availability drain: first move the services' volumes to other nodes")
     .addOption(new Option('--role <role>', 'node role').choices(['worker', 'manager']))
     .addOption(repeated('--label-add <key=value>', 'add or change a node label'))
     .addOption(repeated('--label-rm <key>', 'remove a node label'))
     .action(async (reference: string, flags: UpdateFlags) => {
+      const drained = flags.availability === 'drain' ? await findNode(context, reference) : undefined;
+      if (flags.moveVolumes) {
+        if (drained === undefined) throw new AppError('invalid', '--move-volumes requires --availability drain');
+        await moveVolumesOff(context, drained);
+      }
+      if (drained !== undefined) await reportVolumesOn(context, drained);
       print(context.io, await editNode(context, reference, (spec) => edited(spec, flags)));
     });
 }

@@ -8,7 +8,9 @@ import { filtersOf, withFilters, type FilterFlags } from './filters.ts';
 import { inspectCommand } from './inspect.ts';
 import { pruneCommand } from './prune.ts';
 import { repeated } from './repeated.ts';
+import { backupCommand, restoreCommand } from './volume-backup.ts';
 import { adoptCommand, forgetCommand, printClusterVolumes, withLocationHint } from './volume-cluster.ts';
+import { moveCommand } from './volume-move.ts';
 
 interface Volume {
   readonly Name: string;
@@ -52,6 +54,9 @@ export function volumeCommand(context: Context): Command {
     .addCommand(inspect)
     .addCommand(removeCommand(context))
     .addCommand(pruneCommand(context, 'volumes'))
+    .addCommand(moveCommand(context))
+    .addCommand(backupCommand(context))
+    .addCommand(restoreCommand(context))
     .addCommand(forgetCommand(context))
     .addCommand(adoptCommand(context));
 }

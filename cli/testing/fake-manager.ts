@@ -195,6 +195,7 @@ export class FakeManager {
       ListVolumes: async () => ({}),
       PlanVolumes: async () => ({}),
       ForgetVolume: async () => ({}),
+      MoveVolume: async () => ({}),
       AdoptVolume: async () => ({}),
       RotateToken: async () => this.all('CLUSTER')[0] ?? {},
       Snapshot: async function* snapshot() {

@@ -21,7 +21,7 @@ import { select } from './select.ts';
 import { listRevisions, recordRevision } from './stack-history.ts';
 import { restoreRevision } from './stack-restore.ts';
 import { joinTunnel, type OpenTunnel } from './tunnel.ts';
-import { adoptVolume, forgetVolume, planVolumes } from './volumes.ts';
+import { adoptVolume, forgetVolume, moveVolume, planVolumes } from './volumes.ts';
 import { watchObjects } from './watch.ts';
 import { parseWish } from './wish.ts';
 
@@ -166,6 +166,11 @@ export class Control implements Implementation<'Control'> {
   readonly ForgetVolume: Implementation<'Control'>['ForgetVolume'] = async (request, context) => {
     await this.#enter(context);
     return forgetVolume(this.#options.store, request, actorOf(context));
+  };
+
+  readonly MoveVolume: Implementation<'Control'>['MoveVolume'] = async (request, context) => {
+    await this.#enter(context);
+    return moveVolume(this.#options.store, request, actorOf(context));
   };
 
   readonly AdoptVolume: Implementation<'Control'>['AdoptVolume'] = async (request, context) => {

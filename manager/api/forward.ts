@@ -43,6 +43,7 @@ export function forwardToLeader(own: Control, leader: LeaderClient, store: Store
     PlanVolumes: async (request, context) => remote(context)?.planVolumes(request) ?? own.PlanVolumes(request, context),
     ForgetVolume: async (request, context) =>
       remote(context)?.forgetVolume(request) ?? own.ForgetVolume(request, context),
+    MoveVolume: async (request, context) => remote(context)?.moveVolume(request) ?? own.MoveVolume(request, context),
     AdoptVolume: async (request, context) => remote(context)?.adoptVolume(request) ?? own.AdoptVolume(request, context),
     Watch: (request, context) => later(() => remote(context)?.watch(request) ?? own.Watch(request, context)),
     Logs: (request, context) => later(() => remote(context)?.logs(request) ?? own.Logs(request, context)),

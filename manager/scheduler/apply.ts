@@ -1,6 +1,7 @@
 import { AppError } from '../../proto/rpc/index.ts';
 import { volumeLocations, type Transaction } from '../store/index.ts';
-import { copyOn } from './data/locations.ts';
+import { copyOn, Locations } from './data/locations.ts';
+import { explainMoving } from './data/messages.ts';
 import { isWanted } from './node-load.ts';
 import type { Decision } from './decision.ts';
 
@@ -36,11 +37,13 @@ export function applyDecision(tx: Transaction, decision: Decision, nowMs: number
   for (const endpointId of task.endpointIds) tx.patch('ENDPOINT', endpointId, { nodeId });
 }
 
-/** Makes the assignment conflict with a concurrent `volume forget` or `volume adopt`, whichever commits first. */
+/** Makes the assignment conflict with a concurrent `volume forget`, `adopt` or `move`, whichever commits first. */
 function holdCopy(tx: Transaction, source: string, nodeId: string): void {
   const location = volumeLocations.get(tx, source);
   if (location === undefined || (copyOn(location, nodeId)?.state ?? 'stale') === 'stale') {
     throw new AppError('conflict', `${source} is no longer on node ${nodeId}`);
   }
+  const moving = explainMoving(source, nodeId, new Locations(tx.view));
+  if (moving !== undefined) throw new AppError('conflict', moving);
   volumeLocations.touch(tx, source);
 }

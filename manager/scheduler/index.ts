@@ -4,3 +4,7 @@ export { startScheduler, type SchedulerOptions } from './loop.ts';
 export { adoptCopy, forgetCopy, listCopies } from './data/copies.ts';
 export { DataPreview } from './data/preview.ts';
 export { announceServices } from './data/upcoming.ts';
+export { beginMove } from './move/begin.ts';
+export { cleanUpOf, startMover } from './move/mover.ts';
+export { isActive, volumeMoves, type VolumeMove } from './move/record.ts';
+export { failMove } from './move/transitions.ts';

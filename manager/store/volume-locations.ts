@@ -28,6 +28,8 @@ export interface Copy {
   readonly state: 'reserved' | 'assumed' | 'present' | 'stale';
   /** A global service has used it. */
   readonly isGlobal: boolean;
+  /** A move left this stale copy behind, and the current copy descends from it, so a move back may replace it. */
+  readonly isSuperseded?: boolean;
 }
 
 /** Ties one slot of a replicated service or job to a copy. */

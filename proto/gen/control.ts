@@ -40,6 +40,7 @@ import type { ManagerStatusInput as _tallship_v1_ManagerStatusInput, ManagerStat
 import type { MetricsAnswerInput as _tallship_v1_MetricsAnswerInput, MetricsAnswer as _tallship_v1_MetricsAnswer } from './tallship/v1/MetricsAnswer.ts';
 import type { MetricsRequestInput as _tallship_v1_MetricsRequestInput, MetricsRequest as _tallship_v1_MetricsRequest } from './tallship/v1/MetricsRequest.ts';
 import type { MountInput as _tallship_v1_MountInput, Mount as _tallship_v1_Mount } from './tallship/v1/Mount.ts';
+import type { MoveVolumeRequestInput as _tallship_v1_MoveVolumeRequestInput, MoveVolumeRequest as _tallship_v1_MoveVolumeRequest } from './tallship/v1/MoveVolumeRequest.ts';
 import type { NetworkInput as _tallship_v1_NetworkInput, Network as _tallship_v1_Network } from './tallship/v1/Network.ts';
 import type { NetworkSpecInput as _tallship_v1_NetworkSpecInput, NetworkSpec as _tallship_v1_NetworkSpec } from './tallship/v1/NetworkSpec.ts';
 import type { NetworkWishInput as _tallship_v1_NetworkWishInput, NetworkWish as _tallship_v1_NetworkWish } from './tallship/v1/NetworkWish.ts';
@@ -90,6 +91,7 @@ import type { VirtualAddressInput as _tallship_v1_VirtualAddressInput, VirtualAd
 import type { VolumeCopyInput as _tallship_v1_VolumeCopyInput, VolumeCopy as _tallship_v1_VolumeCopy } from './tallship/v1/VolumeCopy.ts';
 import type { VolumeCopyRequestInput as _tallship_v1_VolumeCopyRequestInput, VolumeCopyRequest as _tallship_v1_VolumeCopyRequest } from './tallship/v1/VolumeCopyRequest.ts';
 import type { VolumeListInput as _tallship_v1_VolumeListInput, VolumeList as _tallship_v1_VolumeList } from './tallship/v1/VolumeList.ts';
+import type { VolumeMoveStatusInput as _tallship_v1_VolumeMoveStatusInput, VolumeMoveStatus as _tallship_v1_VolumeMoveStatus } from './tallship/v1/VolumeMoveStatus.ts';
 import type { VolumePlanInput as _tallship_v1_VolumePlanInput, VolumePlan as _tallship_v1_VolumePlan } from './tallship/v1/VolumePlan.ts';
 import type { WatchEventInput as _tallship_v1_WatchEventInput, WatchEvent as _tallship_v1_WatchEvent } from './tallship/v1/WatchEvent.ts';
 import type { WatchRequestInput as _tallship_v1_WatchRequestInput, WatchRequest as _tallship_v1_WatchRequest } from './tallship/v1/WatchRequest.ts';
@@ -152,6 +154,7 @@ export interface ProtoGrpcType {
       MetricsRequest: MessageTypeDefinition<_tallship_v1_MetricsRequestInput, _tallship_v1_MetricsRequest>
       Mount: MessageTypeDefinition<_tallship_v1_MountInput, _tallship_v1_Mount>
       MountType: EnumTypeDefinition
+      MoveVolumeRequest: MessageTypeDefinition<_tallship_v1_MoveVolumeRequestInput, _tallship_v1_MoveVolumeRequest>
       Network: MessageTypeDefinition<_tallship_v1_NetworkInput, _tallship_v1_Network>
       NetworkSpec: MessageTypeDefinition<_tallship_v1_NetworkSpecInput, _tallship_v1_NetworkSpec>
       NetworkWish: MessageTypeDefinition<_tallship_v1_NetworkWishInput, _tallship_v1_NetworkWish>
@@ -213,6 +216,7 @@ export interface ProtoGrpcType {
       VolumeCopy: MessageTypeDefinition<_tallship_v1_VolumeCopyInput, _tallship_v1_VolumeCopy>
       VolumeCopyRequest: MessageTypeDefinition<_tallship_v1_VolumeCopyRequestInput, _tallship_v1_VolumeCopyRequest>
       VolumeList: MessageTypeDefinition<_tallship_v1_VolumeListInput, _tallship_v1_VolumeList>
+      VolumeMoveStatus: MessageTypeDefinition<_tallship_v1_VolumeMoveStatusInput, _tallship_v1_VolumeMoveStatus>
       VolumePlan: MessageTypeDefinition<_tallship_v1_VolumePlanInput, _tallship_v1_VolumePlan>
       WatchAction: EnumTypeDefinition
       WatchEvent: MessageTypeDefinition<_tallship_v1_WatchEventInput, _tallship_v1_WatchEvent>

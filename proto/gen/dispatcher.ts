@@ -36,6 +36,7 @@ import type { LogDriverInput as _tallship_v1_LogDriverInput, LogDriver as _talls
 import type { ManagerMessageInput as _tallship_v1_ManagerMessageInput, ManagerMessage as _tallship_v1_ManagerMessage } from './tallship/v1/ManagerMessage.ts';
 import type { ManagerStatusInput as _tallship_v1_ManagerStatusInput, ManagerStatus as _tallship_v1_ManagerStatus } from './tallship/v1/ManagerStatus.ts';
 import type { MountInput as _tallship_v1_MountInput, Mount as _tallship_v1_Mount } from './tallship/v1/Mount.ts';
+import type { MoveVolumeRequestInput as _tallship_v1_MoveVolumeRequestInput, MoveVolumeRequest as _tallship_v1_MoveVolumeRequest } from './tallship/v1/MoveVolumeRequest.ts';
 import type { NetworkInput as _tallship_v1_NetworkInput, Network as _tallship_v1_Network } from './tallship/v1/Network.ts';
 import type { NetworkEndpointInput as _tallship_v1_NetworkEndpointInput, NetworkEndpoint as _tallship_v1_NetworkEndpoint } from './tallship/v1/NetworkEndpoint.ts';
 import type { NetworkServiceInput as _tallship_v1_NetworkServiceInput, NetworkService as _tallship_v1_NetworkService } from './tallship/v1/NetworkService.ts';
@@ -87,6 +88,7 @@ import type { VirtualAddressInput as _tallship_v1_VirtualAddressInput, VirtualAd
 import type { VolumeCopyInput as _tallship_v1_VolumeCopyInput, VolumeCopy as _tallship_v1_VolumeCopy } from './tallship/v1/VolumeCopy.ts';
 import type { VolumeCopyRequestInput as _tallship_v1_VolumeCopyRequestInput, VolumeCopyRequest as _tallship_v1_VolumeCopyRequest } from './tallship/v1/VolumeCopyRequest.ts';
 import type { VolumeListInput as _tallship_v1_VolumeListInput, VolumeList as _tallship_v1_VolumeList } from './tallship/v1/VolumeList.ts';
+import type { VolumeMoveStatusInput as _tallship_v1_VolumeMoveStatusInput, VolumeMoveStatus as _tallship_v1_VolumeMoveStatus } from './tallship/v1/VolumeMoveStatus.ts';
 import type { VolumePlanInput as _tallship_v1_VolumePlanInput, VolumePlan as _tallship_v1_VolumePlan } from './tallship/v1/VolumePlan.ts';
 import type { WelcomeInput as _tallship_v1_WelcomeInput, Welcome as _tallship_v1_Welcome } from './tallship/v1/Welcome.ts';
 
@@ -143,6 +145,7 @@ export interface ProtoGrpcType {
       ManagerStatus: MessageTypeDefinition<_tallship_v1_ManagerStatusInput, _tallship_v1_ManagerStatus>
       Mount: MessageTypeDefinition<_tallship_v1_MountInput, _tallship_v1_Mount>
       MountType: EnumTypeDefinition
+      MoveVolumeRequest: MessageTypeDefinition<_tallship_v1_MoveVolumeRequestInput, _tallship_v1_MoveVolumeRequest>
       Network: MessageTypeDefinition<_tallship_v1_NetworkInput, _tallship_v1_Network>
       NetworkEndpoint: MessageTypeDefinition<_tallship_v1_NetworkEndpointInput, _tallship_v1_NetworkEndpoint>
       NetworkService: MessageTypeDefinition<_tallship_v1_NetworkServiceInput, _tallship_v1_NetworkService>
@@ -205,6 +208,7 @@ export interface ProtoGrpcType {
       VolumeCopy: MessageTypeDefinition<_tallship_v1_VolumeCopyInput, _tallship_v1_VolumeCopy>
       VolumeCopyRequest: MessageTypeDefinition<_tallship_v1_VolumeCopyRequestInput, _tallship_v1_VolumeCopyRequest>
       VolumeList: MessageTypeDefinition<_tallship_v1_VolumeListInput, _tallship_v1_VolumeList>
+      VolumeMoveStatus: MessageTypeDefinition<_tallship_v1_VolumeMoveStatusInput, _tallship_v1_VolumeMoveStatus>
       VolumePlan: MessageTypeDefinition<_tallship_v1_VolumePlanInput, _tallship_v1_VolumePlan>
       Welcome: MessageTypeDefinition<_tallship_v1_WelcomeInput, _tallship_v1_Welcome>
     }

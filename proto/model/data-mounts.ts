@@ -65,6 +65,11 @@ export function readOnlyPathsOf(owner: MountOwner): string[] {
     .filter((path) => isBindSource(path) && !path.includes('{{.Task.') && !isDockerSocket(path));
 }
 
+/** A project file that is deployed as content, although a container may write to it. */
+export function isWritableProjectFile({ readOnly, project }: Mount): boolean {
+  return !readOnly && project !== undefined && project.key !== '' && project.dataRoot === '';
+}
+
 function dataSourceOf(mount: Mount): string {
   if (mount.type === 'BIND') return mount.project?.dataRoot ?? (mount.readOnly ? '' : mount.source);
   if (mount.type !== 'VOLUME' || isDisposable(mount.volumeLabels)) return '';

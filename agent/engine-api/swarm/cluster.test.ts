@@ -16,7 +16,13 @@ it("says in Docker's words that too few managers answer", async (t) => {
   const rest = { List: never, Change: never, Watch: never, Logs: never, Tunnel: never, Snapshot: never };
   const stacks = { ListStackRevisions: never, RecordStackRevision: never, RestoreStackRevision: never };
   const clients = { CreateCredential: never, ListCredentials: never, RevokeCredential: never };
-  const volumes = { ListVolumes: never, PlanVolumes: never, ForgetVolume: never, AdoptVolume: never };
+  const volumes = {
+    ListVolumes: never,
+    PlanVolumes: never,
+    ForgetVolume: never,
+    AdoptVolume: never,
+    MoveVolume: never,
+  };
   const Control = {
     ...rest,
     ...stacks,

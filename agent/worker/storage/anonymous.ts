@@ -1,4 +1,5 @@
 import { normalizeSource, type Task } from '../../../proto/model/index.ts';
+import type { AnonymousSlots } from '../../../proto/model/volume-move.ts';
 import type { MountSpec } from '../../runtime/config.ts';
 import type { Container } from '../../runtime/index.ts';
 import type { VolumeStore } from '../../volume/index.ts';
@@ -24,6 +25,10 @@ export class AnonymousVolumes {
     const found = Object.fromEntries(own.map(({ destination, name }) => [destination, name]));
     const known = this.#of(slotOf(task));
     this.#slots.set(slotOf(task), startedAt === '' ? { ...found, ...known } : { ...known, ...found });
+  }
+
+  select(slots: readonly string[]): AnonymousSlots {
+    return Object.fromEntries(slots.filter((slot) => this.#slots.has(slot)).map((slot) => [slot, this.#of(slot)]));
   }
 
   has(task: Task): boolean {

@@ -30,6 +30,10 @@ export class StorageInspector {
     return mountPoint;
   }
 
+  isLocal(path: string): boolean {
+    return !this.#isNetwork(path, this.mountPointOf(path));
+  }
+
   /** `tracked` is undefined for a path that no task has used here. */
   pathState(path: string, tracked: TrackedPath | undefined): StorageState {
     const mountPoint = this.mountPointOf(path);
@@ -72,7 +76,7 @@ export class StorageInspector {
 }
 
 /** Follows symbolic links in the part of the path that exists. */
-function resolve(path: string): string {
+export function resolve(path: string): string {
   try {
     return realpathSync.native(path);
   } catch {
@@ -81,7 +85,7 @@ function resolve(path: string): string {
 }
 
 /** A path that cannot be read counts as missing. */
-function contentOf(path: string): 'missing' | 'file' | 'empty' | 'filled' {
+export function contentOf(path: string): 'missing' | 'file' | 'empty' | 'filled' {
   try {
     if (!statSync(path).isDirectory()) return 'file';
     const directory = opendirSync(path, { bufferSize: 1 });

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
+import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
 import { createLog } from '../../../proto/base/index.ts';
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { Task } from '../../../proto/model/index.ts';
@@ -45,6 +45,7 @@ async function openHost(t: TestContext): Promise<Host> {
         volumes,
         runtime: { find: () => undefined, subscribe: () => () => undefined, wait: () => assert.fail() },
         images: { inspect: () => assert.fail() },
+        content: { files: { projectsDirectory: join(root, 'projects'), preview: () => assert.fail() } },
         tasks: () => [],
         onChange: () => undefined,
         log: createLog({ component: 'test' }),
@@ -143,4 +144,33 @@ test('a task waits until a container that the leader has written off stops using
   stopped.resolve();
   await retiring;
   assert.equal(await attaching, config);
+});
+
+test('a bound file becomes data when it is written in place, but not when the host replaces it', async (t) => {
+  const host = await openHost(t);
+  const [replaced, untouched, written] = [join(host.root, 'a'), join(host.root, 'b'), join(host.root, 'c')];
+  const tasks = [replaced, untouched, written].map((source) => {
+    writeFileSync(source, 'deployed');
+    return taskOf({ type: 'BIND', source });
+  });
+  const now = new Date().toISOString();
+  const container: Container = {
+    ...blankContainer,
+    id: 'c',
+    name: 'db',
+    imageId: '',
+    path: '',
+    args: [],
+    config,
+    status: 'running',
+    createdAt: now,
+    startedAt: now,
+  };
+  // File timestamps advance in ticks of up to 10 ms.
+  await sleep(30);
+  writeFileSync(written, 'row');
+  writeFileSync(`${replaced}.new`, 'edited');
+  renameSync(`${replaced}.new`, replaced);
+  const runtime = { find: () => container, subscribe: () => () => undefined, wait: () => assert.fail() };
+  assert.deepEqual(statesOf(host.start({ runtime, tasks: () => tasks })), ['SHARED', 'SHARED', 'USED']);
 });

@@ -3,22 +3,27 @@ import type { Log } from '../../../proto/base/index.ts';
 import type { StorageEntry } from '../../../proto/gen/tallship/v1/StorageEntry.ts';
 import type { StorageInventory } from '../../../proto/gen/tallship/v1/StorageInventory.ts';
 import type { StorageRequest } from '../../../proto/gen/tallship/v1/StorageRequest.ts';
+import { isWritableProjectFile } from '../../../proto/model/data-mounts.ts';
 import {
   dataMountsOf,
   describeSource,
   disposableLabel,
   isBindSource,
   isEqual,
+  normalizeSource,
   sourceOnNode,
   type Task,
 } from '../../../proto/model/index.ts';
+import type { AnonymousSlots, MovedData } from '../../../proto/model/volume-move.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
+import type { Content } from '../../content/index.ts';
 import { mountInfo } from '../../host/index.ts';
 import type { ImageStore } from '../../image/index.ts';
 import type { Container, ContainerConfig, Runtime } from '../../runtime/index.ts';
 import type { Volume, VolumeStore } from '../../volume/index.ts';
 import { containerNameOf, taskIdLabel } from '../container-config.ts';
 import { AnonymousVolumes } from './anonymous.ts';
+import { FileWrites } from './file-writes.ts';
 import { StorageInspector, type ListMounts } from './inspect.ts';
 import { StorageState } from './state.ts';
 
@@ -28,6 +33,7 @@ export interface NodeStorageOptions {
   readonly volumes: VolumeStore;
   readonly runtime: Pick<Runtime, 'find' | 'subscribe' | 'wait'>;
   readonly images: Pick<ImageStore, 'inspect'>;
+  readonly content: { readonly files: Pick<Content['files'], 'projectsDirectory' | 'preview'> };
   readonly tasks: () => readonly Task[];
   /** The inventory has changed. It must reach the leader before any later task status. */
   readonly onChange: () => void;
@@ -47,6 +53,7 @@ export class NodeStorage {
   readonly #inspector: StorageInspector;
   readonly #anonymous: AnonymousVolumes;
   readonly #entries = new Map<string, StorageEntry['state']>();
+  readonly #writes = new FileWrites((path) => this.#setWritten(path, true));
   readonly #retired = new Set<string>();
   #anonymousSlots: string[] = [];
   #request: StorageRequest = { probePaths: [], removedServiceIds: [] };
@@ -71,9 +78,11 @@ export class NodeStorage {
       this.#anonymous.record(task, container);
       for (const bind of this.#bindsOf(task)) if (!this.#state.paths.has(bind.path)) this.#track(bind);
     }
+    for (const { task, container } of existing) this.#observeFiles(task, container);
     const timer = setInterval(() => this.#scan(), scanPeriodMs).unref();
     this.#cleanUps = [
       () => clearInterval(timer),
+      () => this.#writes.stop(),
       runtime.subscribe(({ action, container }) => this.#observeContainer(action, container)),
       volumes.subscribe((action, volume) => this.#observeVolume(action, volume)),
     ];
@@ -90,7 +99,21 @@ export class NodeStorage {
       entries: [...this.#entries.keys()].toSorted().map((source) => ({ source, state: this.#reported(source) })),
       anonymousSlots: this.#anonymousSlots,
       formerNodeIds: [...this.#state.nodeIds].filter((id) => id !== this.#options.node.nodeId),
+      canMove: true,
+      projectsDirectory: this.#options.content.files.projectsDirectory,
     };
+  }
+
+  anonymousOf(slots: readonly string[]): AnonymousSlots {
+    return this.#anonymous.select(slots);
+  }
+
+  /** Takes over data that a move has put on this node. */
+  async receive({ sources, anonymous }: MovedData): Promise<void> {
+    for (const path of sources.filter(isBindSource)) this.#track({ path, isProjectData: true });
+    for (const [slot, volumes] of Object.entries(anonymous)) this.#state.anonymous.set(slot, volumes);
+    this.#refresh(sources);
+    await this.#state.save();
   }
 
   handle(request: StorageRequest | undefined): void {
@@ -122,6 +145,7 @@ export class NodeStorage {
   async attach(task: Task, config: ContainerConfig): Promise<ContainerConfig> {
     await this.#waitForRetired(task);
     this.verify(task);
+    await this.#releaseDeployedFiles(task);
     const binds = this.#bindsOf(task);
     for (const bind of binds) this.#track(bind);
     if (binds.length > 0) await this.#state.save();
@@ -165,15 +189,49 @@ export class NodeStorage {
   }
 
   #track({ path, isProjectData }: { readonly path: string; readonly isProjectData: boolean }): void {
-    this.#state.paths.set(path, { mountPoint: this.#inspector.mountPointOf(path), isProjectData });
+    const isData = isProjectData || this.#isData(path);
+    this.#state.paths.set(path, { mountPoint: this.#inspector.mountPointOf(path), isProjectData: isData });
+  }
+
+  #isData(path: string): boolean {
+    return this.#state.paths.get(path)?.isProjectData === true;
+  }
+
+  #setWritten(path: string, isWritten: boolean): void {
+    this.#state.paths.set(path, { mountPoint: this.#inspector.mountPointOf(path), isProjectData: isWritten });
+    this.#refresh([path]);
+  }
+
+  #observeFiles(task: Task, container: Container): void {
+    const targets = new Set(
+      task.spec.container.mounts.filter(isWritableProjectFile).map(({ target }) => normalizeSource(target)),
+    );
+    const paths = [
+      ...this.#bindsOf(task).map(({ path }) => path),
+      ...container.mounts.filter(({ destination }) => targets.has(destination)).map(({ source }) => source),
+    ];
+    this.#writes.observe(
+      container,
+      paths.filter((path) => !this.#isData(path) && this.#inspector.isLocal(path)),
+    );
+  }
+
+  /** In a live bind, the user's edit looks like a container's write. Once it is deployed, every node can have it. */
+  async #releaseDeployedFiles({ spec, nodeId }: Task): Promise<void> {
+    for (const { source, project } of spec.container.mounts.filter(isWritableProjectFile)) {
+      if (project?.nodeId !== nodeId || !this.#isData(source)) continue;
+      if (!(await this.#options.content.files.preview(source, [])).isModifiedFile) this.#setWritten(source, false);
+    }
   }
 
   #observeContainer(action: string, container: Container): void {
     if (container.mounts.length === 0) return;
     if (action === 'destroy') this.#removeAnonymous();
-    if (action !== 'create' && action !== 'start') return;
+    if (!['create', 'start', 'die'].includes(action)) return;
     const taskId = container.config.labels?.[taskIdLabel];
     const task = taskId === undefined ? undefined : this.#options.tasks().find(({ id }) => id === taskId);
+    if (task !== undefined) this.#observeFiles(task, container);
+    if (action === 'die') return;
     if (task !== undefined) this.#anonymous.record(task, container);
     const names = container.mounts.filter(({ type }) => type === 'volume').map(({ name }) => name);
     this.#refresh([...names, ...(task === undefined ? [] : this.#bindsOf(task).map(({ path }) => path))]);

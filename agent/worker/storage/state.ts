@@ -6,7 +6,7 @@ import { writeFileAtomic } from '../../host/index.ts';
 const trackedPath = z.object({
   /** Of the file system that held the path when a task last used it. */
   mountPoint: z.string(),
-  /** Counts as data even if it is a file. */
+  /** Counts as data even if it is a file: a project declared it so, or a container has written to it. */
   isProjectData: z.boolean(),
 });
 

@@ -10,6 +10,7 @@ import {
   explainConstraint,
   explainSplit,
   explainStale,
+  explainStopped,
   explainUnavailable,
   explainUnusable,
 } from './messages.ts';
@@ -38,7 +39,7 @@ export function affinityOf(task: Task, user: User, context: DataContext): Affini
   const { locations, users } = context;
   const mounts = mountsOfTask(task, locations.view);
   const pins = task.slot === 0 ? [] : mounts.map((mount) => pinOf(user, task.slot, mount, context));
-  const obstacle = findObstacle(user, pins, locations);
+  const obstacle = explainStopped(task, locations) ?? findObstacle(user, pins, locations);
   if (obstacle !== undefined) return wait(obstacle);
   const readOnly = readOnlyPathsOf(task);
   // Even a read-only bind creates its source, which would hide that another service's data is missing.

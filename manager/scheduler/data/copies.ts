@@ -2,8 +2,9 @@ import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { describeSource, isBindSource, type Node } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Copy, Transaction, View } from '../../store/index.ts';
+import { blocks, involves, isActive, isReady } from '../move/record.ts';
 import { isMissing, pinsNothing, stateOn } from './inventory.ts';
-import { copyOn, discardCopy, Locations, newCopy, withCopy, withoutCopy } from './locations.ts';
+import { copyOn, discardCopy, Locations, newCopy, withCopy, withoutCopy, withoutLineage } from './locations.ts';
 import { tasksUsing } from './reconcile.ts';
 
 /** Every copy of every named volume and pinned directory. */
@@ -24,7 +25,10 @@ export function copiesOf(source: string, locations: Locations): VolumeCopy[] {
   const nodeIds = new Set([...location.copies.map(({ nodeId }) => nodeId), ...reported.map(({ id }) => id)]);
   const copies = [...nodeIds].flatMap((nodeId) => {
     const node = locations.view.get('NODE', nodeId);
-    const status = statusOf(source, node, copyOn(location, nodeId));
+    const isMoving = locations.moves.some(
+      (move) => isActive(move) && move.sources.includes(source) && [move.fromId, move.toId].includes(nodeId),
+    );
+    const status = isMoving ? 'moving' : statusOf(source, node, copyOn(location, nodeId));
     // This record only guards against the host joining again.
     if (node === undefined && status === 'stale') return [];
     const services = [
@@ -53,6 +57,7 @@ function statusOf(source: string, node: Node | undefined, copy: Copy | undefined
 export function forgetCopy(tx: Transaction, source: string, reference: string): void {
   const locations = new Locations(tx.view);
   let location = locations.get(source);
+  refuseMoving(source, locations);
   // A task also waits for a node that has the source without a record, such as the node of a project directory.
   const unrecorded = locations.nodes.filter((node) => exists(node, source) ?? isProjectNode(node, source, tx.view));
   const named = (copies: readonly Copy[]): Copy[] =>
@@ -78,7 +83,8 @@ function isProjectNode(node: Node, source: string, view: View): boolean {
  */
 export function adoptCopy(tx: Transaction, source: string, node: Node): void {
   const locations = new Locations(tx.view);
-  let location = locations.get(source);
+  let location = withoutLineage(locations.get(source));
+  refuseMoving(source, locations, node.id);
   if (exists(node, source) === false) throw noCopy(source, node.description.hostname);
   const previous = location.primary === node.id ? undefined : copyOn(location, location.primary);
   if (previous !== undefined) {
@@ -88,6 +94,16 @@ export function adoptCopy(tx: Transaction, source: string, node: Node): void {
   const copy: Copy = { ...(copyOn(location, node.id) ?? newCopy(node, source)), state: 'present' };
   const claims = location.claims.map((claim) => ({ ...claim, nodeId: claim.nodeId || node.id }));
   locations.write(tx, { ...withCopy(location, copy), claims, primary: node.id });
+}
+
+/** The target of a failed move is about to delete its copy, unless the source is down. */
+function refuseMoving(source: string, { moves, view }: Locations, nodeId = ''): void {
+  const busy = moves.filter((move) => isActive(move) || (blocks(move, nodeId) && isReady(move.fromId, view)));
+  if (!busy.some((move) => involves(move, source))) return;
+  throw new AppError(
+    'failedPrecondition',
+    `${describeSource(source)} is being moved; wait, or use \`tsctl volume move --cancel\``,
+  );
 }
 
 function noCopy(source: string, node: string): AppError {

@@ -1,6 +1,7 @@
 import { isEqual, type DataMount, type Node, type Task } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { volumeLocations, type Copy, type Transaction, type View, type VolumeLocation } from '../../store/index.ts';
+import { volumeMoves, type VolumeMove } from '../move/record.ts';
 import { currentNodes, pinsNothing, stateOn } from './inventory.ts';
 
 /** The location records of one view, with changes that are not stored yet. */
@@ -8,6 +9,7 @@ export class Locations {
   readonly view: View;
   readonly #changed = new Map<string, VolumeLocation>();
   #nodes: readonly Node[] | undefined;
+  #moves: readonly VolumeMove[] | undefined;
 
   constructor(view: View) {
     this.view = view;
@@ -15,6 +17,10 @@ export class Locations {
 
   get nodes(): readonly Node[] {
     return (this.#nodes ??= currentNodes(this.view));
+  }
+
+  get moves(): readonly VolumeMove[] {
+    return (this.#moves ??= volumeMoves.list(this.view));
   }
 
   get(source: string): VolumeLocation {
@@ -113,5 +119,13 @@ export function withoutCopy(location: VolumeLocation, { nodeId }: Copy, heirId =
 
 /** Drops a copy that held data. */
 export function discardCopy(location: VolumeLocation, copy: Copy): VolumeLocation {
-  return { ...withoutCopy(location, copy), wasReset: location.wasReset || location.primary === copy.nodeId };
+  return {
+    ...withoutCopy(withoutLineage(location), copy),
+    wasReset: location.wasReset || location.primary === copy.nodeId,
+  };
+}
+
+/** Once the current copy is lost or exchanged, those that moves left behind may hold data that exists nowhere else. */
+export function withoutLineage(location: VolumeLocation): VolumeLocation {
+  return { ...location, copies: location.copies.map(({ isSuperseded: _isSuperseded, ...copy }) => copy) };
 }

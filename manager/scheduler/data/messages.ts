@@ -1,4 +1,5 @@
-import { describeSource, isBindSource, type Node } from '../../../proto/model/index.ts';
+import { describeSource, isBindSource, type Node, type Task } from '../../../proto/model/index.ts';
+import { blocks, hasMember, involves } from '../move/record.ts';
 import { isMissing, localSource, stateOn } from './inventory.ts';
 import { copyOn, type Locations } from './locations.ts';
 import type { Pin } from './pin.ts';
@@ -15,7 +16,7 @@ export function describePin({ source, nodeIds }: Pin, locations: Locations): str
 }
 
 function moveAdvice(source: string): string {
-  return `do a volume move: copy the data to the new node, then run ${command('volume', 'adopt', source, 'NODE')}`;
+  return `move the data with ${command('volume', 'move', source, 'NODE')}`;
 }
 
 export function explainAmbiguity(pin: Pin, locations: Locations): string {
@@ -53,11 +54,22 @@ export function explainStale(source: string, node: Node): string {
   return `${hostname} has a stale copy of ${describeSource(source)}; ${remove}, or use it with ${command('volume', 'adopt', source, hostname)}`;
 }
 
+/** Why a task has to wait for the final pass of a move; undefined when it does not. */
+export function explainStopped(task: Task, locations: Locations): string | undefined {
+  const move = locations.moves.find((one) => one.phase === 'stopped' && hasMember(one, task));
+  return move && `waiting for ${move.sources.join(', ')} to move to ${locations.hostnameOf(move.toId)}`;
+}
+
+export function explainMoving(source: string, nodeId: string, { moves }: Locations): string | undefined {
+  const isBlocked = moves.some((move) => blocks(move, nodeId) && involves(move, source));
+  return isBlocked ? `${describeSource(source)} is being moved` : undefined;
+}
+
 /** Why a task must not use what a node has under this source; undefined when it may. */
 export function explainUnusable(source: string, node: Node, locations: Locations): string | undefined {
   const copy = copyOn(locations.get(source), node.id);
   if (copy?.state === 'stale') return explainStale(source, node);
-  if (!isMissing(node, source, copy)) return undefined;
+  if (!isMissing(node, source, copy)) return explainMoving(source, node.id, locations);
   const { hostname } = node.description;
   const repair = stateOn(node, source) === 'STORAGE_UNMOUNTED' ? 'mount its file system' : 'restore it';
   return `${describeSource(source)} is missing on ${hostname}; ${repair}, or start empty with ${command('volume', 'forget', source, hostname)}`;

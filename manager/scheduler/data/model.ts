@@ -1,6 +1,16 @@
-import { dataMountsOf, isFinal, type Config, type Service, type Task } from '../../../proto/model/index.ts';
+import {
+  dataMountsOf,
+  isBindSource,
+  isFinal,
+  type Config,
+  type Node,
+  type Service,
+  type Task,
+} from '../../../proto/model/index.ts';
 import { volumeLocations, type ChangeEvent, type Transaction, type View } from '../../store/index.ts';
+import { volumeMoves } from '../move/record.ts';
 import { Locations } from './locations.ts';
+import { changedEntries, RecordsByNode } from './node-changes.ts';
 import type { DataContext } from './pin.ts';
 import { adoptTasks, reconcile } from './reconcile.ts';
 import { StorageRequests } from './requests.ts';
@@ -15,22 +25,25 @@ export class DataModel {
   readonly #requests = new StorageRequests();
   readonly #dirtyServices = new Set<string>();
   readonly #dirtySources = new Set<string>();
-  #nodesChanged = true;
+  /** Nodes on which a path may have become data, as a file does when it is first written. */
+  readonly #dirtyNodes = new Set<string>();
+  readonly #records = new RecordsByNode();
 
   constructor(view: View) {
     for (const service of view.list('SERVICE')) this.#observeService(service, undefined);
     for (const { name } of upcomingServices.list(view)) this.#dirtyServices.add(name);
+    for (const location of volumeLocations.list(view)) {
+      this.#records.replace(undefined, location);
+      this.#dirtySources.add(location.source);
+    }
   }
 
   /** Returns whether the change may let a waiting task be placed. */
   observe(event: ChangeEvent): boolean {
-    if (event.kind === 'CONFIG') return this.#observeRecord(event.object);
+    if (event.kind === 'CONFIG') return this.#observeRecord(event.object, event.previous, event.action === 'removed');
     if (event.kind === 'TASK') return this.#observeTask(event.object, event.previous, event.action === 'removed');
     if (event.kind === 'SERVICE') return this.#observeService(event.object, event.previous);
-    if (event.kind === 'NODE') {
-      this.#nodesChanged = true;
-      this.#requests.invalidate();
-    }
+    if (event.kind === 'NODE') this.#observeNode(event.object, event.action === 'removed' ? undefined : event.previous);
     return false;
   }
 
@@ -38,16 +51,19 @@ export class DataModel {
   begin(view: View, nowMs: number): DataContext {
     const locations = new Locations(view);
     const expired = upcomingServices.list(view).filter((upcoming) => isObsolete(upcoming, view, nowMs));
+    for (const { serviceName, spec } of [...this.#dirtyNodes].flatMap((id) => view.tasksOfNode(id))) {
+      if (spec.container.mounts.some(({ type, readOnly }) => type === 'BIND' && !readOnly))
+        this.#dirtyServices.add(serviceName);
+    }
     const names = [...this.#dirtyServices, ...expired.map(({ name }) => name)];
     for (const name of names) this.#users.set(name, expectedUser(name, view, nowMs));
     const services = names.flatMap((name) => view.byName('SERVICE', name) ?? []);
     adoptTasks(services, locations);
-    const affected = this.#nodesChanged ? locations.startingWith('') : locations.changes();
-    for (const { source } of affected) this.#dirtySources.add(source);
+    for (const { source } of locations.changes()) this.#dirtySources.add(source);
     for (const source of this.#dirtySources) reconcile(source, locations);
     this.#dirtyServices.clear();
     this.#dirtySources.clear();
-    this.#nodesChanged = false;
+    this.#dirtyNodes.clear();
     return { locations, users: this.#users, probe: (...request) => this.#requests.probe(...request) };
   }
 
@@ -67,12 +83,19 @@ export class DataModel {
     return writes;
   }
 
-  #observeRecord(config: Config): boolean {
+  #observeNode(node: Node, previous: Node | undefined): void {
+    for (const source of this.#records.affectedBy(node, previous)) this.#dirtySources.add(source);
+    if (changedEntries(node, previous).some(isBindSource)) this.#dirtyNodes.add(node.id);
+    this.#requests.invalidate();
+  }
+
+  #observeRecord(config: Config, previous: Config | undefined, isRemoved: boolean): boolean {
     const location = volumeLocations.parse(config);
+    this.#records.replace(volumeLocations.parse(previous ?? config), isRemoved ? undefined : location);
     const upcoming = upcomingServices.parse(config);
     if (location !== undefined) this.#dirtySources.add(location.source);
     if (upcoming !== undefined) this.#dirtyServices.add(upcoming.name);
-    return location !== undefined || upcoming !== undefined;
+    return location !== undefined || upcoming !== undefined || volumeMoves.parse(config) !== undefined;
   }
 
   #observeService(service: Service, previous: Service | undefined): boolean {

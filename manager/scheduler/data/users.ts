@@ -9,6 +9,7 @@ import {
   type Task,
 } from '../../../proto/model/index.ts';
 import { claimedSlots, type View } from '../../store/index.ts';
+import { writtenFilesOf } from './written-files.ts';
 
 /** A service that exists, or that a deploy is about to write. */
 export type User = Pick<Service, 'id' | 'spec'>;
@@ -21,7 +22,8 @@ export function mountsOf({ id, spec }: User, slot: number): DataMount[] {
 export function mountsOfTask(task: Task, view: View): DataMount[] {
   if (task.spec.container.mounts.length === 0) return [];
   const label = view.get('SERVICE', task.serviceId)?.spec.labels[disposableLabel] ?? '';
-  return dataMountsOf({ ...task, labels: { ...task.labels, [disposableLabel]: label } });
+  const owner = { ...task, labels: { ...task.labels, [disposableLabel]: label } };
+  return [...dataMountsOf(owner), ...writtenFilesOf(owner, view)];
 }
 
 export function isSingle({ spec }: User): boolean {

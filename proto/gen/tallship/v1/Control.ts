@@ -17,6 +17,7 @@ import type { LogRecordInput as _tallship_v1_LogRecordInput, LogRecord as _talls
 import type { LogsRequestInput as _tallship_v1_LogsRequestInput, LogsRequest as _tallship_v1_LogsRequest } from '../../tallship/v1/LogsRequest.ts';
 import type { MetricsAnswerInput as _tallship_v1_MetricsAnswerInput, MetricsAnswer as _tallship_v1_MetricsAnswer } from '../../tallship/v1/MetricsAnswer.ts';
 import type { MetricsRequestInput as _tallship_v1_MetricsRequestInput, MetricsRequest as _tallship_v1_MetricsRequest } from '../../tallship/v1/MetricsRequest.ts';
+import type { MoveVolumeRequestInput as _tallship_v1_MoveVolumeRequestInput, MoveVolumeRequest as _tallship_v1_MoveVolumeRequest } from '../../tallship/v1/MoveVolumeRequest.ts';
 import type { ObjectInput as _tallship_v1_ObjectInput, Object as _tallship_v1_Object } from '../../tallship/v1/Object.ts';
 import type { ObjectListInput as _tallship_v1_ObjectListInput, ObjectList as _tallship_v1_ObjectList } from '../../tallship/v1/ObjectList.ts';
 import type { PlanVolumesRequestInput as _tallship_v1_PlanVolumesRequestInput, PlanVolumesRequest as _tallship_v1_PlanVolumesRequest } from '../../tallship/v1/PlanVolumesRequest.ts';
@@ -33,6 +34,7 @@ import type { StackHistoryInput as _tallship_v1_StackHistoryInput, StackHistory 
 import type { TunnelFrameInput as _tallship_v1_TunnelFrameInput, TunnelFrame as _tallship_v1_TunnelFrame } from '../../tallship/v1/TunnelFrame.ts';
 import type { VolumeCopyRequestInput as _tallship_v1_VolumeCopyRequestInput, VolumeCopyRequest as _tallship_v1_VolumeCopyRequest } from '../../tallship/v1/VolumeCopyRequest.ts';
 import type { VolumeListInput as _tallship_v1_VolumeListInput, VolumeList as _tallship_v1_VolumeList } from '../../tallship/v1/VolumeList.ts';
+import type { VolumeMoveStatusInput as _tallship_v1_VolumeMoveStatusInput, VolumeMoveStatus as _tallship_v1_VolumeMoveStatus } from '../../tallship/v1/VolumeMoveStatus.ts';
 import type { VolumePlanInput as _tallship_v1_VolumePlanInput, VolumePlan as _tallship_v1_VolumePlan } from '../../tallship/v1/VolumePlan.ts';
 import type { WatchEventInput as _tallship_v1_WatchEventInput, WatchEvent as _tallship_v1_WatchEvent } from '../../tallship/v1/WatchEvent.ts';
 import type { WatchRequestInput as _tallship_v1_WatchRequestInput, WatchRequest as _tallship_v1_WatchRequest } from '../../tallship/v1/WatchRequest.ts';
@@ -178,6 +180,21 @@ export interface ControlClient extends grpc.Client {
   metrics(argument: _tallship_v1_MetricsRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_MetricsAnswer>): grpc.ClientUnaryCall;
   metrics(argument: _tallship_v1_MetricsRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_MetricsAnswer>): grpc.ClientUnaryCall;
   metrics(argument: _tallship_v1_MetricsRequestInput, callback: grpc.requestCallback<_tallship_v1_MetricsAnswer>): grpc.ClientUnaryCall;
+  
+  /**
+   * Starts, reports on or cancels a move. The leader carries it out whether or not the client stays.
+   */
+  MoveVolume(argument: _tallship_v1_MoveVolumeRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeMoveStatus>): grpc.ClientUnaryCall;
+  MoveVolume(argument: _tallship_v1_MoveVolumeRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_VolumeMoveStatus>): grpc.ClientUnaryCall;
+  MoveVolume(argument: _tallship_v1_MoveVolumeRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeMoveStatus>): grpc.ClientUnaryCall;
+  MoveVolume(argument: _tallship_v1_MoveVolumeRequestInput, callback: grpc.requestCallback<_tallship_v1_VolumeMoveStatus>): grpc.ClientUnaryCall;
+  /**
+   * Starts, reports on or cancels a move. The leader carries it out whether or not the client stays.
+   */
+  moveVolume(argument: _tallship_v1_MoveVolumeRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeMoveStatus>): grpc.ClientUnaryCall;
+  moveVolume(argument: _tallship_v1_MoveVolumeRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_VolumeMoveStatus>): grpc.ClientUnaryCall;
+  moveVolume(argument: _tallship_v1_MoveVolumeRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_VolumeMoveStatus>): grpc.ClientUnaryCall;
+  moveVolume(argument: _tallship_v1_MoveVolumeRequestInput, callback: grpc.requestCallback<_tallship_v1_VolumeMoveStatus>): grpc.ClientUnaryCall;
   
   /**
    * Where the data of a stack's services lives, before they are deployed.
@@ -347,6 +364,11 @@ export interface ControlHandlers extends grpc.UntypedServiceImplementation {
   Metrics: grpc.handleUnaryCall<_tallship_v1_MetricsRequest, _tallship_v1_MetricsAnswerInput>;
   
   /**
+   * Starts, reports on or cancels a move. The leader carries it out whether or not the client stays.
+   */
+  MoveVolume: grpc.handleUnaryCall<_tallship_v1_MoveVolumeRequest, _tallship_v1_VolumeMoveStatusInput>;
+  
+  /**
    * Where the data of a stack's services lives, before they are deployed.
    */
   PlanVolumes: grpc.handleUnaryCall<_tallship_v1_PlanVolumesRequest, _tallship_v1_VolumePlanInput>;
@@ -402,6 +424,7 @@ export interface ControlDefinition extends grpc.ServiceDefinition {
   ListVolumes: MethodDefinition<_tallship_v1_ListVolumesRequestInput, _tallship_v1_VolumeListInput, _tallship_v1_ListVolumesRequest, _tallship_v1_VolumeList>
   Logs: MethodDefinition<_tallship_v1_LogsRequestInput, _tallship_v1_LogRecordInput, _tallship_v1_LogsRequest, _tallship_v1_LogRecord>
   Metrics: MethodDefinition<_tallship_v1_MetricsRequestInput, _tallship_v1_MetricsAnswerInput, _tallship_v1_MetricsRequest, _tallship_v1_MetricsAnswer>
+  MoveVolume: MethodDefinition<_tallship_v1_MoveVolumeRequestInput, _tallship_v1_VolumeMoveStatusInput, _tallship_v1_MoveVolumeRequest, _tallship_v1_VolumeMoveStatus>
   PlanVolumes: MethodDefinition<_tallship_v1_PlanVolumesRequestInput, _tallship_v1_VolumePlanInput, _tallship_v1_PlanVolumesRequest, _tallship_v1_VolumePlan>
   Rebalance: MethodDefinition<_tallship_v1_RebalanceRequestInput, _tallship_v1_RebalanceAnswerInput, _tallship_v1_RebalanceRequest, _tallship_v1_RebalanceAnswer>
   RecordStackRevision: MethodDefinition<_tallship_v1_RecordStackRevisionRequestInput, _tallship_v1_StackHistoryInput, _tallship_v1_RecordStackRevisionRequest, _tallship_v1_StackHistory>

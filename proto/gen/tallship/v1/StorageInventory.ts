@@ -16,6 +16,14 @@ export interface StorageInventoryInput {
    * Ids that this host had before it left and rejoined.
    */
   'formerNodeIds'?: (string)[];
+  /**
+   * The agent takes part in volume moves.
+   */
+  'canMove'?: (boolean);
+  /**
+   * Where the agent keeps writable copies of project files.
+   */
+  'projectsDirectory'?: (string);
 }
 
 /**
@@ -31,4 +39,12 @@ export interface StorageInventory {
    * Ids that this host had before it left and rejoined.
    */
   'formerNodeIds': (string)[];
+  /**
+   * The agent takes part in volume moves.
+   */
+  'canMove': (boolean);
+  /**
+   * Where the agent keeps writable copies of project files.
+   */
+  'projectsDirectory': (string);
 }

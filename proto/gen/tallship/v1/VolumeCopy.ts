@@ -10,7 +10,7 @@ export interface VolumeCopyInput {
   'nodeId'?: (string);
   'hostname'?: (string);
   /**
-   * `active`, `reserved`, `unassigned`, `unpinned`, `unavailable`, `missing` or `stale`.
+   * `active`, `reserved`, `unassigned`, `unpinned`, `unavailable`, `missing`, `moving` or `stale`.
    */
   'status'?: (string);
   /**
@@ -31,7 +31,7 @@ export interface VolumeCopy {
   'nodeId': (string);
   'hostname': (string);
   /**
-   * `active`, `reserved`, `unassigned`, `unpinned`, `unavailable`, `missing` or `stale`.
+   * `active`, `reserved`, `unassigned`, `unpinned`, `unavailable`, `missing`, `moving` or `stale`.
    */
   'status': (string);
   /**

@@ -1,0 +1,49 @@
+// @ts-nocheck
+// Original file: volumes.proto
+
+
+export interface VolumeMoveStatusInput {
+  'id'?: (string);
+  /**
+   * Everything that moves together.
+   */
+  'sources'?: (string)[];
+  'services'?: (string)[];
+  /**
+   * Hostnames.
+   */
+  'from'?: (string);
+  'to'?: (string);
+  /**
+   * `copying`, `stopped`, `done` or `failed`.
+   */
+  'phase'?: (string);
+  'error'?: (string);
+  /**
+   * Both nodes have cleaned up, or are down.
+   */
+  'settled'?: (boolean);
+}
+
+export interface VolumeMoveStatus {
+  'id': (string);
+  /**
+   * Everything that moves together.
+   */
+  'sources': (string)[];
+  'services': (string)[];
+  /**
+   * Hostnames.
+   */
+  'from': (string);
+  'to': (string);
+  /**
+   * `copying`, `stopped`, `done` or `failed`.
+   */
+  'phase': (string);
+  'error': (string);
+  /**
+   * Both nodes have cleaned up, or are down.
+   */
+  'settled': (boolean);
+}

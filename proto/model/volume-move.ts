@@ -1,0 +1,56 @@
+/** What the leader and the agents exchange during a volume move. manager/scheduler/README.md describes the protocol. */
+
+/** An incompatible change of the steps needs a new address. */
+export const moveTunnelAddress = 'volume-move.v1';
+
+/** `<service id>.<slot>` -> mount target -> volume name. */
+export type AnonymousSlots = Readonly<Record<string, Readonly<Record<string, string>>>>;
+
+/** Path -> the node's record of which project files it has delivered there. */
+export type SyncRecords = Readonly<Record<string, string>>;
+
+/** `checksum` reads every file on both nodes. `verify` changes nothing, and fails on any difference. */
+export type CopyPass = 'first' | 'checksum' | 'catchUp' | 'final' | 'verify';
+
+export interface MovedData {
+  readonly id: string;
+  readonly sources: readonly string[];
+  readonly anonymous: AnonymousSlots;
+  /** Sources of which the target has only what an earlier move left behind. */
+  readonly replaceable: readonly string[];
+}
+
+type SourceAction =
+  | { readonly type: 'describe'; readonly slots: readonly string[] }
+  | { readonly type: 'scan' | 'send'; readonly item: string; readonly pass: CopyPass }
+  | { readonly type: 'seal'; readonly projectPaths: readonly string[] }
+  | { readonly type: 'retire' };
+
+type TargetAction =
+  | { readonly type: 'prepare' | 'discard' }
+  | { readonly type: 'invalidate' | 'receive'; readonly item: string; readonly pass: CopyPass }
+  | { readonly type: 'install'; readonly files: readonly string[]; readonly records: SyncRecords };
+
+export type MoveAction = SourceAction | TargetAction | { readonly type: 'finish' };
+export type MoveStep = MovedData & MoveAction;
+
+export interface MoveReply {
+  readonly anonymous?: AnonymousSlots;
+  /** The items that are single files. */
+  readonly files?: readonly string[];
+  readonly records?: SyncRecords;
+}
+
+export interface MoveCall {
+  readonly nodeId: string;
+  readonly step: MoveStep;
+}
+
+/** Runs one step, or two whose byte streams are connected to each other. Returns the first one's reply. */
+export type RunMoveSteps = (calls: readonly MoveCall[], signal: AbortSignal) => Promise<MoveReply>;
+
+/** What is copied: volumes, and the outermost of nested paths. */
+export function itemsOf({ sources, anonymous }: MovedData): string[] {
+  const outermost = sources.filter((source) => !sources.some((other) => source.startsWith(`${other}/`)));
+  return [...outermost, ...new Set(Object.values(anonymous).flatMap((volumes) => Object.values(volumes)))];
+}
