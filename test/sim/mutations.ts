@@ -286,6 +286,14 @@ export const mutations: readonly Mutation[] = [
     replace: 'runners: present.filter((task) => isWished(task) && isGood(task)),',
   },
   {
+    name: 'a volume move skips its final pass',
+    world: 'cluster',
+    seed: 2,
+    file: 'manager/scheduler/move/run.ts',
+    find: "    await this.#copy('final');\n",
+    replace: '',
+  },
+  {
     name: 'a volume is released when its node goes down',
     world: 'cluster',
     seed: 2,

@@ -5,6 +5,7 @@ import { Store, type View } from '../../../manager/store/index.ts';
 import { followTerms } from '../../../manager/term.ts';
 import { createLog } from '../../../proto/base/index.ts';
 import { fieldOfKind, type KnownKind } from '../../../proto/model/index.ts';
+import type { RunMoveSteps } from '../../../proto/model/volume-move.ts';
 import type { Life, Program } from '../raft/manager.ts';
 import type { Registers } from '../raft/registers.ts';
 import type { HashedState } from '../raft/witnessed.ts';
@@ -18,6 +19,7 @@ export interface BootOptions {
   readonly seed: (store: Store) => Promise<void>;
   /** The bus: everybody may hear it, nobody can rely on it. */
   readonly publish: (subject: string) => void;
+  readonly runMoveSteps: RunMoveSteps;
   readonly onStore: (store: Store) => void;
 }
 
@@ -25,7 +27,10 @@ export interface BootOptions {
  * A manager as `manager/manager.ts` puts it together, without what needs real sockets: the users' API, certificates,
  * and the bus.
  */
-export async function bootManager(life: Life, { seed, publish, onStore }: BootOptions): Promise<WholeProgram> {
+export async function bootManager(
+  life: Life,
+  { seed, publish, onStore, runMoveSteps }: BootOptions,
+): Promise<WholeProgram> {
   const { options, watch } = life;
   const opened: { raft?: RaftNode } = {};
   const store: Store = new Store({
@@ -41,7 +46,7 @@ export async function bootManager(life: Life, { seed, publish, onStore }: BootOp
     log: createLog({ component: 'terms' }),
     onFailure: options.onFailure,
     start: () => {
-      const term = startLeading({ store, raft, bus: { publish, addresses: () => [] } });
+      const term = startLeading({ store, raft, runMoveSteps, bus: { publish, addresses: () => [] } });
       dispatcher = term.dispatcher;
       return term.running;
     },

@@ -5,6 +5,7 @@ import { Violation } from '../violation.ts';
 import { overlappingBadUpdates } from './bad-updates.ts';
 import type { Host } from './host.ts';
 import { disruptFencedService } from './outages.ts';
+import { moveVolume } from './moves.ts';
 import { becomeModest, createStatefulService, wishes, wishForService, type Wish } from './users.ts';
 import { WholeCluster } from './whole.ts';
 
@@ -74,6 +75,7 @@ export async function runWholeChaos({ seed, listener, only, troubleMs = 40_000 }
   const endMs = world.nowMs + troubleMs;
   while (world.nowMs < endMs && managers.violation === undefined) {
     await managers.run(world.between(0, 3000));
+    if (hasVolumes) wish(cluster, moveVolume);
     const kind = world.random();
     if (kind < 0.5) wish(cluster, world.pick(requests));
     else if (kind < 0.75) tell(cluster, world.pick(faults)?.(cluster, world.pick(cluster.hosts) as Host));

@@ -1,5 +1,9 @@
+import { volumeMoves } from '../../../manager/scheduler/index.ts';
 import type { Store, View } from '../../../manager/store/index.ts';
+import { systemClock } from '../../../proto/base/index.ts';
 import { isFinal, isJob, type Service, type Task } from '../../../proto/model/index.ts';
+import type { RunMoveSteps } from '../../../proto/model/volume-move.ts';
+import { simulateMoveSteps } from '../control-plane/move-steps.ts';
 import { Machine } from '../machine/machine.ts';
 import type { Line } from '../machine/network.ts';
 import type { Listener } from '../machine/world.ts';
@@ -36,6 +40,7 @@ export class WholeCluster {
         bootManager(life, {
           seed: (store) => this.#seed(store),
           publish: (subject) => this.#publish(life.options.nodeId, subject),
+          runMoveSteps: this.#moveSteps(),
           onStore: (store) => {
             this.#stores.set(life.options.nodeId, store);
             void this.rules.follow(store);
@@ -49,8 +54,7 @@ export class WholeCluster {
         machine: new Machine(network, { name: `h${at + 1}`, address, role: 'worker', clusterId: 'c' }),
         managers: this.managers.managers.map((manager) => manager.address),
         fate: (task) => {
-          const violation = this.#data.observeStart(task);
-          if (violation !== undefined) this.managers.report(violation);
+          this.#write(task);
           return world.chance(this.failureRate) ? 'FAILED' : fateOf(task);
         },
       });
@@ -61,6 +65,34 @@ export class WholeCluster {
       isReachable: (host) => host.agent.isOn && !this.linesOf(host).some((line) => line.isCut),
       dateErrorMs: () => Math.max(...this.managers.managers.map(({ machine }) => Math.abs(machine.clockOffsetMs))),
       report: (violation) => this.managers.report(violation),
+    });
+  }
+
+  #hostOf(nodeId: string): Host | undefined {
+    return this.hosts.find(({ agent }) => agent.nodeId === nodeId);
+  }
+
+  #write(task: Task): void {
+    const disk = this.#hostOf(task.nodeId)?.agent.disk;
+    const violation = disk && this.#data.write(task, disk);
+    if (violation !== undefined) this.managers.report(violation);
+  }
+
+  #moveSteps(): RunMoveSteps {
+    return simulateMoveSteps({
+      clock: systemClock,
+      stepMs: () => this.managers.world.between(10, 400),
+      reach: (nodeId) => {
+        const host = this.#hostOf(nodeId);
+        return host?.agent.isOn && !this.linesOf(host).some((line) => line.isCut) ? host.agent : undefined;
+      },
+      afterStep: ({ type, sources }, agent) => {
+        this.managers.world.tally.add(`move step ${type}`);
+        for (const task of agent.running()) this.#write(task);
+        // These users remove the stale copy at once.
+        if (type === 'retire') agent.disk.remove(sources);
+        this.#hostOf(agent.nodeId)?.do(() => agent.reportDisk());
+      },
     });
   }
 
@@ -122,6 +154,7 @@ export class WholeCluster {
       const difference = this.#findDifferenceIn(service, view);
       if (difference !== undefined) return `service ${service.spec.name} ${difference}`;
     }
+    if (volumeMoves.list(view).some(({ unclean }) => unclean.length > 0)) return 'a volume move has not ended';
     const removed = view.list('NETWORK').find((network) => network.removing);
     if (removed !== undefined) return `network ${removed.spec.name} is still there`;
     for (const { machine, agent } of this.hosts) {

@@ -6,10 +6,12 @@ import type { Service, Task } from '../../../proto/model/index.ts';
 import { startAllocator } from '../../../manager/allocator/index.ts';
 import { dispatcherService, startDispatcher, type Dispatcher } from '../../../manager/dispatcher/index.ts';
 import { startOrchestrator } from '../../../manager/orchestrator/index.ts';
-import { startScheduler } from '../../../manager/scheduler/index.ts';
+import { startMover, startScheduler } from '../../../manager/scheduler/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
+import type { MoveStep } from '../../../proto/model/volume-move.ts';
 import { SimulatedAgent } from './agent.ts';
 import { Checker } from './checker.ts';
+import { simulateMoveSteps } from './move-steps.ts';
 
 export interface ClusterOptions {
   readonly seed: number;
@@ -21,6 +23,7 @@ export interface ClusterOptions {
  * gives the same run.
  */
 export class SimulatedCluster {
+  onMoveStep: ((step: MoveStep) => void) | undefined;
   readonly clock = new VirtualClock();
   readonly agents: readonly SimulatedAgent[];
   readonly store: Store;
@@ -86,11 +89,21 @@ export class SimulatedCluster {
     });
     this.#dispatcher = dispatcher;
     const acknowledged = (networkId: string): number => dispatcher.acknowledgedVersion(networkId);
+    const runSteps = simulateMoveSteps({
+      clock,
+      stepMs: () => 100,
+      reach: (nodeId) => this.agents.find((agent) => agent.nodeId === nodeId && agent.isReachable),
+      afterStep: (step, agent) => {
+        agent.reportDisk();
+        this.onMoveStep?.(step);
+      },
+    });
     this.#components = [
       dispatcher,
       startOrchestrator({ store, clock, log }),
       startAllocator({ store, clock, log, random: this.#random, acknowledged }),
       startScheduler({ store, clock, log }),
+      startMover({ store, clock, log, runSteps }),
     ];
   }
 

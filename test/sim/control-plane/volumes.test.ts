@@ -199,3 +199,34 @@ test('anonymous volumes hold a task on a healthy node, and go with their service
     [],
   );
 });
+
+test('a start-first update never runs two tasks on one anonymous volume', async (t) => {
+  const cluster = await DataCluster.start(t);
+  const options = { update: { order: 'START_FIRST' } } as const;
+  await cluster.deploy('db', [''], options);
+  const [node = 0] = cluster.nodesOf('db');
+  const [before] = cluster.agent(node).running();
+  await cluster.sim.update(before?.serviceId ?? '', (spec) => ({ ...spec, task: { ...spec.task, forceUpdate: 99 } }));
+  for (let step = 0; step < 500; step += 1) {
+    await cluster.sim.clock.advance(10);
+    assert.ok(cluster.nodesOf('db').length <= 1);
+  }
+  assert.equal(cluster.agent(node).running()[0]?.spec.forceUpdate, 99);
+});
+
+for (const [kind, mount, path] of [
+  ['host', { source: '/srv/app.db' }, '/srv/app.db'],
+  ['project', { source: '/home/shop/acme.json', project: { key: 'shop/acme.json' } }, '/projects/shop/acme.json'],
+] as const) {
+  test(`a ${kind} file pins its task only once it has been written`, async (t) => {
+    const cluster = await DataCluster.start(t);
+    for (const node of [1, 2, 3]) await cluster.setDisk(node, path, 'STORAGE_SHARED');
+    await cluster.deploy('app', [mount]);
+    await cluster.setAvailability(cluster.nodesOf('app')[0] ?? 0, 'DRAIN');
+    const [node = 0] = cluster.nodesOf('app');
+    cluster.agent(node).disk.tracked.add(path);
+    await cluster.setDisk(node, path, 'STORAGE_USED');
+    await cluster.setAvailability(node, 'DRAIN');
+    cluster.assertWaits('app', new RegExp(`tsctl volume move ${path} NODE`));
+  });
+}

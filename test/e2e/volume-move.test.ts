@@ -1,0 +1,39 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { closeCluster, converged, deploy, eventually, onHost, openCluster, tsctl, type Cluster } from './cluster.ts';
+
+let cluster: Cluster;
+before(async () => (cluster = await openCluster()));
+after(() => closeCluster(cluster));
+
+test('a service moves with all its data, including its last writes, and its volume can be backed up', async () => {
+  const stack = `moved${process.pid}`;
+  // Each host has its own /run.
+  const [service, volume, root] = [`${stack}_db`, `${stack}_data`, `/run/${stack}`];
+  const files = '/named/row /anonymous/row /bind/row /file';
+  const script = `trap 'echo stop | tee -a ${files}; exit' TERM; echo start | tee -a ${files}; sleep 9999 & wait`;
+  const volumes = ['data:/named', '/anonymous', `${root}/bind:/bind`, `${root}/file:/file`];
+  const sh = (host: string, text: string): Promise<string> =>
+    onHost(cluster, host, ['bash', '-eo', 'pipefail', '-c', text]);
+  await sh('h2', `mkdir -p ${root}/bind/existing; touch ${root}/file`);
+  await deploy(cluster, stack, {
+    services: { db: { image: cluster.image, command: ['sh', '-c', script], volumes } },
+    volumes: { data: {} },
+  });
+  await eventually('the written file is pinned', async () =>
+    /\/file +h2 +active/.test(await tsctl(cluster, ['volume', 'ls', '--cluster', '--filter', `service=${service}`])),
+  );
+
+  await tsctl(cluster, ['volume', 'move', volume, 'h1']);
+  assert.equal((await converged(cluster, service, 1))[0]?.host, 'h1');
+  const rows = await tsctl(cluster, ['task', 'exec', service, 'cat', ...files.split(' ')]);
+  assert.equal(rows.trim(), 'start\nstop\nstart\n'.repeat(4).trim());
+
+  await sh('h1', `tsctl volume backup ${volume} | gzip | tsctl --node h2 volume restore ${root}/restored`);
+  assert.equal((await sh('h2', `cat ${root}/restored/row`)).trim(), 'start\nstop\nstart');
+
+  await tsctl(cluster, ['--node', 'h2', 'volume', 'rm', volume]);
+  await tsctl(cluster, ['stack', 'rm', stack]);
+  await eventually('the volume is removed', () => tsctl(cluster, ['volume', 'rm', volume]).then(() => true));
+  for (const host of ['h1', 'h2']) await sh(host, `rm -r ${root}`);
+});

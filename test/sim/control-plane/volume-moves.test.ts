@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict';
+import { test, type TestContext } from 'node:test';
+import { moveVolume } from '../../../manager/api/volumes.ts';
+import { adoptCopy } from '../../../manager/scheduler/index.ts';
+import type { MoveVolumeRequest } from '../../../proto/gen/tallship/v1/MoveVolumeRequest.ts';
+import type { MoveStep } from '../../../proto/model/volume-move.ts';
+import { DataCluster } from './data-cluster.ts';
+
+let requests = 0;
+
+async function move(cluster: DataCluster, node: string, more: Partial<MoveVolumeRequest> = {}): Promise<void> {
+  const id = `m${(requests += 1)}`;
+  await moveVolume(cluster.sim.store, { id, source: 'data', node, from: '', force: false, cancel: false, ...more });
+}
+
+/** A database on node 1. */
+async function start(t: TestContext): Promise<DataCluster> {
+  const cluster = await DataCluster.start(t);
+  await cluster.setDisk(1, 'data', 'STORAGE_USED');
+  await cluster.deploy('db', ['data'], { task: { restart: { delayMs: 500 } } });
+  cluster.agent(1).disk.rows.set('data', ['row']);
+  return cluster;
+}
+
+function onFirst(cluster: DataCluster, type: MoveStep['type'], action: () => unknown): void {
+  cluster.sim.onMoveStep = (step) => {
+    if (step.type !== type) return;
+    cluster.sim.onMoveStep = undefined;
+    action();
+  };
+}
+
+test('shared volumes, nested directories and sidecars move together, and back', async (t) => {
+  const cluster = await start(t);
+  await cluster.deploy('app', ['data', '/srv/app'], { task: { restart: { condition: 'RESTART_NONE' } } });
+  await cluster.deploy('thumbs', ['/srv/app/thumbs']);
+  await cluster.deploy('sidecar', [], { container: { networkMode: 'service:app' } });
+  await cluster.deploy('other', ['other'], { on: 1 });
+  for (const node of [2, 1]) {
+    await move(cluster, `node${node}`);
+    await cluster.settle();
+    const nodes = ['db', 'app', 'thumbs', 'sidecar', 'other'].flatMap((name) => cluster.nodesOf(name));
+    assert.deepEqual(nodes, [node, node, node, node, 1]);
+  }
+});
+
+const faults: Record<string, (cluster: DataCluster) => unknown> = {
+  'the source loses power': (cluster) => cluster.agent(1).powerOff(),
+  'the target loses power': (cluster) => cluster.agent(2).powerOff(),
+  'the leader changes': ({ sim }) => sim.abdicate().then(() => sim.lead()),
+};
+
+for (const [name, fault] of Object.entries(faults)) {
+  test(`one complete copy stays in use if ${name} after any step`, async (t) => {
+    for (const type of ['prepare', 'receive', 'seal', 'install', 'retire'] as const) {
+      const cluster = await start(t);
+      onFirst(cluster, type, () => fault(cluster));
+      await move(cluster, 'node2');
+      await cluster.sim.clock.advance(20_000);
+      if (name.includes('target') && type !== 'retire') assert.deepEqual(cluster.nodesOf('db'), [1], type);
+      for (const node of [1, 2]) if (!cluster.agent(node).isOn) await cluster.power(node, 'on');
+      const [node = 0] = cluster.nodesOf('db');
+      assert.deepEqual(
+        cluster.copies().filter((copy) => !copy.endsWith('stale')),
+        [`data node${node} active`],
+        type,
+      );
+      assert.deepEqual(cluster.agent(node).disk.rows.get('data'), ['row'], type);
+    }
+  });
+}
+
+test('the copy of a failed move is kept while the source is down, and can be adopted', async (t) => {
+  const cluster = await start(t);
+  onFirst(cluster, 'install', () => {
+    cluster.agent(1).powerOff();
+    return move(cluster, '', { cancel: true });
+  });
+  await move(cluster, 'node2');
+  await cluster.sim.clock.advance(20_000);
+  await cluster.sim.store.update((tx) => adoptCopy(tx, 'data', tx.get('NODE', 'node2') ?? assert.fail()));
+  await cluster.power(1, 'on');
+  assert.deepEqual(cluster.nodesOf('db'), [2]);
+  assert.deepEqual(cluster.agent(2).disk.rows.get('data'), ['row']);
+});
+
+test('a move is refused for other data, a constraint, an old node, a second move and a global service', async (t) => {
+  const cluster = await start(t);
+  await cluster.setDisk(3, 'data', 'STORAGE_USED');
+  await assert.rejects(move(cluster, 'node3'), /node3 already has other data/);
+  await cluster.deploy('db', ['data'], { on: 1 });
+  await assert.rejects(move(cluster, 'node2'), /db cannot run on node2, which does not match/);
+  await move(cluster, 'node2', { force: true });
+  await assert.rejects(move(cluster, 'node3'), /already being moved/);
+  await cluster.settle();
+  await cluster.deploy('db', ['data']);
+  assert.deepEqual(cluster.nodesOf('db'), [2]);
+  cluster.agent(1).disk.canMove = false;
+  await cluster.setDisk(1, 'data', 'STORAGE_USED');
+  await assert.rejects(move(cluster, 'node1'), /node1 is too old/);
+  await cluster.deploy('everywhere', ['data'], { mode: 'GLOBAL', replicas: 0 });
+  await assert.rejects(move(cluster, 'node1'), /global service everywhere/);
+});
