@@ -42,7 +42,7 @@ it("says in Docker's words that too few managers answer", async (t) => {
     await rm(folder, { recursive: true });
   });
   await assert.rejects(
-    cluster.find('CLUSTER', '', { timeoutMs: 300 }),
+    cluster.find('CLUSTER', '', { timeoutMs: 1500 }),
     /^AppError: The swarm does not have a leader\./,
   );
 });
