@@ -20,18 +20,23 @@ export async function joinTunnel(store: Store, open: OpenTunnel, client: Frames,
   signal.addEventListener('abort', close, { once: true });
   try {
     if (signal.aborted) return;
-    await Promise.all([pump(frames, agent), pump(agent[Symbol.asyncIterator](), client)]);
+    const respond = async (): Promise<void> => {
+      // A client that is waiting for the response would otherwise never close its half.
+      if (!(await pump(agent[Symbol.asyncIterator](), client))) throw new AppError('unavailable', `lost the connection to node ${target.node}`);
+    };
+    await Promise.all([pump(frames, agent), respond()]);
   } finally {
     signal.removeEventListener('abort', close);
     agent.close();
   }
 }
 
-/** Ends after the frame that says that this side is done. */
-async function pump(from: AsyncIterator<TunnelFrame>, to: Frames): Promise<void> {
+/** Copies frames up to the final one. Returns false if the stream ended without it. */
+async function pump(from: AsyncIterator<TunnelFrame>, to: Frames): Promise<boolean> {
   for (let next = await from.next(); next.done !== true; next = await from.next()) {
     const { data, end, error } = next.value;
     await to.write({ data, end, error });
-    if (end || error !== '') return;
+    if (end || error !== '') return true;
   }
+  return false;
 }
