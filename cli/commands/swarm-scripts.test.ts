@@ -161,6 +161,14 @@ test('log flags change the prefix', async () => {
   assert.equal(await tsctl('service ps --no-resolve --format {{.Name}}@{{.Node}} web'), 's1.1@n1');
 });
 
+test('tasks from before a rejoin show the hostname, unless their node still exists', async () => {
+  manager.put('NODE', { id: 'n3', description: { hostname: 'h3', storage: { formerNodeIds: ['former', 'n1'] } } });
+  manager.put('SERVICE', { id: 's1', spec: { name: 'web' } });
+  for (const [index, nodeId] of ['former', 'n1', 'removed'].entries())
+    manager.put('TASK', { serviceId: 's1', serviceName: 'web', slot: index + 1, nodeId });
+  assert.equal(await tsctl('service ps --format {{.Node}} web'), 'h3\nh1\nremoved');
+});
+
 test('swarm is an alias, and update changes only the given settings', async () => {
   assert.equal(await tsctl('swarm join-token -q worker'), 'TSTKN');
   assert.equal(await tsctl('swarm ca'), 'PEM');

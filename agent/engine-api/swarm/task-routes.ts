@@ -1,4 +1,5 @@
 import { isUpToDate, type Service, type Task } from '../../../proto/model/index.ts';
+import { nodesByAnyId, withCurrentNode } from '../../../proto/model/node-ids.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Filters } from '../filters.ts';
 import type { Route } from '../router.ts';
@@ -87,7 +88,8 @@ async function show(cluster: Cluster, tasks: readonly Task[]): Promise<object[]>
   const byId = new Map(endpoints.map((endpoint) => [endpoint.id, endpoint]));
   const owners = new Map(services.map((service) => [service.id, service]));
   const addresses = new Map(nodes.map(({ id, status }) => [id, status.address]));
+  const hosts = nodesByAnyId(nodes);
   return tasks.map((task) =>
-    showTask(task, surroundings, byId, owners.get(task.serviceId), addresses.get(task.nodeId)),
+    showTask(withCurrentNode(task, hosts), surroundings, byId, owners.get(task.serviceId), addresses.get(task.nodeId)),
   );
 }

@@ -10,6 +10,7 @@ import {
   type Service,
   type Task,
 } from '../../../proto/model/index.ts';
+import { nodesByAnyId } from '../../../proto/model/node-ids.ts';
 import { isAdoptable } from '../../../proto/model/outage.ts';
 import type { Context } from '../../context.ts';
 import { print } from '../../io.ts';
@@ -168,7 +169,7 @@ function reasonOf({ status, storage }: Task): string {
 }
 
 export function hostnames(nodes: readonly Node[]): ReadonlyMap<string, string> {
-  return new Map(nodes.map(({ id, description }) => [id, description.hostname]));
+  return new Map([...nodesByAnyId(nodes)].map(([id, { description }]) => [id, description.hostname]));
 }
 
 /** Sorted by service and slot, the newest task of each slot first. */
