@@ -107,10 +107,7 @@ describe('the recovery of a cluster', () => {
     const settings = { Availability: 'drain', DefaultAddrPool: ['10.9.0.0/16'], SubnetSize: 26 };
     const refused = await init({ ForceNewCluster: true, ...settings });
     assert.equal(refused.status, 400);
-    assert.match(
-      refused.text,
-      /leave out Availability, SubnetSize, DefaultAddrPool or Spec, and change them afterwards/,
-    );
+    assert.match(refused.text, /omit Availability, SubnetSize, DefaultAddrPool or Spec, and change them afterwards/);
 
     // A lone manager does as it is told, also with what Docker's client sends by itself.
     const usual = { ForceNewCluster: true, Availability: 'active', SubnetSize: 24 };

@@ -52,7 +52,7 @@ const initRequest = z.object({
 const joinRequest = z.object({ ...addresses, RemoteAddrs: texts, JoinToken: text });
 
 const refusedInitKeys = {
-  AutoLockManagers: 'keep the state of managers on an encrypted disk',
+  AutoLockManagers: 'store manager state on an encrypted disk',
   ...Object.fromEntries(Object.entries(refusedSwarmKeys).map(([key, way]) => [`Spec.${key}`, way])),
 };
 
@@ -197,7 +197,7 @@ function refuseSettings(request: z.infer<typeof initRequest>): void {
   if (names.length === 0) return;
   throw new AppError(
     'invalid',
-    `with ForceNewCluster the cluster keeps its settings: leave out ${names.join(', ')}, and change them afterwards`,
+    `ForceNewCluster keeps the cluster settings: omit ${names.join(', ')}, and change them afterwards`,
   );
 }
 

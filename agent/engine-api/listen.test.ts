@@ -17,7 +17,7 @@ describe('where the API listens', () => {
     assert.deepEqual(parseAddress('unix:///run/docker.sock'), { kind: 'unix', path: '/run/docker.sock' });
     assert.deepEqual(parseAddress('tcp://[::1]:99'), { kind: 'tcp', host: '::1', port: 99 });
     assert.deepEqual(parseAddress('tcp://0.0.0.0'), { kind: 'tcp', host: '0.0.0.0', port: 2376 });
-    assert.throws(() => parseAddress('fd://'), /"fd:\/\/" is not like/);
+    assert.throws(() => parseAddress('fd://'), /"fd:\/\/" must have the form/);
   });
 });
 

@@ -24,7 +24,8 @@ export function parseAddress(text: string): Address {
   const path = /^unix:\/\/(\/.+)$/.exec(text)?.[1];
   if (path !== undefined) return { kind: 'unix', path };
   const [, host, port = tlsPort] = /^tcp:\/\/(\[[\da-f:.]+\]|[\w.-]+)(?::(\d{1,5}))?$/i.exec(text) ?? [];
-  if (host === undefined) throw new AppError('invalid', `"${text}" is not like unix:///PATH or tcp://ADDRESS:PORT`);
+  if (host === undefined)
+    throw new AppError('invalid', `"${text}" must have the form unix:///PATH or tcp://ADDRESS:PORT`);
   return { kind: 'tcp', host: host.replace(/^\[|\]$/g, ''), port: Number(port) };
 }
 

@@ -214,7 +214,7 @@ export class NetworkSync {
       // Its removal came first: nobody would remove it again.
       if (!this.#isCurrent(followed)) return;
       if (fetched.version < followed.wantedVersion && followed.wantedVersion > 1) {
-        throw new AppError('unavailable', `the leader knows only version ${fetched.version} of the network`);
+        throw new AppError('unavailable', `the leader has only version ${fetched.version} of the network`);
       }
       if (followed.known === undefined || fetched.version > followed.known.version) followed.known = fetched;
     }

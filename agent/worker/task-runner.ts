@@ -83,7 +83,7 @@ export class TaskRunner {
 
   /** Another runner takes over the task, as it is: nothing more is begun or told of it here. */
   leave(): void {
-    this.#left.abort(new AppError('cancelled', 'another runner has the task'));
+    this.#left.abort(new AppError('cancelled', 'the task is owned by another runner'));
     this.#ports.fence?.leave();
   }
 

@@ -167,14 +167,14 @@ export class Worker {
   async #serve(task: Task, ready: boolean): Promise<void> {
     if (task.status.containerId === '') return;
     await this.#options.serve(task.status.containerId, ready ? task.serviceId : undefined).catch((error: unknown) => {
-      this.#options.log.warn({ err: error, task: task.id }, 'the published ports of a task could not be changed');
+      this.#options.log.warn({ err: error, task: task.id }, 'cannot update the published ports of a task');
     });
   }
 
   #save(task: Task): void {
     this.#store.save(task).catch((error: unknown) => {
       // The task itself goes on: after a restart the leader says again what it wants.
-      this.#options.log.warn({ err: error, task: task.id }, 'the state of a task could not be stored');
+      this.#options.log.warn({ err: error, task: task.id }, 'cannot save the task state');
     });
   }
 
@@ -189,7 +189,7 @@ export class Worker {
       await this.#store.remove(taskId);
     } catch (error) {
       // The next complete list of assignments removes it again.
-      this.#options.log.warn({ err: error, task: taskId }, 'the container of a removed task could not be taken away');
+      this.#options.log.warn({ err: error, task: taskId }, 'cannot delete the container of a removed task');
     }
   }
 
@@ -200,7 +200,7 @@ export class Worker {
       const taskId = container.config.labels?.[taskIdLabel];
       if (taskId === undefined || this.#runners.has(taskId)) continue;
       runtime.remove(container.id, { force: true }).catch((error: unknown) => {
-        log.warn({ err: error, container: container.id }, 'a stray container could not be removed');
+        log.warn({ err: error, container: container.id }, 'cannot remove an orphaned container');
       });
     }
   }

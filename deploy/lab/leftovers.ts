@@ -19,7 +19,7 @@ export async function findLeftovers(lab: Lab): Promise<string[]> {
   }
   const mounts = (await readFile('/proc/self/mountinfo', 'utf8')).split('\n');
   for (const line of mounts) if (line.includes(`${lab.root}/`)) found.push(`mount ${line}`);
-  if (existsSync(lab.root)) found.push(`folder ${lab.root}`);
+  if (existsSync(lab.root)) found.push(`directory ${lab.root}`);
   return found;
 }
 

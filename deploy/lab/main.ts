@@ -99,7 +99,7 @@ async function change(
       await revive(lab, host(lab, names[0]), options.role);
       return 0;
     default:
-      throw new Error(`unknown verb "${verb}"\n\n${usage}`);
+      throw new Error(`unknown command "${verb}"\n\n${usage}`);
   }
 }
 

@@ -178,7 +178,7 @@ describe('the allocator', () => {
       ports: [{ targetPort: 80, publishedPort: 8080, mode: 'HOST' }],
     });
     const task = await world.task(service);
-    assert.equal(task.status.message, 'port 8080/tcp is already published by service mesh; publish another one');
+    assert.equal(task.status.message, 'port 8080/tcp is already published by service mesh; choose another port');
   });
 
   it('keeps freed addresses until every host has heard of it, also across leaders', async () => {

@@ -54,7 +54,7 @@ export class PortRegistry {
     const owners = this.#owners.get(keyOf(port));
     const others = port.mode === 'INGRESS' ? [owners?.INGRESS, owners?.HOST] : [owners?.INGRESS];
     const other = others.flatMap((names) => [...(names ?? [])]).find(([id]) => id !== serviceId);
-    return other && `port ${keyOf(port)} is already published by service ${other[1]}; publish another one`;
+    return other && `port ${keyOf(port)} is already published by service ${other[1]}; choose another port`;
   }
 
   #pick(port: PublishedPort): number | undefined {

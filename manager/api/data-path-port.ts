@@ -6,6 +6,6 @@ import { refuse } from './wish.ts';
 export function refuseDataPathPort(tx: Transaction, { ports }: ServiceSpec): void {
   const port = tx.view.cluster()?.spec.dataPathPort ?? 0;
   if (port !== 0 && ports.some(({ protocol, publishedPort }) => protocol === 'UDP' && publishedPort === port)) {
-    refuse([`port ${port}/udp is the cluster's data path port; publish another one`]);
+    refuse([`port ${port}/udp is the cluster's data path port; choose another port`]);
   }
 }

@@ -216,7 +216,7 @@ describe('a manager that does not lead', () => {
     leading = 3;
     await assert.rejects(client.get({ kind: 'NODE', reference: 'w' }), {
       code: 'failedPrecondition',
-      message: 'the other managers refuse this one: it was removed',
+      message: 'this manager is rejected by its peers: it was removed',
     });
   });
 });

@@ -59,7 +59,7 @@ export class LeaderClient {
   to<Name extends Forwarded>(service: Name, context: CallContext): Client<Name> {
     const { leader, raftId, refusal } = this.#raft.status();
     if (leader === undefined && refusal !== undefined) {
-      throw new AppError('failedPrecondition', `the other managers refuse this one: ${refusal}`);
+      throw new AppError('failedPrecondition', `this manager is rejected by its peers: ${refusal}`);
     }
     if (leader === undefined || leader.raftId === raftId || context.metadata.get(forwardedKey).length > 0) {
       throw new NotLeaderError('the managers have no leader at the moment; try again', leader?.address);

@@ -33,7 +33,7 @@ export function problemsOfContainer(container: ContainerSpec): string[] {
       ? []
       : [`invalid pull policy "${container.pullPolicy}"; use ${pullPolicies.join(', ')}`]),
     ...repeated(targets.filter((target) => target !== '')).map((target) => `${target} is mounted twice`),
-    ...files.filter((file) => file.source === '').map(() => 'a secret or config is used without its name'),
+    ...files.filter((file) => file.source === '').map(() => 'a secret or config reference has no name'),
     ...container.extraHosts
       .filter((line) => !isHostLine(line))
       .map((line) => `extra host "${line}" is not name:address`),
@@ -50,13 +50,13 @@ export function problemsOfContainer(container: ContainerSpec): string[] {
 function problemsOfMount({ type, source, target }: Mount): string[] {
   const problems: string[] = [];
   if (!target.startsWith('/')) problems.push(`mount target "${target}" is not an absolute path`);
-  else if (/^\/+$/.test(target)) problems.push('nothing can be mounted over / of a container');
+  else if (/^\/+$/.test(target)) problems.push('the mount target cannot be /');
   if (type === 'BIND' && !source.startsWith('/')) problems.push(`bind source "${source}" is not an absolute path`);
   if (type === 'VOLUME' && source !== '' && !volumeShape.test(source.replaceAll(/\{\{[^}]*\}\}/g, 'x'))) {
     problems.push(`"${source}" is not a valid volume name: use letters, digits, _, . and -`);
   }
-  if (type === 'IMAGE' && source === '') problems.push(`the image to mount at ${target} is not named`);
-  if (type === 'TMPFS' && source !== '') problems.push(`the tmpfs at ${target} takes no source`);
+  if (type === 'IMAGE' && source === '') problems.push(`the image mount at ${target} requires a source`);
+  if (type === 'TMPFS' && source !== '') problems.push(`the tmpfs at ${target} cannot have a source`);
   return problems;
 }
 

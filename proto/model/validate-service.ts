@@ -22,11 +22,11 @@ export function problemsOfService(spec: ServiceSpec): string[] {
     ...problemsOfLabels(spec.labels),
     ...problemsOfContainer(spec.task.container),
     ...problemsOfPorts(spec),
-    ...(spec.replicas > replicasMax ? [`${spec.replicas} replicas are too many; ${replicasMax} are allowed`] : []),
+    ...(spec.replicas > replicasMax ? [`${spec.replicas} replicas exceed the limit of ${replicasMax}`] : []),
     ...problemsOfResources(spec.task),
     ...problemsOfGenericResources(spec.task),
     ...problemsOfPlacement(spec),
-    ...repeated(spec.task.networks.map((wish) => wish.network)).map((name) => `network ${name} is named twice`),
+    ...repeated(spec.task.networks.map((wish) => wish.network)).map((name) => `network ${name} is listed twice`),
     ...problemsOfAddresses(spec),
     ...problemsOfSharing(spec),
     ...problemsOfOutagePolicy(spec),
@@ -88,10 +88,10 @@ function problemsOfPlacement({ mode, replicas, maxConcurrent, task: { placement 
       problems.push(`tasks cannot be spread over "${label}"; use a label such as node.labels.zone`);
     }
   }
-  if (isGlobal(mode) && replicas !== 0) problems.push('a global service has one task per node and takes no replicas');
-  if (mode !== 'REPLICATED_JOB' && maxConcurrent !== 0) problems.push('max_concurrent is for replicated jobs');
+  if (isGlobal(mode) && replicas !== 0) problems.push('a global service has one task per node and cannot set replicas');
+  if (mode !== 'REPLICATED_JOB' && maxConcurrent !== 0) problems.push('max_concurrent applies only to replicated jobs');
   if (isGlobal(mode) && placement.maxReplicasPerNode !== 0) {
-    problems.push('a global service has one task per node and takes no max_replicas_per_node');
+    problems.push('a global service has one task per node and cannot set max_replicas_per_node');
   }
   return problems;
 }

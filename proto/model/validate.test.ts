@@ -29,11 +29,11 @@ describe('rules for specs', () => {
     assert.match(service({ replicas: 2, task }).join(), /only a single-replica service can have the fixed address/);
     const start = { rollback: { order: 'START_FIRST' } } as const;
     assert.match(service({ replicas: 1, ...start, task }).join(), /rollback order stop-first/);
-    assert.match(service({ replicas: 1e9 }).join(), /1000000000 replicas are too many/);
+    assert.match(service({ replicas: 1e9 }).join(), /1000000000 replicas exceed the limit/);
     const twice = { targetPort: 80, publishedPort: 8080 };
     assert.deepEqual(service({ ports: [twice, twice] }), ['port 8080/tcp is published twice by this service']);
     assert.match(service({ endpointMode: 'DNSRR', ports: [twice] }).join(), /mode=host/);
-    assert.match(service({ mode: 'GLOBAL', replicas: 2 }).join(), /takes no replicas/);
+    assert.match(service({ mode: 'GLOBAL', replicas: 2 }).join(), /cannot set replicas/);
     assert.match(service({ update: { maxFailureRatio: 2 } }).join(), /not between 0 and 1/);
     const placement = { constraints: ['node.labels.zone = a'] };
     assert.match(service({ task: { container: { image: 'web' }, placement } }).join(), /node\.labels\.zone == a/);

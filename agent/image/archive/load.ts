@@ -47,7 +47,8 @@ class OpenArchive {
 
   read(name: string): Buffer {
     const { offset, size } = this.find(name);
-    if (size > textBytesMax) throw new AppError('invalid', `has a "${name.slice(0, 200)}" of ${size} bytes, too many`);
+    if (size > textBytesMax)
+      throw new AppError('invalid', `has a "${name.slice(0, 200)}" of ${size} bytes, which exceeds the size limit`);
     return this.#slice(offset, size);
   }
 

@@ -102,7 +102,7 @@ function withDefinition(mount: MountInput, volumes: Volumes, at: Place, { report
 
 const unsupportedTypes: Readonly<Record<string, string>> = {
   cluster: 'cluster volumes are not supported; use type volume with a shared storage driver',
-  npipe: 'named pipes are for Windows',
+  npipe: 'named pipes are supported only on Windows',
 };
 
 const typesOf: Readonly<Record<string, MountInput['type']>> = { bind: 'BIND', tmpfs: 'TMPFS', image: 'IMAGE' };

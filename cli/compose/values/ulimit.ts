@@ -8,7 +8,7 @@ export function parseUlimit(text: string): Parsed<Ulimit> {
     return bad(`invalid ulimit '${text}': use a value such as nofile=1024:2048`);
   const limit = { name, soft: Number(soft), hard: Number(hard ?? soft) };
   if (limit.hard !== -1 && (limit.soft > limit.hard || limit.soft === -1)) {
-    return bad(`'${text}': the soft limit is above the hard one`);
+    return bad(`'${text}': the soft limit exceeds the hard limit`);
   }
   return good(limit);
 }

@@ -17,7 +17,7 @@ const transferContext = Uint8Array.from('CampaignTransfer', (character) => chara
 export function startElection(raft: RaftState, campaign: Campaign): StepResult {
   if (raft.role === 'leader' || (campaign !== 'transfer' && isLoyal(raft))) return 'ignored';
   if (!raft.promotable) {
-    raft.say?.('warn', `${raft.id} cannot lead: it is no voter, or waits for a snapshot to be stored`);
+    raft.say?.('warn', `${raft.id} cannot lead: it is not a voter, or has a pending snapshot`);
     return 'ignored';
   }
   if (hasUnappliedMembershipChange(raft)) {
@@ -72,14 +72,14 @@ function becomePreCandidate(raft: RaftState): void {
   raft.tracker.clearVotes();
   raft.leader = noNode;
   raft.role = 'preCandidate';
-  raft.say?.('info', `${raft.id} asks who would vote for it in term ${raft.term + 1}`);
+  raft.say?.('info', `${raft.id} starts a pre-vote for term ${raft.term + 1}`);
 }
 
 function becomeCandidate(raft: RaftState): void {
   raft.reset(raft.term + 1);
   raft.vote = raft.id;
   raft.role = 'candidate';
-  raft.say?.('info', `${raft.id} is a candidate at term ${raft.term}`);
+  raft.say?.('info', `${raft.id} became candidate at term ${raft.term}`);
 }
 
 function becomeLeader(raft: RaftState): void {
@@ -93,7 +93,7 @@ function becomeLeader(raft: RaftState): void {
   }
   // There may be a membership change in the uncommitted tail. Nobody has looked, so assume there is one.
   raft.pendingConfIndex = raft.log.lastIndex;
-  raft.say?.('info', `${raft.id} leads at term ${raft.term}`);
+  raft.say?.('info', `${raft.id} became leader at term ${raft.term}`);
   // Older entries commit only together with one of the own term.
   appendProposals(raft, [{ type: 'normal', data: noBytes }]);
   broadcastAppend(raft);
@@ -147,7 +147,7 @@ export function answerVoteRequest(raft: RaftState, request: Message): StepResult
   }
   raft.say?.(
     'info',
-    `${raft.id} ${granted ? 'grants' : 'refuses'} ${request.from} its ${request.type} for term ${request.term}`,
+    `${raft.id} ${granted ? 'grants' : 'rejects'} ${request.type} from ${request.from} for term ${request.term}`,
   );
   return 'accepted';
 }

@@ -81,7 +81,7 @@ function refuseAppend(raft: RaftState, message: Message): void {
   answer.rejectHint = hint.index;
   answer.logTerm = hint.term;
   raft.send(answer);
-  raft.say?.('debug', `${raft.id} lacks entry ${message.index} of term ${message.logTerm}, suggests ${hint.index}`);
+  raft.say?.('debug', `${raft.id} lacks entry ${message.index} of term ${message.logTerm}, hint index ${hint.index}`);
 }
 
 function handleHeartbeat(raft: RaftState, message: Message): StepResult {
@@ -111,7 +111,7 @@ function restore(raft: RaftState, snapshot: Snapshot, confState: Snapshot['metad
   if (index <= raft.log.committed) return false;
   const { voters, votersOutgoing, learners } = confState;
   if (![voters, votersOutgoing, learners].some((members) => members.includes(raft.id))) {
-    raft.say?.('warn', `${raft.id} ignores the snapshot at ${index}: it is no member there`);
+    raft.say?.('warn', `${raft.id} ignores the snapshot at ${index}: it is not in the snapshot's configuration`);
     return false;
   }
   if (raft.log.matches(index, term)) {

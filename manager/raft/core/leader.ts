@@ -50,7 +50,7 @@ function admitChanges(raft: RaftState, proposals: readonly Proposal[]): readonly
     if (proposal.type === 'normal') return proposal;
     const refusal = raft.settings.disableConfChangeValidation ? undefined : findRefusal(raft, proposal);
     if (refusal !== undefined) {
-      raft.say?.('info', `${raft.id} turns a membership change into an empty entry: ${refusal}`);
+      raft.say?.('info', `${raft.id} replaces a membership change with a no-op entry: ${refusal}`);
       return { type: 'normal', data: noBytes };
     }
     raft.pendingConfIndex = raft.log.lastIndex + position + 1;
@@ -62,7 +62,7 @@ function findRefusal(raft: RaftState, proposal: Proposal): string | undefined {
   const change = decodeConfChange(proposal);
   if (change === undefined) return 'it cannot be read';
   if (raft.pendingConfIndex > raft.log.applied) {
-    return `another one may wait at ${raft.pendingConfIndex}, applied is ${raft.log.applied}`;
+    return `another change may be pending at index ${raft.pendingConfIndex}, applied is ${raft.log.applied}`;
   }
   const joint = isJoint(raft.tracker.confState);
   if (joint && change.steps.length > 0) return 'the joint configuration must be left first';
@@ -88,7 +88,7 @@ function retreat(raft: RaftState, message: Message, progress: Progress): void {
   const hint = Math.min(message.rejectHint, message.index);
   const next = message.logTerm > 0 ? raft.log.lastWithTermUpTo(hint, message.logTerm).index : hint;
   if (!progress.retreat(message.index, next)) return;
-  raft.say?.('debug', `${raft.id} goes back to ${progress.next} for ${progress.id}`);
+  raft.say?.('debug', `${raft.id} lowers the next index to ${progress.next} for ${progress.id}`);
   if (progress.state === 'replicate') progress.becomeProbe();
   sendAppend(raft, progress, true);
 }
@@ -120,7 +120,7 @@ function resumeFlow(raft: RaftState, message: Message, progress: Progress): void
     case 'snapshot':
       // Whichever snapshot it got: what counts is that the log can take over from there.
       if (progress.match + 1 < raft.log.firstIndex) return;
-      raft.say?.('debug', `${raft.id} can replicate to ${progress.id} again from ${progress.match + 1}`);
+      raft.say?.('debug', `${raft.id} resumes replication to ${progress.id} at index ${progress.match + 1}`);
       progress.becomeProbe();
       progress.becomeReplicate();
       return;
@@ -146,7 +146,7 @@ function startTransfer(raft: RaftState, _message: Message, progress: Progress): 
   // It has one election timeout.
   raft.electionElapsed = 0;
   raft.leadTransferee = progress.id;
-  raft.say?.('info', `${raft.id} hands over to ${progress.id} at term ${raft.term}`);
+  raft.say?.('info', `${raft.id} transfers leadership to ${progress.id} at term ${raft.term}`);
   if (progress.match === raft.log.lastIndex) sendTimeoutNow(raft, progress.id);
   else sendAppend(raft, progress, true);
   return 'accepted';
@@ -161,7 +161,7 @@ function sendTimeoutNow(raft: RaftState, to: number): void {
 /** Steps down if no quorum was heard from for an election timeout. */
 export function checkQuorum(raft: RaftState): void {
   if (!raft.tracker.isQuorumActive()) {
-    raft.say?.('warn', `${raft.id} steps down: no quorum was heard from`);
+    raft.say?.('warn', `${raft.id} steps down: lost contact with the quorum`);
     raft.becomeFollower(raft.term, noNode);
   }
   raft.tracker.markInactive(raft.id);

@@ -41,7 +41,7 @@ export function enterJoint(
   steps: readonly ConfChangeStep[],
   autoLeave: boolean,
 ): MembershipChange | MembershipError {
-  if (isJoint(now)) return { error: 'the configuration is joint already' };
+  if (isJoint(now)) return { error: 'the configuration is already joint' };
   if (now.voters.length === 0) return { error: 'a configuration without voters cannot become joint' };
   const draft = new Draft({ ...now, votersOutgoing: now.voters });
   draft.applyAll(steps);
@@ -92,10 +92,11 @@ function findContradiction(confState: ConfState): string | undefined {
   if (!lists.every(isStrictlyAscendingIds)) return 'an id is not positive or occurs twice';
   if (voters.length === 0 && allMembers(confState).length > 0) return 'there are members but no voters';
   const everyVoter = new Set([...voters, ...votersOutgoing]);
-  if (learners.some((id) => everyVoter.has(id))) return 'a learner is a voter too';
+  if (learners.some((id) => everyVoter.has(id))) return 'a node is both a learner and a voter';
   const outgoing = new Set(votersOutgoing);
-  if (learnersNext.some((id) => !outgoing.has(id) || voters.includes(id))) return 'a next learner is no leaving voter';
-  if (votersOutgoing.length === 0 && autoLeave) return 'a plain configuration cannot be left';
+  if (learnersNext.some((id) => !outgoing.has(id) || voters.includes(id)))
+    return 'a node in learnersNext is not an outgoing voter';
+  if (votersOutgoing.length === 0 && autoLeave) return 'autoLeave requires a joint configuration';
   return undefined;
 }
 

@@ -270,7 +270,8 @@ export class RawNode implements RaftCore {
 
   advance(): void {
     const responses = this.#onAdvance;
-    if (responses === undefined) throw new Error('advance() needs a ready() before it, and no asyncStorageWrites');
+    if (responses === undefined)
+      throw new Error('advance() must follow ready(), and cannot be used with asyncStorageWrites');
     this.#onAdvance = undefined;
     for (const response of responses) this.stepStorageResponse(response);
   }

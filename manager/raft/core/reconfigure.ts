@@ -25,7 +25,7 @@ export function switchMembership(raft: RaftState, confState: ConfState, renewed:
   raft.leaseEnd = 0;
   raft.say?.(
     'info',
-    `${raft.id} has voters [${confState.voters.join(' ')}] leaving [${confState.votersOutgoing.join(' ')}] ` +
+    `${raft.id} has voters [${confState.voters.join(' ')}] outgoing [${confState.votersOutgoing.join(' ')}] ` +
       `learners [${confState.learners.join(' ')}] next learners [${confState.learnersNext.join(' ')}]`,
   );
   if (raft.role !== 'leader') return;

@@ -168,6 +168,6 @@ export class RaftState {
     this.reset(term);
     this.role = 'follower';
     this.leader = leader;
-    this.say?.('info', `${this.id} follows ${leader === noNode ? 'nobody yet' : leader} at term ${term}`);
+    this.say?.('info', `${this.id} became follower at term ${term}, leader ${leader === noNode ? 'unknown' : leader}`);
   }
 }
