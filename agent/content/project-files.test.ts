@@ -93,6 +93,24 @@ describe('project files on a node (needs root)', () => {
     assert.equal(read(await sync(next), 'both'), '2');
   });
 
+  it('keeps the files of a live bind when another checkout lacks them', async () => {
+    const live = { page: '1', photo: 'c' };
+    mkdirSync(source, { recursive: true });
+    for (const [name, text] of Object.entries(live)) writeFileSync(join(source, name), text);
+    await resolve(live, { nodeId: 'here', dataRoot: source });
+    await sync({ ...live, sent: '1' });
+    await sync({ page: '2' });
+    assert.deepEqual([readdirSync(source), read(source, 'page')], [['page', 'photo'], '2']);
+  });
+
+  it("keeps a container's file that was copied into the project and removed again", async () => {
+    await sync({ page: '1' });
+    writeFileSync(join(source, 'photo'), 'c');
+    await sync({ page: '1', photo: 'c' });
+    await sync({ page: '1' });
+    assert.deepEqual(readdirSync(source), ['page', 'photo']);
+  });
+
   it('turns files into directories and back', async () => {
     await sync({ a: '1', b: '/', 'b/c': '1' });
     const next = { a: '/', 'a/c': '2', b: '2' };

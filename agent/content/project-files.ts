@@ -14,6 +14,7 @@ import { flush } from './disk.ts';
 import { digestOf, fileNameOf, requireTree } from './manifest.ts';
 import { mergeTree, type TreeLocation } from './merge.ts';
 import type { ContentStore } from './store.ts';
+import { foundPaths, mergeBase, type SyncState } from './sync-state.ts';
 
 export interface ProjectFilesOptions {
   readonly stateDirectory: string;
@@ -27,15 +28,6 @@ export interface ResolveContext {
   readonly nodeId: string;
   /** Brings the content into the store. */
   readonly fetch: (digest: string) => Promise<void>;
-}
-
-/** What has been delivered to one writable path. */
-interface SyncState {
-  /** The last snapshot that was applied without conflicts. */
-  readonly digest: string;
-  readonly base: readonly TreeEntry[];
-  /** Set during the first delivery, so that it resumes after a crash. */
-  readonly isSeeding?: boolean;
 }
 
 const noState: SyncState = { digest: '', base: [] };
@@ -116,7 +108,7 @@ export class ProjectFiles {
   /** What a merge into `path` would find. Changes nothing. */
   async preview(path: string, wanted: readonly TreeEntry[]): Promise<SyncPreview> {
     if (isEmpty(path)) return { isEmpty: true, isModifiedFile: false, conflicts: [] };
-    const { base } = await this.#state(path);
+    const base = mergeBase(await this.#state(path), wanted);
     const conflictsOf = async (entries: readonly TreeEntry[]): Promise<readonly string[]> =>
       (await mergeTree({ ...this.#locate(path, path), base, wanted: entries })).conflicts;
     const isModifiedFile = base[0]?.type === 'file' && (await conflictsOf([])).length > 0;
@@ -173,13 +165,14 @@ export class ProjectFiles {
       if (!existsSync(location.anchor)) await this.#makePrivate(location.anchor);
       if (isSeeding) await this.#save(path, { ...noState, isSeeding });
       const { entries: wanted } = requireTree(store.manifest(digest));
+      const found = isSeeding ? [] : foundPaths(path, state, wanted);
       const { base, conflicts } = await mergeTree({
         ...location,
-        base: isSeeding ? [] : state.base,
+        base: isSeeding ? [] : mergeBase(state, wanted),
         wanted,
         write: { blobPath: (blob) => store.blobPath(blob) },
       });
-      await this.#save(path, { digest: conflicts.length === 0 ? digest : '', base });
+      await this.#save(path, { digest: conflicts.length === 0 ? digest : '', base, found });
       if (conflicts.length > 0) log.warn({ path, conflicts }, 'kept files that changed both here and in the project');
     });
   }
@@ -188,7 +181,8 @@ export class ProjectFiles {
   async #recordBase(path: string, digest: string): Promise<void> {
     const { store } = this.#options;
     if (!store.has(digest) || (await this.#state(path)).digest === digest) return;
-    await this.#save(path, { digest, base: requireTree(store.manifest(digest)).entries });
+    const { entries: base } = requireTree(store.manifest(digest));
+    await this.#save(path, { digest, base, found: base.flatMap((entry) => entry.path || []) });
   }
 
   /** Symlinks down to the outermost mount are the administrator's; those below it may be a container's. */

@@ -1,0 +1,30 @@
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import type { TreeEntry } from '../../proto/model/content.ts';
+
+/** What has been delivered to one writable path. */
+export interface SyncState {
+  /** The last snapshot that was applied without conflicts. */
+  readonly digest: string;
+  readonly base: readonly TreeEntry[];
+  /** Paths that were on the node before a snapshot listed them. A container may have written them. */
+  readonly found?: readonly string[];
+  /** Set during the first delivery, so that it resumes after a crash. */
+  readonly isSeeding?: boolean;
+}
+
+/** The `found` paths of the next state. Call it before merging `wanted` into `root`. */
+export function foundPaths(root: string, state: SyncState, wanted: readonly TreeEntry[]): string[] {
+  const found = new Set(state.found);
+  const known = new Set(state.base.map(({ path }) => path));
+  return wanted
+    .map(({ path }) => path)
+    .filter((path) => path !== '' && (known.has(path) ? found.has(path) : existsSync(join(root, path))));
+}
+
+/** The base with which a merge deletes only what a deploy has created. */
+export function mergeBase({ base, found }: SyncState, wanted: readonly TreeEntry[]): TreeEntry[] {
+  const kept = new Set(found);
+  for (const { path } of wanted) kept.delete(path);
+  return base.filter(({ path }) => !kept.has(path));
+}
