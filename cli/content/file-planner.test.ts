@@ -167,4 +167,22 @@ describe('planning project files', () => {
       ['n1', mount?.source, false],
     );
   });
+
+  it('keeps the path of a written file whose node cannot confirm the write', async () => {
+    write('state.json');
+    await deploy('n1', 'state.json:/state.json');
+    const source = join(directory, 'state.json');
+    history = { ...history, copies: [{ source, nodeId: 'n2', projectKey: 'shop/state.json' }] };
+    write('state.json', 'edited');
+    const [mount] = await deploy(laptop, 'state.json:/state.json');
+    assert.deepEqual([mount?.source, mount?.project?.dataRoot], [source, source]);
+  });
+
+  it('returns to recorded data when a read-only directory becomes writable again', async () => {
+    write('uploads/index.html');
+    history = { ...history, copies: [{ source: '/srv/uploads', nodeId: 'n1', projectKey: 'shop/uploads' }] };
+    await deploy(laptop, 'uploads:/uploads:ro');
+    const [mount] = await deploy(laptop, 'uploads:/uploads');
+    assert.deepEqual([mount?.source, mount?.project?.dataRoot], ['/srv/uploads', '/srv/uploads']);
+  });
 });

@@ -92,6 +92,13 @@ export class FilePlanner {
     const liveElsewhere = nodeIds.filter((id) => id === before.nodeId && id !== this.#options.originId);
     if ((await findWriter(liveElsewhere, before.source)) !== undefined) return { ...before, dataRoot: before.source };
     const dataRoot = this.#managedPath(source);
+    // The written copy may have been moved, or its node may be down. A new path would lose track of it.
+    const { history, originId, warn } = this.#options;
+    const written = history.copies.find((copy) => copy.source === before.source && copy.nodeId !== originId);
+    if (written !== undefined && ![dataRoot, delivery.source].includes(written.source)) {
+      warn(`${source.name} was written on node ${this.#hostname(written.nodeId)}; the local copy is not sent`);
+      return { ...before, dataRoot: before.source };
+    }
     const nodeId = await findWriter(nodeIds, dataRoot);
     return nodeId === undefined ? delivery : { ...delivery, dataRoot, nodeId };
   }

@@ -33,7 +33,10 @@ export function previousOf(source: Source, { services, copies }: History): Previ
   const mounts = services.flatMap(({ spec, nodeIds }) =>
     spec.task.container.mounts.filter((mount) => isMountOf(source, spec, mount)).map((mount) => ({ mount, nodeIds })),
   );
-  const delivery = mounts[0] === undefined ? recordedDelivery(source, copies) : deliveryOf(source, mounts[0].mount);
+  const deployed = mounts[0] && deliveryOf(source, mounts[0].mount);
+  // A directory that is deployed read-only may have been data before.
+  const isSettled = deployed !== undefined && (deployed.dataRoot !== '' || source.type === 'file');
+  const delivery = isSettled ? deployed : (recordedDelivery(source, copies) ?? deployed);
   if (delivery === undefined) return undefined;
   const recorded = copies.filter((copy) => copy.source === delivery.dataRoot).map(({ nodeId }) => nodeId);
   return { delivery, nodeIds: [...new Set([...recorded, ...mounts.flatMap(({ nodeIds }) => nodeIds)])] };
