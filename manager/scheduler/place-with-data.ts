@@ -63,6 +63,10 @@ export class DataPlacer {
       const message = `waiting for the previous task to stop on ${own.description.hostname}`;
       return { type: 'explain', task, message, stopFirst: true };
     }
+    if (own !== undefined && own === home && this.#waitsForSpace(own)) {
+      const message = `its anonymous volumes are on ${own.description.hostname}, which is under disk pressure; free some space there`;
+      return { type: 'explain', task, message };
+    }
     const candidates = this.#candidatesAmong(this.#preferred(affinity));
     const node = takeFor(task, this.#service, candidates, model, data.locations.view)?.node;
     // The model may be behind the view, whose inventory the affinity was computed from.
@@ -107,6 +111,13 @@ export class DataPlacer {
     return (
       load !== undefined && (lackingForGood(node, this.#needs) ?? lackingNow(load, node, this.#needs)) === undefined
     );
+  }
+
+  /** Disk pressure passes, and is no reason to start on empty volumes elsewhere. */
+  #waitsForSpace(node: Node): boolean {
+    const { diskPressure, ...description } = node.description;
+    if (diskPressure === undefined || isDisposable(this.#service.spec.labels)) return false;
+    return lackingForGood({ ...node, description }, this.#needs) === undefined;
   }
 
   #fitsAfterPredecessors(task: Task, node: Node): boolean {

@@ -1,0 +1,17 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { DataCluster } from './data-cluster.ts';
+
+test('disk pressure does not separate a task from its anonymous volumes', async (t) => {
+  const cluster = await DataCluster.start(t);
+  const { store } = cluster.sim;
+  await cluster.deploy('db', [''], { on: 3 });
+  await cluster.deploy('db', [''], { replicas: 0 });
+  const { description } = store.view().get('NODE', 'node3') ?? assert.fail();
+  await store.update((tx) => tx.patch('NODE', 'node3', { description: { ...description, diskPressure: 'full' } }));
+  await cluster.deploy('db', ['']);
+  cluster.assertWaits('db', /anonymous volumes are on node3, which is under disk pressure/);
+  await store.update((tx) => tx.patch('NODE', 'node3', { description }));
+  await cluster.settle();
+  assert.deepEqual(cluster.nodesOf('db'), [3]);
+});
