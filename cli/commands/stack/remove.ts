@@ -47,7 +47,7 @@ export function noStack(name: string): AppError {
 export function removeCommand(context: Context): Command {
   return new Command('rm')
     .aliases(['down', 'remove'])
-    .description('Remove stacks with their services, networks, secrets and configs; volumes are kept')
+    .description('Remove stacks with their services, networks, secrets and configs; named volumes are kept')
     .argument('<stack...>')
     .option('-d, --detach', 'remove only the services and return at once; run again to remove the rest')
     .action(async (stacks: string[], { detach = false }: { detach?: boolean }) => {
