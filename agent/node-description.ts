@@ -33,7 +33,8 @@ export function describeNode(
     version,
     kernel: facts.kernelRelease,
     labels,
-    capabilities: capabilities.length === 0 ? [] : [...capabilities, formatCapability, contentCapability, fenceCapability],
+    capabilities:
+      capabilities.length === 0 ? [] : [...capabilities, formatCapability, contentCapability, fenceCapability],
     addresses: [...addresses],
     networks: [...networks],
   };

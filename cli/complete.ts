@@ -1,6 +1,6 @@
 import type { Command, Option } from 'commander';
 import { ContextStore, defaultContext } from './client/context-store.ts';
-import { commandOf, findVerb, verbs } from './commands/verbs.ts';
+import { commandOf, findVerb, commandTable } from './commands/verbs.ts';
 import { stackLabel } from './compose/project.ts';
 import type { Context } from './context.ts';
 import { splitGlobalOptions } from './global-options.ts';
@@ -26,7 +26,7 @@ async function candidates(before: readonly string[], last: string, context: Cont
   if (global.flags.context === '') return namesFor('context', context);
   if (before.at(-1) === '--node') return namesFor('node', context);
   const [name, ...rest] = global.rest;
-  if (name === undefined) return Object.entries(verbs).map(([text, { summary }]) => ({ text, note: summary }));
+  if (name === undefined) return Object.entries(commandTable).map(([text, { summary }]) => ({ text, note: summary }));
   const verb = findVerb(name);
   if (verb === undefined) return [];
   const { command, args, open } = follow(await commandOf(verb, context), rest);

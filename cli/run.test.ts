@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Command } from 'commander';
-import { verbs } from './commands/verbs.ts';
+import { commandTable } from './commands/verbs.ts';
 import { Context } from './context.ts';
 import { runTsctl } from './testing/run-tsctl.ts';
 
@@ -12,7 +12,7 @@ function allOf(command: Command): Command[] {
 }
 
 test('every command can be built, and says what it does', async () => {
-  for (const [name, { load }] of Object.entries(verbs)) {
+  for (const [name, { load }] of Object.entries(commandTable)) {
     const context = new Context({} as never);
     for (const command of allOf((await load())(context))) {
       assert.notEqual(command.description(), '', `${name} ${command.name()} has no description`);
@@ -23,7 +23,7 @@ test('every command can be built, and says what it does', async () => {
 test('help lists all verbs, and shows one whole', async () => {
   const { code, out } = await runTsctl('--help');
   assert.equal(code, 0);
-  for (const name of Object.keys(verbs)) assert.match(out, new RegExp(`^ {2}${name} `, 'm'));
+  for (const name of Object.keys(commandTable)) assert.match(out, new RegExp(`^ {2}${name} `, 'm'));
   assert.match((await runTsctl('service scale --help')).out, /Set the number of tasks/);
 });
 
@@ -39,7 +39,7 @@ test('a command line that makes no sense ends with 2 and a hint', async () => {
 test('the README shows commands and a Compose file that there are', async () => {
   const text = readFileSync(join(import.meta.dirname, '../README.md'), 'utf8');
   for (const [, name = '', child = ''] of text.matchAll(/(?:^|`)tsctl ([a-z]+) ([a-z-]*)/gm)) {
-    const command = (await verbs[name]?.load())?.(new Context({} as never));
+    const command = (await commandTable[name]?.load())?.(new Context({} as never));
     assert.ok(command, `tsctl ${name}`);
     const children = command.commands.flatMap((one) => [one.name(), ...one.aliases()]);
     assert.ok(children.length === 0 || children.includes(child), `tsctl ${name} ${child}`);

@@ -3,7 +3,7 @@ import { version } from '../proto/base/version.ts';
 import { AppError, toAppError } from '../proto/rpc/error.ts';
 import type { TargetFlags } from './client/target.ts';
 import { repeated } from './commands/repeated.ts';
-import { commandOf, findVerb, namesAtDocker, verbs } from './commands/verbs.ts';
+import { commandOf, findVerb, dockerAliases, commandTable } from './commands/verbs.ts';
 import { Context } from './context.ts';
 import { exitCodeOf, exitCodes } from './exit-codes.ts';
 import { isTerminal, note, type Io } from './io.ts';
@@ -56,10 +56,10 @@ async function programFor(args: readonly string[], context: Context): Promise<Co
     .helpCommand(true)
     .showSuggestionAfterError();
   const wanted = verbOf(args);
-  const here = namesAtDocker[wanted ?? ''];
+  const here = dockerAliases[wanted ?? ''];
   if (here !== undefined)
     throw new AppError('invalid', `unknown command '${wanted}'; see \`tsctl ${here} --help\` for the equivalent`);
-  for (const [name, verb] of Object.entries(verbs)) {
+  for (const [name, verb] of Object.entries(commandTable)) {
     const command =
       verb === findVerb(wanted ?? '') ? await commandOf(verb, context) : new Command(name).description(verb.summary);
     program.addCommand(command.helpGroup(verb.group));

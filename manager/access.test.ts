@@ -12,7 +12,7 @@ import * as certificates from '../proto/rpc/certificates.ts';
 import { AppError, connect } from '../proto/rpc/index.ts';
 import type { Client, ConnectOptions, Credentials, ServiceName } from '../proto/rpc/index.ts';
 import { serviceDefinition } from '../proto/rpc/protocol.ts';
-import { issueFor, patiently, pauseMs, TestManager } from './testing/test-manager.ts';
+import { issueFor, withRetries, pauseMs, TestManager } from './testing/test-manager.ts';
 
 /** `foreign` is a manager of another cluster; `demoted` is a worker that still has its manager certificate. */
 const outsiders = ['anonymous', 'foreign', 'revoked'] as const;
@@ -93,7 +93,7 @@ before(async () => {
   manager = await TestManager.prepare(directory, 'm1', own);
   const init = { clusterId: 'c', rootKey: root.key, rootCertificate: root.certificate, spec: { name: 'test' } };
   await manager.start({ mode: 'init', init });
-  const { cluster } = await patiently(() => manager.control.get({ kind: 'CLUSTER' }));
+  const { cluster } = await withRetries(() => manager.control.get({ kind: 'CLUSTER' }));
   const address = manager.config.advertiseAddress;
   const add = (role: Role, pair: certificates.KeyAndCertificate): unknown =>
     callers.set(role, { address, credentials: { ...pair, root: root.certificate } });

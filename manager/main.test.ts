@@ -8,7 +8,7 @@ import type { Node } from '../proto/model/index.ts';
 import { createRoot, createSigningRequest, type KeyAndCertificate } from '../proto/rpc/certificates.ts';
 import { connect } from '../proto/rpc/index.ts';
 import { readCredentials } from './config.ts';
-import { issueFor, patiently, pauseMs, TestManager } from './testing/test-manager.ts';
+import { issueFor, withRetries, pauseMs, TestManager } from './testing/test-manager.ts';
 
 const web = { name: 'web', task: { container: { image: 'web' } } };
 
@@ -33,26 +33,26 @@ describe('manager processes', () => {
   });
 
   it('keep what was stored when they are killed', async () => {
-    await patiently(() =>
+    await withRetries(() =>
       first.control.change({ changes: [{ action: 'CREATE', object: { service: { spec: web } } }] }),
     );
     await first.end('SIGKILL');
     await first.start({ mode: 'restart' });
-    const { service } = await patiently(() => first.control.get({ kind: 'SERVICE', reference: 'web' }));
+    const { service } = await withRetries(() => first.control.get({ kind: 'SERVICE', reference: 'web' }));
     assert.equal(service?.spec.task.container.image, 'web');
-    const { cluster } = await patiently(() => first.control.get({ kind: 'CLUSTER', reference: '' }));
+    const { cluster } = await withRetries(() => first.control.get({ kind: 'CLUSTER', reference: '' }));
     assert.deepEqual([cluster?.id, cluster?.rootKey], ['c1', '']);
   });
 
   /** As an agent joins: by token, without a certificate yet. */
   const join3 = async (name: string): Promise<TestManager> => {
-    const { cluster } = await patiently(() => first.control.get({ kind: 'CLUSTER', reference: '' }));
+    const { cluster } = await withRetries(() => first.control.get({ kind: 'CLUSTER', reference: '' }));
     const { key, signingRequest } = await createSigningRequest();
     const authority = connect('CertificateAuthority', {
       address: first.config.advertiseAddress,
       root: root.certificate,
     });
-    const issued = await patiently(() => authority.issue({ signingRequest, token: cluster?.managerToken ?? '' }));
+    const issued = await withRetries(() => authority.issue({ signingRequest, token: cluster?.managerToken ?? '' }));
     authority.close();
     const credentials = { key, certificate: issued.certificate, root: issued.rootCertificate };
     const manager = await TestManager.prepare(join(folder, name), issued.nodeId, credentials);
@@ -62,7 +62,7 @@ describe('manager processes', () => {
   };
 
   const managersSeenBy = async ({ control }: TestManager): Promise<Node[]> => {
-    const { objects } = await patiently(() => control.list({ kind: 'NODE' }));
+    const { objects } = await withRetries(() => control.list({ kind: 'NODE' }));
     return objects.flatMap(({ node }) => (node?.manager === undefined ? [] : [node]));
   };
 
@@ -84,12 +84,12 @@ describe('manager processes', () => {
     const [one, other] = [first, second, third].filter((manager) => manager !== leader);
     assert.ok(one !== undefined && other !== undefined);
     // Either of them answers, whoever leads now.
-    await patiently(() =>
+    await withRetries(() =>
       one.control.change({
         changes: [{ action: 'CREATE', object: { config: { spec: { name: 'c', data: Buffer.from('x') } } } }],
       }),
     );
-    const { config } = await patiently(() => other.control.get({ kind: 'CONFIG', reference: 'c' }));
+    const { config } = await withRetries(() => other.control.get({ kind: 'CONFIG', reference: 'c' }));
     assert.equal(config?.spec.data.toString(), 'x');
 
     await leader.start({ mode: 'restart' });
@@ -98,7 +98,7 @@ describe('manager processes', () => {
     await until(one, (found) => found.some(isBack));
     const id = leader.config.nodeId;
     const demotion = { action: 'UPDATE', object: { node: { id, spec: { role: 'WORKER' } } } } as const;
-    await patiently(() => one.control.change({ changes: [demotion] }), 'failedPrecondition');
+    await withRetries(() => one.control.change({ changes: [demotion] }), 'failedPrecondition');
     await until(one, (found) => found.length === 2);
 
     // Its certificate is still valid, but gets it no new Raft ID.
@@ -119,11 +119,11 @@ describe('manager processes', () => {
     await other.start({ mode: 'recover' });
     const [alone, ...none] = await until(other, (found) => found.length === 1);
     assert.deepEqual([alone?.id, none.length], [other.config.nodeId, 0]);
-    const roles = (await patiently(() => other.control.list({ kind: 'NODE' }))).objects.map(
+    const roles = (await withRetries(() => other.control.list({ kind: 'NODE' }))).objects.map(
       ({ node }) => node?.spec.role,
     );
     assert.deepEqual([roles.length, roles.filter((role) => role === 'MANAGER').length], [3, 1]);
-    const again = await patiently(() => other.control.get({ kind: 'CONFIG', reference: 'c' }));
+    const again = await withRetries(() => other.control.get({ kind: 'CONFIG', reference: 'c' }));
     assert.equal(again.config?.spec.name, 'c');
 
     // All hosts are gone; the state lives on elsewhere.
@@ -138,7 +138,7 @@ describe('manager processes', () => {
     await restored.start({ mode: 'init', init });
     const [manager] = await until(restored, (found) => found.length === 1);
     assert.equal(manager?.id, 'm9');
-    const kept = await patiently(() => restored.control.get({ kind: 'SERVICE', reference: 'web' }));
+    const kept = await withRetries(() => restored.control.get({ kind: 'SERVICE', reference: 'web' }));
     assert.equal(kept.service?.spec.name, 'web');
   });
 });

@@ -22,7 +22,7 @@ import { openImageStore } from '../image/index.ts';
 import type { Image, ImageStore } from '../image/index.ts';
 import { busyboxLayer, tarOf } from '../image/testing/images.ts';
 import { openBuilder } from './index.ts';
-import type { Builder, BuildProgress, BuildRequest, RemoteFolder } from './index.ts';
+import type { Builder, BuildProgress, BuildRequest, RemoteDirectory } from './index.ts';
 import { runStepWithCrun } from './testing/step-runner.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'build-test-'));
@@ -296,7 +296,7 @@ test("asks a client's folder only for what the needed steps copy", async () => {
     Dockerfile: 'FROM base AS one\nCOPY /x/**/y z* /to/\nFROM base\nCOPY w /',
   });
   const asked: object[] = [];
-  const remote: RemoteFolder = {
+  const remote: RemoteDirectory = {
     bring: async ({ into, paths, ignore }) => {
       asked.push({ paths, ignore });
       cpSync(context, into, { recursive: true });
@@ -306,7 +306,7 @@ test("asks a client's folder only for what the needed steps copy", async () => {
       }
     },
   };
-  const id = await builder.buildImage({ context: remote, dockerfileFolder: remote, target: 'one' });
+  const id = await builder.buildImage({ context: remote, dockerfileDirectory: remote, target: 'one' });
   assert.deepEqual(await filesOf(images.inspect(id), 'to/y', 'to/z1'), ['x/1/y', 'z1']);
   assert.deepEqual(asked, [
     { paths: ['Dockerfile', 'dockerfile', 'Dockerfile.dockerignore', 'dockerfile.dockerignore'], ignore: [] },
@@ -317,7 +317,7 @@ test("asks a client's folder only for what the needed steps copy", async () => {
 
 test('tells of a failed download also while a client still sends other files', async () => {
   write({ Dockerfile: 'FROM scratch\nADD http://127.0.0.1:1/x a /to/' });
-  const remote: RemoteFolder = {
+  const remote: RemoteDirectory = {
     bring: async ({ into, paths, signal }) => {
       cpSync(context, into, { recursive: true });
       if (paths.includes('a')) await once(signal, 'abort');
@@ -327,7 +327,7 @@ test('tells of a failed download also while a client still sends other files', a
 });
 
 test('takes further contexts in place of images and stages', async () => {
-  const more: RemoteFolder = {
+  const more: RemoteDirectory = {
     bring: async ({ into }) => {
       writeFileSync(join(into, '.dockerignore'), 'no');
       for (const name of ['f', 'no']) writeFileSync(join(into, name), name);
@@ -335,7 +335,7 @@ test('takes further contexts in place of images and stages', async () => {
   };
   const dockerfile = 'FROM nowhere AS one\nRUN false\nFROM nowhere\nCOPY --from=one f /\nCOPY --from=more . /m/';
   const image = await build(dockerfile, {
-    contexts: new Map<string, string | RemoteFolder>([
+    contexts: new Map<string, string | RemoteDirectory>([
       ['nowhere', 'base'],
       ['one', more],
       ['more', more],

@@ -23,35 +23,35 @@ import type { BuildImages, BuildRequest, BuilderOptions } from './types.ts';
 export const buildPrefix = 'build-';
 
 /** In the builder's folder, with files that clients have sent. */
-export const keptFilesFolder = 'files';
+export const keptFilesDirectory = 'files';
 
 /** What all builds of this host share. */
-export interface Workshop {
+export interface BuilderContext {
   readonly options: BuilderOptions;
   readonly cache: BuildCache;
   readonly locks: KeyedLock;
   readonly usedMounts: Set<string>;
 }
 
-export async function buildImage(workshop: Workshop, request: BuildRequest): Promise<string> {
-  const { root, images } = workshop.options;
+export async function buildImage(builderContext: BuilderContext, request: BuildRequest): Promise<string> {
+  const { root, images } = builderContext.options;
   const id = `${buildPrefix}${randomBytes(6).toString('hex')}`;
   const scratch = join(root, 'tmp', id);
-  const memory = join(workshop.options.runDirectory ?? join(root, 'tmp'), id);
+  const memory = join(builderContext.options.runDirectory ?? join(root, 'tmp'), id);
   const roots = new ReadableRoots(images, id);
   const ownImages = new Set<string>();
   const stop = new AbortController();
   const signal = request.signal === undefined ? stop.signal : AbortSignal.any([stop.signal, request.signal]);
   mkdirSync(scratch, { recursive: true });
   try {
-    const session = await openSession(workshop, request, {
+    const session = await openSession(builderContext, request, {
       id,
       scratch,
       memory,
       roots,
       ownImages,
       signal,
-      keptFiles: join(root, keptFilesFolder),
+      keptFiles: join(root, keptFilesDirectory),
     });
     return await buildTarget(session, stop);
   } catch (error) {
@@ -61,14 +61,14 @@ export async function buildImage(workshop: Workshop, request: BuildRequest): Pro
     await roots.close();
     for (const image of ownImages) await images.remove(image, { force: true });
     for (const folder of [scratch, memory]) await rm(folder, { recursive: true, force: true });
-    await workshop.cache.settle();
+    await builderContext.cache.settle();
   }
 }
 
 type Own = Pick<Session, 'id' | 'scratch' | 'memory' | 'roots' | 'ownImages' | 'signal' | 'keptFiles'>;
 
-async function openSession(workshop: Workshop, request: BuildRequest, own: Own): Promise<Session> {
-  const { options, cache, locks, usedMounts } = workshop;
+async function openSession(builderContext: BuilderContext, request: BuildRequest, own: Own): Promise<Session> {
+  const { options, cache, locks, usedMounts } = builderContext;
   const context = await openContext(options.images, request, own);
   const parsed = parseDockerfile(context.dockerfile);
   const usedArgs = new Set<string>();

@@ -2,7 +2,7 @@ import { mkdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import { buildImage, buildPrefix, keptFilesFolder } from './build.ts';
+import { buildImage, buildPrefix, keptFilesDirectory } from './build.ts';
 import { BuildCache, unusedMsOf } from './cache.ts';
 import { pruneKeptFiles } from './kept-files.ts';
 import type { Builder, BuilderOptions } from './types.ts';
@@ -16,14 +16,14 @@ export async function openBuilder(options: BuilderOptions): Promise<Builder> {
   await Promise.all(rubbish.map((id) => options.images.removeRoot(id)));
   const cache = new BuildCache(options.root, options.images);
   await cache.open();
-  const keptFiles = join(options.root, keptFilesFolder);
+  const keptFiles = join(options.root, keptFilesDirectory);
   await pruneKeptFiles(keptFiles, unusedMsOf({}));
-  const workshop = { options, cache, locks: new KeyedLock(), usedMounts: new Set<string>() };
+  const builderContext = { options, cache, locks: new KeyedLock(), usedMounts: new Set<string>() };
   let running = 0;
   return {
     buildImage: (request) => {
       running += 1;
-      return buildImage(workshop, request).finally(() => {
+      return buildImage(builderContext, request).finally(() => {
         running -= 1;
       });
     },

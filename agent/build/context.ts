@@ -9,16 +9,16 @@ import type { Image } from '../image/index.ts';
 import { joinDirectory } from './dockerfile/config.ts';
 import { Source } from './dockerfile/source.ts';
 import { hostPlatform } from './platform.ts';
-import { scratchFolder } from './session.ts';
+import { scratchDirectory } from './session.ts';
 import type { Session } from './session.ts';
 import { cloneRepository, isRepository, isUrl } from './steps/remote.ts';
-import type { BuildContext, BuildImages, BuildRequest, RemoteFolder } from './types.ts';
+import type { BuildContext, BuildImages, BuildRequest, RemoteDirectory } from './types.ts';
 
 /** `place.scratch`: folder of this build for what must be fetched or unpacked. */
 export async function openContext(images: BuildImages, request: BuildRequest, place: Place): Promise<BuildContext> {
   const name = request.dockerfile ?? 'Dockerfile';
-  const found = await findFolder(images, request.context, place);
-  const beside = request.dockerfileFolder === undefined ? found : openRemote(request.dockerfileFolder, place);
+  const found = await findDirectory(images, request.context, place);
+  const beside = request.dockerfileDirectory === undefined ? found : openRemote(request.dockerfileDirectory, place);
   // Docker also takes a Dockerfile in small letters.
   const names = name === 'Dockerfile' ? [name, 'dockerfile'] : [name];
   await beside.bring([...names, ...names.map((one) => `${one}.dockerignore`)], []);
@@ -50,9 +50,9 @@ export async function copyContext(
 }
 
 /** A further context as an image: it is copied from, mounted and started from like any other. */
-export async function contextImage(session: Session, context: string | RemoteFolder): Promise<Image> {
+export async function contextImage(session: Session, context: string | RemoteDirectory): Promise<Image> {
   const { images } = session;
-  const found = await findFolder(images, context, session);
+  const found = await findDirectory(images, context, session);
   const ignore = await readIgnore(found, found.folder, []);
   const id = `${session.id}-${randomBytes(6).toString('hex')}`;
   try {
@@ -77,7 +77,11 @@ interface FoundContext extends Files {
   readonly dockerfileText?: string;
 }
 
-async function findFolder(images: BuildImages, context: BuildRequest['context'], place: Place): Promise<FoundContext> {
+async function findDirectory(
+  images: BuildImages,
+  context: BuildRequest['context'],
+  place: Place,
+): Promise<FoundContext> {
   if (typeof context === 'object')
     return 'bring' in context ? openRemote(context, place) : complete(await unpack(images, context, place));
   if (isRepository(context)) return complete(await cloneRepository(place, context, false));
@@ -92,8 +96,8 @@ function complete(folder: string): Files {
 }
 
 /** Steps of several stages may ask at once: their files come one after the other, and none twice. */
-function openRemote(remote: RemoteFolder, { keptFiles: kept, ...place }: Place): Files {
-  const into = scratchFolder(place);
+function openRemote(remote: RemoteDirectory, { keptFiles: kept, ...place }: Place): Files {
+  const into = scratchDirectory(place);
   const asked = new Set<string>();
   const everything = JSON.stringify([]);
   let last: Promise<void> = Promise.resolve();
@@ -115,18 +119,18 @@ function followedPath(path: string): string {
 }
 
 async function unpack(images: BuildImages, archive: NodeJS.ReadableStream, place: Place): Promise<string> {
-  const folder = scratchFolder(place);
+  const folder = scratchDirectory(place);
   await images.unpackArchive(archive, folder);
   return folder;
 }
 
 /** What starts like text is a Dockerfile, everything else must be an archive. */
 async function fetchContext(images: BuildImages, url: string, place: Place): Promise<FoundContext> {
-  const path = join(scratchFolder(place), 'context');
+  const path = join(scratchDirectory(place), 'context');
   const { body } = await download(url, place.signal);
   await pipeline(body, createWriteStream(path, { mode: 0o600 }), { signal: place.signal });
   const start = readFileSync(path).subarray(0, 512);
-  if (!start.includes(0)) return { ...complete(scratchFolder(place)), dockerfileText: readFileSync(path, 'utf8') };
+  if (!start.includes(0)) return { ...complete(scratchDirectory(place)), dockerfileText: readFileSync(path, 'utf8') };
   return complete(await unpack(images, createReadStream(path), place));
 }
 

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { IdMap } from '../host/index.ts';
 import type { Session } from './session.ts';
-import { keyOf, scratchFolder } from './session.ts';
+import { keyOf, scratchDirectory } from './session.ts';
 import { ownerIn } from './owner.ts';
 import { historyComment } from './state.ts';
 import type { StageState } from './state.ts';
@@ -65,7 +65,7 @@ async function makeLayer(
   const id = `${session.id}-${randomBytes(6).toString('hex')}`;
   const { path } = await images.prepareRoot(id, state.image, { idMap });
   try {
-    await makeFolders(session, state, { id, path });
+    await makeDirectories(session, state, { id, path });
     await work({ id, path });
     session.signal.throwIfAborted();
     const created = new Date(epochMs ?? Date.now()).toISOString();
@@ -77,9 +77,9 @@ async function makeLayer(
   }
 }
 
-async function makeFolders(session: Session, state: StageState, root: StepRoot): Promise<void> {
+async function makeDirectories(session: Session, state: StageState, root: StepRoot): Promise<void> {
   if (state.folders.length === 0) return;
-  const empty = scratchFolder(session);
+  const empty = scratchDirectory(session);
   for (const { path, user } of state.folders) {
     const owner = user === '' ? { uid: 0, gid: 0 } : ownerIn(root.path, user);
     await session.images.copyFiles(root.id, { root: empty, paths: ['.'], ignore: [], to: `${path}/`, owner });
@@ -87,7 +87,7 @@ async function makeFolders(session: Session, state: StageState, root: StepRoot):
 }
 
 /** Makes folders that no later step will make. */
-export async function finishFolders(session: Session, state: StageState): Promise<StageState> {
+export async function finishDirectories(session: Session, state: StageState): Promise<StageState> {
   if (state.folders.length === 0) return state;
   const step = {
     step: 0,

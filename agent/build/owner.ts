@@ -1,8 +1,8 @@
 import { readInside } from '../host/index.ts';
 
 /** `user`, `user:group` or numbers, looked up in the root's own files. Errors are plain `Error`s. */
-export function ownerIn(root: string, wish: string): { uid: number; gid: number } {
-  const [user = '', group] = wish.split(':');
+export function ownerIn(root: string, request: string): { uid: number; gid: number } {
+  const [user = '', group] = request.split(':');
   const passwd = entryOf(readInside(root, '/etc/passwd'), user);
   const uid = numberOf(user) ?? Number(passwd?.[2] ?? Number.NaN);
   if (Number.isNaN(uid))

@@ -86,14 +86,14 @@ export function keyOf(...parts: readonly unknown[]): string {
 }
 
 /** A new empty folder of the build. */
-export function scratchFolder({ scratch }: Pick<Session, 'scratch'>): string {
+export function scratchDirectory({ scratch }: Pick<Session, 'scratch'>): string {
   const folder = join(scratch, randomBytes(6).toString('hex'));
   mkdirSync(folder, { recursive: true });
   return folder;
 }
 
 /** The real place of a path in a folder whose content is not to be trusted: no link in it leads to the host's own files. */
-export function placeInside(root: string, path: string): string {
+export function resolveInRoot(root: string, path: string): string {
   const descriptor = openInside(root, path, openFlags.path);
   try {
     return readlinkSync(`/proc/self/fd/${descriptor}`);

@@ -1,7 +1,7 @@
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Image, Platform } from '../image/index.ts';
 import { contextImage } from './context.ts';
-import { placesOf } from './dockerfile/stages.ts';
+import { stageReferencesOf } from './dockerfile/stages.ts';
 import type { Stage } from './dockerfile/stages.ts';
 import { hostPlatform, parsePlatform } from './platform.ts';
 import type { Session } from './session.ts';
@@ -75,7 +75,7 @@ export class StageBuilder {
     const session = this.#session;
     const step = this.#firstSteps.get(stage.index) ?? 0;
     const { position } = stage.instruction;
-    const places = placesOf(stage, session.plan.stages.length);
+    const places = stageReferencesOf(stage, session.plan.stages.length);
     const start = await reported(session, stage, stage.instruction, { step, place: places[0] }, async () =>
       this.#start(stage).catch((error: unknown) => {
         throw session.context.dockerfile.locate(position, toAppError(error));
@@ -104,12 +104,12 @@ export class StageBuilder {
     return await found;
   }
 
-  async #find(wish: string, platform: Platform | undefined, step: number): Promise<Image> {
+  async #find(requested: string, platform: Platform | undefined, step: number): Promise<Image> {
     const { images, request, signal, report } = this.#session;
-    const context = request.contexts?.get(wish);
-    const isFolder = context !== undefined && (typeof context !== 'string' || isAddress(context));
-    if (isFolder) return await contextImage(this.#session, context);
-    const name = context ?? wish;
+    const context = request.contexts?.get(requested);
+    const isDirectory = context !== undefined && (typeof context !== 'string' || isAddress(context));
+    if (isDirectory) return await contextImage(this.#session, context);
+    const name = context ?? requested;
     const local = images.resolve(name);
     const fits =
       local !== undefined &&

@@ -6,7 +6,7 @@ import type { Instruction } from './dockerfile/parse.ts';
 import { Source } from './dockerfile/source.ts';
 import { readArgs } from './dockerfile/stages.ts';
 import type { Stage } from './dockerfile/stages.ts';
-import { finishFolders } from './file-step.ts';
+import { finishDirectories } from './file-step.ts';
 import { buildArgOf, keyOf } from './session.ts';
 import type { Session } from './session.ts';
 import { variablesOf, withEmptyStep } from './state.ts';
@@ -57,7 +57,7 @@ export async function runStage(
       ),
     );
   }
-  return await finishFolders(session, state);
+  return await finishDirectories(session, state);
 }
 
 /** What the base image wants done in every image that is made from it. */

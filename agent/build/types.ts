@@ -12,7 +12,7 @@ export type StepMount =
 export type StepNetwork = string;
 
 /** Limits and the like, as containers have them. */
-export type StepSurroundings = Pick<ContainerConfig, 'limits' | 'shmSizeBytes' | 'cgroupParent' | 'hostname'> & {
+export type StepSettings = Pick<ContainerConfig, 'limits' | 'shmSizeBytes' | 'cgroupParent' | 'hostname'> & {
   /** `name:address` lines for `/etc/hosts`. */
   readonly extraHosts?: readonly string[];
 };
@@ -31,7 +31,7 @@ export interface StepRequest {
   readonly privileged: boolean;
   /** Of the user namespace that the command runs in, and that the root's files belong to; the host's ids when absent. */
   readonly idMap?: IdMap | undefined;
-  readonly surroundings?: StepSurroundings;
+  readonly stepSettings?: StepSettings;
   readonly onOutput: (chunk: Buffer, stream: 'stdout' | 'stderr') => void;
   readonly signal: AbortSignal;
 }
@@ -71,11 +71,11 @@ export interface BuilderOptions {
 }
 
 /** A folder of a client, whose files come as steps need them. */
-export interface RemoteFolder {
-  bring(request: BringRequest): Promise<void>;
+export interface RemoteDirectory {
+  bring(request: FileSyncRequest): Promise<void>;
 }
 
-export interface BringRequest {
+export interface FileSyncRequest {
   /** Folder of this host that gets the files. Nobody else writes there; what is there already stays. */
   readonly into: string;
   /** Folder that outlives builds, for files that need not come twice. */
@@ -92,14 +92,14 @@ export interface BuildRequest {
    * A folder of this host or of a client; a tar archive of one, plain or compressed; or an address: of a git repository
    * (`…git#ref:folder`), of an archive, or of a Dockerfile alone.
    */
-  readonly context: string | NodeJS.ReadableStream | RemoteFolder;
+  readonly context: string | NodeJS.ReadableStream | RemoteDirectory;
   /** Where the Dockerfile is, with its own .dockerignore, when not in the context. */
-  readonly dockerfileFolder?: RemoteFolder;
+  readonly dockerfileDirectory?: RemoteDirectory;
   /**
    * Further contexts by name, for `FROM`, `--from` and `from=`: each stands in place of an image or a stage of that name. A text is the
    * reference of an image, or an address as above.
    */
-  readonly contexts?: ReadonlyMap<string, string | RemoteFolder>;
+  readonly contexts?: ReadonlyMap<string, string | RemoteDirectory>;
   /** Path of the Dockerfile in the context; `Dockerfile` when absent. */
   readonly dockerfile?: string;
   /** The Dockerfile's text, when it is not in the context. */
@@ -128,7 +128,7 @@ export interface BuildRequest {
   /** What to tell the registry of an image, named as in the Dockerfile. */
   readonly registryAuth?: (reference: string, signal: AbortSignal) => Promise<RegistryAuth | undefined>;
   /** What all RUN steps get besides. */
-  readonly surroundings?: StepSurroundings;
+  readonly stepSettings?: StepSettings;
   /** What the client asks for and does not get, although nothing of the result depends on it: told with the progress. */
   readonly warnings?: readonly string[];
   readonly onProgress?: (progress: BuildProgress) => void;

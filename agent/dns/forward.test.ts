@@ -5,7 +5,7 @@ import { forwardQuery } from './forward.ts';
 it('has no answer for a container that has stopped since it asked', async () => {
   const server = { address: '127.0.0.1', inside: true };
   for (const transport of ['udp', 'tcp'] as const) {
-    const wish = { packet: Buffer.alloc(12), transport, server, namespace: '/run/no-such-namespace' };
-    assert.equal(await forwardQuery(wish), undefined);
+    const request = { packet: Buffer.alloc(12), transport, server, namespace: '/run/no-such-namespace' };
+    assert.equal(await forwardQuery(request), undefined);
   }
 });

@@ -10,7 +10,7 @@ const port = 53;
 const timeoutMs = 2000;
 const answerBytesMax = 65535;
 
-export interface ForwardWish {
+export interface ForwardRequest {
   readonly packet: Buffer;
   readonly transport: 'udp' | 'tcp';
   readonly server: ForwardServer;
@@ -22,30 +22,30 @@ export interface ForwardWish {
  * Passes a query on and gives the answer back under the query's own id; undefined when there is none in time. Each query has a socket
  * and an id of its own, so that an answer cannot be guessed by others.
  */
-export async function forwardQuery(wish: ForwardWish): Promise<Buffer | undefined> {
+export async function forwardQuery(request: ForwardRequest): Promise<Buffer | undefined> {
   const id = randomInt(65536);
-  const query = Buffer.from(wish.packet);
+  const query = Buffer.from(request.packet);
   query.writeUInt16BE(id, 0);
-  const answer = await (wish.transport === 'udp' ? askByDatagram(wish, query) : askByStream(wish, query)).catch(
-    () => undefined,
-  );
+  const answer = await (
+    request.transport === 'udp' ? askByDatagram(request, query) : askByStream(request, query)
+  ).catch(() => undefined);
   if (answer === undefined) return undefined;
   const own = Buffer.from(answer);
-  own.writeUInt16BE(wish.packet.readUInt16BE(0), 0);
+  own.writeUInt16BE(request.packet.readUInt16BE(0), 0);
   return own;
 }
 
 const isAnswerTo = (query: Buffer, answer: Buffer): boolean =>
   answer.length >= 12 && answer.readUInt16BE(0) === query.readUInt16BE(0) && (answer.readUInt8(2) & 0x80) !== 0;
 
-function placeOf({ server, namespace }: ForwardWish) {
+function placeOf({ server, namespace }: ForwardRequest) {
   return { address: isIPv6(server.address) ? '::' : '0.0.0.0', port: 0, ...(server.inside ? { namespace } : {}) };
 }
 
 /** Rejects also where no socket can be had: the container may have stopped since it asked. */
-async function askByDatagram(wish: ForwardWish, query: Buffer): Promise<Buffer | undefined> {
-  const { descriptor } = openSocket({ ...placeOf(wish), protocol: 'udp' });
-  const socket: DatagramSocket = createSocket(isIPv6(wish.server.address) ? 'udp6' : 'udp4');
+async function askByDatagram(request: ForwardRequest, query: Buffer): Promise<Buffer | undefined> {
+  const { descriptor } = openSocket({ ...placeOf(request), protocol: 'udp' });
+  const socket: DatagramSocket = createSocket(isIPv6(request.server.address) ? 'udp6' : 'udp4');
   return new Promise((resolve) => {
     const finish = (answer?: Buffer): void => {
       clearTimeout(timer);
@@ -60,12 +60,12 @@ async function askByDatagram(wish: ForwardWish, query: Buffer): Promise<Buffer |
       if (isAnswerTo(query, message)) finish(message);
     });
     // Connected, it hears only this server, and at once when nobody listens there.
-    socket.bind({ fd: descriptor }, () => socket.connect(port, wish.server.address, () => socket.send(query)));
+    socket.bind({ fd: descriptor }, () => socket.connect(port, request.server.address, () => socket.send(query)));
   });
 }
 
-async function askByStream(wish: ForwardWish, query: Buffer): Promise<Buffer | undefined> {
-  const { descriptor } = openSocket({ ...placeOf(wish), protocol: 'tcp' });
+async function askByStream(request: ForwardRequest, query: Buffer): Promise<Buffer | undefined> {
+  const { descriptor } = openSocket({ ...placeOf(request), protocol: 'tcp' });
   const socket = new Socket({ fd: descriptor, readable: true, writable: true });
   return new Promise((resolve) => {
     let received = Buffer.alloc(0);
@@ -84,7 +84,7 @@ async function askByStream(wish: ForwardWish, query: Buffer): Promise<Buffer | u
       const answer = received.subarray(2, length + 2);
       finish(isAnswerTo(query, answer) ? answer : undefined);
     });
-    socket.connect({ host: wish.server.address, port }, () => socket.write(framed(query)));
+    socket.connect({ host: request.server.address, port }, () => socket.write(framed(query)));
   });
 }
 

@@ -1,5 +1,5 @@
-import type { NameServers, NameServerWish } from '../network/index.ts';
-import { NameServer, endPlace } from './server.ts';
+import type { NameServers, NameServerOptions } from '../network/index.ts';
+import { NameServer, stopSocketHolder } from './server.ts';
 
 export { lookUp } from './look-up.ts';
 
@@ -7,17 +7,17 @@ export { lookUp } from './look-up.ts';
 export function createNameServers(): NameServers {
   const servers = new Map<string, NameServer>();
   return {
-    async start(wish: NameServerWish) {
-      servers.get(wish.containerId)?.close();
-      const server = new NameServer(wish);
-      servers.set(wish.containerId, server);
+    async start(request: NameServerOptions) {
+      servers.get(request.containerId)?.close();
+      const server = new NameServer(request);
+      servers.set(request.containerId, server);
       return server.place;
     },
     stop(containerId, place) {
       const server = servers.get(containerId);
       const known = server?.place ?? place;
       servers.delete(containerId);
-      if (known !== undefined) endPlace(known);
+      if (known !== undefined) stopSocketHolder(known);
       server?.close();
     },
     leave() {

@@ -4,7 +4,7 @@ import type { Socket as DatagramSocket } from 'node:dgram';
 import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 import { boundPort, endHolder, holdDescriptors, openSocket, takeHeld } from '../host/index.ts';
-import type { NameServerPlace, NameServerWish } from '../network/index.ts';
+import type { NameServerHandle, NameServerOptions } from '../network/index.ts';
 import { answerOwn, isFailure, parseQuery, refuseName, reportFailure } from './answer.ts';
 import { forwardQuery, framed } from './forward.ts';
 
@@ -16,17 +16,17 @@ const idleMs = 10_000;
 
 /** The name server of one container, in that container's own network namespace. */
 export class NameServer {
-  readonly #wish: NameServerWish;
+  readonly #request: NameServerOptions;
   readonly #datagrams: DatagramSocket;
   readonly #streams: Server;
   readonly #connections = new Set<Socket>();
-  readonly place: NameServerPlace;
+  readonly place: NameServerHandle;
   #forwards = 0;
   #turn = 0;
 
-  constructor(wish: NameServerWish) {
-    this.#wish = wish;
-    const { place, udp, tcp } = takeOver(wish.place) ?? openSockets(wish);
+  constructor(request: NameServerOptions) {
+    this.#request = request;
+    const { place, udp, tcp } = takeOver(request.place) ?? openSockets(request);
     this.place = place;
     this.#datagrams = createSocket('udp4');
     this.#datagrams.on('message', (packet, from) => {
@@ -81,9 +81,9 @@ export class NameServer {
   async #answer(packet: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {
     const query = parseQuery(packet, transport);
     if (query === undefined) return undefined;
-    const own = answerOwn(query, this.#wish.names, this.#turn++);
+    const own = answerOwn(query, this.#request.names, this.#turn++);
     if (own !== undefined) return own;
-    if (this.#wish.forwardTo.length === 0) return refuseName(query);
+    if (this.#request.forwardTo.length === 0) return refuseName(query);
     return (await this.#forward(packet, transport)) ?? reportFailure(query);
   }
 
@@ -92,8 +92,8 @@ export class NameServer {
     this.#forwards++;
     try {
       let failure: Buffer | undefined;
-      for (const server of this.#wish.forwardTo) {
-        const answer = await forwardQuery({ packet, transport, server, namespace: this.#wish.namespace });
+      for (const server of this.#request.forwardTo) {
+        const answer = await forwardQuery({ packet, transport, server, namespace: this.#request.namespace });
         if (answer !== undefined && !isFailure(answer)) return answer;
         failure ??= answer;
       }
@@ -105,13 +105,13 @@ export class NameServer {
 }
 
 interface OpenPlace {
-  readonly place: NameServerPlace;
+  readonly place: NameServerHandle;
   /** Descriptors. */
   readonly udp: number;
   readonly tcp: number;
 }
 
-function openSockets({ namespace }: NameServerWish): OpenPlace {
+function openSockets({ namespace }: NameServerOptions): OpenPlace {
   const udp = openSocket({ namespace, protocol: 'udp', address, port: 0 });
   const tcp = openSocket({ namespace, protocol: 'tcp', address, port: 0, listens: true });
   const holder = holdDescriptors([udp.descriptor, tcp.descriptor]);
@@ -119,13 +119,13 @@ function openSockets({ namespace }: NameServerWish): OpenPlace {
 }
 
 /** The sockets of the agent before this one, with the questions that came in between. */
-function takeOver(place: NameServerPlace | undefined): OpenPlace | undefined {
+function takeOver(place: NameServerHandle | undefined): OpenPlace | undefined {
   const [udp, tcp] = heldSockets(place);
   return place === undefined || udp === undefined || tcp === undefined ? undefined : { place, udp, tcp };
 }
 
 /** Process ids are used again: it is our holder only if it has the very sockets. */
-function heldSockets(place: NameServerPlace | undefined): readonly number[] {
+function heldSockets(place: NameServerHandle | undefined): readonly number[] {
   const taken = place === undefined ? undefined : takeHeld(place.holder, 2);
   if (place === undefined || taken === undefined) return [];
   if (taken.map((descriptor) => boundPort(descriptor, address)).join() === [place.udp, place.tcp].join()) return taken;
@@ -134,7 +134,7 @@ function heldSockets(place: NameServerPlace | undefined): readonly number[] {
 }
 
 /** Ends the holder of a name server's sockets; does nothing when the process is another by now. */
-export function endPlace(place: NameServerPlace): void {
+export function stopSocketHolder(place: NameServerHandle): void {
   const held = heldSockets(place);
   if (held.length > 0) endHolder(place.holder);
   for (const descriptor of held) closeSync(descriptor);

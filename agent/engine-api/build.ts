@@ -41,16 +41,16 @@ async function buildClassic(context: ApiContext, extras: BuildExtras, exchange: 
   const quiet = exchange.flag('q');
   const remote = exchange.text('remote');
   const auths = parseRegistryAuths(exchange.header('x-registry-config'));
-  const wish = readAttributes(attributesOf(exchange));
+  const request = readAttributes(attributesOf(exchange));
   const tags = exchange.query.getAll('t').map(familiarName);
   await streamProgress(exchange, async (write) => {
     const id = await context.builder.buildImage({
-      ...wish,
+      ...request,
       context: remote === '' ? exchange.body : remoteContext(remote),
       ...(await extras.read(exchange, write)),
       tags,
       squash: exchange.flag('squash'),
-      surroundings: { ...wish.surroundings, limits: limitsOf(exchange) },
+      stepSettings: { ...request.stepSettings, limits: limitsOf(exchange) },
       registryAuth: async (reference) => auths(registryOf(reference)),
       signal: exchange.signal,
       onProgress: (progress) => {

@@ -8,7 +8,7 @@ export interface CompanionSources {
 }
 
 /** An event of something that a container uses. */
-export interface CompanionEvent {
+export interface ResourceEvent {
   readonly type: 'network' | 'volume';
   readonly action: string;
   readonly id: string;
@@ -19,7 +19,7 @@ export interface CompanionEvent {
  * What Docker tells beside the events of a container: its volumes are made before it, its networks and volumes come before its
  * start and go after its end.
  */
-export class Companions {
+export class ResourceEvents {
   readonly #context: CompanionSources;
   readonly #volumes: Set<string>;
 
@@ -28,7 +28,7 @@ export class Companions {
     this.#volumes = new Set(context.volumes.list().map(({ name }) => name));
   }
 
-  before(action: string, container: Container): CompanionEvent[] {
+  before(action: string, container: Container): ResourceEvent[] {
     const volumes = volumesOf(container);
     switch (action) {
       case 'create':
@@ -45,7 +45,7 @@ export class Companions {
     }
   }
 
-  after(action: string, container: Container): CompanionEvent[] {
+  after(action: string, container: Container): ResourceEvent[] {
     if (action !== 'die') return [];
     const unmounted = volumesOf(container).map((point) => ({
       ...about(point, 'unmount'),
@@ -54,19 +54,19 @@ export class Companions {
     return [...this.#networksOf(container, 'disconnect'), ...unmounted];
   }
 
-  #appears(point: MountPoint): CompanionEvent {
+  #appears(point: MountPoint): ResourceEvent {
     this.#volumes.add(point.name);
     return { ...about(point, 'create'), attributes: { driver: point.driver } };
   }
 
-  #gone(points: readonly MountPoint[]): CompanionEvent[] {
+  #gone(points: readonly MountPoint[]): ResourceEvent[] {
     const left = new Set(this.#context.volumes.list().map(({ name }) => name));
     const gone = points.filter(({ name }) => !left.has(name));
     for (const { name } of gone) this.#volumes.delete(name);
     return gone.map((point) => ({ ...about(point, 'destroy'), attributes: { driver: point.driver } }));
   }
 
-  #networksOf({ id, config }: Container, action: string): CompanionEvent[] {
+  #networksOf({ id, config }: Container, action: string): ResourceEvent[] {
     const { mode = 'networks', attachments = [] } = config.network ?? {};
     const joined = attachments.length === 0 && mode === 'networks' ? ['none'] : attachments.map((one) => one.network);
     const names = mode === 'host' ? ['host'] : mode === 'container' ? [] : joined;
@@ -91,7 +91,7 @@ function volumesOf({ mounts }: Container): MountPoint[] {
   return mounts.filter(({ type }) => type === 'volume');
 }
 
-function about({ name }: MountPoint, action: string): Pick<CompanionEvent, 'type' | 'action' | 'id'> {
+function about({ name }: MountPoint, action: string): Pick<ResourceEvent, 'type' | 'action' | 'id'> {
   return { type: 'volume', action, id: name };
 }
 

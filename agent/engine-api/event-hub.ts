@@ -1,7 +1,7 @@
 import { attributesOf } from '../runtime/index.ts';
 import type { Container, Runtime, RuntimeEvent } from '../runtime/index.ts';
 import { actorAttribute, currentActor } from './actor.ts';
-import { Companions, type CompanionSources } from './companions.ts';
+import { ResourceEvents, type CompanionSources } from './companions.ts';
 
 /** One line of `docker events`. */
 export interface ApiEvent {
@@ -21,12 +21,12 @@ export class EventHub {
   readonly #listeners = new Set<(event: ApiEvent) => void>();
   readonly #past: ApiEvent[] = [];
   readonly #now: () => number;
-  readonly #companions: Companions;
+  readonly #companions: ResourceEvents;
   readonly #unsubscribe: () => void;
 
   constructor(parts: CompanionSources & { readonly runtime: Runtime }, now: () => number) {
     this.#now = now;
-    this.#companions = new Companions(parts);
+    this.#companions = new ResourceEvents(parts);
     this.#unsubscribe = parts.runtime.subscribe((event) => this.#tellRuntime(event));
   }
 

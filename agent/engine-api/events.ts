@@ -4,7 +4,7 @@ import type { Exchange } from './exchange.ts';
 import type { Filters } from './filters.ts';
 import type { Route } from './router.ts';
 import type { Handler } from './server.ts';
-import { parseMoment, zeroTime } from './times.ts';
+import { parseTimestamp, zeroTime } from './times.ts';
 import { atLeast } from './version.ts';
 
 const allowed = [
@@ -39,8 +39,8 @@ export function eventRoutes(context: EventContext): Route<Handler>[] {
 async function stream(context: EventContext, exchange: Exchange): Promise<void> {
   const filters = exchange.filters(allowed);
   // Zero is a moment here, before all others.
-  const since = exchange.text('since') === '0' ? zeroTime : parseMoment(exchange.text('since'), context.now());
-  const until = parseMoment(exchange.text('until'), context.now());
+  const since = exchange.text('since') === '0' ? zeroTime : parseTimestamp(exchange.text('since'), context.now());
+  const until = parseTimestamp(exchange.text('until'), context.now());
   if (since !== undefined && until !== undefined && since > until) {
     throw new AppError('invalid', `\`since\` time (${since}) cannot be after \`until\` time (${until})`);
   }

@@ -1,5 +1,5 @@
 import { AppError } from '../../proto/rpc/error.ts';
-import { parseMoment } from './times.ts';
+import { parseTimestamp } from './times.ts';
 
 /** The `filters` of a list: for each name the values of which one must fit. */
 export class Filters {
@@ -36,8 +36,8 @@ export class Filters {
 
   /** Every wanted label is there; `!` filters none of the unwanted. */
   labels(labels: Readonly<Record<string, string>>, name = 'label'): boolean {
-    const fits = (wish: string): boolean => {
-      const [key, value] = split(wish);
+    const fits = (request: string): boolean => {
+      const [key, value] = split(request);
       return key in labels && (value === undefined || labels[key] === value);
     };
     return this.get(name).every(fits) && !this.get(`${name}!`).some(fits);
@@ -54,14 +54,14 @@ export class Filters {
 
   /** A time, or an age such as `24h`, in milliseconds since 1970; undefined when absent. */
   moment(name: string, nowMs: number): number | undefined {
-    const moment = parseMoment(this.get(name)[0] ?? '', nowMs);
+    const moment = parseTimestamp(this.get(name)[0] ?? '', nowMs);
     return moment === undefined ? undefined : Date.parse(moment);
   }
 }
 
-function split(wish: string): [string, string | undefined] {
-  const at = wish.indexOf('=');
-  return at === -1 ? [wish, undefined] : [wish.slice(0, at), wish.slice(at + 1)];
+function split(request: string): [string, string | undefined] {
+  const at = request.indexOf('=');
+  return at === -1 ? [request, undefined] : [request.slice(0, at), request.slice(at + 1)];
 }
 
 function toExpression(text: string): RegExp {

@@ -212,10 +212,10 @@ async function connect(context: ApiContext, exchange: Exchange): Promise<void> {
   const body = await exchange.json(connectBody);
   const network = find(context, exchange.parameter('id'));
   const { id, pid, config } = context.runtime.get(body.Container ?? '');
-  const wish = toAttachment(network.name, body.EndpointConfig ?? {});
+  const attachment = toAttachment(network.name, body.EndpointConfig ?? {});
   const own = config.network?.ownMac;
   const isOwn = own !== undefined && [network.name, network.id].includes(own.network);
-  await context.runtime.connect(id, isOwn ? { mac: own.mac, ...wish } : wish);
+  await context.runtime.connect(id, isOwn ? { mac: own.mac, ...attachment } : attachment);
   // One that does not run is connected when it starts, and told then.
   if (pid !== 0) context.events.emit('network', 'connect', network.id, describeNetwork(network, id));
   exchange.send(200);

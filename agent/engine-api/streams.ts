@@ -71,7 +71,7 @@ export class GatheredOutput {
   }
 }
 
-export interface Wanted {
+export interface StreamSelection {
   /** The process has a terminal. */
   readonly tty: boolean;
   /** The client takes the output as it is, without frames. */
@@ -91,7 +91,7 @@ export interface Wanted {
 export async function join(
   client: Duplex,
   process: ProcessStreams,
-  wanted: Wanted,
+  wanted: StreamSelection,
   ended: Promise<string> = Promise.resolve(''),
 ): Promise<void> {
   client.on('error', () => client.destroy());
@@ -111,7 +111,7 @@ export async function join(
 }
 
 /** What the client types, until it closes its side or types the keys that leave the process alone. */
-function feed(client: Duplex, process: ProcessStreams, { tty, detachKeys, onDetach }: Wanted): void {
+function feed(client: Duplex, process: ProcessStreams, { tty, detachKeys, onDetach }: StreamSelection): void {
   if (!tty) {
     client.pipe(process.stdin);
     return;

@@ -8,7 +8,7 @@ export const zeroTime = '0001-01-01T00:00:00Z';
  * A moment as clients send it, as RFC 3339 with nanoseconds: seconds since 1970 with up to nine decimals, a date, or a duration
  * before now. Undefined for nothing and 0.
  */
-export function parseMoment(text: string, nowMs: number): string | undefined {
+export function parseTimestamp(text: string, nowMs: number): string | undefined {
   if (text === '' || text === '0') return undefined;
   const seconds = /^(\d+)(?:\.(\d{1,9}))?$/.exec(text);
   if (seconds !== null) {

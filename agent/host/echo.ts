@@ -5,7 +5,7 @@ import { checked } from './libc.ts';
 import { inNamespace } from './namespace.ts';
 import { addressBytes } from './netlink/index.ts';
 import { streamOver } from './packet-socket.ts';
-import { neverCut, optionsOf } from './path-mtu.ts';
+import { setDontFragment, optionsOf } from './path-mtu.ts';
 import { socketAddress } from './sockets.ts';
 import { connect, sendTo, socketCall } from './socket-calls.ts';
 
@@ -26,11 +26,11 @@ export interface EchoOptions {
 }
 
 /** Whether the host with this address answers an echo request: its kernel does, whatever runs there. */
-export async function answersEcho(address: string, patienceMs: number, options: EchoOptions = {}): Promise<boolean> {
+export async function answersEcho(address: string, waitLimitMs: number, options: EchoOptions = {}): Promise<boolean> {
   const { namespace, bytes = 0 } = options;
   const family = isIPv6(address) ? families.ipv6 : families.ipv4;
   const socket = namespace === undefined ? openRaw(family) : inNamespace(namespace, () => openRaw(family));
-  neverCut(socket, address);
+  setDontFragment(socket, address);
   const id = randomInt(1, 0xf000);
   const answered = Promise.withResolvers<boolean>();
   try {
@@ -42,11 +42,11 @@ export async function answersEcho(address: string, patienceMs: number, options: 
       return true;
     };
     const stream = streamOver(socket, { buffer, callback }).on('error', () => answered.resolve(false));
-    const patience = setTimeout(() => answered.resolve(false), patienceMs);
+    const timeouts = setTimeout(() => answered.resolve(false), waitLimitMs);
     const rest = Buffer.alloc(Math.max(0, bytes - optionsOf(address).headers));
     stream.write(Buffer.concat([requestOf(id, family), rest]));
     const result = await answered.promise;
-    clearTimeout(patience);
+    clearTimeout(timeouts);
     stream.destroy();
     return result;
   } finally {

@@ -107,7 +107,7 @@ export function listAttributes(path: FilePath): string[] {
 }
 
 /** Writes all the bytes, of which the kernel may take a part at a time; at the descriptor's own position when none is given. */
-export function writeWhole(descriptor: number, data: Uint8Array, position?: number): void {
+export function writeFully(descriptor: number, data: Uint8Array, position?: number): void {
   for (let written = 0; written < data.length;) {
     const at = position === undefined ? null : position + written;
     written += writeSync(descriptor, data, written, data.length - written, at);

@@ -15,7 +15,7 @@ export {
   setAttribute,
   splitDevice,
   writeFileAtomic,
-  writeWhole,
+  writeFully,
 } from './files.ts';
 export type { DeviceNode, FilePath } from './files.ts';
 export { diskFileOptions, makeDiskFile } from './disk-file.ts';
@@ -37,7 +37,7 @@ export { answersEcho, notePathMtu } from './echo.ts';
 export { processEnd } from './process-end.ts';
 export { PathProbe, pathMtu } from './path-mtu.ts';
 export { PacketTap } from './packet-tap.ts';
-export type { PacketCondition, Passage } from './packet-tap.ts';
+export type { PacketCondition, CapturedPacket } from './packet-tap.ts';
 export { boundPort, openSocket } from './sockets.ts';
-export type { BoundSocket, SocketWish } from './sockets.ts';
+export type { BoundSocket, SocketOptions } from './sockets.ts';
 export * from './netlink/index.ts';

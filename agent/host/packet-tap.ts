@@ -33,7 +33,7 @@ export interface PacketCondition {
 }
 
 /** A copy of a packet as it came to a device, or left by it. */
-export interface Passage {
+export interface CapturedPacket {
   readonly deviceIndex: number;
   readonly leaving: boolean;
   /** Its beginning, from the IP header on. */
@@ -54,8 +54,8 @@ export class PacketTap implements Disposable {
   }
 
   /** What passed since the last call. */
-  read(): Passage[] {
-    const passages: Passage[] = [];
+  read(): CapturedPacket[] {
+    const passages: CapturedPacket[] = [];
     const buffer = Buffer.alloc(keptBytes);
     const address = Buffer.alloc(addressBytes);
     for (;;) {

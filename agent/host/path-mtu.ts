@@ -14,7 +14,7 @@ export const optionsOf = (address: string) =>
     : { level: 0, discover: 10, mtu: 14, headers: 28 };
 
 /** What the socket sends is never cut, and as large as the device takes, whatever the kernel has learned of the path (IP_PMTUDISC_PROBE). */
-export function neverCut(socket: number, address: string): void {
+export function setDontFragment(socket: number, address: string): void {
   const { level, discover } = optionsOf(address);
   const probing = 3;
   setFlag(socket, { level, option: discover }, probing);
@@ -40,7 +40,7 @@ export class PathProbe implements Disposable {
     const any = isIPv6(address) ? '::' : '0.0.0.0';
     const { descriptor } = openSocket({ protocol: 'udp', address: any, port: 0 });
     this.#sockets.set(level, descriptor);
-    neverCut(descriptor, address);
+    setDontFragment(descriptor, address);
     return descriptor;
   }
 

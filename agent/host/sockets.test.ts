@@ -51,7 +51,7 @@ socket.send('udp ', Number(udp), address);`;
   });
 
 test('a taken port is refused by name', () => {
-  const wish = { namespace, protocol: 'udp', address: '127.0.0.1' } as const;
-  const { port } = openSocket({ ...wish, port: 0 });
-  assert.throws(() => openSocket({ ...wish, port }), new RegExp(`udp 127.0.0.1:${port}.*EADDRINUSE`));
+  const request = { namespace, protocol: 'udp', address: '127.0.0.1' } as const;
+  const { port } = openSocket({ ...request, port: 0 });
+  assert.throws(() => openSocket({ ...request, port }), new RegExp(`udp 127.0.0.1:${port}.*EADDRINUSE`));
 });

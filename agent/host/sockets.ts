@@ -15,7 +15,7 @@ const socketTypes = { tcp: 1, udp: 2 } as const;
 const reuseAddress = { level: 1, option: 2 };
 const ipv6Only = { level: 41, option: 26 };
 
-export interface SocketWish {
+export interface SocketOptions {
   /** Path of the network namespace; the agent's own when absent. */
   readonly namespace?: string;
   readonly protocol: 'tcp' | 'udp';
@@ -36,14 +36,14 @@ export interface BoundSocket {
  * Binds a socket in a network namespace; a TCP one listens only if asked to. Throws `alreadyExists` (`EADDRINUSE`) when the port is
  * taken there.
  */
-export function openSocket(wish: SocketWish): BoundSocket {
-  const open = (): BoundSocket => openNow(wish);
-  return wish.namespace === undefined ? open() : inNamespace(wish.namespace, open);
+export function openSocket(request: SocketOptions): BoundSocket {
+  const open = (): BoundSocket => openNow(request);
+  return request.namespace === undefined ? open() : inNamespace(request.namespace, open);
 }
 
 const backlog = 511;
 
-function openNow({ protocol, address, port, listens }: SocketWish): BoundSocket {
+function openNow({ protocol, address, port, listens }: SocketOptions): BoundSocket {
   const action = `listen on ${protocol} ${isIPv6(address) ? `[${address}]` : address}:${port}`;
   const descriptor = checked(socketCall(isIPv6(address) ? 10 : 2, socketTypes[protocol] | closeOnExec, 0), action);
   try {

@@ -7,12 +7,12 @@ import { forCluster } from './origin.ts';
 import { nameOf, normalize, parseReference } from './reference.ts';
 import { ensureLayer } from './store/ensure-layer.ts';
 import type { LayerRecord } from './store/layers.ts';
-import type { Parts } from './store/parts.ts';
+import type { StoreContext } from './store/parts.ts';
 import { requireImage } from './store/resolve.ts';
 import type { ImageStore } from './types.ts';
 
 /** Moves images in and out of the store as separate blob files, which is how nodes exchange them. */
-export function blobTransfers(parts: Parts): Pick<ImageStore, 'findBlob' | 'exportBlobs' | 'importBlobs'> {
+export function blobTransfers(parts: StoreContext): Pick<ImageStore, 'findBlob' | 'exportBlobs' | 'importBlobs'> {
   const { blobs, pins, durability } = parts;
   return {
     findBlob: (digest) => (blobs.has(digest) ? blobs.path(digest) : undefined),
@@ -32,7 +32,7 @@ export function blobTransfers(parts: Parts): Pick<ImageStore, 'findBlob' | 'expo
 }
 
 async function importBlobs(
-  parts: Parts,
+  parts: StoreContext,
   text: string,
   manifest: ImageManifest,
   pathOf: (digest: string) => string,

@@ -1,8 +1,8 @@
 import { AppError } from '../../proto/rpc/error.ts';
 import { addLayer, createImage, isEmptyLayer, plainLayerType, withStep } from './store/create-image.ts';
 import type { NewLayer } from './store/create-image.ts';
-import { about } from './store/parts.ts';
-import type { Parts, Pin } from './store/parts.ts';
+import { withErrorContext } from './store/parts.ts';
+import type { StoreContext, Pin } from './store/parts.ts';
 import type { RootRecord } from './store/roots.ts';
 import { nameImage } from './tag.ts';
 import { toText } from './tar/entry.ts';
@@ -10,7 +10,7 @@ import type { TreeChange } from './tree/changes.ts';
 import type { Change, CommitOptions, Image } from './types.ts';
 import type { ChangesJob } from './work/tree-jobs.ts';
 
-export function requireRoot(parts: Parts, containerId: string): RootRecord {
+export function requireRoot(parts: StoreContext, containerId: string): RootRecord {
   const root = parts.roots.get(containerId);
   if (root === undefined) throw new AppError('notFound', `No such container: ${containerId}`);
   return root;
@@ -18,13 +18,17 @@ export function requireRoot(parts: Parts, containerId: string): RootRecord {
 
 const kinds: Readonly<Record<TreeChange['kind'], Change['kind']>> = { modified: 0, added: 1, deleted: 2 };
 
-export async function containerChanges(parts: Parts, containerId: string): Promise<Change[]> {
+export async function containerChanges(parts: StoreContext, containerId: string): Promise<Change[]> {
   const changes = await parts.helpers.run('listChanges', parts.roots.changesJob(requireRoot(parts, containerId)));
   return changes.map(({ path, kind }) => ({ path: `/${toText(path)}`, kind: kinds[kind] }));
 }
 
 /** Makes an image out of the container's image and what the container changed. */
-export async function commitContainer(parts: Parts, containerId: string, options: CommitOptions): Promise<Image> {
+export async function commitContainer(
+  parts: StoreContext,
+  containerId: string,
+  options: CommitOptions,
+): Promise<Image> {
   const root = requireRoot(parts, containerId);
   const base = parts.catalog.get(root.imageId);
   if (base === undefined)
@@ -32,7 +36,7 @@ export async function commitContainer(parts: Parts, containerId: string, options
       'notFound',
       `the image of container ${containerId} was removed, so the container cannot be committed`,
     );
-  return await about(`cannot commit container ${containerId.slice(0, 12)}:`, () =>
+  return await withErrorContext(`cannot commit container ${containerId.slice(0, 12)}:`, () =>
     parts.pins.during(async (pin) => {
       for (const { chainId } of base.layers) pin(chainId);
       const layer = await packChanges(parts, parts.roots.changesJob(root), pin, options.latestTime);
@@ -65,7 +69,12 @@ export async function commitContainer(parts: Parts, containerId: string, options
 }
 
 /** Makes a blob of what a tree has beyond the layers below it. */
-export async function packChanges(parts: Parts, changes: ChangesJob, pin: Pin, latestTime?: number): Promise<NewLayer> {
+export async function packChanges(
+  parts: StoreContext,
+  changes: ChangesJob,
+  pin: Pin,
+  latestTime?: number,
+): Promise<NewLayer> {
   const blobPath = parts.blobs.incomingPath();
   try {
     const { diffId, size } = await parts.helpers.run('packLayer', { ...changes, blobPath, latestTime });

@@ -12,8 +12,8 @@ import { withRetry } from './registry/retry.ts';
 import { readBody } from './registry/transport.ts';
 import { ensureLayer } from './store/ensure-layer.ts';
 import type { LayerRecord } from './store/layers.ts';
-import { about } from './store/parts.ts';
-import type { Parts, Pin } from './store/parts.ts';
+import { withErrorContext } from './store/parts.ts';
+import type { StoreContext, Pin } from './store/parts.ts';
 import { localReference } from './store/resolve.ts';
 import type { Image, ImageConfig, Progress, PullOptions } from './types.ts';
 
@@ -22,7 +22,7 @@ const configBytesMax = 8 << 20;
 const attemptsMax = 3;
 
 interface Pull {
-  readonly parts: Parts;
+  readonly parts: StoreContext;
   readonly reference: Reference;
   readonly location: Location;
   readonly access: RegistryAccess;
@@ -33,14 +33,14 @@ interface Pull {
 }
 
 /** Fetches an image with everything that this host lacks of it, and names it. */
-export async function pullImage(parts: Parts, text: string, options: PullOptions): Promise<Image> {
+export async function pullImage(parts: StoreContext, text: string, options: PullOptions): Promise<Image> {
   const reference = localReference(parts, parseReference(text));
   const location = locate(reference, parts.registries);
   const access = await accessTo(parts.registries, location.registry, options.auth);
   const client = new RegistryClient(access);
   const report = options.onProgress ?? (() => undefined);
   try {
-    return await about(`cannot pull "${text}":`, () =>
+    return await withErrorContext(`cannot pull "${text}":`, () =>
       parts.pins.during((pin) => pullPinned({ parts, reference, location, access, client, options, report, pin })),
     );
   } finally {
@@ -175,7 +175,7 @@ async function fetchLayer(
   report({ id, status: 'Pulling fs layer' });
   const source = { kind: 'registry', access, repository: location.repository } as const;
   const onProgress = (bytes: number): void => report({ id, status: 'Downloading', current: bytes, total: blob.size });
-  const record = await about(`layer ${id}`, () =>
+  const record = await withErrorContext(`layer ${id}`, () =>
     ensureLayer(parts, { chainId, diffId, blob, source, below }, { signal, onProgress }),
   );
   report({ id, status: 'Pull complete' });

@@ -8,9 +8,9 @@ import type { Location, Reference } from './reference.ts';
 import { accessTo } from './registry/access.ts';
 import { RegistryClient } from './registry/client.ts';
 import { withRetry } from './registry/retry.ts';
-import { compressLayers, shipmentOf } from './shipment.ts';
-import { about } from './store/parts.ts';
-import type { Parts, Pin } from './store/parts.ts';
+import { compressLayers, exportedImageOf } from './shipment.ts';
+import { withErrorContext } from './store/parts.ts';
+import type { StoreContext, Pin } from './store/parts.ts';
 import { localReference } from './store/resolve.ts';
 import type { Image, Progress, TransferOptions } from './types.ts';
 import { chunkBytes } from './work/compression.ts';
@@ -18,7 +18,7 @@ import { chunkBytes } from './work/compression.ts';
 const attemptsMax = 5;
 
 interface Push {
-  readonly parts: Parts;
+  readonly parts: StoreContext;
   readonly client: RegistryClient;
   readonly location: Location;
   readonly signal: AbortSignal | undefined;
@@ -27,7 +27,7 @@ interface Push {
 
 /** Uploads what the registry lacks of an image, lowest parts first, and the manifest last: nobody can see half an image. */
 export async function pushImage(
-  parts: Parts,
+  parts: StoreContext,
   text: string,
   options: TransferOptions,
 ): Promise<{ digest: string; size: number }> {
@@ -46,7 +46,7 @@ export async function pushImage(
   };
   push.report({ id: '', status: `The push refers to repository [${location.registry}/${location.repository}]` });
   try {
-    return await about(`cannot push "${text}":`, () =>
+    return await withErrorContext(`cannot push "${text}":`, () =>
       parts.pins.during((pin) => pushPinned(push, image, reference, pin)),
     );
   } finally {
@@ -64,7 +64,7 @@ async function pushPinned(
   for (const { chainId } of image.layers) pin(chainId);
   pin(image.id);
   await compressLayers(parts, image, signal);
-  const { manifest, mediaType, digest, layers, config } = shipmentOf(parts, image);
+  const { manifest, mediaType, digest, layers, config } = exportedImageOf(parts, image);
   for (const layer of layers) pin(layer.digest);
   await Promise.all(layers.map((layer) => pushBlob(push, layer, sourceOf(push, image, layer))));
   await pushBlob(push, config, undefined);

@@ -6,7 +6,7 @@ import { accessTo } from './registry/access.ts';
 import { RegistryClient } from './registry/client.ts';
 import { withRetry } from './registry/retry.ts';
 import { readBody } from './registry/transport.ts';
-import { about } from './store/parts.ts';
+import { withErrorContext } from './store/parts.ts';
 import type { Platform, RegistryAuth, RegistrySettings, RemoteImage, TransferOptions } from './types.ts';
 
 /** Questions to registries that change nothing on this host. */
@@ -64,7 +64,7 @@ export async function listVersions(
   options: TransferOptions,
 ): Promise<string[]> {
   const { registry, repository } = locate(normalize(parseReference(text), settings), settings);
-  return await about(`cannot list the tags of "${text}":`, async () => {
+  return await withErrorContext(`cannot list the tags of "${text}":`, async () => {
     const tags = await withClient(settings, registry, options, (client) => client.tags(repository, options.signal));
     return tags.map((tag) => `${text}:${tag}`);
   });
@@ -78,7 +78,7 @@ export async function describeRemote(
 ): Promise<RemoteImage> {
   const reference = normalize(parseReference(text), settings);
   const { registry, repository } = locate(reference, settings);
-  return await about(`cannot look up "${text}":`, () =>
+  return await withErrorContext(`cannot look up "${text}":`, () =>
     withClient(settings, registry, options, async (client) => {
       const wanted = reference.digest || reference.tag || defaultTag;
       const { body, digest, mediaType } = await client.fetchManifest(repository, wanted, options.signal);

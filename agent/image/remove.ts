@@ -2,7 +2,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { shortDigest } from './digest.ts';
 import type { Digest } from './digest.ts';
 import { parseReference, taggedName, nameOf } from './reference.ts';
-import type { Parts } from './store/parts.ts';
+import type { StoreContext } from './store/parts.ts';
 import { localReference, requireImage } from './store/resolve.ts';
 import { repositoryOf } from './tag.ts';
 import type { Image, PruneOptions, Removed, RemoveOptions } from './types.ts';
@@ -12,7 +12,7 @@ import type { Image, PruneOptions, Removed, RemoveOptions } from './types.ts';
  * its names. Running containers and images made from it always protect an image; stopped containers and names in several
  * repositories do unless forced.
  */
-export async function removeImage(parts: Parts, text: string, options: RemoveOptions): Promise<Removed[]> {
+export async function removeImage(parts: StoreContext, text: string, options: RemoveOptions): Promise<Removed[]> {
   const image = requireImage(parts, text);
   const removed: Removed[] = [];
   if (isIdStart(image.id, text)) {
@@ -31,7 +31,7 @@ export async function removeImage(parts: Parts, text: string, options: RemoveOpt
 }
 
 /** Deletes what nothing uses: images without a tag, or with `all` every image without a container. */
-export async function pruneImages(parts: Parts, options: PruneOptions): Promise<Removed[]> {
+export async function pruneImages(parts: StoreContext, options: PruneOptions): Promise<Removed[]> {
   const used = new Set(parts.roots.all().map(({ imageId }) => imageId));
   const removed: Removed[] = [];
   const isUnused = (image: Image): boolean =>
@@ -65,7 +65,7 @@ function hasOneName(image: Image): boolean {
 }
 
 /** The name itself, and with a repository's last tag also its digests. */
-function namesGoingWith(parts: Parts, image: Image, text: string): string[] {
+function namesGoingWith(parts: StoreContext, image: Image, text: string): string[] {
   const reference = localReference(parts, parseReference(text));
   if (reference.digest !== '') return [`${nameOf(reference)}@${reference.digest}`];
   const tag = taggedName(reference);
@@ -74,14 +74,14 @@ function namesGoingWith(parts: Parts, image: Image, text: string): string[] {
   return isLast ? [tag, ...image.repoDigests.filter(sameRepository)] : [tag];
 }
 
-async function untag(parts: Parts, names: readonly string[], removed: Removed[]): Promise<void> {
+async function untag(parts: StoreContext, names: readonly string[], removed: Removed[]): Promise<void> {
   if (names.length === 0) return;
   await parts.catalog.unname(names);
   removed.push(...names.map((untagged) => ({ untagged })));
 }
 
 function containersOf(
-  parts: Parts,
+  parts: StoreContext,
   id: Digest,
   isRunning: RemoveOptions['isRunning'],
 ): { running: string[]; stopped: string[] } {
@@ -91,11 +91,11 @@ function containersOf(
 }
 
 /** Steps of the build cache do not count: they go with the cache. */
-function childrenOf(parts: Parts, id: Digest): Image[] {
+function childrenOf(parts: StoreContext, id: Digest): Image[] {
   return parts.catalog.all().filter((child) => child.parent === id && !child.hidden);
 }
 
-function refuseUsedName(parts: Parts, image: Image, text: string): void {
+function refuseUsedName(parts: StoreContext, image: Image, text: string): void {
   const { running, stopped } = containersOf(parts, image.id, undefined);
   const [container] = [...running, ...stopped];
   if (container === undefined) return;
@@ -108,7 +108,7 @@ interface ConflictRules extends Pick<RemoveOptions, 'force' | 'isRunning'> {
   readonly namesCount: boolean;
 }
 
-function refuseConflict(parts: Parts, image: Image, { force, namesCount, isRunning }: ConflictRules): void {
+function refuseConflict(parts: StoreContext, image: Image, { force, namesCount, isRunning }: ConflictRules): void {
   const refuse = (hard: boolean, reason: string): AppError => {
     const way = hard ? 'cannot be forced' : 'must be forced';
     return new AppError('conflict', `conflict: unable to delete ${shortDigest(image.id)} (${way}) - ${reason}`);
@@ -125,7 +125,7 @@ function refuseConflict(parts: Parts, image: Image, { force, namesCount, isRunni
 
 /** `quiet`: a conflict keeps the image and is no error, because what was asked for is done already. */
 async function deleteImage(
-  parts: Parts,
+  parts: StoreContext,
   id: Digest,
   options: RemoveOptions,
   removed: Removed[],

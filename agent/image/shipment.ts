@@ -4,12 +4,12 @@ import type { Digest } from './digest.ts';
 import { parseManifest } from './manifest.ts';
 import type { Descriptor } from './manifest.ts';
 import type { LayerRecord } from './store/layers.ts';
-import type { Parts } from './store/parts.ts';
+import type { StoreContext } from './store/parts.ts';
 import type { Image } from './types.ts';
 import { compressionOf } from './work/compression.ts';
 
 /** An image as it leaves this host: every part is a blob of the store, except the manifest, which may be new. */
-export interface Shipment {
+export interface ExportedImage {
   readonly manifest: Buffer;
   readonly mediaType: string;
   readonly digest: Digest;
@@ -23,7 +23,7 @@ const configType = 'application/vnd.oci.image.config.v1+json';
 const layerType = 'application/vnd.oci.image.layer.v1.tar';
 
 /** The manifest that the image came with, where its archives are still those; else a new one (OCI image manifest). */
-export function shipmentOf(parts: Parts, image: Image): Shipment {
+export function exportedImageOf(parts: StoreContext, image: Image): ExportedImage {
   const layers = image.layers.flatMap(({ chainId }) => parts.layers.get(chainId) ?? []);
   const stored = parts.catalog.record(image.id)?.manifest ?? '';
   if (stored !== '' && parts.blobs.has(stored)) {
@@ -56,7 +56,11 @@ function ociLayerType(mediaType: string): string {
 const lock = new KeyedLock();
 
 /** Layers made on this host are kept as plain archives; before the first push they are compressed, once and for good. */
-export async function compressLayers(parts: Parts, image: Image, signal: AbortSignal | undefined): Promise<void> {
+export async function compressLayers(
+  parts: StoreContext,
+  image: Image,
+  signal: AbortSignal | undefined,
+): Promise<void> {
   const compress = async (layer: LayerRecord): Promise<void> => {
     const path = parts.blobs.path(layer.blob.digest);
     if (layer.blob.mediaType !== layerType) return;

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { AppError } from '../../proto/rpc/error.ts';
 import { packChanges } from './commit.ts';
 import { addLayer, createImage, isEmptyLayer } from './store/create-image.ts';
-import type { Parts } from './store/parts.ts';
+import type { StoreContext } from './store/parts.ts';
 import { requireImage } from './store/resolve.ts';
 import type { Image } from './types.ts';
 
@@ -10,7 +10,7 @@ import type { Image } from './types.ts';
 export const squashPrefix = 'squash-';
 
 /** Merges the layers that `image` has above those of `onto`. Its history stays readable: the merged steps count as empty. */
-export async function squashImage(parts: Parts, image: string, onto: string): Promise<Image> {
+export async function squashImage(parts: StoreContext, image: string, onto: string): Promise<Image> {
   const whole = requireImage(parts, image);
   const base = onto === '' ? undefined : requireImage(parts, onto);
   const below = base?.layers ?? [];

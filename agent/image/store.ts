@@ -31,18 +31,18 @@ import { collectGarbage } from './store/collect.ts';
 import { Durability } from './store/durability.ts';
 import { LayerStore } from './store/layers.ts';
 import { assembleImage } from './store/create-image.ts';
-import { Pins, about } from './store/parts.ts';
-import type { Parts } from './store/parts.ts';
+import { Pins, withErrorContext } from './store/parts.ts';
+import type { StoreContext } from './store/parts.ts';
 import { repairAfterPowerCut } from './store/repair.ts';
 import { requireImage, resolveImage } from './store/resolve.ts';
 import { RootStore } from './store/roots.ts';
 import type { TreeLimits } from './tree/writer.ts';
 import type { Image, ImageLog, ImageStore, ImageStoreOptions, StorageDriverName, UnpackLimits } from './types.ts';
-import { Helpers } from './work/helpers.ts';
+import { WorkerPool } from './work/helpers.ts';
 
 const silent: ImageLog = { info: () => undefined, warn: () => undefined };
 
-function driverOf(name: StorageDriverName, root: string, helpers: Helpers): RootDriver {
+function driverOf(name: StorageDriverName, root: string, helpers: WorkerPool): RootDriver {
   switch (name) {
     case 'overlay':
       return overlayDriver;
@@ -72,13 +72,13 @@ export async function openImageStore(options: ImageStoreOptions): Promise<ImageS
   mkdirSync(root, { recursive: true, mode: 0o711 });
   const lock = lockStore(root);
   try {
-    const helpers = new Helpers();
+    const helpers = new WorkerPool();
     const driver = await chooseDriver(root, options.driver, helpers);
     const blobs = new BlobStore(root);
     const layers = new LayerStore(root);
     const catalog = new Catalog(root, blobs, layers);
     const roots = new RootStore(root, layers, driver);
-    const parts: Parts = {
+    const parts: StoreContext = {
       blobs,
       layers,
       catalog,
@@ -99,7 +99,7 @@ export async function openImageStore(options: ImageStoreOptions): Promise<ImageS
 }
 
 /** Reads what an earlier process left, and puts it in order. */
-async function restore(parts: Parts): Promise<void> {
+async function restore(parts: StoreContext): Promise<void> {
   const { blobs, layers, catalog, roots, durability, log } = parts;
   await blobs.open();
   await layers.open((layer) => blobs.has(layer.blob.digest));
@@ -126,7 +126,7 @@ function lockStore(root: string): number {
 async function chooseDriver(
   root: string,
   wanted: StorageDriverName | undefined,
-  helpers: Helpers,
+  helpers: WorkerPool,
 ): Promise<RootDriver> {
   const path = join(root, 'driver');
   const stored = readIfThere(path);
@@ -158,7 +158,7 @@ function readIfThere(path: string): string | undefined {
   }
 }
 
-function makeStore(parts: Parts, lock: number): ImageStore {
+function makeStore(parts: StoreContext, lock: number): ImageStore {
   return {
     resolve: (reference) => resolveImage(parts, reference),
     inspect: (reference) => requireImage(parts, reference),
@@ -198,7 +198,7 @@ function makeStore(parts: Parts, lock: number): ImageStore {
 
 /** What brings images to this host and takes them away from it. */
 function transfers(
-  parts: Parts,
+  parts: StoreContext,
 ): Pick<
   ImageStore,
   'pull' | 'push' | 'checkLogin' | 'search' | 'listVersions' | 'describeRemote' | 'save' | 'load' | 'import'
@@ -221,7 +221,7 @@ type Roots = Pick<
   'rootIds' | 'prepareRoot' | 'visitRoot' | 'releaseRoot' | 'removeRoot' | 'commit' | 'diff' | 'exportRoot'
 >;
 
-function containerRoots(parts: Parts): Roots {
+function containerRoots(parts: StoreContext): Roots {
   return {
     prepareRoot: async (containerId, imageId, options = {}) => {
       // The image may be gone by now (`rmi --force`): its layers stay as long as the root.
@@ -254,7 +254,7 @@ function containerRoots(parts: Parts): Roots {
 
 /** What builds need besides containers' roots. */
 function buildTools(
-  parts: Parts,
+  parts: StoreContext,
 ): Pick<ImageStore, 'create' | 'squash' | 'copyFiles' | 'digestFiles' | 'unpackArchive'> {
   const { helpers, blobs, limits } = parts;
   return {
@@ -264,14 +264,14 @@ function buildTools(
       const root = requireRoot(parts, containerId);
       const target = parts.roots.driver.rootPath(parts.roots.place(root));
       const to = cleanPath(toByteString(request.to), true);
-      const job = { unpack: false, parents: false, ...request, to: toText(to), toFolder: request.to.endsWith('/') };
+      const job = { unpack: false, parents: false, ...request, to: toText(to), toDirectory: request.to.endsWith('/') };
       const scratch = blobs.incomingPath();
       await helpers.run('copyFiles', { ...job, target, scratch, limits, idMap: root.idMap }, { signal });
     },
     digestFiles: ({ root, paths, ignore, owners }, signal) =>
       helpers.run('digestFiles', { root, paths, ignore, owners }, { signal }),
     unpackArchive: (input, folder) =>
-      about('cannot unpack: the archive', async () => {
+      withErrorContext('cannot unpack: the archive', async () => {
         const { path } = await receiveArchive(blobs, input);
         try {
           await helpers.run('unpackArchive', { path, folder, limits });
@@ -283,7 +283,7 @@ function buildTools(
 }
 
 /** A failed operation leaves nothing: layers that came before the fault go too, unless something else needs them. */
-async function cleaning<T>(parts: Parts, work: () => Promise<T>): Promise<T> {
+async function cleaning<T>(parts: StoreContext, work: () => Promise<T>): Promise<T> {
   try {
     return await parts.durability.during(work);
   } catch (error) {
@@ -292,7 +292,7 @@ async function cleaning<T>(parts: Parts, work: () => Promise<T>): Promise<T> {
   }
 }
 
-function listImages({ catalog }: Parts, all: boolean): Image[] {
+function listImages({ catalog }: StoreContext, all: boolean): Image[] {
   const shown = catalog.all().filter(({ hidden }) => all || !hidden);
   return shown.toSorted((left, right) => ((left.config.created ?? '') < (right.config.created ?? '') ? 1 : -1));
 }

@@ -1,16 +1,16 @@
 import { AppError } from '../../proto/rpc/error.ts';
 import { nameOf, parseReference, taggedName } from './reference.ts';
-import type { Parts } from './store/parts.ts';
+import type { StoreContext } from './store/parts.ts';
 import { localReference, requireImage } from './store/resolve.ts';
 
 /** Gives an image one more name, taking it from another image if need be. */
-export async function tagImage(parts: Parts, source: string, target: string): Promise<void> {
+export async function tagImage(parts: StoreContext, source: string, target: string): Promise<void> {
   const image = requireImage(parts, source);
   await nameImage(parts, image.id, target);
 }
 
 /** Names an image `name:tag`, with `latest` where the target has no tag. */
-export async function nameImage(parts: Parts, id: string, target: string): Promise<void> {
+export async function nameImage(parts: StoreContext, id: string, target: string): Promise<void> {
   const reference = localReference(parts, parseReference(target));
   if (reference.digest !== '')
     throw new AppError('invalid', `refusing to create a tag with a digest reference: "${target}"`);

@@ -1,9 +1,9 @@
 import { requireRoot } from './commit.ts';
-import type { Parts } from './store/parts.ts';
+import type { StoreContext } from './store/parts.ts';
 import type { ImageDiskUsage } from './types.ts';
 
 /** What the store takes of the disk. Containers' roots are walked in a helper thread; the rest is known. */
-export async function diskUsage(parts: Parts): Promise<ImageDiskUsage> {
+export async function diskUsage(parts: StoreContext): Promise<ImageDiskUsage> {
   const { blobs, layers, catalog, roots } = parts;
   const users = new Map<string, number>();
   for (const image of catalog.all()) {
@@ -28,6 +28,6 @@ export async function diskUsage(parts: Parts): Promise<ImageDiskUsage> {
 }
 
 /** Bytes that a container wrote (`SizeRw`). */
-export async function writableBytes(parts: Parts, containerId: string): Promise<number> {
+export async function writableBytes(parts: StoreContext, containerId: string): Promise<number> {
   return await parts.helpers.run('measureChanges', parts.roots.changesJob(requireRoot(parts, containerId)));
 }

@@ -55,10 +55,10 @@ class Logs implements ContainerLogs {
     void sinks[target.driver]?.(target).close();
   }
 
-  settle(wish: Partial<LogSetting>): LogSetting {
+  settle(request: Partial<LogSetting>): LogSetting {
     const { defaults = { driver: 'local', options: {} } } = this.#options;
-    const driver = wish.driver || defaults.driver;
-    return { driver, options: { ...(driver === defaults.driver ? defaults.options : {}), ...wish.options } };
+    const driver = request.driver || defaults.driver;
+    return { driver, options: { ...(driver === defaults.driver ? defaults.options : {}), ...request.options } };
   }
 
   pathOf(target: LogTarget): string {

@@ -69,7 +69,7 @@ export interface LogSetting {
 /** The logs of containers, as the runtime uses them. */
 export interface ContainerLogs {
   /** The driver and options of a container that may have named neither. */
-  settle(wish: Partial<LogSetting>): LogSetting;
+  settle(request: Partial<LogSetting>): LogSetting;
   /** Throws `invalid` for an unknown driver or option and `unsupported` for a driver that this host lacks. */
   check(target: LogTarget): void;
   /** The file that collectors may read; empty for drivers that keep none for them. */

@@ -30,12 +30,12 @@ export function formatHostPort({ host, port }: HostPort): string {
  * The address by which others reach this node: an address, the name of a device, or empty for the host's only one.
  * Throws when the choice is not clear, and names the candidates.
  */
-export function chooseAdvertiseAddress(wish: string, port = defaultPort, devices = networkInterfaces()): HostPort {
+export function chooseAdvertiseAddress(request: string, port = defaultPort, devices = networkInterfaces()): HostPort {
   const usable = Object.entries(devices).flatMap(([device, addresses = []]) =>
     addresses.filter((address) => isUsable(address)).map((address) => ({ device, ...address })),
   );
-  if (wish === '') return { host: onlyOne(usable), port };
-  const wanted = parseHostPort(wish, port);
+  if (request === '') return { host: onlyOne(usable), port };
+  const wanted = parseHostPort(request, port);
   const { host } = wanted;
   if (isIP(host) !== 0) return wanted;
   const onDevice = usable.find(({ device }) => device === host);

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { AppError, connect, type Credentials, type ErrorCode } from '../../proto/rpc/index.ts';
 
 /** Longer than an election takes: until then a healthy cluster may answer nothing. */
-const patienceMs = 4000;
+const waitLimitMs = 4000;
 const pauseMs = 200;
 
 /** A manager refuses so when a majority has told it that this node, or itself, is no manager any more: the cluster goes on. */
@@ -14,7 +14,7 @@ export async function findAnsweringManager(
   credentials: Credentials,
 ): Promise<string | undefined> {
   const found = new AbortController();
-  const signal = AbortSignal.any([found.signal, AbortSignal.timeout(patienceMs)]);
+  const signal = AbortSignal.any([found.signal, AbortSignal.timeout(waitLimitMs)]);
   try {
     return await Promise.any(addresses.map((address) => untilAnswered(address, credentials, signal)));
   } catch {

@@ -407,9 +407,9 @@ export class Membership {
     this.recheck();
   }
 
-  async #startManagerOrForget(wish: Pick<ManagerConfig, 'mode' | 'join'> & { init?: ClusterSeed }): Promise<void> {
+  async #startManagerOrForget(request: Pick<ManagerConfig, 'mode' | 'join'> & { init?: ClusterSeed }): Promise<void> {
     try {
-      await this.#manager.start(this.#managerConfig(wish));
+      await this.#manager.start(this.#managerConfig(request));
     } catch (error) {
       await this.#forget();
       throw error;
@@ -458,13 +458,13 @@ export class Membership {
     this.#manager.reload();
   }
 
-  #managerConfig(wish: Pick<ManagerConfig, 'mode' | 'join'> & { init?: ClusterSeed }): ManagerConfig {
+  #managerConfig(request: Pick<ManagerConfig, 'mode' | 'join'> & { init?: ClusterSeed }): ManagerConfig {
     const { stateDirectory } = this.#options;
     const record = this.#record;
     if (record === undefined || this.#identity === undefined)
       throw new AppError('failedPrecondition', 'this node is not part of a cluster');
     return {
-      ...wish,
+      ...request,
       nodeId: this.#identity.nodeId,
       hostname: hostname(),
       advertiseAddress: ownAddress(record),

@@ -14,8 +14,8 @@ export function ownAddress({ advertiseAddress, port }: Pick<MembershipRecord, 'a
 }
 
 /** A port of its own goes with the advertised address; the tunnels' end follows that address unless it is named. */
-function keptWhereEmpty(wish: Addresses, before: MembershipRecord): Addresses {
-  const { advertiseAddress, listenAddress, dataPathAddress } = wish;
+function keptWhereEmpty(request: Addresses, before: MembershipRecord): Addresses {
+  const { advertiseAddress, listenAddress, dataPathAddress } = request;
   const own = listenAddress === '' ? ownAddress(before) : before.advertiseAddress;
   return {
     advertiseAddress: advertiseAddress || own,

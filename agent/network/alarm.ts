@@ -1,5 +1,5 @@
 /** Rings once, at the earliest of the times that were asked for since it last rang. */
-export class Alarm implements Disposable {
+export class DebounceTimer implements Disposable {
   readonly #ring: () => void;
   #timer: NodeJS.Timeout | undefined;
   #at = Infinity;
@@ -29,4 +29,4 @@ export class Alarm implements Disposable {
  * When to look at the kernel after it has told of a change: soon, but not after each of many that come together. Who
  * has heard nothing looks all the same from time to time, for not everything is told.
  */
-export const lookMs = { soon: 20, apart: 300, unasked: 30_000 } as const;
+export const reconcileDelayMs = { soon: 20, apart: 300, unasked: 30_000 } as const;

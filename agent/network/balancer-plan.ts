@@ -2,7 +2,7 @@ import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { families } from './ip.ts';
 import type { Family } from './ip.ts';
 import { backendsByService } from './names.ts';
-import type { NameServerPlace } from './types.ts';
+import type { NameServerHandle } from './types.ts';
 
 /**
  * PURE. Balancing over a service's tasks without IPVS: in each container's own namespace an nftables table rewrites the destination of
@@ -10,7 +10,7 @@ import type { NameServerPlace } from './types.ts';
  */
 
 /** A virtual address and the ready tasks behind it, all of one family. */
-export interface Balance {
+export interface VirtualService {
   /** Chain name: unique per service, network and family. */
   readonly key: string;
   readonly family: Family;
@@ -20,10 +20,10 @@ export interface Balance {
 
 export type BalancerStep =
   /** Everything anew, for a namespace that has no rules or unknown ones. */
-  | { readonly do: 'begin'; readonly nameServer: NameServerPlace }
-  | { readonly do: 'add' | 'refill' | 'remove'; readonly balance: Balance };
+  | { readonly do: 'begin'; readonly nameServer: NameServerHandle }
+  | { readonly do: 'add' | 'refill' | 'remove'; readonly balance: VirtualService };
 
-export function balancesOf(state: NetworkState): Balance[] {
+export function balancesOf(state: NetworkState): VirtualService[] {
   const readyOf = backendsByService(state);
   return state.services.flatMap((service) => {
     const ready = readyOf.get(service.id) ?? [];
@@ -39,11 +39,11 @@ export function balancesOf(state: NetworkState): Balance[] {
 
 /** From one set of balances to the next; `before` is undefined when nobody knows what is there. None when they agree. */
 export function planBalancer(
-  nameServer: NameServerPlace,
-  before: readonly Balance[] | undefined,
-  after: readonly Balance[],
+  nameServer: NameServerHandle,
+  before: readonly VirtualService[] | undefined,
+  after: readonly VirtualService[],
 ): BalancerStep[] {
-  const idOf = (balance: Balance): string => `${balance.family} ${balance.key} ${balance.address}`;
+  const idOf = (balance: VirtualService): string => `${balance.family} ${balance.key} ${balance.address}`;
   const known = new Map(before?.map((balance) => [idOf(balance), balance]));
   const wanted = new Set(after.map(idOf));
   const gone = (before ?? []).filter((balance) => !wanted.has(idOf(balance)));
@@ -59,7 +59,7 @@ export function planBalancer(
 }
 
 /** Tasks that were behind a virtual address and are behind none now: connections to them must be forgotten. */
-export function retiredBackends(before: readonly Balance[], after: readonly Balance[]): string[] {
+export function retiredBackends(before: readonly VirtualService[], after: readonly VirtualService[]): string[] {
   const left = new Set(after.flatMap((balance) => balance.backends));
   return [...new Set(before.flatMap((balance) => balance.backends))].filter((address) => !left.has(address));
 }

@@ -25,10 +25,10 @@ import {
   removeAddresses,
 } from '../host/index.ts';
 import type { KernelRequest, ObservedBalance } from '../host/index.ts';
-import type { Balance, BalancerStep } from './balancer-plan.ts';
+import type { VirtualService, BalancerStep } from './balancer-plan.ts';
 import { families } from './ip.ts';
 import type { Family } from './ip.ts';
-import type { NameServerPlace } from './types.ts';
+import type { NameServerHandle } from './types.ts';
 
 /** Turns the steps of a balancer's plan into changes of nf_tables, to be made in one transaction. */
 
@@ -76,7 +76,7 @@ export function balancerRequests(steps: readonly BalancerStep[], turn: number): 
   });
 }
 
-const chainOf = ({ family, key }: Balance) => ({ table: partsOf(family).table, name: key });
+const chainOf = ({ family, key }: VirtualService) => ({ table: partsOf(family).table, name: key });
 
 /** What a container's kernel balances now. */
 export async function readBalancer(namespace: string): Promise<ObservedBalance[]> {
@@ -85,7 +85,7 @@ export async function readBalancer(namespace: string): Promise<ObservedBalance[]
   return lists.flat();
 }
 
-function beginning(family: Family, nameServer: NameServerPlace): KernelRequest[] {
+function beginning(family: Family, nameServer: NameServerHandle): KernelRequest[] {
   const { table, addresses, services, output, idle } = partsOf(family);
   const toVirtual = [loadDestination(family), isIn(addresses.name)];
   return [
@@ -105,7 +105,7 @@ function beginning(family: Family, nameServer: NameServerPlace): KernelRequest[]
 }
 
 /** The container asks port 53 of 127.0.0.11; the name server listens on another, so that the container may have that one. */
-function nameServerRules(nameServer: NameServerPlace): KernelRequest[] {
+function nameServerRules(nameServer: NameServerHandle): KernelRequest[] {
   return (['udp', 'tcp'] as const).map((protocol) =>
     newRule(partsOf('ipv4').output, [
       loadDestination('ipv4'),
@@ -121,7 +121,7 @@ function nameServerRules(nameServer: NameServerPlace): KernelRequest[] {
   );
 }
 
-function addition(balance: Balance, turn: number, mapId: number): KernelRequest[] {
+function addition(balance: VirtualService, turn: number, mapId: number): KernelRequest[] {
   const { addresses, services } = partsOf(balance.family);
   const address = addressBytes(balance.address);
   return [
@@ -132,7 +132,7 @@ function addition(balance: Balance, turn: number, mapId: number): KernelRequest[
   ];
 }
 
-function fill(balance: Balance, turn: number, mapId: number): KernelRequest[] {
+function fill(balance: VirtualService, turn: number, mapId: number): KernelRequest[] {
   const { family } = balance;
   const backends = balance.backends.map(addressBytes);
   const [only] = backends;
@@ -146,7 +146,7 @@ function fill(balance: Balance, turn: number, mapId: number): KernelRequest[] {
   ];
 }
 
-function removal(balance: Balance): KernelRequest[] {
+function removal(balance: VirtualService): KernelRequest[] {
   const { addresses, services } = partsOf(balance.family);
   const address = addressBytes(balance.address);
   return [

@@ -1,17 +1,17 @@
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import { Netlink, NetlinkNotices, changedTable, forgetConversations, noticeGroup } from '../host/index.ts';
+import { Netlink, NetlinkNotifications, changedTable, deleteConntrackEntries, noticeGroup } from '../host/index.ts';
 import type { Message } from '../host/index.ts';
-import { Alarm, lookMs } from './alarm.ts';
+import { DebounceTimer, reconcileDelayMs } from './alarm.ts';
 import { planBalancer, retiredBackends } from './balancer-plan.ts';
-import type { Balance } from './balancer-plan.ts';
+import type { VirtualService } from './balancer-plan.ts';
 import { balancerRequests, balancerTable } from './balancer-rules.ts';
 import { canonical } from './ip.ts';
-import type { NameServerPlace } from './types.ts';
+import type { NameServerHandle } from './types.ts';
 
 export interface BalancerOptions {
   /** Path of the container's network namespace. */
   readonly namespace: string;
-  readonly nameServer: NameServerPlace;
+  readonly nameServer: NameServerHandle;
   /** Differs from container to container. */
   readonly turn: number;
   readonly report: (error: unknown) => void;
@@ -23,11 +23,11 @@ export interface BalancerOptions {
  */
 export class Balancer implements Disposable {
   readonly #options: BalancerOptions;
-  readonly #notices: NetlinkNotices;
-  readonly #alarm = new Alarm(() => void this.#lock.run('', () => this.#restore()).catch(this.#options.report));
+  readonly #notices: NetlinkNotifications;
+  readonly #alarm = new DebounceTimer(() => void this.#lock.run('', () => this.#restore()).catch(this.#options.report));
   /** What the namespace holds; undefined when that is not known. */
-  #applied: readonly Balance[] | undefined;
-  #wanted: readonly Balance[] = [];
+  #applied: readonly VirtualService[] | undefined;
+  #wanted: readonly VirtualService[] = [];
   readonly #lock = new KeyedLock();
   /** Transactions on our table: those of this object, and all that the kernel told of. */
   #made = 0;
@@ -37,7 +37,7 @@ export class Balancer implements Disposable {
 
   constructor(options: BalancerOptions) {
     this.#options = options;
-    this.#notices = new NetlinkNotices({
+    this.#notices = new NetlinkNotifications({
       namespacePath: options.namespace,
       protocol: 'netfilter',
       groups: [noticeGroup.netfilter],
@@ -46,7 +46,7 @@ export class Balancer implements Disposable {
   }
 
   /** Calls run one after the other. What cannot be written now is tried again later, whatever the caller does. */
-  apply(balances: readonly Balance[]): Promise<void> {
+  apply(balances: readonly VirtualService[]): Promise<void> {
     return this.#lock.run('', () => this.#applyNow(balances));
   }
 
@@ -62,7 +62,7 @@ export class Balancer implements Disposable {
       if (table === undefined && this.#touched) this.#heard++;
       this.#touched = table !== undefined && (this.#touched || table === balancerTable);
     }
-    if (this.#heard > this.#made) this.#alarm.within(lookMs.soon);
+    if (this.#heard > this.#made) this.#alarm.within(reconcileDelayMs.soon);
   }
 
   async #restore(): Promise<void> {
@@ -72,18 +72,18 @@ export class Balancer implements Disposable {
     await this.#applyNow(this.#wanted);
   }
 
-  async #applyNow(balances: readonly Balance[]): Promise<void> {
+  async #applyNow(balances: readonly VirtualService[]): Promise<void> {
     this.#wanted = balances;
     try {
       await this.#write(balances);
     } catch (error) {
       this.#heard = this.#made + 1;
-      this.#alarm.within(lookMs.unasked);
+      this.#alarm.within(reconcileDelayMs.unasked);
       throw error;
     }
   }
 
-  async #write(balances: readonly Balance[]): Promise<void> {
+  async #write(balances: readonly VirtualService[]): Promise<void> {
     const before = this.#applied;
     const { namespace, nameServer, turn } = this.#options;
     const steps = planBalancer(nameServer, before, balances);
@@ -96,6 +96,6 @@ export class Balancer implements Disposable {
     this.#applied = balances;
     // Else datagrams of a running conversation would go on to the task that is gone.
     const gone = new Set(retiredBackends(before ?? [], balances).map(canonical));
-    if (gone.size > 0) await forgetConversations(netlink, ({ answerer }) => gone.has(answerer));
+    if (gone.size > 0) await deleteConntrackEntries(netlink, ({ answerer }) => gone.has(answerer));
   }
 }

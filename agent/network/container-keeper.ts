@@ -1,11 +1,11 @@
-import { NetlinkNotices, noticeGroup, parseLink } from '../host/index.ts';
+import { NetlinkNotifications, noticeGroup, parseLink } from '../host/index.ts';
 import type { Message } from '../host/index.ts';
-import { Alarm, lookMs } from './alarm.ts';
+import { DebounceTimer, reconcileDelayMs } from './alarm.ts';
 import { Balancer } from './balancer.ts';
 import type { BalancerOptions } from './balancer.ts';
-import type { Balance } from './balancer-plan.ts';
+import type { VirtualService } from './balancer-plan.ts';
 
-export interface ContainerKeeperOptions extends BalancerOptions {
+export interface ContainerReconcilerOptions extends BalancerOptions {
   /** Called when the container may have lost a device, an address or a route; absent where it may take them away itself. */
   readonly onLoss?: () => Promise<void>;
 }
@@ -22,26 +22,26 @@ const newLink = 16;
 const removals: readonly number[] = [17, 21, 25];
 
 /** Keeps the inside of a running container's namespace: its rules, and by its owner's help its devices and routes. */
-export class ContainerKeeper implements Disposable {
+export class ContainerReconciler implements Disposable {
   readonly #balancer: Balancer;
-  readonly #alarm: Alarm;
-  readonly #notices: NetlinkNotices | undefined;
+  readonly #alarm: DebounceTimer;
+  readonly #notices: NetlinkNotifications | undefined;
 
-  constructor(options: ContainerKeeperOptions) {
+  constructor(options: ContainerReconcilerOptions) {
     const { namespace, onLoss, report } = options;
     this.#balancer = new Balancer(options);
-    this.#alarm = new Alarm(() => void onLoss?.().catch(report));
+    this.#alarm = new DebounceTimer(() => void onLoss?.().catch(report));
     if (onLoss === undefined) return;
-    this.#notices = new NetlinkNotices({
+    this.#notices = new NetlinkNotifications({
       namespacePath: namespace,
       groups,
       hear: (messages) => {
-        if (messages === undefined || messages.some(isLoss)) this.#alarm.within(lookMs.soon);
+        if (messages === undefined || messages.some(isLoss)) this.#alarm.within(reconcileDelayMs.soon);
       },
     });
   }
 
-  balance(balances: readonly Balance[]): Promise<void> {
+  balance(balances: readonly VirtualService[]): Promise<void> {
     return this.#balancer.apply(balances);
   }
 

@@ -1,12 +1,12 @@
 import type { Netlink } from '../host/index.ts';
 import type { Firewall } from './firewall.ts';
 import type { HostPorts } from './host-ports.ts';
-import type { NamespaceKeeper } from './keeper.ts';
+import type { NamespaceReconciler } from './keeper.ts';
 import type { NetworkModel } from './model.ts';
 import type { Networks } from './networks.ts';
 import type { Overlays } from './overlays.ts';
-import type { Paths } from './paths.ts';
-import type { Places } from './places.ts';
+import type { PathMonitor } from './paths.ts';
+import type { EndpointAllocator } from './places.ts';
 import type { NameServers } from './types.ts';
 import type { ResolverSettings } from './resolver-files.ts';
 
@@ -14,13 +14,13 @@ import type { ResolverSettings } from './resolver-files.ts';
 export interface Context {
   readonly model: NetworkModel;
   readonly networks: Networks;
-  readonly places: Places;
+  readonly places: EndpointAllocator;
   readonly overlays: Overlays;
-  readonly paths: Paths;
+  readonly paths: PathMonitor;
   readonly hostPorts: HostPorts;
   readonly firewall: Firewall;
   /** Keeps the host's own namespace. */
-  readonly host: NamespaceKeeper;
+  readonly host: NamespaceReconciler;
   readonly home: Netlink;
   readonly nameServers: NameServers;
   /** For containers that set nothing else; what is empty here too is the host's. */

@@ -13,8 +13,8 @@ import type { FirewallState } from './firewall-plan.ts';
 
 const state: FirewallState = {
   bridges: [
-    { device: 'ts0', subnets: ['172.17.0.0/16', 'fd00::/64'], internal: false, masquerade: true, peersTalk: true },
-    { device: 'ts1', subnets: ['172.18.0.0/16'], internal: true, masquerade: true, peersTalk: true },
+    { device: 'ts0', subnets: ['172.17.0.0/16', 'fd00::/64'], internal: false, masquerade: true, isIccEnabled: true },
+    { device: 'ts1', subnets: ['172.18.0.0/16'], internal: true, masquerade: true, isIccEnabled: true },
   ],
   ports: [
     { protocol: 'tcp', hostIp: '', hostPort: 8080, containerPort: 80, ipv4: '172.17.0.2', ipv6: 'fd00::2' },

@@ -15,7 +15,7 @@ export interface BridgeRules {
   /** Containers leave under the host's address. */
   readonly masquerade: boolean;
   /** Containers of this network may talk to each other; published ports they reach all the same. */
-  readonly peersTalk: boolean;
+  readonly isIccEnabled: boolean;
 }
 
 export interface PortRule {
@@ -163,14 +163,14 @@ export function firewallText(tables: readonly Table[], missing: readonly HookRul
  */
 function forwardRules({ bridges, ingress }: FirewallState): string[] {
   const open = bridges.filter((bridge) => !bridge.internal);
-  const doors = [...open.map(({ device }) => device), ...(ingress === undefined ? [] : [ingress.device])];
+  const gatewayNetworks = [...open.map(({ device }) => device), ...(ingress === undefined ? [] : [ingress.device])];
   return [
-    ...bridges.filter((bridge) => bridge.peersTalk).map(({ device }) => `-i ${device} -o ${device} -j ACCEPT`),
+    ...bridges.filter((bridge) => bridge.isIccEnabled).map(({ device }) => `-i ${device} -o ${device} -j ACCEPT`),
     ...bridges
       .filter((bridge) => bridge.internal)
       .flatMap(({ device }) => [`-i ${device} -j DROP`, `-o ${device} -j DROP`]),
-    ...doors.map((device) => `-o ${device} -m conntrack --ctstate RELATED,ESTABLISHED,DNAT -j ACCEPT`),
-    ...doors.map((device) => `-o ${device} -j DROP`),
+    ...gatewayNetworks.map((device) => `-o ${device} -m conntrack --ctstate RELATED,ESTABLISHED,DNAT -j ACCEPT`),
+    ...gatewayNetworks.map((device) => `-o ${device} -j DROP`),
     ...open.map(({ device }) => `-i ${device} -j ACCEPT`),
     // Other nodes pass on connections to published ports and send answers; this host is no router for them.
     ...(ingress === undefined

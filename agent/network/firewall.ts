@@ -2,8 +2,8 @@ import { networkInterfaces } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { ObservedPort } from '../../proto/model/index.ts';
-import { Netlink, NetlinkNotices, forgetConversations, noticeGroup, run, runOrThrow } from '../host/index.ts';
-import { Alarm, lookMs } from './alarm.ts';
+import { Netlink, NetlinkNotifications, deleteConntrackEntries, noticeGroup, run, runOrThrow } from '../host/index.ts';
+import { DebounceTimer, reconcileDelayMs } from './alarm.ts';
 import { canonical, families } from './ip.ts';
 import type { Family } from './ip.ts';
 import {
@@ -41,13 +41,15 @@ export class Firewall implements Disposable {
   readonly #applied: Partial<Record<Family, readonly Table[]>> = {};
   readonly #lock = new KeyedLock();
   #next: Promise<void> | undefined;
-  readonly #notices = new NetlinkNotices({
+  readonly #notices = new NetlinkNotifications({
     protocol: 'netfilter',
     groups: [noticeGroup.netfilter],
-    hear: () => this.#notice.within(lookMs.soon),
+    hear: () => this.#notice.within(reconcileDelayMs.soon),
   });
-  readonly #notice = new Alarm(() => this.#look(async () => (await this.#readGeneration()) !== this.#generation));
-  readonly #round = new Alarm(() => this.#look(() => Promise.resolve(true)));
+  readonly #notice = new DebounceTimer(() =>
+    this.#look(async () => (await this.#readGeneration()) !== this.#generation),
+  );
+  readonly #round = new DebounceTimer(() => this.#look(() => Promise.resolve(true)));
   /** The number of the rules' last change that is known to be our own. */
   #generation = -1;
   #appliedAt = -Infinity;
@@ -93,7 +95,7 @@ export class Firewall implements Disposable {
     await Promise.all(families.map((family) => this.#applyFamily(family, firewallTables(family, state))));
     this.#appliedAt = performance.now();
     this.#generation = await this.#readGeneration();
-    this.#round.within(lookMs.unasked);
+    this.#round.within(reconcileDelayMs.unasked);
     await this.#syncFirewalld();
     await this.#leadDatagrams(datagramTargets(state)).catch((error: unknown) =>
       this.#options.report(
@@ -115,7 +117,7 @@ export class Firewall implements Disposable {
     );
     if (changed.size === 0) return;
     const own = new Set(Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address)));
-    await forgetConversations(
+    await deleteConntrackEntries(
       this.#netlink,
       ({ destination, port, answerer }) =>
         changed.has(port) && own.has(destination) && !after.get(port)?.map(canonical).includes(answerer),
@@ -160,7 +162,7 @@ export class Firewall implements Disposable {
     const generation = await this.#readGeneration();
     const intact = await Promise.all(families.map((family) => this.#isIntact(family)));
     this.#generation = generation;
-    this.#round.within(lookMs.unasked);
+    this.#round.within(reconcileDelayMs.unasked);
     if (intact.every(Boolean)) return this.#syncFirewalld();
     this.#options.report('iptables rules were changed externally; restoring them', {});
     await this.#apply();

@@ -1,4 +1,4 @@
-import type { Sighting } from '../../proto/model/index.ts';
+import type { HopObservation } from '../../proto/model/index.ts';
 import { addressBytes } from '../host/index.ts';
 import type { PacketCondition } from '../host/index.ts';
 import { familyOf } from './ip.ts';
@@ -12,7 +12,7 @@ export interface Flow {
 }
 
 /** One packet of a flow. */
-export interface FlowPacket extends Pick<Sighting, 'way' | 'tunnelled'> {
+export interface FlowPacket extends Pick<HopObservation, 'way' | 'tunnelled'> {
   /** The port at the end where the flow begins; meaningless but for TCP and UDP. */
   readonly port: number;
 }

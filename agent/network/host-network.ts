@@ -9,33 +9,33 @@ import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { Observation } from '../../proto/model/index.ts';
 import { Netlink, changeLink, deleteNamespace, hasIpv6, removeLink } from '../host/index.ts';
 import type { Context } from './context.ts';
-import { treatPorts } from './endpoints.ts';
+import { configureBridgePorts } from './endpoints.ts';
 import { Firewall } from './firewall.ts';
 import { Forwarding } from './forwarding.ts';
 import { firewallState, hostState, ingressDevice, ownsHostLink, ownsTable } from './host-plan.ts';
 import { HostPorts } from './host-ports.ts';
 import { Ipv6Fallback } from './ipv6-fallback.ts';
-import { NamespaceKeeper } from './keeper.ts';
+import { NamespaceReconciler } from './keeper.ts';
 import { readLinks } from './kernel.ts';
 import { NetworkModel } from './model.ts';
 import { Networks } from './networks.ts';
-import type { NetworkWish } from './networks.ts';
+import type { NetworkRequest } from './networks.ts';
 import { observeHost } from './observe.ts';
 import { Overlays } from './overlays.ts';
-import { Paths } from './paths.ts';
-import { Places } from './places.ts';
-import { forgetNeighbours } from './plug.ts';
+import { PathMonitor } from './paths.ts';
+import { EndpointAllocator } from './places.ts';
+import { flushNeighbours } from './plug.ts';
 import type { AddressPool } from './pool.ts';
-import { bare, gatewayNetworkName, isBridge } from './records.ts';
+import { withoutPrefixLength, gatewayNetworkName, isBridge } from './records.ts';
 import type { EndpointRecord, NetworkRecord } from './records.ts';
 import type { ResolverSettings } from './resolver-files.ts';
 import { Sandboxes } from './sandboxes.ts';
-import { bridgeCallsIptables, tuneDoor } from './sysctl.ts';
+import { bridgeCallsIptables, tuneGatewayBridge } from './sysctl.ts';
 import { Underlay } from './underlay.ts';
 import { watchUplinks } from './uplinks.ts';
 import type { Uplinks } from './uplinks.ts';
-import { Watch } from './watch.ts';
-import type { WatchWish } from './watch.ts';
+import { PacketCapture } from './watch.ts';
+import type { CaptureRequest } from './watch.ts';
 import type { AttachmentRequest, ContainerNetwork, Endpoint, NameServers, Sandbox, SandboxRequest } from './types.ts';
 
 /** The part of a logger that the network uses; pino's fit. */
@@ -90,7 +90,7 @@ export class HostNetwork implements ContainerNetwork {
     const restorePort = (port: string): void => {
       this.#sandboxes.restorePort(port).catch((error: unknown) => report('failed to reattach a container', { error }));
     };
-    const host = new NamespaceKeeper({
+    const host = new NamespaceReconciler({
       name: 'host',
       path: '',
       home,
@@ -108,8 +108,8 @@ export class HostNetwork implements ContainerNetwork {
       namespaces,
       report,
       networks: new Networks(model, home, options.addressPools),
-      places: new Places(model),
-      paths: new Paths(model),
+      places: new EndpointAllocator(model),
+      paths: new PathMonitor(model),
       overlays: new Overlays({ model, home, namespaces, restorePort, report }),
       hostPorts: new HostPorts(),
       firewall: new Firewall({
@@ -258,8 +258,8 @@ export class HostNetwork implements ContainerNetwork {
     return result;
   }
 
-  async createNetwork(wish: NetworkWish): Promise<NetworkInfo> {
-    const record = await this.#context.networks.create(wish);
+  async createNetwork(requested: NetworkRequest): Promise<NetworkInfo> {
+    const record = await this.#context.networks.create(requested);
     await this.#context.host.ensure();
     await this.#context.firewall.ensure();
     return this.#info(record);
@@ -356,8 +356,8 @@ export class HostNetwork implements ContainerNetwork {
   }
 
   /** Sees the packets of one flow pass this host, until it is disposed of. */
-  watch(wish: WatchWish): Watch {
-    return new Watch(this.#context, wish);
+  watch(requested: CaptureRequest): PacketCapture {
+    return new PacketCapture(this.#context, requested);
   }
 
   #info(record: NetworkRecord): NetworkInfo {
@@ -407,7 +407,7 @@ export class HostNetwork implements ContainerNetwork {
     const bridges = [...this.#context.model.networks.values()].filter(isBridge);
     void this.#enableForwarding();
     try {
-      for (const device of [ingressDevice, ...bridges.map((network) => network.device)]) tuneDoor(device);
+      for (const device of [ingressDevice, ...bridges.map((network) => network.device)]) tuneGatewayBridge(device);
     } catch (error) {
       this.#log.warn({ error }, 'failed to set bridge sysctls');
     }
@@ -418,7 +418,7 @@ export class HostNetwork implements ContainerNetwork {
     const calls = bridgeCallsIptables();
     if (calls === this.#bridgeCallsIptables) return;
     this.#bridgeCallsIptables = calls;
-    treatPorts(this.#context).catch((error: unknown) =>
+    configureBridgePorts(this.#context).catch((error: unknown) =>
       this.#log.warn({ error }, 'failed to reconfigure bridge ports; container isolation may not be enforced'),
     );
   }
@@ -430,7 +430,7 @@ export class HostNetwork implements ContainerNetwork {
       ...model.sandboxes.keys(),
       ...[...model.networks.values()].filter(isOverlay).map(({ id }) => `overlay-${id}`),
     ]);
-    for (const name of listFolder(namespaces)) if (!known.has(name)) deleteNamespace(join(namespaces, name));
+    for (const name of listDirectory(namespaces)) if (!known.has(name)) deleteNamespace(join(namespaces, name));
   }
 
   /** Those of the endpoints' addresses that had another MAC before. */
@@ -456,8 +456,10 @@ export class HostNetwork implements ContainerNetwork {
   }
 
   async #forgetOn(path: string, { endpoint }: EndpointRecord, addresses: readonly string[]): Promise<void> {
-    const others = addresses.filter((address) => address !== bare(endpoint.ipv4) && address !== bare(endpoint.ipv6));
-    await forgetNeighbours(path, endpoint.device, others).catch((error: unknown) =>
+    const others = addresses.filter(
+      (address) => address !== withoutPrefixLength(endpoint.ipv4) && address !== withoutPrefixLength(endpoint.ipv6),
+    );
+    await flushNeighbours(path, endpoint.device, others).catch((error: unknown) =>
       this.#log.warn({ error }, 'failed to flush stale neighbour entries in a container'),
     );
   }
@@ -470,7 +472,7 @@ function withoutIpv6(node: NodeAddress): NodeAddress {
 
 const isOverlay = (network: NetworkRecord): boolean => network.driver === 'overlay';
 
-function listFolder(path: string): string[] {
+function listDirectory(path: string): string[] {
   try {
     return readdirSync(path);
   } catch {

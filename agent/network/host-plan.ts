@@ -8,7 +8,7 @@ import { ingressMark, ingressMask } from './firewall-plan.ts';
 import { isAddress, parseSubnet } from './ip.ts';
 import { emptyNamespace } from './plan.ts';
 import type { LinkState, NamespaceState } from './plan.ts';
-import { bare, gatewayNetworkName, hasDoor, isBridge, peersTalk } from './records.ts';
+import { withoutPrefixLength, gatewayNetworkName, providesGateway, isBridge, isIccEnabled } from './records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts';
 
 /** PURE. What the host's own namespace must hold: bridges, the ingress device, routes back to other nodes, and iptables rules. */
@@ -168,11 +168,11 @@ function familyParts(address: string) {
 export function firewallState(model: HostModel): FirewallState {
   const { self, peers } = model.cluster;
   const bridges = model.networks.filter(isBridge);
-  const doors = new Set(bridges.filter(hasDoor).map(({ id }) => id));
+  const gatewayNetworks = new Set(bridges.filter(providesGateway).map(({ id }) => id));
   return {
     bridges: bridges.map(bridgeRules),
-    ports: model.sandboxes.flatMap((sandbox) => portRules(sandbox, doors)),
-    services: model.cluster.published.flatMap((service) => serviceRules(service, model, doors)),
+    ports: model.sandboxes.flatMap((sandbox) => portRules(sandbox, gatewayNetworks)),
+    services: model.cluster.published.flatMap((service) => serviceRules(service, model, gatewayNetworks)),
     ...(self === undefined || self.network.vtepAddress === ''
       ? {}
       : {
@@ -203,27 +203,36 @@ function bridgeRules(network: NetworkRecord): BridgeRules {
     device,
     subnets: subnets.map(({ cidr }) => cidr),
     internal,
-    peersTalk: peersTalk(network),
+    isIccEnabled: isIccEnabled(network),
     masquerade: options['com.docker.network.bridge.enable_ip_masquerade'] !== 'false',
   };
 }
 
 /** The container's place on a bridge by which the host reaches it. */
-export function entrance({ endpoints }: SandboxRecord, doors: ReadonlySet<string>): { ipv4: string; ipv6: string } {
-  const reachable = endpoints.filter(({ endpoint }) => doors.has(endpoint.networkId));
+export function gatewayEndpointOf(
+  { endpoints }: SandboxRecord,
+  gatewayNetworks: ReadonlySet<string>,
+): { ipv4: string; ipv6: string } {
+  const reachable = endpoints.filter(({ endpoint }) => gatewayNetworks.has(endpoint.networkId));
   const first = (family: 'ipv4' | 'ipv6'): string =>
-    bare(reachable.find(({ endpoint }) => endpoint[family] !== '')?.endpoint[family] ?? '');
+    withoutPrefixLength(reachable.find(({ endpoint }) => endpoint[family] !== '')?.endpoint[family] ?? '');
   return { ipv4: first('ipv4'), ipv6: first('ipv6') };
 }
 
-function portRules(sandbox: SandboxRecord, doors: ReadonlySet<string>): PortRule[] {
-  const addresses = entrance(sandbox, doors);
+function portRules(sandbox: SandboxRecord, gatewayNetworks: ReadonlySet<string>): PortRule[] {
+  const addresses = gatewayEndpointOf(sandbox, gatewayNetworks);
   return sandbox.ports.map((port) => ({ ...port, ...addresses }));
 }
 
-function serviceRules(service: PublishedService, model: HostModel, doors: ReadonlySet<string>): ServiceRule[] {
+function serviceRules(
+  service: PublishedService,
+  model: HostModel,
+  gatewayNetworks: ReadonlySet<string>,
+): ServiceRule[] {
   const serving = model.sandboxes.filter((sandbox) => sandbox.serving === service.serviceId);
-  const local = serving.flatMap((sandbox) => Object.values(entrance(sandbox, doors))).filter((each) => each !== '');
+  const local = serving
+    .flatMap((sandbox) => Object.values(gatewayEndpointOf(sandbox, gatewayNetworks)))
+    .filter((each) => each !== '');
   const nodes = new Set(service.nodeIds);
   const remote = model.cluster.peers
     .filter(({ nodeId }) => nodes.has(nodeId))

@@ -16,7 +16,7 @@ interface Entrance {
 
 interface Held {
   readonly relays: readonly Relay[];
-  entrance: Entrance;
+  gatewayEndpointOf: Entrance;
 }
 
 /**
@@ -34,8 +34,8 @@ export class HostPorts {
     try {
       const taken = ports.map((port) => takePort(port, sockets));
       const held: Held = {
-        relays: sockets.map((socket) => passOn(socket, () => held.entrance)),
-        entrance: { ipv4: '', ipv6: '' },
+        relays: sockets.map((socket) => passOn(socket, () => held.gatewayEndpointOf)),
+        gatewayEndpointOf: { ipv4: '', ipv6: '' },
       };
       this.#held.set(containerId, held);
       return taken;
@@ -46,9 +46,9 @@ export class HostPorts {
   }
 
   /** Says where the container can be reached from now on. */
-  lead(containerId: string, entrance: Entrance): void {
+  lead(containerId: string, gatewayEndpointOf: Entrance): void {
     const held = this.#held.get(containerId);
-    if (held !== undefined) held.entrance = entrance;
+    if (held !== undefined) held.gatewayEndpointOf = gatewayEndpointOf;
   }
 
   release(containerId: string): void {
@@ -65,15 +65,19 @@ interface OpenSocket {
   readonly isIpv6: boolean;
 }
 
-function passOn({ protocol, descriptor, containerPort: port, isIpv6 }: OpenSocket, entrance: () => Entrance): Relay {
-  if (protocol === 'tcp') return relayTcp(descriptor, { address: () => entrance().ipv4 || entrance().ipv6, port });
-  if (isIpv6) return relayUdp(descriptor, { address: () => entrance().ipv4, port });
+function passOn(
+  { protocol, descriptor, containerPort: port, isIpv6 }: OpenSocket,
+  gatewayEndpointOf: () => Entrance,
+): Relay {
+  if (protocol === 'tcp')
+    return relayTcp(descriptor, { address: () => gatewayEndpointOf().ipv4 || gatewayEndpointOf().ipv6, port });
+  if (isIpv6) return relayUdp(descriptor, { address: () => gatewayEndpointOf().ipv4, port });
   // DNAT delivers every IPv4 datagram, so this socket only reserves the port.
   return { close: () => closeSync(descriptor) };
 }
 
-function takePort(wish: PortBinding, sockets: OpenSocket[]): PortBinding {
-  const { lastHostPort = wish.hostPort, ...port } = wish;
+function takePort(request: PortBinding, sockets: OpenSocket[]): PortBinding {
+  const { lastHostPort = request.hostPort, ...port } = request;
   const { protocol } = port;
   if (protocol === 'sctp') {
     if (port.hostPort !== 0) return port;
@@ -88,7 +92,7 @@ function takePort(wish: PortBinding, sockets: OpenSocket[]): PortBinding {
     } catch (error) {
       for (const { descriptor } of opened) closeSync(descriptor);
       if (port.hostPort === 0 && attempt < attemptsMax) continue;
-      if (port.hostPort < lastHostPort) return takePort({ ...wish, hostPort: port.hostPort + 1 }, sockets);
+      if (port.hostPort < lastHostPort) return takePort({ ...request, hostPort: port.hostPort + 1 }, sockets);
       throw takenError(port, error);
     }
   }

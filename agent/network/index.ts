@@ -7,7 +7,7 @@ export function openNetwork(options: NetworkOptions): Promise<HostNetwork> {
 }
 
 export type { HostNetwork, NetworkInfo, NetworkLog, NetworkOptions } from './host-network.ts';
-export type { NetworkWish } from './networks.ts';
+export type { NetworkRequest } from './networks.ts';
 export { listenersIn, probe } from './probe.ts';
 export { gatewayNetworkName } from './records.ts';
 export type { NetworkRecord } from './records.ts';

@@ -6,7 +6,7 @@ import type { EndpointRecord } from './records.ts';
 
 /** What a container has of the network inside, and what it lacks. */
 
-export interface Inside {
+export interface ContainerNetworkState {
   readonly devices: readonly ObservedDevice[];
   /** Destinations of the main routing table, whoever wrote them there. */
   readonly destinations: readonly string[];
@@ -19,7 +19,7 @@ export interface ContainerRoute {
   readonly gateway: string;
 }
 
-export async function readInside(path: string, endpoints: readonly EndpointRecord[]): Promise<Inside> {
+export async function readInside(path: string, endpoints: readonly EndpointRecord[]): Promise<ContainerNetworkState> {
   using netlink = Netlink.open(path);
   const links = await readLinks(netlink);
   const addresses = (await netlink.dump(addressDump.type, addressDump.body)).map(parseAddress);
@@ -36,7 +36,7 @@ export async function readInside(path: string, endpoints: readonly EndpointRecor
 }
 
 /** One way out per family: that of the network with the highest priority, the first joined among equals. */
-export function waysOut(endpoints: readonly EndpointRecord[]): ContainerRoute[] {
+export function defaultRoutes(endpoints: readonly EndpointRecord[]): ContainerRoute[] {
   const priority = ({ attachment }: EndpointRecord): number => attachment.gatewayPriority ?? 0;
   const inOrder = [...endpoints].sort((one, other) => priority(other) - priority(one));
   return (['gatewayIpv4', 'gatewayIpv6'] as const).flatMap((family) => {
@@ -47,7 +47,7 @@ export function waysOut(endpoints: readonly EndpointRecord[]): ContainerRoute[] 
 }
 
 /** The kernel writes the ways to a device's own subnets by itself, but only when it gets the address. */
-function waysToSubnets(endpoints: readonly EndpointRecord[]): ContainerRoute[] {
+function subnetRoutes(endpoints: readonly EndpointRecord[]): ContainerRoute[] {
   return endpoints.flatMap(({ endpoint: { device, ipv4, ipv6 } }) =>
     [ipv4, ipv6].flatMap((address) => {
       const subnet = parseSubnet(address);
@@ -56,13 +56,16 @@ function waysToSubnets(endpoints: readonly EndpointRecord[]): ContainerRoute[] {
   );
 }
 
-export function missingRoutes(endpoints: readonly EndpointRecord[], { destinations }: Inside): ContainerRoute[] {
-  const wanted = [...waysToSubnets(endpoints), ...waysOut(endpoints)];
+export function missingRoutes(
+  endpoints: readonly EndpointRecord[],
+  { destinations }: ContainerNetworkState,
+): ContainerRoute[] {
+  const wanted = [...subnetRoutes(endpoints), ...defaultRoutes(endpoints)];
   return wanted.filter(({ destination }) => !destinations.includes(destination));
 }
 
 /** In words, for people; none when nothing is missing. */
-export function insideDifferences(endpoints: readonly EndpointRecord[], inside: Inside): string[] {
+export function containerNetworkDrift(endpoints: readonly EndpointRecord[], inside: ContainerNetworkState): string[] {
   const routes = missingRoutes(endpoints, inside).map(({ destination }) => `no route to ${destination}`);
   const devices = endpoints.flatMap(({ endpoint }) => {
     const device = inside.devices.find((each) => each.name === endpoint.device);

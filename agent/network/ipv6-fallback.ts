@@ -1,9 +1,9 @@
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { openSocket, runOrThrow } from '../host/index.ts';
-import type { BoundSocket, SocketWish } from '../host/index.ts';
+import type { BoundSocket, SocketOptions } from '../host/index.ts';
 import type { Context } from './context.ts';
-import { entrance } from './host-plan.ts';
-import { hasDoor } from './records.ts';
+import { gatewayEndpointOf } from './host-plan.ts';
+import { providesGateway } from './records.ts';
 import { relayTcp, relayUdp } from './relay.ts';
 import type { Relay } from './relay.ts';
 
@@ -103,12 +103,12 @@ export class Ipv6Fallback implements Disposable {
       (protocol === 'tcp' || protocol === 'udp') && !hostIp.includes('.') ? [{ protocol, port }] : [],
     );
     if (targets.length === 0) return undefined;
-    const { ipv4, ipv6 } = entrance(
+    const { ipv4, ipv6 } = gatewayEndpointOf(
       sandbox,
       new Set(
         model.networks
           .values()
-          .filter(hasDoor)
+          .filter(providesGateway)
           .map(({ id }) => id),
       ),
     );
@@ -121,7 +121,7 @@ export class Ipv6Fallback implements Disposable {
   }
 }
 
-function bindOrAnyPort(options: SocketWish): BoundSocket {
+function bindOrAnyPort(options: SocketOptions): BoundSocket {
   try {
     return openSocket(options);
   } catch {

@@ -1,13 +1,13 @@
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import { Netlink, NetlinkNotices, neighbourNotice, noticeGroup, parseLink } from '../host/index.ts';
+import { Netlink, NetlinkNotifications, neighbourNotice, noticeGroup, parseLink } from '../host/index.ts';
 import type { Message } from '../host/index.ts';
-import { Alarm, lookMs } from './alarm.ts';
+import { DebounceTimer, reconcileDelayMs } from './alarm.ts';
 import { readNamespace, takeSteps } from './kernel.ts';
-import type { Place, Scope } from './kernel.ts';
+import type { NetlinkSockets, Scope } from './kernel.ts';
 import { planNamespace } from './plan.ts';
 import type { NamespaceState, Step } from './plan.ts';
 
-export interface KeeperOptions {
+export interface ReconcilerOptions {
   /** For the log. */
   readonly name: string;
   /** Path of the namespace; empty for the host's own. */
@@ -36,22 +36,22 @@ const settings = [noticeGroup.settings4, noticeGroup.settings6];
  * Keeps one network namespace as it is desired: at each wish it takes the steps from what it knows to be there; soon after the kernel
  * has reported a change, its own ones too, it reads everything again and repairs what differs.
  */
-export class NamespaceKeeper implements Disposable {
-  readonly #options: KeeperOptions;
-  readonly #place: Place;
-  readonly #notices: NetlinkNotices;
+export class NamespaceReconciler implements Disposable {
+  readonly #options: ReconcilerOptions;
+  readonly #place: NetlinkSockets;
+  readonly #notices: NetlinkNotifications;
   /** What the kernel holds as far as we know; undefined when it must be read. */
   #known: NamespaceState | undefined;
   readonly #lock = new KeyedLock();
   #next: Promise<void> | undefined;
   #closed = false;
   #lookedAt = -Infinity;
-  readonly #alarm = new Alarm(() => this.#look());
+  readonly #alarm = new DebounceTimer(() => this.#look());
 
-  constructor(options: KeeperOptions) {
+  constructor(options: ReconcilerOptions) {
     const path = options.path === '' ? undefined : options.path;
     this.#options = options;
-    this.#notices = new NetlinkNotices({
+    this.#notices = new NetlinkNotifications({
       namespacePath: path,
       groups: options.scope.ownsTable === undefined ? tables : [...tables, ...routing, ...settings],
       hear: (messages) => this.#hear(messages),
@@ -106,7 +106,7 @@ export class NamespaceKeeper implements Disposable {
 
   #hear(messages: readonly Message[] | undefined): void {
     if (messages !== undefined && !messages.some((message) => this.#concerns(message))) return;
-    this.#alarm.within(Math.max(lookMs.soon, this.#lookedAt + lookMs.apart - performance.now()));
+    this.#alarm.within(Math.max(reconcileDelayMs.soon, this.#lookedAt + reconcileDelayMs.apart - performance.now()));
   }
 
   #look(): void {
@@ -125,7 +125,7 @@ export class NamespaceKeeper implements Disposable {
 
   async #settle(): Promise<void> {
     const lost = new Set<string>();
-    this.#alarm.within(lookMs.unasked);
+    this.#alarm.within(reconcileDelayMs.unasked);
     let agreed = false;
     for (let round = 0; round < roundsMax && !agreed && !this.#closed; round++) {
       const observed = this.#known ?? (await this.#read());

@@ -38,7 +38,7 @@ export interface Scope {
 }
 
 /** A socket in the namespace itself, and one in the host's, where tunnels are born so that their packets leave there. */
-export interface Place {
+export interface NetlinkSockets {
   readonly netlink: Netlink;
   readonly home: Netlink;
   /** Path of the namespace; empty when it is the host's own. */
@@ -48,7 +48,7 @@ export interface Place {
 const linkKinds: Readonly<Record<string, LinkState['kind']>> = { bridge: 'bridge', vxlan: 'vxlan', veth: 'port' };
 
 /** Reads what is ours in a namespace, in the form that plans are made of. */
-export async function readNamespace({ netlink }: Place, scope: Scope): Promise<NamespaceState> {
+export async function readNamespace({ netlink }: NetlinkSockets, scope: Scope): Promise<NamespaceState> {
   const links = await readLinks(netlink);
   const names = new Map(links.map((link) => [link.index, link.name]));
   const own = links.filter((link) => linkKinds[link.kind] !== undefined && scope.ownsLink(link.name));
@@ -145,7 +145,7 @@ const tolerated: readonly string[] = ['EEXIST', 'ENOENT', 'ESRCH', 'ENODEV', 'EA
  * Takes the steps in order, batched. Gives back the refusals; the steps after a refused one are taken all the same, so that one
  * bad entry does not hold up a thousand good ones.
  */
-export async function takeSteps(place: Place, steps: readonly Step[]): Promise<KernelError[]> {
+export async function takeSteps(place: NetlinkSockets, steps: readonly Step[]): Promise<KernelError[]> {
   const errors: KernelError[] = [];
   let indexes = indexesOf(await readLinks(place.netlink));
   let batch: KernelRequest[] = [];
@@ -173,7 +173,11 @@ const indexesOf = (links: readonly Link[]): Map<string, number> =>
   new Map(links.map((link) => [link.name, link.index]));
 
 /** Made, then configured: in another namespace neither the bridge's index nor the up flag can be given at birth. */
-async function createNow(place: Place, link: LinkState, indexes: ReadonlyMap<string, number>): Promise<KernelError[]> {
+async function createNow(
+  place: NetlinkSockets,
+  link: LinkState,
+  indexes: ReadonlyMap<string, number>,
+): Promise<KernelError[]> {
   const errors = (await giveBirth(place, link)).flatMap(present);
   if (errors.length > 0) return errors;
   const { index } = parseLink(await place.netlink.ask(getLink(link.name)));
@@ -181,7 +185,7 @@ async function createNow(place: Place, link: LinkState, indexes: ReadonlyMap<str
   return (await place.netlink.apply(changeRequests(link.name, change, indexes, index))).flatMap(present);
 }
 
-async function giveBirth(place: Place, link: LinkState): Promise<(KernelError | undefined)[]> {
+async function giveBirth(place: NetlinkSockets, link: LinkState): Promise<(KernelError | undefined)[]> {
   const common = { name: link.name, mtu: link.mtu, ...(link.mac === '' ? {} : { mac: link.mac }) };
   if (link.vxlan === undefined) return place.netlink.apply([createLink({ ...common, kind: { kind: 'bridge' } })]);
   const kind = { kind: 'vxlan', ...link.vxlan } as const;

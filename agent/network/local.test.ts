@@ -30,7 +30,7 @@ const on = (network: string, more: Partial<AttachmentRequest> = {}): AttachmentR
   ...more,
 });
 
-function wish(
+function request(
   name: string,
   attachments: readonly AttachmentRequest[],
   more: Partial<SandboxRequest> = {},
@@ -49,29 +49,32 @@ function wish(
   };
 }
 
-const bare = (address: string | undefined): string => address?.split('/')[0] ?? '';
+const withoutPrefixLength = (address: string | undefined): string => address?.split('/')[0] ?? '';
 const port = (hostPort: number, hostIp = '') => ({ protocol: 'tcp', containerPort: 80, hostPort, hostIp }) as const;
 
 test('containers of one bridge know each other by name; those of another bridge cannot be reached', async () => {
   await host.call('createNetwork', { name: 'front', ipv6: true });
   await host.call('createNetwork', { name: 'back' });
-  const web = await host.call('setUp', wish('web', [on('front', { aliases: ['www'] })]));
-  const client = await host.call('setUp', wish('client', [on('front')]));
-  const stranger = await host.call('setUp', wish('stranger', [on('back')]));
+  const web = await host.call('setUp', request('web', [on('front', { aliases: ['www'] })]));
+  const client = await host.call('setUp', request('client', [on('front')]));
+  const stranger = await host.call('setUp', request('stranger', [on('back')]));
   await lab.serve(web.namespacePath, 80, 'web');
   const [endpoint] = web.endpoints;
-  assert.deepEqual(await resolve(client.namespacePath, 'www'), [bare(endpoint?.ipv4)]);
-  assert.deepEqual(await resolve(client.namespacePath, 'web', 'AAAA'), [bare(endpoint?.ipv6)]);
+  assert.deepEqual(await resolve(client.namespacePath, 'www'), [withoutPrefixLength(endpoint?.ipv4)]);
+  assert.deepEqual(await resolve(client.namespacePath, 'web', 'AAAA'), [withoutPrefixLength(endpoint?.ipv6)]);
   assert.deepEqual(await resolve(stranger.namespacePath, 'web'), []);
-  assert.equal(await ask(client.namespacePath, bare(endpoint?.ipv6), 80), `web ${bare(client.endpoints[0]?.ipv6)}`);
-  await assert.rejects(ask(stranger.namespacePath, bare(endpoint?.ipv4), 80, 500), /ETIMEDOUT/);
+  assert.equal(
+    await ask(client.namespacePath, withoutPrefixLength(endpoint?.ipv6), 80),
+    `web ${withoutPrefixLength(client.endpoints[0]?.ipv6)}`,
+  );
+  await assert.rejects(ask(stranger.namespacePath, withoutPrefixLength(endpoint?.ipv4), 80, 500), /ETIMEDOUT/);
 
   await host.call('connect', 'stranger-id', on('front'));
-  assert.match(await ask(stranger.namespacePath, bare(endpoint?.ipv4), 80), /^web /);
-  assert.deepEqual(await resolve(stranger.namespacePath, 'web'), [bare(endpoint?.ipv4)]);
+  assert.match(await ask(stranger.namespacePath, withoutPrefixLength(endpoint?.ipv4), 80), /^web /);
+  assert.deepEqual(await resolve(stranger.namespacePath, 'web'), [withoutPrefixLength(endpoint?.ipv4)]);
   await assert.rejects(host.call('removeNetwork', 'front'), /front has active endpoints.*web/);
   await host.call('disconnect', 'stranger-id', 'front');
-  await assert.rejects(ask(stranger.namespacePath, bare(endpoint?.ipv4), 80, 500), /ETIMEDOUT/);
+  await assert.rejects(ask(stranger.namespacePath, withoutPrefixLength(endpoint?.ipv4), 80, 500), /ETIMEDOUT/);
 
   for (const name of ['web', 'client', 'stranger']) await host.call('tearDown', `${name}-id`);
   await host.call('removeNetwork', 'front');
@@ -79,7 +82,7 @@ test('containers of one bridge know each other by name; those of another bridge 
 });
 
 test('published ports answer from outside, from the host, and from the container itself', async () => {
-  const web = await host.call('setUp', wish('web', [on('bridge')], { ports: [port(8080), port(0, '127.0.0.1')] }));
+  const web = await host.call('setUp', request('web', [on('bridge')], { ports: [port(8080), port(0, '127.0.0.1')] }));
   const free = web.ports[1]?.hostPort ?? 0;
   await lab.serve(web.namespacePath, 80, 'web');
   assert.equal(await ask(lab.client, host.address, 8080), 'web 10.77.9.2');
@@ -99,7 +102,7 @@ test('who goes on sending datagrams to a published port reaches the container th
   const send = (): void => client.send('?', 5300, host.address);
   send();
   for (const name of ['first', 'second']) {
-    const { namespacePath } = await host.call('setUp', wish(name, [on('bridge')], { ports }));
+    const { namespacePath } = await host.call('setUp', request(name, [on('bridge')], { ports }));
     const server = await lab.datagrams(namespacePath, 53);
     server.on('message', (_, from) => server.send(name, from.port, from.address));
     await eventually(async () => {
@@ -114,9 +117,9 @@ test('who goes on sending datagrams to a published port reaches the container th
 test('a taken host port is refused by name, and nothing is left of the attempt', async () => {
   const taken = 8099;
   await lab.serve(host.namespace, taken, 'another program');
-  const second = wish('second', [on('bridge')], { ports: [port(8081), port(taken)] });
+  const second = request('second', [on('bridge')], { ports: [port(8081), port(taken)] });
   await assert.rejects(host.call('setUp', second), new RegExp(`${taken} failed: port is already allocated`));
-  const first = await host.call('setUp', wish('first', [on('bridge')], { ports: [port(8081)] }));
+  const first = await host.call('setUp', request('first', [on('bridge')], { ports: [port(8081)] }));
   await assert.rejects(
     host.call('setUp', { ...second, ports: [port(8081)] }),
     /8081 failed: port is already allocated/,
@@ -128,14 +131,14 @@ test('a taken host port is refused by name, and nothing is left of the attempt',
 
 test('an internal network has no way out, nor in by published ports', async () => {
   await host.call('createNetwork', { name: 'inner', internal: true });
-  const one = await host.call('setUp', wish('one', [on('inner')]));
-  const two = await host.call('setUp', wish('two', [on('inner')]));
+  const one = await host.call('setUp', request('one', [on('inner')]));
+  const two = await host.call('setUp', request('two', [on('inner')]));
   await lab.serve(two.namespacePath, 80, 'two');
   await lab.serve(lab.client, 80, 'outside');
-  assert.match(await ask(one.namespacePath, bare(two.endpoints[0]?.ipv4), 80), /^two/);
+  assert.match(await ask(one.namespacePath, withoutPrefixLength(two.endpoints[0]?.ipv4), 80), /^two/);
   await assert.rejects(ask(one.namespacePath, '10.77.9.2', 80, 500), /ENETUNREACH|ETIMEDOUT/);
   await assert.rejects(
-    host.call('setUp', wish('three', [on('inner')], { ports: [port(8082)] })),
+    host.call('setUp', request('three', [on('inner')], { ports: [port(8082)] })),
     /three cannot publish ports/,
   );
   await host.call('connect', 'one-id', on('bridge'));
@@ -147,21 +150,21 @@ test('an internal network has no way out, nor in by published ports', async () =
 test('addresses can be chosen, run out, and are refused with a reason', async () => {
   const subnets = [{ cidr: '10.9.0.0/30', gateway: '10.9.0.2' }];
   await host.call('createNetwork', { name: 'tiny', subnets });
-  const one = await host.call('setUp', wish('one', [on('tiny', { ipv4: '10.9.0.1' })]));
+  const one = await host.call('setUp', request('one', [on('tiny', { ipv4: '10.9.0.1' })]));
   assert.equal(one.endpoints[0]?.ipv4, '10.9.0.1/30');
   await assert.rejects(
-    host.call('setUp', wish('two', [on('tiny')])),
+    host.call('setUp', request('two', [on('tiny')])),
     /tiny has no free address left in 10\.9\.0\.0\/30/,
   );
   await assert.rejects(
-    host.call('setUp', wish('two', [on('tiny', { ipv4: '10.9.0.1' })])),
+    host.call('setUp', request('two', [on('tiny', { ipv4: '10.9.0.1' })])),
     /10\.9\.0\.1 is already in use/,
   );
   await assert.rejects(
-    host.call('setUp', wish('two', [on('tiny', { ipv4: '10.8.0.1' })])),
+    host.call('setUp', request('two', [on('tiny', { ipv4: '10.8.0.1' })])),
     /10\.8\.0\.1 is outside the subnets/,
   );
-  await assert.rejects(host.call('setUp', wish('two', [on('absent')])), /network absent not found/);
+  await assert.rejects(host.call('setUp', request('two', [on('absent')])), /network absent not found/);
   const overlap = { name: 'other', subnets: [{ cidr: '10.9.0.0/16' }] };
   await assert.rejects(host.call('createNetwork', overlap), /10\.9\.0\.0\/16 overlaps 10\.9\.0\.0\/30 of network tiny/);
   await assert.rejects(
@@ -177,10 +180,13 @@ test('addresses can be chosen, run out, and are refused with a reason', async ()
 test('macvlan containers are neighbours of the host on its own wire', async () => {
   const subnets = [{ cidr: '10.77.1.0/24', range: '10.77.1.128/25' }];
   await host.call('createNetwork', { name: 'wire', driver: 'macvlan', subnets, options: { parent: 'eth0' } });
-  const one = await host.call('setUp', wish('one', [on('wire')]));
-  const two = await host.call('setUp', wish('two', [on('wire')]));
+  const one = await host.call('setUp', request('one', [on('wire')]));
+  const two = await host.call('setUp', request('two', [on('wire')]));
   await lab.serve(two.namespacePath, 80, 'two');
-  assert.equal(await ask(one.namespacePath, bare(two.endpoints[0]?.ipv4), 80), `two ${bare(one.endpoints[0]?.ipv4)}`);
+  assert.equal(
+    await ask(one.namespacePath, withoutPrefixLength(two.endpoints[0]?.ipv4), 80),
+    `two ${withoutPrefixLength(one.endpoints[0]?.ipv4)}`,
+  );
   await host.call('disconnect', 'one-id', 'wire');
   for (const name of ['one', 'two']) await host.call('tearDown', `${name}-id`);
   await host.call('removeNetwork', 'wire');
@@ -211,11 +217,11 @@ test('the cluster may tell a macvlan network anew, as it does with each change o
 test('a container may use the host’s network or another container’s, and files tell its names', async () => {
   const own = await host.call(
     'setUp',
-    wish('own', [on('bridge')], { extraHosts: ['db:10.1.1.1', 'outer:host-gateway'] }),
+    request('own', [on('bridge')], { extraHosts: ['db:10.1.1.1', 'outer:host-gateway'] }),
   );
-  const guest = await host.call('setUp', wish('guest', [], { mode: 'container', joins: 'own-id' }));
-  const free = await host.call('setUp', wish('free', [], { mode: 'host' }));
-  const none = await host.call('setUp', wish('none', []));
+  const guest = await host.call('setUp', request('guest', [], { mode: 'container', joins: 'own-id' }));
+  const free = await host.call('setUp', request('free', [], { mode: 'host' }));
+  const none = await host.call('setUp', request('none', []));
   assert.equal(guest.namespacePath, own.namespacePath);
   assert.equal(free.namespacePath, '');
   assert.match(own.resolvConf, /^nameserver 127\.0\.0\.11\n/);
@@ -224,7 +230,7 @@ test('a container may use the host’s network or another container’s, and fil
   await host.call('tearDown', 'guest-id');
   await lab.serve(own.namespacePath, 80, 'own');
   await assert.rejects(
-    host.call('setUp', wish('late', [], { mode: 'container', joins: 'gone' })),
+    host.call('setUp', request('late', [], { mode: 'container', joins: 'gone' })),
     /gone: it is not running/,
   );
   for (const name of ['own', 'free', 'none']) await host.call('tearDown', `${name}-id`);
@@ -232,7 +238,7 @@ test('a container may use the host’s network or another container’s, and fil
 
 test('many containers at once get addresses of their own and leave nothing', async () => {
   const names = Array.from({ length: 30 }, (_, index) => `many${index}`);
-  const boxes = await Promise.all(names.map((name) => host.call('setUp', wish(name, [on('bridge')]))));
+  const boxes = await Promise.all(names.map((name) => host.call('setUp', request(name, [on('bridge')]))));
   assert.equal(new Set(boxes.map((each) => each.endpoints[0]?.ipv4)).size, names.length);
   await Promise.all(names.map((name) => host.call('tearDown', `${name}-id`)));
   // The kernel ends namespaces in its own time.
@@ -257,27 +263,27 @@ test('a network of the cluster that has the name of one of every host can go aga
 });
 
 test('one container that cannot be taken over does not keep the agent from starting', async () => {
-  const { namespacePath } = await host.call('setUp', wish('odd', [on('bridge')]));
-  const web = await host.call('setUp', wish('web', [on('bridge')]));
+  const { namespacePath } = await host.call('setUp', request('odd', [on('bridge')]));
+  const web = await host.call('setUp', request('web', [on('bridge')]));
   await host.kill();
   // Its name server's sockets are lost, and there is no place for new ones.
   await runOrThrow('ip', ['address', 'flush', 'dev', 'lo'], { networkNamespace: namespacePath });
   const record = readFileSync(join(lab.directory, 'host1/run/sandboxes/odd-id.json'), 'utf8');
   process.kill(Number(/"holder":(\d+)/.exec(record)?.[1]));
   await host.start();
-  assert.deepEqual(await resolve(web.namespacePath, 'web'), [bare(web.endpoints[0]?.ipv4)]);
+  assert.deepEqual(await resolve(web.namespacePath, 'web'), [withoutPrefixLength(web.endpoints[0]?.ipv4)]);
   for (const name of ['odd', 'web']) await host.call('tearDown', `${name}-id`);
 });
 
 test('one container whose namespace cannot be entered does not hold up the changes of its networks', async () => {
   const shop = cluster('shop', 'shop', 'bridge');
   await host.call('applyNetwork', shop, state('shop'));
-  const odd = await host.call('setUp', wish('odd', [on('shop')]));
-  const web = await host.call('setUp', wish('web', [on('shop')]));
+  const odd = await host.call('setUp', request('odd', [on('shop')]));
+  const web = await host.call('setUp', request('web', [on('shop')]));
   await lab.serve(web.namespacePath, 80, 'web');
   await runOrThrow('umount', [odd.namespacePath]);
   const services = [{ id: 'shop', name: 'shop', ipv4: '10.9.9.9' }];
-  const endpoints = [{ id: 'web', serviceId: 'shop', ipv4: bare(web.endpoints[0]?.ipv4), ready: true }];
+  const endpoints = [{ id: 'web', serviceId: 'shop', ipv4: withoutPrefixLength(web.endpoints[0]?.ipv4), ready: true }];
   await host.call('applyNetwork', shop, state('shop', { version: 2, services, endpoints }));
   assert.match(await ask(web.namespacePath, '10.9.9.9', 80), /^web /);
   for (const name of ['odd', 'web']) await host.call('tearDown', `${name}-id`);

@@ -3,7 +3,7 @@ import { endpointsOf } from './host-plan.ts';
 import type { NetworkModel } from './model.ts';
 import { clusterNames, localNames, resolveName } from './names.ts';
 import type { NameTable } from './names.ts';
-import { bare } from './records.ts';
+import { withoutPrefixLength } from './records.ts';
 import type { NameSource } from './types.ts';
 
 /** Answers from the same state that the kernel is programmed with: a name never leads where no tunnel does. */
@@ -30,7 +30,7 @@ export class NameTables {
       lookup: (name) => {
         const wanted = (linked(name) ?? name).toLowerCase();
         const answers = endpoints().flatMap(({ endpoint: { networkId, networkName, ipv4, ipv6 } }) => {
-          const own = { ipv4: bare(ipv4), ipv6: bare(ipv6) };
+          const own = { ipv4: withoutPrefixLength(ipv4), ipv6: withoutPrefixLength(ipv6) };
           const end = `.${networkName.toLowerCase()}`;
           const short = wanted.endsWith(end) ? wanted.slice(0, -end.length) : wanted;
           return this.#tablesOf(networkId).flatMap(

@@ -3,7 +3,7 @@ import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { familyOf } from './ip.ts';
 import type { Family } from './ip.ts';
-import { bare } from './records.ts';
+import { withoutPrefixLength } from './records.ts';
 import type { EndpointRecord } from './records.ts';
 
 /** PURE. Which names mean what on one network. */
@@ -46,7 +46,7 @@ class TableBuilder {
 export function localNames(endpoints: readonly EndpointRecord[]): NameTable {
   const table = new TableBuilder();
   for (const { endpoint } of endpoints) {
-    const addresses = [bare(endpoint.ipv4), bare(endpoint.ipv6)];
+    const addresses = [withoutPrefixLength(endpoint.ipv4), withoutPrefixLength(endpoint.ipv6)];
     for (const name of endpoint.dnsNames) table.add(name, addresses);
     table.own(endpoint.dnsNames[0] ?? '', addresses);
   }

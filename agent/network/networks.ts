@@ -19,12 +19,12 @@ import { readLinks } from './kernel.ts';
 import type { NetworkModel } from './model.ts';
 import { defaultPools, nextSubnet, uniqueLocalSubnet } from './pool.ts';
 import type { AddressPool } from './pool.ts';
-import { defaultNetworkName, drivers, gatewayNetworkName, peersTalkOption } from './records.ts';
+import { defaultNetworkName, drivers, gatewayNetworkName, iccOption } from './records.ts';
 import type { Driver, NetworkRecord, SubnetRecord } from './records.ts';
 import { hostCidr, readUplinks } from './uplinks.ts';
 
 /** A wish for a network of this host alone. */
-export interface NetworkWish {
+export interface NetworkRequest {
   readonly name: string;
   /** `bridge` when absent. */
   readonly driver?: string;
@@ -85,36 +85,39 @@ export class Networks {
 
   /** The bridge by which containers of overlay networks reach the world; made with the first of them. */
   ensureGateway(): Promise<NetworkRecord> {
-    const options = { [bridgeNameOption]: gatewayNetworkName, [peersTalkOption]: 'false' };
+    const options = { [bridgeNameOption]: gatewayNetworkName, [iccOption]: 'false' };
     return this.#lock.run('', async () => {
       const known = this.#model.findNetwork(gatewayNetworkName);
       return known ?? this.#create({ name: gatewayNetworkName, driver: 'bridge', ipv6: hasIpv6(), options });
     });
   }
 
-  create(wish: NetworkWish): Promise<NetworkRecord> {
-    return this.#lock.run('', () => this.#createChecked(wish));
+  create(requested: NetworkRequest): Promise<NetworkRecord> {
+    return this.#lock.run('', () => this.#createChecked(requested));
   }
 
-  async #createChecked(wish: NetworkWish): Promise<NetworkRecord> {
-    if (wish.name.trim() === '' || /[/\p{Cc}]/u.test(wish.name))
+  async #createChecked(requested: NetworkRequest): Promise<NetworkRecord> {
+    if (requested.name.trim() === '' || /[/\p{Cc}]/u.test(requested.name))
       throw new AppError(
         'invalid',
-        `network name "${wish.name}" must not be blank or contain slashes or control characters`,
+        `network name "${requested.name}" must not be blank or contain slashes or control characters`,
       );
-    if (predefined.includes(wish.name))
-      throw new AppError('forbidden', `operation is not permitted on predefined ${wish.name} network`);
-    if (this.#model.findNetwork(wish.name)?.name === wish.name)
+    if (predefined.includes(requested.name))
+      throw new AppError('forbidden', `operation is not permitted on predefined ${requested.name} network`);
+    if (this.#model.findNetwork(requested.name)?.name === requested.name)
       throw new AppError(
         'alreadyExists',
-        `network with name ${wish.name} already exists: choose another name, or remove it first`,
+        `network with name ${requested.name} already exists: choose another name, or remove it first`,
       );
-    const { driver = 'bridge' } = wish;
+    const { driver = 'bridge' } = requested;
     if (driver === 'overlay')
-      throw new AppError('failedPrecondition', `network ${wish.name}: overlay networks must be created on a manager`);
+      throw new AppError(
+        'failedPrecondition',
+        `network ${requested.name}: overlay networks must be created on a manager`,
+      );
     if (driver === 'host' || driver === 'none')
       throw new AppError('forbidden', `only one network with driver ${driver} is allowed, and it already exists`);
-    return this.#create(wish);
+    return this.#create(requested);
   }
 
   /** A cluster network that exists on each host by itself (bridge, macvlan) or across hosts (overlay). */
@@ -126,9 +129,9 @@ export class Networks {
     const { spec } = network;
     const driver = driverOf(spec.driver, spec.name);
     const known = this.#model.networks.get(network.id);
-    const wishes = network.subnets.length > 0 || !subnetDrivers.includes(driver) ? network.subnets : spec.subnets;
+    const requests = network.subnets.length > 0 || !subnetDrivers.includes(driver) ? network.subnets : spec.subnets;
     // A network keeps its subnets for life. Looked at once more, they would overlap with themselves.
-    const subnets = known?.subnets ?? (await this.#subnets(driver, wishes, spec));
+    const subnets = known?.subnets ?? (await this.#subnets(driver, requests, spec));
     const record: NetworkRecord = {
       id: network.id,
       name: spec.name,
@@ -169,21 +172,21 @@ export class Networks {
       .map(({ request }) => request.containerName);
   }
 
-  async #create(wish: NetworkWish): Promise<NetworkRecord> {
+  async #create(requested: NetworkRequest): Promise<NetworkRecord> {
     const id = randomBytes(32).toString('hex');
-    const driver = driverOf(wish.driver ?? 'bridge', wish.name);
-    const options = wish.options ?? {};
+    const driver = driverOf(requested.driver ?? 'bridge', requested.name);
+    const options = requested.options ?? {};
     const record: NetworkRecord = {
       id,
-      name: wish.name,
+      name: requested.name,
       driver,
       scope: 'local',
       createdAtMs: Date.now(),
-      subnets: await this.#subnets(driver, wish.subnets ?? [], wish),
-      internal: wish.internal ?? false,
-      attachable: wish.attachable ?? false,
+      subnets: await this.#subnets(driver, requested.subnets ?? [], requested),
+      internal: requested.internal ?? false,
+      attachable: requested.attachable ?? false,
       options,
-      labels: wish.labels ?? {},
+      labels: requested.labels ?? {},
       device: await this.#device(driver, id, options),
       vni: 0,
       mtu: mtuOption(options),
@@ -194,12 +197,12 @@ export class Networks {
 
   async #subnets(
     driver: Driver,
-    wishes: NonNullable<NetworkWish['subnets']>,
-    { name, ipv6 = false }: Pick<NetworkWish, 'name' | 'ipv6'>,
+    requests: NonNullable<NetworkRequest['subnets']>,
+    { name, ipv6 = false }: Pick<NetworkRequest, 'name' | 'ipv6'>,
   ): Promise<SubnetRecord[]> {
-    if (driver === 'overlay') return wishes.map((wish) => ({ range: '', gateway: '', ...wish }));
+    if (driver === 'overlay') return requests.map((requested) => ({ range: '', gateway: '', ...requested }));
     if (!subnetDrivers.includes(driver)) return [];
-    const given = wishes.map((wish) => checkedSubnet(name, wish));
+    const given = requests.map((requested) => checkedSubnet(name, requested));
     const ours = this.#ownSubnets();
     const used = [...ours, ...(await this.#hostSubnets())];
     // Containers of a macvlan are neighbours of the host: they are meant to have addresses of the subnet that it is in.
@@ -296,24 +299,27 @@ function mtuOption(options: Readonly<Record<string, string>>): number {
   return Number(text);
 }
 
-function checkedSubnet(network: string, wish: NonNullable<NetworkWish['subnets']>[number]): SubnetRecord {
-  const subnet = parseSubnet(wish.cidr);
+function checkedSubnet(network: string, requested: NonNullable<NetworkRequest['subnets']>[number]): SubnetRecord {
+  const subnet = parseSubnet(requested.cidr);
   if (subnet === undefined)
     throw new AppError(
       'invalid',
-      `network ${network}: invalid subnet "${wish.cidr}": expected CIDR notation, such as 10.1.0.0/24`,
+      `network ${network}: invalid subnet "${requested.cidr}": expected CIDR notation, such as 10.1.0.0/24`,
     );
-  const { gateway = '', range = '' } = wish;
+  const { gateway = '', range = '' } = requested;
   if (gateway !== '' && (!isAddress(gateway) || !subnetHas(subnet, gateway)))
-    throw new AppError('invalid', `network ${network}: gateway ${gateway} is not in subnet ${wish.cidr}`);
+    throw new AppError('invalid', `network ${network}: gateway ${gateway} is not in subnet ${requested.cidr}`);
   const part = range === '' ? undefined : parseSubnet(range);
   if (range !== '' && (part === undefined || part.first < subnet.first || part.last > subnet.last))
-    throw new AppError('invalid', `network ${network}: range ${range} is not in subnet ${wish.cidr}`);
+    throw new AppError('invalid', `network ${network}: range ${range} is not in subnet ${requested.cidr}`);
   const first = addressText(subnet.family, hostRange(subnet).first);
-  const reserved = Object.entries(wish.reserved ?? {});
+  const reserved = Object.entries(requested.reserved ?? {});
   const stranger = reserved.find(([, address]) => !isAddress(address) || !subnetHas(subnet, address));
   if (stranger !== undefined)
-    throw new AppError('invalid', `network ${network}: auxiliary address ${stranger[1]} is not in subnet ${wish.cidr}`);
+    throw new AppError(
+      'invalid',
+      `network ${network}: auxiliary address ${stranger[1]} is not in subnet ${requested.cidr}`,
+    );
   return {
     cidr: subnetText(subnet),
     gateway: gateway === '' ? first : gateway,

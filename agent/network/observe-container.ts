@@ -1,9 +1,9 @@
 import type { ObservedContainer } from '../../proto/model/index.ts';
 import { isNamespace } from '../host/index.ts';
 import type { ObservedBalance } from '../host/index.ts';
-import type { Balance } from './balancer-plan.ts';
+import type { VirtualService } from './balancer-plan.ts';
 import { readBalancer } from './balancer-rules.ts';
-import { insideDifferences, readInside } from './inside.ts';
+import { containerNetworkDrift, readInside } from './inside.ts';
 import type { SandboxRecord } from './records.ts';
 
 export interface ContainerView {
@@ -16,7 +16,7 @@ export interface ContainerView {
 /** Reads one container's namespace. `desired` are the virtual addresses of its networks. */
 export async function observeContainer(
   { request, path, endpoints }: SandboxRecord,
-  desired: readonly Balance[],
+  desired: readonly VirtualService[],
 ): Promise<ContainerView> {
   const name = request.containerName;
   const common = { id: request.containerId, name };
@@ -28,13 +28,13 @@ export async function observeContainer(
   return {
     container: { ...common, devices: inside.devices },
     balances,
-    differences: [...insideDifferences(endpoints, inside), ...balanceDifferences(desired, balances)].map(
+    differences: [...containerNetworkDrift(endpoints, inside), ...balanceDifferences(desired, balances)].map(
       (difference) => `container ${name}: ${difference}`,
     ),
   };
 }
 
-function balanceDifferences(desired: readonly Balance[], seen: readonly ObservedBalance[]): string[] {
+function balanceDifferences(desired: readonly VirtualService[], seen: readonly ObservedBalance[]): string[] {
   return desired.flatMap(({ address, backends }) => {
     const found = seen.find((each) => each.address === address);
     if (found === undefined) return [`virtual IP ${address} has no load-balancing rule`];

@@ -60,14 +60,14 @@ async function observeNetwork(
   containers: readonly ContainerView[],
 ): Promise<NetworkView> {
   const { id, name, driver, vni, subnets } = network;
-  const keeper = overlays.keeper(id);
+  const reconciler = overlays.reconciler(id);
   const common = { id, name, driver, vni, subnets: subnets.map(({ cidr }) => cidr) };
   const virtualAddresses = virtualAddressesOf(model.states.get(id)?.services ?? [], containers);
-  if (keeper === undefined) {
+  if (reconciler === undefined) {
     const observed = { ...common, ports: portsOf(host, network.device), remote: [], virtualAddresses };
     return { network: observed, differences: [] };
   }
-  const kernel = await keeper.observe();
+  const kernel = await reconciler.observe();
   const vteps = new Map(kernel.tunnels.map(({ mac, vtep }) => [mac, vtep]));
   const remote = kernel.neighbours.map(({ address, mac }) => ({ address, mac, vtep: vteps.get(mac) ?? '' }));
   const desired = overlayState(network, model.states.get(id), model.cluster(), [...model.sandboxes.values()]);

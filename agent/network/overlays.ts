@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { createNamespace, deleteNamespace, isNamespace } from '../host/index.ts';
 import type { Netlink } from '../host/index.ts';
-import { NamespaceKeeper } from './keeper.ts';
+import { NamespaceReconciler } from './keeper.ts';
 import type { NetworkModel } from './model.ts';
 import { overlayState } from './overlay-plan.ts';
 import type { NetworkRecord } from './records.ts';
@@ -19,47 +19,47 @@ export interface OverlaysOptions {
 /** The namespaces of overlay networks on this host, one each, and who keeps them. */
 export class Overlays {
   readonly #options: OverlaysOptions;
-  readonly #keepers = new Map<string, NamespaceKeeper>();
+  readonly #reconcilers = new Map<string, NamespaceReconciler>();
 
   constructor(options: OverlaysOptions) {
     this.#options = options;
   }
 
   /** Brings the namespace of a network to the model's state; makes it first if need be. */
-  async ensure(network: NetworkRecord): Promise<NamespaceKeeper> {
-    const keeper = this.#keepers.get(network.id) ?? this.#open(network);
-    await keeper.ensure();
-    return keeper;
+  async ensure(network: NetworkRecord): Promise<NamespaceReconciler> {
+    const reconciler = this.#reconcilers.get(network.id) ?? this.#open(network);
+    await reconciler.ensure();
+    return reconciler;
   }
 
-  keeper(networkId: string): NamespaceKeeper | undefined {
-    return this.#keepers.get(networkId);
+  reconciler(networkId: string): NamespaceReconciler | undefined {
+    return this.#reconcilers.get(networkId);
   }
 
   remove(networkId: string): void {
-    this.#keepers.get(networkId)?.[Symbol.dispose]();
-    this.#keepers.delete(networkId);
+    this.#reconcilers.get(networkId)?.[Symbol.dispose]();
+    this.#reconcilers.delete(networkId);
     deleteNamespace(this.#pathOf(networkId));
   }
 
   /** Leaves the namespaces as they are. */
   close(): void {
-    for (const keeper of this.#keepers.values()) keeper[Symbol.dispose]();
-    this.#keepers.clear();
+    for (const reconciler of this.#reconcilers.values()) reconciler[Symbol.dispose]();
+    this.#reconcilers.clear();
   }
 
   #pathOf(networkId: string): string {
     return join(this.#options.namespaces, `overlay-${networkId}`);
   }
 
-  #open({ id, name }: NetworkRecord): NamespaceKeeper {
+  #open({ id, name }: NetworkRecord): NamespaceReconciler {
     const { model, home, restorePort, report } = this.#options;
     const path = this.#pathOf(id);
     if (!isNamespace(path)) {
       deleteNamespace(path);
       createNamespace(path);
     }
-    const keeper = new NamespaceKeeper({
+    const reconciler = new NamespaceReconciler({
       name: `overlay ${name}`,
       path,
       home,
@@ -73,7 +73,7 @@ export class Overlays {
       settings: () => skipBridgeFirewall(path),
       report,
     });
-    this.#keepers.set(id, keeper);
-    return keeper;
+    this.#reconcilers.set(id, reconciler);
+    return reconciler;
   }
 }

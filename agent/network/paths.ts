@@ -1,13 +1,13 @@
-import type { PoorPath } from '../../proto/model/index.ts';
+import type { DegradedPath } from '../../proto/model/index.ts';
 import { PathProbe, answersEcho, notePathMtu, pathMtu } from '../host/index.ts';
-import { Alarm } from './alarm.ts';
+import { DebounceTimer } from './alarm.ts';
 import { vxlanPortOf } from './host-plan.ts';
 import type { NetworkModel } from './model.ts';
 
 /** The kernel forgets after ten minutes what a path carries. */
 const periodMs = 4 * 60_000;
 
-const patienceMs = 1000;
+const waitLimitMs = 1000;
 /** Every IPv4 path carries this much (RFC 791). */
 const mtuMin = 576;
 
@@ -15,10 +15,10 @@ const mtuMin = 576;
  * Measures what the paths to the other hosts carry. Where that is less than this host's device does, the tunnels' kernel tells containers
  * so, for each destination by itself.
  */
-export class Paths implements Disposable {
+export class PathMonitor implements Disposable {
   readonly #model: NetworkModel;
   readonly #probe = new PathProbe();
-  readonly #alarm = new Alarm(() => this.measure());
+  readonly #alarm = new DebounceTimer(() => this.measure());
   #searching = false;
   #ended = false;
 
@@ -52,7 +52,7 @@ export class Paths implements Disposable {
    * Where only small ones are answered we look for the largest that passes, and tell the kernel in the router's place.
    */
   async #findLoss(own: string, vtep: string): Promise<void> {
-    const passes = (bytes: number): Promise<boolean> => answersEcho(vtep, patienceMs, { bytes });
+    const passes = (bytes: number): Promise<boolean> => answersEcho(vtep, waitLimitMs, { bytes });
     let [good, bad] = [mtuMin, this.#model.underlayMtu];
     // Asked twice, for any packet may be lost.
     if ((await passes(bad)) || !(await passes(good)) || (await passes(bad))) return;
@@ -65,13 +65,13 @@ export class Paths implements Disposable {
   }
 
   /** Other hosts to which less gets through at once than this host's device could send, or nothing. */
-  async poor(): Promise<PoorPath[]> {
+  async poor(): Promise<DegradedPath[]> {
     const { peers } = this.#model.cluster();
     const all = peers
       .filter(({ network }) => network.vtepAddress !== '' && network.ingressIpv4 !== '')
       .map(async ({ network: { vtepAddress: vtep, ingressIpv4 } }) => {
         // Through the tunnel, as containers go: the hosts themselves may well reach each other while its port is closed.
-        return { vtep, mtu: (await answersEcho(ingressIpv4, patienceMs)) ? mtuOf(vtep) : 0 };
+        return { vtep, mtu: (await answersEcho(ingressIpv4, waitLimitMs)) ? mtuOf(vtep) : 0 };
       });
     return (await Promise.all(all)).filter(({ mtu }) => mtu < this.#model.underlayMtu);
   }

@@ -4,12 +4,12 @@ import { familyOf, isAddress, parseSubnet, subnetHas } from './ip.ts';
 import type { Family } from './ip.ts';
 import type { NetworkModel } from './model.ts';
 import { nextAddress } from './pool.ts';
-import { bare } from './records.ts';
+import { withoutPrefixLength } from './records.ts';
 import type { EndpointRecord, NetworkRecord, SubnetRecord } from './records.ts';
 import type { AttachmentRequest, Endpoint, SandboxRequest } from './types.ts';
 
 /** Finds each attachment its network, addresses, MAC and device name. Synchronous, so that two containers never get the same. */
-export class Places {
+export class EndpointAllocator {
   readonly #model: NetworkModel;
   /** By subnet: the address given out last. */
   readonly #lastGiven = new Map<string, string>();
@@ -61,17 +61,20 @@ export class Places {
     const placed = [...this.#model.sandboxes.values()].flatMap(({ endpoints }) => endpoints);
     const here = [...placed, ...others].filter(({ endpoint }) => endpoint.networkId === network.id);
     const machines = network.subnets.flatMap(({ gateway, reserved = {} }) => [gateway, ...Object.values(reserved)]);
-    return new Set([...machines, ...here.flatMap(({ endpoint }) => [bare(endpoint.ipv4), bare(endpoint.ipv6)])]);
+    return new Set([
+      ...machines,
+      ...here.flatMap(({ endpoint }) => [withoutPrefixLength(endpoint.ipv4), withoutPrefixLength(endpoint.ipv6)]),
+    ]);
   }
 
   /** With prefix length; empty where the network lacks the family. */
-  #address(network: NetworkRecord, wish: AttachmentRequest, family: Family, taken: ReadonlySet<string>): string {
+  #address(network: NetworkRecord, requested: AttachmentRequest, family: Family, taken: ReadonlySet<string>): string {
     const subnets = network.subnets.filter(({ cidr }) => familyOf(cidr) === family);
-    const wanted = wish[family] ?? '';
+    const wanted = requested[family] ?? '';
     if (wanted !== '') return fixedAddress(network, subnets, wanted, taken);
     if (subnets.length === 0) return '';
     if (network.driver === 'overlay') {
-      if (wish.endpointId !== undefined) return '';
+      if (requested.endpointId !== undefined) return '';
       throw new AppError(
         'failedPrecondition',
         `network ${network.name} is cluster-scoped: its addresses must be allocated by a manager`,

@@ -153,13 +153,13 @@ function compare<T>(
   equal: (one: T, other: T) => boolean,
 ): Difference<T> {
   const seen = new Map(observed.map((item) => [keyOf(item), item]));
-  const wishes = new Set(desired.map(keyOf));
+  const requests = new Set(desired.map(keyOf));
   return {
     wanted: desired.filter((item) => {
       const match = seen.get(keyOf(item));
       return match === undefined || !equal(item, match);
     }),
-    extra: observed.filter((item) => !wishes.has(keyOf(item))),
+    extra: observed.filter((item) => !requests.has(keyOf(item))),
   };
 }
 

@@ -6,7 +6,7 @@ import {
   changePort,
   createLink,
   getLink,
-  limitSending,
+  limitEgressRate,
   mainTable,
   parseLink,
   removeLink,
@@ -19,7 +19,7 @@ import type { Endpoint } from './types.ts';
 
 /** Devices of containers: made here, and put into a bridge or onto a parent. */
 
-export interface Cable {
+export interface InterfaceConfig {
   /** Name of the end that stays outside, in the bridge. */
   readonly port: string;
   readonly bridge: string;
@@ -33,20 +33,22 @@ export interface Cable {
 }
 
 /** Makes a veth pair from a bridge in the socket's namespace to the container. A left-over of the same name is replaced. */
-export async function plugCable(netlink: Netlink, cable: Cable): Promise<void> {
-  const { index: masterIndex } = parseLink(await netlink.ask(getLink(cable.bridge)));
-  await netlink.applyAll([removeLink(cable.port)], ['ENODEV']);
-  await inside(cable.namespace, (namespace) => {
-    const peer = { name: cable.device, mac: cable.mac, mtu: cable.mtu, namespace };
+export async function attachVeth(netlink: Netlink, interfaceConfig: InterfaceConfig): Promise<void> {
+  const { index: masterIndex } = parseLink(await netlink.ask(getLink(interfaceConfig.bridge)));
+  await netlink.applyAll([removeLink(interfaceConfig.port)], ['ENODEV']);
+  await inside(interfaceConfig.namespace, (namespace) => {
+    const peer = { name: interfaceConfig.device, mac: interfaceConfig.mac, mtu: interfaceConfig.mtu, namespace };
     const kind = { kind: 'veth', peer } as const;
-    return netlink.applyAll([createLink({ name: cable.port, kind, mtu: cable.mtu, masterIndex, up: true })]);
+    return netlink.applyAll([
+      createLink({ name: interfaceConfig.port, kind, mtu: interfaceConfig.mtu, masterIndex, up: true }),
+    ]);
   });
-  if (cable.treatment === undefined) return;
-  const { index } = parseLink(await netlink.ask(getLink(cable.port)));
-  await netlink.applyAll([changePort(index, cable.treatment, cable.port)]);
+  if (interfaceConfig.treatment === undefined) return;
+  const { index } = parseLink(await netlink.ask(getLink(interfaceConfig.port)));
+  await netlink.applyAll([changePort(index, interfaceConfig.treatment, interfaceConfig.port)]);
 }
 
-export interface Branch {
+export interface MacvlanConfig {
   readonly parent: string;
   readonly mode: Extract<LinkKind, { kind: 'macvlan' }>['mode'];
   readonly mtu: number;
@@ -56,7 +58,7 @@ export interface Branch {
 }
 
 /** Makes a macvlan device on a link of the host, born in the container. */
-export async function plugBranch(netlink: Netlink, branch: Branch): Promise<void> {
+export async function attachMacvlan(netlink: Netlink, branch: MacvlanConfig): Promise<void> {
   const parent = parseLink(await netlink.ask(getLink(branch.parent)));
   const kind = { kind: 'macvlan', mode: branch.mode, parentIndex: parent.index } as const;
   await inside(branch.namespace, (namespace) =>
@@ -76,7 +78,7 @@ async function inside<T>(path: string, work: (namespace: number) => Promise<T>):
 }
 
 /** Sets the loopback up: a new namespace has it down. */
-export async function raiseLoopback(path: string): Promise<void> {
+export async function setLoopbackUp(path: string): Promise<void> {
   using netlink = Netlink.open(path);
   const { index } = parseLink(await netlink.ask(getLink('lo')));
   await netlink.applyAll([changeLink(index, { up: true }, 'lo')]);
@@ -103,13 +105,13 @@ export async function setRoutes(path: string, routes: readonly ContainerRoute[])
 }
 
 /** Removes a device of the container that has no other end outside. */
-export async function unplugBranch(path: string, device: string): Promise<void> {
+export async function detachMacvlan(path: string, device: string): Promise<void> {
   using netlink = Netlink.open(path);
   await netlink.applyAll([removeLink(device)], ['ENODEV']);
 }
 
 /** Makes a container ask anew who has these addresses: they have moved to another MAC. */
-export async function forgetNeighbours(path: string, device: string, addresses: readonly string[]): Promise<void> {
+export async function flushNeighbours(path: string, device: string, addresses: readonly string[]): Promise<void> {
   using netlink = Netlink.open(path);
   const { index } = parseLink(await netlink.ask(getLink(device)));
   await netlink.applyAll(
@@ -121,5 +123,5 @@ export async function forgetNeighbours(path: string, device: string, addresses: 
 /** Most that a device may send. What a container is to receive is limited where the other end of its device sends. */
 export async function limitDevice(netlink: Netlink, device: string, bytesPerSecond: number): Promise<void> {
   const { index } = parseLink(await netlink.ask(getLink(device)));
-  await netlink.applyAll([limitSending(index, bytesPerSecond, device)]);
+  await netlink.applyAll([limitEgressRate(index, bytesPerSecond, device)]);
 }

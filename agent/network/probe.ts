@@ -7,7 +7,7 @@ import { isRelayPort } from './ipv6-fallback.ts';
 
 /** Attempts to reach an address from inside a container. */
 
-export interface ProbeWish {
+export interface ProbeRequest {
   /** Path of the container's network namespace. */
   readonly namespace: string;
   readonly address: string;
@@ -15,7 +15,7 @@ export interface ProbeWish {
   readonly port: number;
 }
 
-const patienceMs = 2000;
+const waitLimitMs = 2000;
 
 const outcomes: Readonly<Record<string, ProbeResult['outcome']>> = {
   ECONNREFUSED: 'refused',
@@ -24,24 +24,24 @@ const outcomes: Readonly<Record<string, ProbeResult['outcome']>> = {
   ENETUNREACH: 'unreachable',
 };
 
-export async function probe({ namespace, address, port }: ProbeWish): Promise<ProbeResult> {
+export async function probe({ namespace, address, port }: ProbeRequest): Promise<ProbeResult> {
   const start = performance.now();
   const result = (outcome: ProbeResult['outcome'], localPort: number): ProbeResult => ({
     outcome,
     tookMs: performance.now() - start,
     localPort,
   });
-  if (port === 0) return result((await answersEcho(address, patienceMs, { namespace })) ? 'answered' : 'silent', 0);
+  if (port === 0) return result((await answersEcho(address, waitLimitMs, { namespace })) ? 'answered' : 'silent', 0);
   const any = familyOf(address) === 'ipv6' ? '::' : '0.0.0.0';
   const own = openSocket({ namespace, protocol: 'tcp', address: any, port: 0 });
   const socket = new Socket({ fd: own.descriptor, readable: true, writable: true });
   const ended = Promise.withResolvers<ProbeResult['outcome']>();
   socket.once('connect', () => ended.resolve('answered'));
   socket.once('error', (error) => ended.resolve(('code' in error && outcomes[String(error.code)]) || 'silent'));
-  const patience = setTimeout(() => ended.resolve('silent'), patienceMs);
+  const timeouts = setTimeout(() => ended.resolve('silent'), waitLimitMs);
   socket.connect({ host: address, port });
   const outcome = await ended.promise;
-  clearTimeout(patience);
+  clearTimeout(timeouts);
   socket.destroy();
   return result(outcome, own.port);
 }

@@ -1,4 +1,4 @@
-import type { AttachmentRequest, Endpoint, NameServerPlace, PortBinding, SandboxRequest } from './types.ts';
+import type { AttachmentRequest, Endpoint, NameServerHandle, PortBinding, SandboxRequest } from './types.ts';
 
 /** PURE. What the agent remembers of networks and containers, as it is written to disk. */
 
@@ -50,7 +50,7 @@ export interface SandboxRecord {
   readonly endpoints: readonly EndpointRecord[];
   readonly ports: readonly PortBinding[];
   /** Where the name server listens inside, on 127.0.0.11; absent where the container has no namespace of its own. */
-  readonly nameServer?: NameServerPlace;
+  readonly nameServer?: NameServerHandle;
   /** The service whose published ports this container answers now. */
   readonly serving?: string;
 }
@@ -60,7 +60,7 @@ export const gatewayNetworkName = 'ts_gwbridge';
 export const defaultNetworkName = 'bridge';
 
 /** Containers of this network find the way out, and the way in for published ports. */
-export function hasDoor(network: NetworkRecord): boolean {
+export function providesGateway(network: NetworkRecord): boolean {
   return network.driver === 'bridge' && !network.internal;
 }
 
@@ -68,11 +68,11 @@ export function isBridge(network: NetworkRecord): boolean {
   return network.driver === 'bridge';
 }
 
-export const peersTalkOption = 'com.docker.network.bridge.enable_icc';
+export const iccOption = 'com.docker.network.bridge.enable_icc';
 
 /** Whether containers of this network may talk to each other. */
-export function peersTalk({ options }: NetworkRecord): boolean {
-  return options[peersTalkOption] !== 'false';
+export function isIccEnabled({ options }: NetworkRecord): boolean {
+  return options[iccOption] !== 'false';
 }
 
-export const bare = (address: string): string => address.split('/')[0] ?? '';
+export const withoutPrefixLength = (address: string): string => address.split('/')[0] ?? '';

@@ -20,13 +20,13 @@ export function parseResolvConf(text: string): ResolverSettings {
 }
 
 /** What the user set wins; the rest is the host's. */
-export function mergeSettings(wish: SandboxRequest['dns'], host: ResolverSettings): ResolverSettings {
+export function mergeSettings(request: SandboxRequest['dns'], host: ResolverSettings): ResolverSettings {
   const choose = (own: readonly string[], other: readonly string[]) => (own.length > 0 ? own : other);
   return {
-    servers: choose(wish.servers, host.servers),
+    servers: choose(request.servers, host.servers),
     // A lone dot asks for no search domains at all.
-    search: choose(wish.search, host.search).filter((domain) => domain !== '.'),
-    options: choose(wish.options, host.options),
+    search: choose(request.search, host.search).filter((domain) => domain !== '.'),
+    options: choose(request.options, host.options),
   };
 }
 

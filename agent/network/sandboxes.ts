@@ -5,14 +5,14 @@ import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { createNamespace, createOwnedNamespace, deleteNamespace, isNamespace } from '../host/index.ts';
 import { balancesOf } from './balancer-plan.ts';
-import type { Balance } from './balancer-plan.ts';
-import { ContainerKeeper } from './container-keeper.ts';
+import type { VirtualService } from './balancer-plan.ts';
+import { ContainerReconciler } from './container-keeper.ts';
 import type { Context } from './context.ts';
-import { mendEndpoints, plugEndpoint, routeOut, unplugEndpoint } from './endpoints.ts';
-import { entrance } from './host-plan.ts';
+import { repairEndpoints, attachEndpoint, setDefaultRoutes, detachEndpoint } from './endpoints.ts';
+import { gatewayEndpointOf } from './host-plan.ts';
 import { NameTables } from './name-source.ts';
-import { raiseLoopback } from './plug.ts';
-import { bare, gatewayNetworkName, hasDoor } from './records.ts';
+import { setLoopbackUp } from './plug.ts';
+import { withoutPrefixLength, gatewayNetworkName, providesGateway } from './records.ts';
 import type { EndpointRecord, SandboxRecord } from './records.ts';
 import { hostsText, mergeSettings, parseResolvConf, resolvConfText } from './resolver-files.ts';
 import type { ResolverSettings } from './resolver-files.ts';
@@ -33,8 +33,8 @@ export class Sandboxes {
   readonly #context: Context;
   readonly #lock = new KeyedLock();
   readonly #names: NameTables;
-  readonly #keepers = new Map<string, ContainerKeeper>();
-  readonly #balances = new WeakMap<NetworkState, readonly Balance[]>();
+  readonly #reconcilers = new Map<string, ContainerReconciler>();
+  readonly #balances = new WeakMap<NetworkState, readonly VirtualService[]>();
   #turn = 0;
 
   constructor(context: Context) {
@@ -72,7 +72,7 @@ export class Sandboxes {
       const after = { ...before, endpoints: [...before.endpoints, ...added] };
       this.#context.model.placeSandbox(after);
       try {
-        for (const record of added) await plugEndpoint(this.#context, before.path, record);
+        for (const record of added) await attachEndpoint(this.#context, before.path, record);
         await this.#finishChange(after);
       } catch (error) {
         await this.#revert(before, added);
@@ -96,7 +96,7 @@ export class Sandboxes {
         );
       const after = { ...before, endpoints: before.endpoints.filter((record) => !gone.includes(record)) };
       this.#context.model.placeSandbox(after);
-      for (const record of gone) await unplugEndpoint(this.#context, before.path, record);
+      for (const record of gone) await detachEndpoint(this.#context, before.path, record);
       await this.#finishChange(after);
     });
   }
@@ -169,20 +169,20 @@ export class Sandboxes {
     const owner = [...this.#context.model.sandboxes.values()].find(({ endpoints }) =>
       endpoints.some((record) => record.port === port),
     );
-    if (owner !== undefined) await this.#mend(owner.request.containerId);
+    if (owner !== undefined) await this.#repair(owner.request.containerId);
   }
 
   /** Leaves containers as they are. */
   close(): void {
-    for (const keeper of this.#keepers.values()) keeper[Symbol.dispose]();
-    this.#keepers.clear();
+    for (const reconciler of this.#reconcilers.values()) reconciler[Symbol.dispose]();
+    this.#reconcilers.clear();
   }
 
-  #mend(containerId: string): Promise<void> {
+  #repair(containerId: string): Promise<void> {
     return this.#lock.run(containerId, async () => {
       const record = this.#context.model.sandboxes.get(containerId);
       if (record === undefined || !isAlive(record)) return;
-      const lost = await mendEndpoints(this.#context, record);
+      const lost = await repairEndpoints(this.#context, record);
       if (lost.length === 0) return;
       const container = record.request.containerName;
       this.#context.report('container network configuration has drifted; repairing it', { container, lost });
@@ -198,15 +198,15 @@ export class Sandboxes {
     let record: SandboxRecord = { request, path, endpoints, ports };
     model.placeSandbox(record);
     try {
-      if (ports.length > 0) this.#requireDoor(record);
+      if (ports.length > 0) this.#requireGateway(record);
       this.#leadPorts(record);
       deleteNamespace(path);
       if (request.idMap === undefined) createNamespace(path);
       else await createOwnedNamespace(path, request.idMap);
       setSysctls(path, { ...defaultSysctls, ...request.sysctls });
-      await raiseLoopback(path);
-      await Promise.all(endpoints.map((endpoint) => plugEndpoint(this.#context, path, endpoint)));
-      await routeOut(record);
+      await setLoopbackUp(path);
+      await Promise.all(endpoints.map((endpoint) => attachEndpoint(this.#context, path, endpoint)));
+      await setDefaultRoutes(record);
       if (endpoints.length > 0) record = await this.#startNames(record);
       if (ports.length > 0) await firewall.ensure();
       return record;
@@ -230,13 +230,17 @@ export class Sandboxes {
   }
 
   #leadPorts(record: SandboxRecord): void {
-    const doors = new Set([...this.#context.model.networks.values()].filter(hasDoor).map(({ id }) => id));
-    this.#context.hostPorts.lead(record.request.containerId, entrance(record, doors));
+    const gatewayNetworks = new Set(
+      [...this.#context.model.networks.values()].filter(providesGateway).map(({ id }) => id),
+    );
+    this.#context.hostPorts.lead(record.request.containerId, gatewayEndpointOf(record, gatewayNetworks));
   }
 
-  #requireDoor({ request, endpoints }: SandboxRecord): void {
-    const doors = endpoints.filter(({ endpoint }) => hasDoor(this.#context.places.network(endpoint.networkId)));
-    if (doors.length > 0) return;
+  #requireGateway({ request, endpoints }: SandboxRecord): void {
+    const gatewayNetworks = endpoints.filter(({ endpoint }) =>
+      providesGateway(this.#context.places.network(endpoint.networkId)),
+    );
+    if (gatewayNetworks.length > 0) return;
     throw new AppError(
       'failedPrecondition',
       `container ${request.containerName} cannot publish ports: none of its networks is connected to the host`,
@@ -304,13 +308,13 @@ export class Sandboxes {
     });
     const named = { ...record, nameServer };
     this.#context.model.placeSandbox(named);
-    this.#keepers.set(
+    this.#reconcilers.set(
       containerId,
-      new ContainerKeeper({
+      new ContainerReconciler({
         namespace: record.path,
         nameServer,
         turn: this.#turn++,
-        ...(record.request.ownMaster === true ? {} : { onLoss: () => this.#mend(containerId) }),
+        ...(record.request.ownMaster === true ? {} : { onLoss: () => this.#repair(containerId) }),
         report: (error) =>
           this.#context.report('failed to repair a container network', {
             container: record.request.containerName,
@@ -334,7 +338,7 @@ export class Sandboxes {
   }
 
   /** Worked out once per state, not once per container. */
-  #balancesIn(state: NetworkState): readonly Balance[] {
+  #balancesIn(state: NetworkState): readonly VirtualService[] {
     const known = this.#balances.get(state);
     if (known !== undefined) return known;
     const balances = balancesOf(state);
@@ -343,11 +347,11 @@ export class Sandboxes {
   }
 
   async #balanceOne({ request, endpoints }: SandboxRecord): Promise<void> {
-    const balances: Balance[] = endpoints.flatMap(({ endpoint }) => {
+    const balances: VirtualService[] = endpoints.flatMap(({ endpoint }) => {
       const state = this.#context.model.states.get(endpoint.networkId);
       return state === undefined ? [] : this.#balancesIn(state);
     });
-    await this.#keepers.get(request.containerId)?.balance(balances);
+    await this.#reconcilers.get(request.containerId)?.balance(balances);
   }
 
   async #adoptOne(record: SandboxRecord): Promise<void> {
@@ -368,8 +372,8 @@ export class Sandboxes {
     const { model, hostPorts, nameServers, firewall } = this.#context;
     const { containerId, mode } = record.request;
     nameServers.stop(containerId, record.nameServer);
-    this.#keepers.get(containerId)?.[Symbol.dispose]();
-    this.#keepers.delete(containerId);
+    this.#reconcilers.get(containerId)?.[Symbol.dispose]();
+    this.#reconcilers.delete(containerId);
     hostPorts.release(containerId);
     await model.forgetSandbox(containerId);
     if (mode !== 'networks') return;
@@ -383,7 +387,7 @@ export class Sandboxes {
 
   async #finishChange(record: SandboxRecord): Promise<void> {
     this.#leadPorts(record);
-    await routeOut(record);
+    await setDefaultRoutes(record);
     const named =
       record.nameServer === undefined && record.endpoints.length > 0 ? await this.#startNames(record) : record;
     await this.#balanceOne(named);
@@ -393,7 +397,7 @@ export class Sandboxes {
 
   async #revert(before: SandboxRecord, added: readonly EndpointRecord[]): Promise<void> {
     this.#context.model.placeSandbox(before);
-    for (const record of added) await unplugEndpoint(this.#context, before.path, record).catch(() => undefined);
+    for (const record of added) await detachEndpoint(this.#context, before.path, record).catch(() => undefined);
   }
 
   #live(containerId: string): SandboxRecord {
@@ -418,7 +422,10 @@ export class Sandboxes {
       record.nameServer === undefined
         ? settings
         : { ...settings, servers: [nameServerAddress], options: withDots(settings.options) };
-    const addresses = shown.flatMap(({ endpoint }) => [bare(endpoint.ipv4), bare(endpoint.ipv6)]);
+    const addresses = shown.flatMap(({ endpoint }) => [
+      withoutPrefixLength(endpoint.ipv4),
+      withoutPrefixLength(endpoint.ipv6),
+    ]);
     return {
       namespacePath: record.path,
       endpoints: shown.map(({ endpoint }) => endpoint),

@@ -50,7 +50,7 @@ export function enableForwarding(family: Family): void {
  * of published ports keep their own addresses. Containers must not tell the host its routes by router advertisements. Where an operator
  * has turned IPv6 off for the host, our own devices have it all the same.
  */
-export function tuneDoor(device: string): void {
+export function tuneGatewayBridge(device: string): void {
   const settings = { ipv4: { route_localnet: 1, rp_filter: 2 }, ipv6: { accept_ra: 0, disable_ipv6: 0 } };
   for (const [family, values] of Object.entries(settings)) {
     const place = `${folder}/${family}/conf/${device}`;

@@ -123,7 +123,7 @@ export interface ForwardServer {
   readonly inside: boolean;
 }
 
-export interface NameServerWish {
+export interface NameServerOptions {
   readonly containerId: string;
   /** Path of the network namespace where it listens, on 127.0.0.11. */
   readonly namespace: string;
@@ -131,11 +131,11 @@ export interface NameServerWish {
   /** Who is asked for all other names, in order; nobody on internal networks. */
   readonly forwardTo: readonly ForwardServer[];
   /** What `start` returned before the agent was restarted: the same sockets are served again. */
-  readonly place?: NameServerPlace;
+  readonly place?: NameServerHandle;
 }
 
 /** Where a container's name server listens, on 127.0.0.11. Port 53 belongs to the container. */
-export interface NameServerPlace {
+export interface NameServerHandle {
   readonly udp: number;
   readonly tcp: number;
   /** Process that keeps the sockets open while the agent is restarted. */
@@ -145,9 +145,9 @@ export interface NameServerPlace {
 /** The port by which the network gives each container a name server; `agent/dns` has it. */
 export interface NameServers {
   /** Listens when it returns. */
-  start(wish: NameServerWish): Promise<NameServerPlace>;
+  start(requested: NameServerOptions): Promise<NameServerHandle>;
   /** Ends the name server for good; `place` names one that an earlier agent started. */
-  stop(containerId: string, place?: NameServerPlace): void;
+  stop(containerId: string, place?: NameServerHandle): void;
   /** Ends serving, but lets questions wait for the next agent. */
   leave(): void;
 }

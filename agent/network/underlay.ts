@@ -5,7 +5,7 @@ import { mtuOf } from './host-plan.ts';
 import { canonical } from './ip.ts';
 import { readLinks } from './kernel.ts';
 import { overlayMtu } from './overlay-plan.ts';
-import { bare, isBridge } from './records.ts';
+import { withoutPrefixLength, isBridge } from './records.ts';
 import type { SandboxRecord } from './records.ts';
 import { readUplinks } from './uplinks.ts';
 
@@ -43,7 +43,7 @@ export class Underlay {
     const { model, home } = this.#context;
     const addresses = (await home.dump(addressDump.type, addressDump.body)).map(parseAddress);
     const indexOf = (wanted: string): number | undefined =>
-      addresses.find(({ address }) => bare(address) === wanted)?.index;
+      addresses.find(({ address }) => withoutPrefixLength(address) === wanted)?.index;
     const self =
       model.nodes.find(({ nodeId }) => nodeId === model.nodeId) ??
       model.nodes.find(({ network }) => indexOf(network.vtepAddress) !== undefined);

@@ -1,5 +1,5 @@
 import {
-  NetlinkNotices,
+  NetlinkNotifications,
   addressDump,
   mainTable,
   noticeGroup,
@@ -9,11 +9,11 @@ import {
   routeDump,
 } from '../host/index.ts';
 import type { Message, Netlink } from '../host/index.ts';
-import { Alarm, lookMs } from './alarm.ts';
+import { DebounceTimer, reconcileDelayMs } from './alarm.ts';
 import { defaultMtu } from './host-plan.ts';
 import { parseSubnet, subnetText } from './ip.ts';
 import { readLinks } from './kernel.ts';
-import { bare } from './records.ts';
+import { withoutPrefixLength } from './records.ts';
 
 /** How the host is connected, apart from Tallship's own interfaces. */
 export interface Uplinks {
@@ -56,7 +56,7 @@ export async function readUplinks(home: Netlink, ownsLink: (name: string) => boo
   const connected = subnetsOf(addresses.map(({ address }) => address));
   const routed = subnetsOf(routes.flatMap(({ destination, gateway }) => [destination, hostCidr(gateway)]));
   return {
-    addresses: external.map(({ address }) => bare(address)),
+    addresses: external.map(({ address }) => withoutPrefixLength(address)),
     connected,
     networks: [...new Set([...connected, ...routed])].slice(0, networksMax),
     mtu: Math.max(mtuMin, Math.min(defaultMtu, ...mtus)),
@@ -77,15 +77,15 @@ function subnetsOf(cidrs: readonly string[]): string[] {
 
 /** Calls `onChange`, debounced, when interfaces or routes change. A new address always comes with a route. */
 export function watchUplinks(ownsLink: (name: string) => boolean, onChange: () => void): Disposable {
-  const alarm = new Alarm(onChange);
+  const alarm = new DebounceTimer(onChange);
   const matters = (message: Message): boolean =>
     message.type <= lastLinkMessage
       ? !ownsLink(parseLink(message).name)
       : !linkScoped.test(parseRoute(message).destination);
-  const notices = new NetlinkNotices({
+  const notices = new NetlinkNotifications({
     groups: [noticeGroup.link, noticeGroup.route4, noticeGroup.route6],
     hear: (messages) => {
-      if (messages?.some(matters) ?? true) alarm.within(lookMs.apart);
+      if (messages?.some(matters) ?? true) alarm.within(reconcileDelayMs.apart);
     },
   });
   return {

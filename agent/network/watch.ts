@@ -1,4 +1,4 @@
-import type { Sighting } from '../../proto/model/index.ts';
+import type { HopObservation } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { Netlink, PacketTap } from '../host/index.ts';
 import type { Context } from './context.ts';
@@ -8,7 +8,7 @@ import { vxlanPortOf } from './host-plan.ts';
 import { familyOf, isAddress } from './ip.ts';
 import { readLinks } from './kernel.ts';
 
-export interface WatchWish {
+export interface CaptureRequest {
   /** Both ends by their addresses, of one family, as they stand in the packets. */
   readonly flow: Flow;
   /** Containers of this host whose own devices are watched, too. */
@@ -18,23 +18,23 @@ export interface WatchWish {
 }
 
 interface Post {
-  readonly place: Sighting['place'];
+  readonly place: HopObservation['place'];
   readonly id: string;
   readonly namespace: string;
   readonly tap: PacketTap;
 }
 
 /** Watches where the packets of one flow pass on this host: in containers, in the network between them, and on the host's own devices. */
-export class Watch implements Disposable {
+export class PacketCapture implements Disposable {
   readonly #flow: Flow;
   readonly #posts: Post[] = [];
 
-  constructor(context: Context, { flow, containers, network }: WatchWish) {
+  constructor(context: Context, { flow, containers, network }: CaptureRequest) {
     const { from, to } = flow;
     if (!isAddress(to) || (from !== '' && (!isAddress(from) || familyOf(from) !== familyOf(to))))
       throw new AppError('invalid', `"${from}" and "${to}" must be IP addresses of the same family`);
     this.#flow = flow;
-    const overlay = context.overlays.keeper(network);
+    const overlay = context.overlays.reconciler(network);
     const places = [
       ...containers.map((container) => ({ place: 'container', ...container }) as const),
       ...(overlay === undefined ? [] : [{ place: 'network', id: network, namespace: overlay.path } as const]),
@@ -53,12 +53,12 @@ export class Watch implements Disposable {
    * What was seen since the beginning, each device and way once. `port`: of the connection that matters, at the end
    * where the flow begins; 0 for any.
    */
-  async read(port: number): Promise<Sighting[]> {
+  async read(port: number): Promise<HopObservation[]> {
     const all = await Promise.all(this.#posts.map((post) => this.#readPost(post, port)));
     return all.flat();
   }
 
-  async #readPost({ place, id, namespace, tap }: Post, port: number): Promise<Sighting[]> {
+  async #readPost({ place, id, namespace, tap }: Post, port: number): Promise<HopObservation[]> {
     using netlink = Netlink.open(namespace === '' ? undefined : namespace);
     const names = new Map((await readLinks(netlink)).map(({ index, name }) => [index, name]));
     const sightings = tap.read().flatMap(({ deviceIndex, leaving, packet }) => {

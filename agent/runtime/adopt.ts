@@ -9,7 +9,7 @@ import { clearUnfinishedRun } from './leftovers.ts';
 import type { Lifecycle } from './lifecycle.ts';
 import { loadUnits } from './records.ts';
 import { logTarget, sandboxRequest, runMark } from './start.ts';
-import { monitorLives, processLives } from './liveness.ts';
+import { isMonitorAlive, isProcessAlive } from './liveness.ts';
 import type { Unit } from './unit.ts';
 
 /**
@@ -73,9 +73,9 @@ async function adoptOne(context: Context, lifecycle: Lifecycle, unit: Unit): Pro
     return;
   }
   unit.began();
-  if (!(await processLives(unit))) {
+  if (!(await isProcessAlive(unit))) {
     // Its conmon may be just about to write the exit code.
-    if (await monitorLives(context, unit.id)) lifecycle.followMonitor(unit);
+    if (await isMonitorAlive(context, unit.id)) lifecycle.followMonitor(unit);
     else await lifecycle.ended(unit);
     return;
   }

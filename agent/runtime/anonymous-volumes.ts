@@ -11,8 +11,8 @@ import { readJson } from './records.ts';
 
 /** Names for the anonymous volumes of a configuration, in its order. */
 export async function nameVolumes(context: Context, id: string, config: ContainerConfig): Promise<string[]> {
-  const wished = (config.mounts ?? []).filter((mount) => mount.type === 'volume' && mount.source === '');
-  const names = wished.map(() => randomBytes(32).toString('hex'));
+  const desired = (config.mounts ?? []).filter((mount) => mount.type === 'volume' && mount.source === '');
+  const names = desired.map(() => randomBytes(32).toString('hex'));
   if (names.length > 0) await writeFile(context.paths.newVolumes(id), JSON.stringify(names), { mode: 0o600 });
   return names;
 }

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
 import { AppError } from '../../proto/rpc/error.ts';
-import { wishedDevices } from './devices.ts';
+import { requestedDevices } from './devices.ts';
 import type { OciHook, OciHooks, OciMount, OciSpec } from './oci/spec.ts';
 
 /** Where vendors describe their devices (Container Device Interface, 0.8). The later folder wins. */
@@ -41,7 +41,7 @@ type Edits = z.infer<typeof edits>;
 /** What all files say of a device such as `vendor.com/gpu=0`. Throws `notFound` when none knows it. */
 function editsOf(name: string, directories: readonly string[]): Edits[] {
   const [kind = '', device = ''] = name.split('=');
-  for (const description of directories.flatMap(readFolder).toReversed()) {
+  for (const description of directories.flatMap(readDirectory).toReversed()) {
     if (description.kind !== kind) continue;
     const found = description.devices.find((one) => one.name === device);
     if (found !== undefined) {
@@ -51,7 +51,7 @@ function editsOf(name: string, directories: readonly string[]): Edits[] {
   throw new AppError('notFound', `could not select device ${name}: no CDI spec in ${folders.join(' or ')} defines it`);
 }
 
-function readFolder(folder: string): z.infer<typeof file>[] {
+function readDirectory(folder: string): z.infer<typeof file>[] {
   let names: string[];
   try {
     names = readdirSync(folder).toSorted();
@@ -78,7 +78,7 @@ export function addCdiDevices(
 
 function applyEdits(spec: OciSpec, change: Edits): OciSpec {
   const nodes = change.deviceNodes.map(({ path, hostPath, permissions }) =>
-    wishedDevices({ hostPath: hostPath ?? path, containerPath: path, permissions }),
+    requestedDevices({ hostPath: hostPath ?? path, containerPath: path, permissions }),
   );
   const { process, linux } = spec;
   const mounts = change.mounts.map(({ hostPath, containerPath, options }): OciMount => ({

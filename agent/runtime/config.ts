@@ -56,7 +56,7 @@ export interface ContainerConfig extends SpecFields {
   /** Removes the container and its anonymous volumes when it has exited. */
   readonly autoRemove?: boolean;
   readonly log?: LogConfig;
-  readonly network?: NetworkWish;
+  readonly network?: NetworkConfig;
   /** Whether the user chose the log driver, rather than getting the host's default. */
   readonly explicitLogDriver?: boolean;
   /** Driver for the volumes that `-v` creates. */
@@ -247,7 +247,7 @@ export interface RequestedPort extends PortBinding {
 }
 
 /** How the container is joined to networks. Absent: one private namespace with nothing but loopback. */
-export interface NetworkWish {
+export interface NetworkConfig {
   /** `networks` (with no attachments: loopback only), `host`, or the namespace of another container. */
   readonly mode: 'networks' | 'host' | 'container';
   /** Name or id, for `container`. */

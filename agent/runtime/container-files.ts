@@ -22,7 +22,7 @@ export async function viewFiles(context: Context, unit: Unit): Promise<FileView>
 }
 
 /** Where a path of a container is found. */
-export interface Place {
+export interface ResolvedPath {
   readonly root: string;
   /** From the root on. A slash at its end asks for the folder that a link there leads to. */
   readonly path: string;
@@ -31,8 +31,8 @@ export interface Place {
 }
 
 /** A volume of a stopped container is not mounted in its tree: paths below it are looked up at its source. */
-export function placeOf(unit: Unit, view: FileView, wish: string): Place {
-  const inside = normalize(join('/', wish.replace(/\/\.$/, '/')));
+export function resolveContainerPath(unit: Unit, view: FileView, request: string): ResolvedPath {
+  const inside = normalize(join('/', request.replace(/\/\.$/, '/')));
   const usual = { root: view.root, path: inside, inside };
   if (unit.container.pid > 0) return usual;
   const mounts = unit.container.mounts.filter(({ source }) => source !== '');
@@ -53,7 +53,7 @@ export function followPath(unit: Unit, view: FileView, path: string, shown: stri
   let reached = '/';
   for (let links = 0; left.length > 0;) {
     const next = join(reached, left.shift() ?? '');
-    const target = next === reached ? undefined : linkAt(placeOf(unit, view, next), shown);
+    const target = next === reached ? undefined : linkAt(resolveContainerPath(unit, view, next), shown);
     if (target === undefined) reached = next;
     else if (++links > linksMax) throw new AppError('invalid', `${shown}: too many levels of symbolic links`);
     else {
@@ -64,8 +64,8 @@ export function followPath(unit: Unit, view: FileView, path: string, shown: stri
   return reached;
 }
 
-function linkAt(place: Place, shown: string): string | undefined {
-  const held = holdPlace(place, shown);
+function linkAt(place: ResolvedPath, shown: string): string | undefined {
+  const held = holdPath(place, shown);
   try {
     const isLink = lstatSync(held.path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
     return isLink ? readlinkSync(held.path) : undefined;
@@ -96,18 +96,18 @@ export function holdName(root: string, path: string, shown = path): HeldName {
  * Makes a folder of a container and those above it, where they are missing; also that to which a link leads in vain.
  * Links are followed as often as the kernel does.
  */
-export function makeFolders(root: string, path: string, linksLeft = 40): void {
+export function makeDirectories(root: string, path: string, linksLeft = 40): void {
   try {
     closeSync(openInside(root, path, openFlags.path | openFlags.directory));
   } catch (error) {
     if (path === '/' || !(error instanceof AppError && error.code === 'notFound')) throw error;
-    makeFolders(root, dirname(path), linksLeft);
+    makeDirectories(root, dirname(path), linksLeft);
     const held = holdName(root, path);
     try {
       const present = lstatSync(held.path, { throwIfNoEntry: false });
       if (present === undefined) mkdirSync(held.path, 0o755);
       else if (present.isSymbolicLink() && linksLeft > 0)
-        makeFolders(root, resolve(dirname(path), readlinkSync(held.path)), linksLeft - 1);
+        makeDirectories(root, resolve(dirname(path), readlinkSync(held.path)), linksLeft - 1);
       else throw new AppError('invalid', `Cannot mkdir: ${path} is not a directory`);
     } finally {
       held.close();
@@ -116,7 +116,7 @@ export function makeFolders(root: string, path: string, linksLeft = 40): void {
 }
 
 /** As `holdName`; of a path with a slash at its end the folder itself, under no name. */
-export function holdPlace({ root, path }: Place, shown: string): HeldName {
+export function holdPath({ root, path }: ResolvedPath, shown: string): HeldName {
   if (!path.endsWith('/')) return holdName(root, path, shown);
   const descriptor = findInside(root, path, openFlags.path | openFlags.directory);
   if (descriptor === undefined) {
@@ -138,8 +138,8 @@ export function shownPath({ container }: Unit, path: string): string {
   return `${path} in container ${container.name}`;
 }
 
-export function statPlace(place: Place, shown: string): PathStat {
-  const held = holdPlace(place, shown);
+export function statResolvedPath(place: ResolvedPath, shown: string): PathStat {
+  const held = holdPath(place, shown);
   try {
     const stats = lstatSync(held.path, { throwIfNoEntry: false });
     if (stats === undefined) throw missing(shown);
@@ -156,7 +156,7 @@ export function statPlace(place: Place, shown: string): PathStat {
 }
 
 /** Where a link ends, as an absolute path of the container; for a broken one where it points. */
-function linkTarget({ root, path, inside }: Place, text: string): string {
+function linkTarget({ root, path, inside }: ResolvedPath, text: string): string {
   const next = normalize(join(text.startsWith('/') ? '/' : dirname(inside), text));
   if (path !== inside) return next;
   try {

@@ -1,6 +1,6 @@
 import type { Readable } from 'node:stream';
 import { AppError } from '../../proto/rpc/error.ts';
-import { followPath, holdPlace, placeOf, shownPath, viewFiles } from './container-files.ts';
+import { followPath, holdPath, resolveContainerPath, shownPath, viewFiles } from './container-files.ts';
 import type { ArchiveReader, Context } from './context.ts';
 import type { CopyInOptions } from './port.ts';
 import { userIn } from './surroundings.ts';
@@ -20,9 +20,9 @@ export async function copyIn(
   try {
     const shown = shownPath(unit, path);
     const folder = followPath(unit, view, path, shown);
-    const place = placeOf(unit, view, folder);
+    const place = resolveContainerPath(unit, view, folder);
     const target = place.path.replace(/(.)\/$/, '$1');
-    holdPlace({ ...place, path: `${target}/` }, shown).close();
+    holdPath({ ...place, path: `${target}/` }, shown).close();
     checkWritable(unit, folder);
     const { user = '' } = unit.container.config;
     const owner = options.copyUidGid === true && user !== '' ? userIn(view.root, user) : undefined;

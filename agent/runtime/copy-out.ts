@@ -4,7 +4,7 @@ import { PassThrough } from 'node:stream';
 import type { Readable } from 'node:stream';
 import { AppError } from '../../proto/rpc/error.ts';
 import { createPipe, spawnProcess, streamOf } from '../host/index.ts';
-import { holdPlace, placeOf, shownPath, statPlace, viewFiles } from './container-files.ts';
+import { holdPath, resolveContainerPath, shownPath, statResolvedPath, viewFiles } from './container-files.ts';
 import type { HeldName } from './container-files.ts';
 import type { Context } from './context.ts';
 import type { PathStat } from './port.ts';
@@ -18,9 +18,9 @@ export async function copyOut(
 ): Promise<{ stat: PathStat; archive: Readable }> {
   const view = await viewFiles(context, unit);
   try {
-    const place = placeOf(unit, view, path);
-    const stat = statPlace(place, shownPath(unit, path));
-    const held = holdPlace(place, shownPath(unit, path));
+    const place = resolveContainerPath(unit, view, path);
+    const stat = statResolvedPath(place, shownPath(unit, path));
+    const held = holdPath(place, shownPath(unit, path));
     const shown = basename(path) === '.' ? '.' : basename(place.inside) || '.';
     // GNU tar never follows links while it packs a tree, and starts in a folder that we hold.
     const archive = pack(held, shown, () => {

@@ -6,31 +6,31 @@ import { parseSize } from '../../proto/base/size.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Image, RootOptions } from '../image/types.ts';
 import type { ContainerConfig } from './config.ts';
-import { makeFolders } from './container-files.ts';
+import { makeDirectories } from './container-files.ts';
 import type { Container } from './container.ts';
 import { timestamp } from './context.ts';
 import type { Context } from './context.ts';
 import { withDefaults } from './host-defaults.ts';
 import { possibleLimits } from './update.ts';
 import { mergeImage } from './merge-image.ts';
-import { rootsOf, settleMounts } from './mounts.ts';
+import { rootsOf, resolveMounts } from './mounts.ts';
 import { makeName } from './names.ts';
-import { makeHome, removeHome, saveUnit } from './records.ts';
+import { createStateDirectory, removeStateDirectory, saveUnit } from './records.ts';
 import { logTarget, removeBundle } from './start.ts';
 import { Unit } from './unit.ts';
 import { idMapOf, withUserNamespace } from './user-namespace.ts';
 
 /** Makes a container that can be started. Nothing of it stays when that fails. */
-export async function createUnit(context: Context, wish: ContainerConfig): Promise<Unit> {
-  const image = context.images.inspect(wish.image);
-  checkWish(wish, image);
-  const completed = mergeImage(withDefaults(wish, context.defaults), image.config.config ?? {});
+export async function createUnit(context: Context, request: ContainerConfig): Promise<Unit> {
+  const image = context.images.inspect(request.image);
+  checkRequest(request, image);
+  const completed = mergeImage(withDefaults(request, context.defaults), image.config.config ?? {});
   const merged = withUserNamespace(completed, context.userNamespace);
   const limits = possibleLimits(merged.limits ?? {}, context.facts);
   const config = { ...merged, limits, log: context.logs.settle(merged.log ?? {}) };
   const [path = '', ...args] = commandOf({ ...config, init: false }, undefined);
   const id = randomBytes(32).toString('hex');
-  const name = wish.name === '' ? makeName((taken) => context.units.isClaimed(taken)) : wish.name;
+  const name = request.name === '' ? makeName((taken) => context.units.isClaimed(taken)) : request.name;
   const unit = new Unit(
     { ...blankContainer, id, name, config, imageId: image.id, path, args, createdAt: timestamp(context.now()) },
     { stoppedByHand: false, pidTicks: '', anonymousVolumes: [] },
@@ -38,12 +38,12 @@ export async function createUnit(context: Context, wish: ContainerConfig): Promi
   context.logs.check(logTarget(context, unit));
   context.units.claimName(name, id);
   try {
-    await makeHome(context.paths, id);
+    await createStateDirectory(context.paths, id);
     const root = await context.images.prepareRoot(id, image.id, rootOptions(config));
     const anonymous = await nameVolumes(context, id, config);
-    const points = await settleMounts(context, id, config, { rootPath: root.path, anonymous });
+    const points = await resolveMounts(context, id, config, { rootPath: root.path, anonymous });
     // Not first at the start: clients copy files there before.
-    if (idMapOf(config) === undefined) makeFolders(root.path, normalize(config.workingDir || '/'));
+    if (idMapOf(config) === undefined) makeDirectories(root.path, normalize(config.workingDir || '/'));
     await writeSecretFiles(join(context.paths.bundle(id), 'files'), config);
     const logPath = context.logs.pathOf(logTarget(context, unit));
     const anonymousVolumes = [...anonymous, ...takenVolumes(context, config)];
@@ -62,7 +62,7 @@ export async function createUnit(context: Context, wish: ContainerConfig): Promi
 }
 
 /** What is asked for but cannot be had is refused, not passed over. */
-function checkWish({ platform }: ContainerConfig, { config }: Image): void {
+function checkRequest({ platform }: ContainerConfig, { config }: Image): void {
   const [os = '', architecture = ''] = (platform ?? '').split('/');
   if (platform !== undefined && (os !== config.os || (architecture !== '' && architecture !== config.architecture))) {
     throw new AppError(
@@ -109,5 +109,5 @@ function withoutSecrets(config: ContainerConfig): ContainerConfig {
 export async function forget(context: Context, id: string): Promise<void> {
   await removeBundle(context, id);
   for (const root of rootsOf(context, id)) await context.images.removeRoot(root);
-  await removeHome(context.paths, id);
+  await removeStateDirectory(context.paths, id);
 }

@@ -12,17 +12,17 @@ export interface DeviceAccess {
 }
 
 /** Folders of /dev that containers have their own of. */
-const ownFolders = new Set(['pts', 'shm', 'fd', 'mqueue', '.lxc', '.lxd-mounts', '.udev', 'console']);
+const ownDirectories = new Set(['pts', 'shm', 'fd', 'mqueue', '.lxc', '.lxd-mounts', '.udev', 'console']);
 
 export function deviceAccess(config: ContainerConfig): DeviceAccess {
   const rules = (config.deviceCgroupRules ?? []).map(parseRule);
   if (config.security?.privileged === true) return { devices: hostDevices('/dev', ''), rules };
-  const devices = (config.devices ?? []).map(wishedDevices);
+  const devices = (config.devices ?? []).map(requestedDevices);
   return { devices: devices.flatMap((one) => one.devices), rules: [...devices.flatMap((one) => one.rules), ...rules] };
 }
 
 /** A device file, or all of a folder. */
-export function wishedDevices({ hostPath, containerPath, permissions }: DeviceSpec): DeviceAccess {
+export function requestedDevices({ hostPath, containerPath, permissions }: DeviceSpec): DeviceAccess {
   const path = containerPath === '' ? hostPath : containerPath;
   const stats = statSync(hostPath, { throwIfNoEntry: false });
   const single = stats?.isDirectory() === true ? undefined : nodeAt(hostPath, path);
@@ -50,7 +50,7 @@ export function wishedDevices({ hostPath, containerPath, permissions }: DeviceSp
 /** All device files below a folder, at the same places below another. */
 function hostDevices(folder: string, target: string): OciDevice[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
-    if (folder === '/dev' && ownFolders.has(entry.name)) return [];
+    if (folder === '/dev' && ownDirectories.has(entry.name)) return [];
     const [from, to] = [join(folder, entry.name), join(target === '' ? folder : target, entry.name)];
     if (entry.isDirectory()) return hostDevices(from, to);
     const device = entry.isCharacterDevice() || entry.isBlockDevice() ? nodeAt(from, to) : undefined;

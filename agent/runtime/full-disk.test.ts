@@ -11,8 +11,8 @@ if (inOwnMounts(import.meta.filename)) {
     await onSmallDisk(join(host.directory, 'containers'), '1m', async (fill) => {
       const runtime = await host.open();
       try {
-        const wish = { name: '', image: 'busybox', command: ['sleep', '1000'] };
-        const { id } = await runtime.create({ ...wish, restart: { name: 'unless-stopped' } });
+        const request = { name: '', image: 'busybox', command: ['sleep', '1000'] };
+        const { id } = await runtime.create({ ...request, restart: { name: 'unless-stopped' } });
         await runtime.start(id);
         fill();
         await runtime.stop(id, { signal: 'KILL' });

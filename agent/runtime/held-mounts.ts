@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { mount, mountFlags, unmount } from '../host/index.ts';
 import type { Context } from './context.ts';
 
-function folderOf(context: Context, id: string): string {
+function directoryOf(context: Context, id: string): string {
   return join(context.paths.bundle(id), 'mounts');
 }
 
@@ -12,8 +12,8 @@ function folderOf(context: Context, id: string): string {
  * link there before the container's runtime looks; nobody can here.
  */
 export function holdMount(context: Context, id: string, name: string, descriptor: number): string {
-  const place = join(folderOf(context, id), name);
-  mkdirSync(folderOf(context, id), { recursive: true });
+  const place = join(directoryOf(context, id), name);
+  mkdirSync(directoryOf(context, id), { recursive: true });
   if (fstatSync(descriptor).isDirectory()) mkdirSync(place);
   else writeFileSync(place, '', { flag: 'wx' });
   mount(`/proc/self/fd/${descriptor}`, place, '', mountFlags.bind | mountFlags.recursive);
@@ -22,7 +22,7 @@ export function holdMount(context: Context, id: string, name: string, descriptor
 
 /** Each place must be empty before it goes, and is not just deleted: what is shown there is somebody's data. */
 export async function dropMounts(context: Context, id: string): Promise<void> {
-  const folder = folderOf(context, id);
+  const folder = directoryOf(context, id);
   if (statSync(folder, { throwIfNoEntry: false }) === undefined) return;
   for (const name of readdirSync(folder)) {
     const place = join(folder, name);

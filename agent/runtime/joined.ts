@@ -6,9 +6,9 @@ import type { Unit } from './unit.ts';
 const prefix = 'container:';
 
 /** The container that a `container:NAME` wish names; it must run, for a namespace ends with its last process. */
-export function namedContainer(context: Context, wish: string | undefined, what: string): Unit | undefined {
-  if (wish?.startsWith(prefix) !== true) return undefined;
-  const unit = context.units.get(wish.slice(prefix.length));
+export function namedContainer(context: Context, request: string | undefined, what: string): Unit | undefined {
+  if (request?.startsWith(prefix) !== true) return undefined;
+  const unit = context.units.get(request.slice(prefix.length));
   if (!unit.alive) {
     throw new AppError('failedPrecondition', `cannot join ${what} of a non running container: ${unit.id}`);
   }

@@ -9,14 +9,14 @@ import { HealthMonitor } from './health.ts';
 import type { ProbeRunner } from './health.ts';
 import { monitorEnd } from './liveness.ts';
 import { probePlan, startingHealth } from './health-plan.ts';
-import { saveState, saveWish } from './records.ts';
+import { saveState, saveDesiredState } from './records.ts';
 import { startUnit } from './start.ts';
 import { sendSignal, stopSignalOf, stopUnit } from './stop.ts';
 import type { StopOptions } from './stop.ts';
 import type { Unit } from './unit.ts';
 
 /** Runs a change of a container when its turn comes. Throws `notFound` when it was removed by then. */
-export function changing<T>(context: Context, unit: Unit, change: () => Promise<T>): Promise<T> {
+export function withContainerLock<T>(context: Context, unit: Unit, change: () => Promise<T>): Promise<T> {
   return context.locks.run(unit.id, async () => {
     context.units.get(unit.id);
     return await change();
@@ -43,7 +43,7 @@ export class Lifecycle {
 
   /** Starts it by hand: counts and waits of the restart policy begin anew. */
   async start(unit: Unit): Promise<void> {
-    await changing(this.#context, unit, async () => {
+    await withContainerLock(this.#context, unit, async () => {
       const { status } = unit.container;
       if (status === 'paused') throw new AppError('conflict', 'cannot start a paused container, try unpause instead');
       if (status === 'removing') {
@@ -156,7 +156,7 @@ export class Lifecycle {
       clearTimeout(unit.restartTimer);
       unit.change(unit.container.status === 'restarting' ? { status: 'exited' } : {}, { stoppedByHand: true });
       // Before the signal: the policy must not bring back what an agent that crashes now was told to stop.
-      await saveWish(this.#context, unit);
+      await saveDesiredState(this.#context, unit);
       return unit.alive;
     });
   }

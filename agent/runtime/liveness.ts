@@ -6,13 +6,13 @@ import { startTicks } from './start.ts';
 import type { Unit } from './unit.ts';
 
 /** Whether process 1 still is the one that we started. */
-export async function processLives(unit: Unit): Promise<boolean> {
+export async function isProcessAlive(unit: Unit): Promise<boolean> {
   const { pidTicks } = unit.hidden;
   return pidTicks !== '' && (await startTicks(unit.container.pid)) === pidTicks;
 }
 
 /** Whether the container's conmon is there to write down how it ends. */
-export async function monitorLives(context: Context, id: string): Promise<boolean> {
+export async function isMonitorAlive(context: Context, id: string): Promise<boolean> {
   return (await findMonitor(context, id)) !== undefined;
 }
 

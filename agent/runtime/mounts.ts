@@ -12,7 +12,7 @@ import type { Unit } from './unit.ts';
 import { idMapOf } from './user-namespace.ts';
 
 /** Fixes what the container's mounts are: names of anonymous volumes, sources that exist. Fills new volumes from the image. */
-export async function settleMounts(
+export async function resolveMounts(
   context: Context,
   id: string,
   config: ContainerConfig,

@@ -6,11 +6,11 @@ import { withDefaults } from './host-defaults.ts';
 import { mergeImage } from './merge-image.ts';
 import { capabilityNames, capabilitySets, namesOfMask } from './oci/capabilities.ts';
 import { toResources } from './oci/resources.ts';
-import { resolveProfile, withoutAdministration } from './oci/seccomp.ts';
+import { resolveProfile, withoutSysAdmin } from './oci/seccomp.ts';
 import { resolveUser } from './oci/user.ts';
 import { restartDelay } from './restart-policy.ts';
 import type { EndedRun } from './restart-policy.ts';
-import { complaintAbout } from './safe-versions.ts';
+import { versionWarningFor } from './safe-versions.ts';
 import { signalNumber } from './stop.ts';
 import { Units } from './units.ts';
 
@@ -18,8 +18,8 @@ const config: ContainerConfig = { name: 'x', image: 'y' };
 
 test("a command replaces the image's, an entrypoint also drops it", () => {
   const image = { Entrypoint: ['/e'], Cmd: ['a'], Env: ['P=1', 'Q=2', 'R=3'], Volumes: { '/v': {}, '/w': {} } };
-  const shape = (wish: Partial<ContainerConfig>): unknown[] => {
-    const { entrypoint, command } = mergeImage({ ...config, ...wish }, image);
+  const shape = (request: Partial<ContainerConfig>): unknown[] => {
+    const { entrypoint, command } = mergeImage({ ...config, ...request }, image);
     return [entrypoint, command];
   };
   assert.deepEqual(shape({}), [['/e'], ['a']]);
@@ -141,7 +141,7 @@ test('a seccomp profile keeps the rules of this host and container', () => {
     ['always', 'plain', 'new', 'mount'],
   );
   assert.deepEqual(resolved.architectures, ['SCMP_ARCH_X86_64', 'SCMP_ARCH_X86']);
-  const closed = withoutAdministration(resolved);
+  const closed = withoutSysAdmin(resolved);
   const allowed = closed.syscalls.filter(({ action }) => action === 'SCMP_ACT_ALLOW').flatMap(({ names }) => names);
   assert.deepEqual(allowed, ['always', 'plain', 'new', 'clone']);
 });
@@ -152,9 +152,9 @@ test('signals have names, numbers and real-time offsets', () => {
 });
 
 test('runtimes with published holes are complained about', () => {
-  assert.match(complaintAbout('runc version 1.1.5+ds1\ncommit: x') ?? '', /runc 1.1.5 .* update it to 1.2.8/);
-  assert.match(complaintAbout('runc version 1.3.2') ?? '', /update it to 1.3.3/);
-  assert.match(complaintAbout('crun version 1.4\n') ?? '', /crun 1.4 /);
+  assert.match(versionWarningFor('runc version 1.1.5+ds1\ncommit: x') ?? '', /runc 1.1.5 .* update it to 1.2.8/);
+  assert.match(versionWarningFor('runc version 1.3.2') ?? '', /update it to 1.3.3/);
+  assert.match(versionWarningFor('crun version 1.4\n') ?? '', /crun 1.4 /);
   for (const fine of [
     'crun version 1.8.1\n',
     'runc version 1.2.8',
@@ -163,7 +163,7 @@ test('runtimes with published holes are complained about', () => {
     'youki version 0.1.0\n',
     '',
   ]) {
-    assert.equal(complaintAbout(fine), undefined);
+    assert.equal(versionWarningFor(fine), undefined);
   }
 });
 

@@ -5,12 +5,12 @@ import type { Container } from './container.ts';
 import type { Context } from './context.ts';
 import type { Paths } from './paths.ts';
 import { Unit } from './unit.ts';
-import type { Private } from './unit.ts';
+import type { InternalState } from './unit.ts';
 
 interface StoredContainer {
   readonly version: 1;
   readonly container: Container;
-  readonly hidden: Private;
+  readonly hidden: InternalState;
 }
 
 type StoredState = Omit<StoredContainer, 'container'> & { readonly container: Omit<Container, 'config' | 'mounts'> };
@@ -43,7 +43,7 @@ export async function saveState(context: Context, unit: Unit): Promise<void> {
 }
 
 /** Writes down that it was started or stopped by hand: after a power cut some restart policies go by that. */
-export async function saveWish(context: Context, unit: Unit): Promise<void> {
+export async function saveDesiredState(context: Context, unit: Unit): Promise<void> {
   const policy = unit.container.config.restart?.name ?? 'no';
   if (policy !== 'always' && policy !== 'unless-stopped') return await saveState(context, unit);
   await saveUnit(context.paths, unit).catch((error: unknown) => complain(context, unit, error));
@@ -53,7 +53,7 @@ function complain({ log }: Context, { id }: Unit, error: unknown): void {
   log.warn({ id, error }, 'failed to save container state; it will be out of date if the agent restarts now');
 }
 
-export async function makeHome(paths: Paths, id: string): Promise<void> {
+export async function createStateDirectory(paths: Paths, id: string): Promise<void> {
   await mkdir(paths.home(id), { recursive: true, mode: 0o710 });
 }
 
@@ -104,7 +104,7 @@ export async function readJson<T>(path: string): Promise<T | undefined> {
 }
 
 /** The record goes first: without it the rest counts as remains, whatever happens next. */
-export async function removeHome(paths: Paths, id: string): Promise<void> {
+export async function removeStateDirectory(paths: Paths, id: string): Promise<void> {
   await rm(paths.record(id), { force: true });
   await rm(paths.home(id), { recursive: true, force: true });
 }

@@ -6,7 +6,7 @@ import type { LogQuery, LogRecord, LogSource } from '../logs/types.ts';
 import type { AttachmentRequest } from '../network/types.ts';
 import { adoptAll } from './adopt.ts';
 import type { ContainerConfig } from './config.ts';
-import { placeOf, shownPath, statPlace, viewFiles } from './container-files.ts';
+import { resolveContainerPath, shownPath, statResolvedPath, viewFiles } from './container-files.ts';
 import type { Container } from './container.ts';
 import type { Context } from './context.ts';
 import { resizeTerminal } from './control.ts';
@@ -15,7 +15,7 @@ import { copyOut } from './copy-out.ts';
 import { Execs } from './execs.ts';
 import { watchExits } from './exits.ts';
 import { setFrozen } from './freeze.ts';
-import { Lifecycle, changing } from './lifecycle.ts';
+import { Lifecycle, withContainerLock } from './lifecycle.ts';
 import type {
   ContainerUpdate,
   CopyInOptions,
@@ -236,7 +236,7 @@ export class ContainerRuntime implements Runtime {
     const unit = this.#unit(ref);
     const view = await viewFiles(this.#context, unit);
     try {
-      return statPlace(placeOf(unit, view, path), shownPath(unit, path));
+      return statResolvedPath(resolveContainerPath(unit, view, path), shownPath(unit, path));
     } finally {
       await view.release();
     }
@@ -274,8 +274,8 @@ export class ContainerRuntime implements Runtime {
     change: (all: readonly AttachmentRequest[]) => readonly AttachmentRequest[],
   ): Promise<void> {
     const { config } = unit.container;
-    const wish = config.network ?? { mode: 'networks' };
-    unit.change({ config: { ...config, network: { ...wish, attachments: change(wish.attachments ?? []) } } });
+    const request = config.network ?? { mode: 'networks' };
+    unit.change({ config: { ...config, network: { ...request, attachments: change(request.attachments ?? []) } } });
     await saveUnit(this.#context.paths, unit);
   }
 
@@ -290,6 +290,6 @@ export class ContainerRuntime implements Runtime {
   }
 
   #locked<T>(unit: Unit, task: () => Promise<T>): Promise<T> {
-    return changing(this.#context, unit, task);
+    return withContainerLock(this.#context, unit, task);
   }
 }

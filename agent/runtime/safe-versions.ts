@@ -12,7 +12,7 @@ const safeFrom: Readonly<Record<string, readonly [string, ...string[]]>> = {
 };
 
 /** Why this runtime should not be trusted with hostile containers; undefined when nothing speaks against it. */
-export function complaintAbout(versionText: string): string | undefined {
+export function versionWarningFor(versionText: string): string | undefined {
   const [, name = '', version = ''] = /^(\w+) version (\d+(?:\.\d+)*)/.exec(versionText) ?? [];
   const series = version.split('.').slice(0, 2).join('.');
   const repaired = safeFrom[name];
@@ -33,6 +33,6 @@ function isOlder(version: string, than: string): boolean {
 /** Distributions repair old versions without a new number: so it is a warning, not a refusal. */
 export async function warnAboutRuntime(path: string, log: RuntimeLog): Promise<void> {
   const { stdout } = await run(path, ['--version']);
-  const complaint = complaintAbout(stdout);
+  const complaint = versionWarningFor(stdout);
   if (complaint !== undefined) log.warn({ path }, complaint);
 }

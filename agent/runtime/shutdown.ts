@@ -3,7 +3,7 @@ import { processEnd, runOrThrow, signalProcess } from '../host/index.ts';
 import { timestamp } from './context.ts';
 import type { Context } from './context.ts';
 import { readExitCode } from './exits.ts';
-import { monitorEnd, processLives } from './liveness.ts';
+import { monitorEnd, isProcessAlive } from './liveness.ts';
 import { findTools } from './open-runtime.ts';
 import type { RuntimeOptions } from './open-runtime.ts';
 import { Paths } from './paths.ts';
@@ -38,7 +38,7 @@ export async function stopContainersForShutdown(options: ShutdownOptions): Promi
 }
 
 async function stopContainer(context: Pick<Context, 'paths' | 'tools' | 'log'>, unit: Unit): Promise<void> {
-  if (!(await processLives(unit))) return;
+  if (!(await isProcessAlive(unit))) return;
   const { paths, tools, log } = context;
   const { pid, name, status, config } = unit.container;
   const exited = processEnd(pid);

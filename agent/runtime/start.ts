@@ -6,7 +6,7 @@ import type { LogTarget } from '../logs/types.ts';
 import type { PortBinding, Sandbox, SandboxRequest } from '../network/types.ts';
 import { ownFilesIn, removeSecretFiles, specText } from './bundle.ts';
 import { addCdiDevices } from './cdi.ts';
-import type { NetworkWish } from './config.ts';
+import type { NetworkConfig } from './config.ts';
 import { timestamp } from './context.ts';
 import { removeGroups } from './groups.ts';
 import { dropMounts } from './held-mounts.ts';
@@ -16,8 +16,8 @@ import { buildSpec } from './oci/build-spec.ts';
 import { capabilityNames } from './oci/capabilities.ts';
 import type { OciSpec } from './oci/spec.ts';
 import { openMounts, rootsOf } from './mounts.ts';
-import { saveState, saveWish } from './records.ts';
-import { cgroupPathOf, gatherSurroundings, hostnameOf } from './surroundings.ts';
+import { saveState, saveDesiredState } from './records.ts';
+import { cgroupPathOf, gatherSpecContext, hostnameOf } from './surroundings.ts';
 import type { Unit } from './unit.ts';
 import { idMapOf } from './user-namespace.ts';
 import { startWatchdog } from './watchdog.ts';
@@ -43,7 +43,7 @@ export async function startUnit(context: Context, unit: Unit): Promise<void> {
     await context.seccompCache.learn(unit.id, spec);
     enforceLease(context, unit);
     await startProcess(context.tools, unit.id, spec.hooks?.poststart !== undefined);
-    await saveWish(context, unit);
+    await saveDesiredState(context, unit);
     context.events.emit(unit.container, 'start');
   } catch (error) {
     await failStart(context, unit, error);
@@ -73,9 +73,9 @@ async function setUpRun(context: Context, unit: Unit): Promise<{ sandbox: Sandbo
     context.network.setUp(sandboxRequest(context, unit)),
   ]);
   const mounts = await openMounts(context, unit);
-  const surroundings = await gatherSurroundings(context, unit, { rootPath: root.path, sandbox, mounts });
+  const environment = await gatherSpecContext(context, unit, { rootPath: root.path, sandbox, mounts });
   const { config } = unit.container;
-  const spec = context.seccompCache.withFilter(addCdiDevices(buildSpec(config, surroundings), config.cdiDevices ?? []));
+  const spec = context.seccompCache.withFilter(addCdiDevices(buildSpec(config, environment), config.cdiDevices ?? []));
   await writeFile(join(bundle, 'config.json'), specText(spec));
   return { sandbox, spec };
 }
@@ -118,7 +118,7 @@ export function sandboxRequest(context: Context, unit: Unit): SandboxRequest {
 }
 
 /** `-P`: whatever the image exposes and nobody has given a port of the host yet gets a free one. */
-function unpublished({ exposedPorts = [], ports = [] }: NetworkWish): PortBinding[] {
+function unpublished({ exposedPorts = [], ports = [] }: NetworkConfig): PortBinding[] {
   const taken = new Set(ports.map(({ containerPort, protocol }) => `${containerPort}/${protocol}`));
   return exposedPorts.flatMap((text) => {
     const [port = '', protocol = 'tcp'] = text.split('/');

@@ -6,14 +6,14 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { StepMount, StepNetwork, StepRequest, StepRunner } from '../build/types.ts';
 import { createPipe, killGroup, spawnProcess, streamOf } from '../host/index.ts';
 import { specText } from './bundle.ts';
-import type { ContainerConfig, NetworkWish } from './config.ts';
+import type { ContainerConfig, NetworkConfig } from './config.ts';
 import type { Context } from './context.ts';
 import { blankContainer } from './create.ts';
 import { deleteContainer } from './monitor.ts';
 import { buildSpec } from './oci/build-spec.ts';
 import type { OciMount } from './oci/spec.ts';
 import { clearRun, removeBundle, runMark, sandboxRequest } from './start.ts';
-import { gatherSurroundings } from './surroundings.ts';
+import { gatherSpecContext } from './surroundings.ts';
 import { Unit } from './unit.ts';
 
 /** The network that a build's commands see unless they say otherwise. */
@@ -49,8 +49,8 @@ export function stepRunner(context: Context): StepRunner {
   };
 }
 
-function configOf({ config, command, network, privileged, idMap, surroundings = {} }: StepRequest): ContainerConfig {
-  const { extraHosts = [], ...limits } = surroundings;
+function configOf({ config, command, network, privileged, idMap, stepSettings = {} }: StepRequest): ContainerConfig {
+  const { extraHosts = [], ...limits } = stepSettings;
   return {
     ...limits,
     name: '',
@@ -66,7 +66,7 @@ function configOf({ config, command, network, privileged, idMap, surroundings = 
   };
 }
 
-function networkOf(name: StepNetwork): NetworkWish {
+function networkOf(name: StepNetwork): NetworkConfig {
   if (name === 'host') return { mode: 'host' };
   if (name.startsWith('container:')) return { mode: 'container', joins: name.slice('container:'.length) };
   const network = name === 'default' ? buildNetwork : name;
@@ -79,8 +79,8 @@ async function writeStep(context: Context, unit: Unit, request: StepRequest): Pr
   await writeFile(runMark(context, unit.id), '');
   const sandbox = await context.network.setUp(sandboxRequest(context, unit));
   const mounts = request.mounts.map(mountOf);
-  const surroundings = await gatherSurroundings(context, unit, { rootPath: request.rootDirectory, sandbox, mounts });
-  const spec = context.seccompCache.withFilter(buildSpec(unit.container.config, surroundings));
+  const stepSettings = await gatherSpecContext(context, unit, { rootPath: request.rootDirectory, sandbox, mounts });
+  const spec = context.seccompCache.withFilter(buildSpec(unit.container.config, stepSettings));
   await writeFile(join(bundle, 'config.json'), specText(spec));
 }
 

@@ -11,7 +11,7 @@ import { deviceAccess, deviceNumbers } from './devices.ts';
 import { joinedNamespaces } from './joined.ts';
 import { sharedMemoryMounts } from './shared-memory.ts';
 import { namesOfMask } from './oci/capabilities.ts';
-import type { Surroundings } from './oci/build-spec.ts';
+import type { SpecContext } from './oci/build-spec.ts';
 import type { SeccompProfile } from './oci/seccomp.ts';
 import type { OciMount } from './oci/spec.ts';
 import { resolveUser } from './oci/user.ts';
@@ -28,7 +28,7 @@ export interface Prepared {
 }
 
 /** Finds out and makes everything that the OCI configuration must name. */
-export async function gatherSurroundings(context: Context, unit: Unit, prepared: Prepared): Promise<Surroundings> {
+export async function gatherSpecContext(context: Context, unit: Unit, prepared: Prepared): Promise<SpecContext> {
   const { config } = unit.container;
   straighten(prepared.rootPath);
   const bundle = context.paths.bundle(unit.id);
@@ -99,12 +99,12 @@ export function hostnameOf(context: Context, { id, container: { config } }: Unit
 }
 
 /** Looks names up in the image's files, which may be links that point anywhere: they are followed inside the image only. */
-export function userIn(rootPath: string, wish: string, groups: readonly string[] = []): ResolvedUser {
+export function userIn(rootPath: string, request: string, groups: readonly string[] = []): ResolvedUser {
   const files = {
     passwd: readInside(rootPath, '/etc/passwd') ?? '',
     group: readInside(rootPath, '/etc/group') ?? '',
   };
-  return resolveUser(wish, files, groups);
+  return resolveUser(request, files, groups);
 }
 
 /** Later mounts of one place win; parents come before what is below them. */
@@ -117,11 +117,11 @@ function layered(mounts: readonly OciMount[]): OciMount[] {
 function seccompFor(
   context: Context,
   { security = {} }: ContainerConfig,
-): Pick<Surroundings, 'seccomp' | 'seccompIsDefault'> {
-  const wish = security.seccomp ?? 'default';
-  if (wish === 'unconfined' || !context.facts.hasSeccomp) return { seccomp: undefined, seccompIsDefault: false };
-  if (wish === 'default') return { seccomp: context.seccomp, seccompIsDefault: true };
-  return { seccomp: parseProfile(wish), seccompIsDefault: false };
+): Pick<SpecContext, 'seccomp' | 'seccompIsDefault'> {
+  const request = security.seccomp ?? 'default';
+  if (request === 'unconfined' || !context.facts.hasSeccomp) return { seccomp: undefined, seccompIsDefault: false };
+  if (request === 'default') return { seccomp: context.seccomp, seccompIsDefault: true };
+  return { seccomp: parseProfile(request), seccompIsDefault: false };
 }
 
 function parseProfile(text: string): SeccompProfile {

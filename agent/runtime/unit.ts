@@ -2,7 +2,7 @@ import type { Container } from './container.ts';
 import type { AwaitedStreams } from './streams.ts';
 
 /** What the runtime must remember of a container beyond what it shows. */
-export interface Private {
+export interface InternalState {
   /** A stop by hand: `unless-stopped` stays down after it, also over restarts of the agent. */
   readonly stoppedByHand: boolean;
   /** Start time of process 1 in clock ticks since boot: with the number it names a process for ever. */
@@ -17,7 +17,7 @@ export interface Private {
 export class Unit {
   readonly id: string;
   #container: Container;
-  #private: Private;
+  #private: InternalState;
   /** Set while process 1 lives; resolves when its end has been dealt with. */
   #running: PromiseWithResolvers<void> | undefined;
   readonly #ends = new Set<() => void>();
@@ -33,7 +33,7 @@ export class Unit {
   readonly awaited = new Set<AwaitedStreams>();
   health: { stop(): void } | undefined;
 
-  constructor(container: Container, hidden: Private) {
+  constructor(container: Container, hidden: InternalState) {
     this.id = container.id;
     this.#container = container;
     this.#private = hidden;
@@ -43,11 +43,11 @@ export class Unit {
     return this.#container;
   }
 
-  get hidden(): Private {
+  get hidden(): InternalState {
     return this.#private;
   }
 
-  change(change: Partial<Container>, hidden: Partial<Private> = {}): void {
+  change(change: Partial<Container>, hidden: Partial<InternalState> = {}): void {
     this.#container = Object.freeze({ ...this.#container, ...change });
     this.#private = { ...this.#private, ...hidden };
   }

@@ -16,11 +16,11 @@ import {
 } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
-import { hostOwner, makeNode, setAttribute, writeWhole } from '../host/index.ts';
+import { hostOwner, makeNode, setAttribute, writeFully } from '../host/index.ts';
 import type { IdMap } from '../host/index.ts';
 import type { TarEntry } from '../image/tar/entry.ts';
 import type { TarSink } from '../image/tar/reader.ts';
-import { holdName, makeFolders } from './container-files.ts';
+import { holdName, makeDirectories } from './container-files.ts';
 import type { HeldName } from './container-files.ts';
 
 export interface UnpackOptions {
@@ -46,7 +46,7 @@ export class Unpacker implements TarSink {
   readonly #target: string;
   readonly #options: UnpackOptions;
   /** Set last: writing into a folder changes its time. */
-  readonly #folderTimes = new Map<string, number>();
+  readonly #directoryTimes = new Map<string, number>();
   #file = -1;
   #entry: TarEntry | undefined;
 
@@ -60,7 +60,7 @@ export class Unpacker implements TarSink {
     this.#entry = entry;
     const path = this.#pathOf(entry.path);
     if (path === this.#target) return;
-    makeFolders(this.#root, dirname(path));
+    makeDirectories(this.#root, dirname(path));
     const held = holdName(this.#root, path);
     try {
       this.#make(entry, held);
@@ -70,7 +70,7 @@ export class Unpacker implements TarSink {
   }
 
   data(chunk: Buffer, position: number): void {
-    writeWhole(this.#file, chunk, position);
+    writeFully(this.#file, chunk, position);
   }
 
   end(): void {
@@ -88,7 +88,7 @@ export class Unpacker implements TarSink {
 
   /** After the last entry. */
   finish(): void {
-    for (const [path, mtime] of this.#folderTimes) {
+    for (const [path, mtime] of this.#directoryTimes) {
       const held = holdName(this.#root, path);
       lutimesSync(held.path, mtime, mtime);
       held.close();
@@ -117,8 +117,8 @@ export class Unpacker implements TarSink {
     switch (entry.type) {
       case 'directory':
         lchownSync(held.path, uid, gid);
-        this.#setFolderMode(held, entry.mode);
-        this.#folderTimes.set(this.#pathOf(entry.path), entry.mtime);
+        this.#setDirectoryMode(held, entry.mode);
+        this.#directoryTimes.set(this.#pathOf(entry.path), entry.mtime);
         break;
       case 'file':
         this.#file = openSync(
@@ -145,7 +145,7 @@ export class Unpacker implements TarSink {
     if (entry.type !== 'hardlink') for (const [name, value] of entry.attributes) setAttribute(held.path, name, value);
   }
 
-  #setFolderMode(held: HeldName, mode: number): void {
+  #setDirectoryMode(held: HeldName, mode: number): void {
     const descriptor = openSync(held.path, constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW);
     fchmodSync(descriptor, mode);
     closeSync(descriptor);
@@ -163,14 +163,14 @@ export class Unpacker implements TarSink {
   /** Makes room for an entry. True when nothing more is to be done before it: it is no folder, or the folder is there already. */
   #clear(entry: TarEntry, held: HeldName): boolean {
     const present = lstatSync(held.path, { throwIfNoEntry: false });
-    const isFolder = entry.type === 'directory';
-    if (present === undefined) return !isFolder;
-    if (present.isDirectory() && isFolder) return true;
-    if (this.#options.noOverwriteDirNonDir && present.isDirectory() !== isFolder) {
-      const [old, replacement] = isFolder ? ['non-directory', 'directory'] : ['directory', 'non-directory'];
+    const isDirectory = entry.type === 'directory';
+    if (present === undefined) return !isDirectory;
+    if (present.isDirectory() && isDirectory) return true;
+    if (this.#options.noOverwriteDirNonDir && present.isDirectory() !== isDirectory) {
+      const [old, replacement] = isDirectory ? ['non-directory', 'directory'] : ['directory', 'non-directory'];
       throw new AppError('invalid', `cannot overwrite ${old} "${entry.path}" with ${replacement} "${held.name}"`);
     }
     rmSync(held.path, { recursive: true, force: true });
-    return !isFolder;
+    return !isDirectory;
   }
 }

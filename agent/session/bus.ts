@@ -31,7 +31,7 @@ interface Wish {
 }
 
 export function openBus({ name, credentials, log }: BusOptions): Bus {
-  const wishes = new Set<Wish>();
+  const requests = new Set<Wish>();
   let connection: NatsConnection | undefined;
   let isCutOff = false;
   let servers = '';
@@ -75,7 +75,7 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
     connection = opened;
     isCutOff = false;
     void watch(opened);
-    for (const wish of wishes) listen(opened, wish);
+    for (const request of requests) listen(opened, request);
   };
 
   /** The client would keep in memory all that is published until it has a server again. */
@@ -86,10 +86,10 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
     }
   };
 
-  const listen = (opened: NatsConnection, wish: Wish): void => {
-    wish.live = opened.subscribe(wish.subject, {
+  const listen = (opened: NatsConnection, request: Wish): void => {
+    request.live = opened.subscribe(request.subject, {
       callback: (error, message) => {
-        if (error === null) wish.listener(message.data);
+        if (error === null) request.listener(message.data);
       },
     });
   };
@@ -107,12 +107,12 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
       return true;
     },
     subscribe(subject, listener) {
-      const wish: Wish = { subject, listener };
-      wishes.add(wish);
-      if (connection !== undefined) listen(connection, wish);
+      const request: Wish = { subject, listener };
+      requests.add(request);
+      if (connection !== undefined) listen(connection, request);
       return () => {
-        wishes.delete(wish);
-        wish.live?.unsubscribe();
+        requests.delete(request);
+        request.live?.unsubscribe();
       };
     },
     use(addresses) {

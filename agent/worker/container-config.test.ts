@@ -3,9 +3,9 @@ import { describe, it } from 'node:test';
 import type { TaskInput } from '../../proto/gen/tallship/v1/Task.ts';
 import type { Task } from '../../proto/model/index.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
-import { containerConfigOf, type TaskSurroundings } from './container-config.ts';
+import { containerConfigOf, type TaskContext } from './container-config.ts';
 
-const surroundings: TaskSurroundings = {
+const context: TaskContext = {
   nodeId: 'n1',
   hostname: 'host1',
   secrets: new Map([
@@ -34,7 +34,7 @@ function task(container: NonNullable<TaskInput['spec']>['container'], rest: Task
 
 describe('containerConfigOf', () => {
   it('names the container as Swarm does and never lets the runtime restart it', () => {
-    const config = containerConfigOf(task({}), surroundings);
+    const config = containerConfigOf(task({}), context);
     assert.equal(config.name, 'shop_web.2.t1');
     assert.deepEqual(config.restart, { name: 'no' });
     assert.equal(config.entrypoint, undefined);
@@ -42,21 +42,21 @@ describe('containerConfigOf', () => {
 
   it('expands cluster placeholders and leaves other braces as written', () => {
     const env = ['NODE={{.Node.Hostname}}', 'SLOT={{ .Task.Slot }}', 'PLAIN=a{b}c'];
-    assert.deepEqual(containerConfigOf(task({ env }), surroundings).env, ['NODE=host1', 'SLOT=2', 'PLAIN=a{b}c']);
+    assert.deepEqual(containerConfigOf(task({ env }), context).env, ['NODE=host1', 'SLOT=2', 'PLAIN=a{b}c']);
     const literal = ['A=Hello {{name}}', 'B={{.Node.Address}}', 'C={{.Task.constructor}}', 'D={{ if .X }}', 'E={{'];
-    assert.deepEqual(containerConfigOf(task({ env: literal }), surroundings).env, literal);
+    assert.deepEqual(containerConfigOf(task({ env: literal }), context).env, literal);
     const mixed = task(
       { env: ['A={{ x {{.Task.Slot}}} {{index .Service.Labels "a.b"}}'] },
       { labels: { 'a.b': '$&' } },
     );
-    assert.deepEqual(containerConfigOf(mixed, surroundings).env, ['A={{ x 2} $&']);
-    assert.throws(() => containerConfigOf(task({ hostname: '{{.Node.Name}}' }), surroundings), /unknown placeholder/);
+    assert.deepEqual(containerConfigOf(mixed, context).env, ['A={{ x 2} $&']);
+    assert.throws(() => containerConfigOf(task({ hostname: '{{.Node.Name}}' }), context), /unknown placeholder/);
   });
 
   it('passes options to the runtime, but never registry credentials', () => {
     const cgroupLimits = { cpuShares: 512, memorySwappiness: 0 };
     const spec = { domainname: 'lan', clearEntrypoint: true, utsMode: 'host', cgroupLimits, registryAuth: 'c2VjcmV0' };
-    const config = containerConfigOf(task(spec), surroundings);
+    const config = containerConfigOf(task(spec), context);
     assert.deepEqual([config.domainname, config.entrypoint, config.namespaces], ['lan', [], { uts: 'host' }]);
     assert.partialDeepStrictEqual(config.limits, cgroupLimits);
     assert.equal(config.limits?.memorySwapBytes, undefined);
@@ -64,15 +64,15 @@ describe('containerConfigOf', () => {
   });
 
   it('gives secrets as files, and says which one is missing', () => {
-    const [file] = containerConfigOf(task({ secrets: [{ source: 's1' }] }), surroundings).files ?? [];
+    const [file] = containerConfigOf(task({ secrets: [{ source: 's1' }] }), context).files ?? [];
     assert.equal(file?.path, '/run/secrets/password');
     assert.equal(file?.mode, 0o444);
-    assert.throws(() => containerConfigOf(task({ secrets: [{ source: 's2' }] }), surroundings), /s2/);
+    assert.throws(() => containerConfigOf(task({ secrets: [{ source: 's2' }] }), context), /s2/);
   });
 
   it('passes on the addresses that the cluster gave', () => {
-    const wishes = { spec: { networks: [{ network: 'net1', aliases: ['api'] }] }, endpointIds: ['e1'] };
-    const { network } = containerConfigOf(task({}, wishes), surroundings);
+    const requests = { spec: { networks: [{ network: 'net1', aliases: ['api'] }] }, endpointIds: ['e1'] };
+    const { network } = containerConfigOf(task({}, requests), context);
     assert.equal(network?.attachments?.[0]?.ipv4, '10.0.0.5');
     assert.equal(network?.attachments?.[0]?.endpointId, 'e1');
   });
@@ -80,8 +80,8 @@ describe('containerConfigOf', () => {
   it("gives a task the node's own interfaces on a network of driver host, and none at all on none", () => {
     const joined = (driver: string): unknown => {
       const network = decode('Network', encode('Network', { id: 'n', spec: { name: driver, driver } }));
-      const wishes = { spec: { networks: [{ network: 'n' }] } };
-      const config = containerConfigOf(task({}, wishes), { ...surroundings, networks: new Map([['n', network]]) });
+      const requests = { spec: { networks: [{ network: 'n' }] } };
+      const config = containerConfigOf(task({}, requests), { ...context, networks: new Map([['n', network]]) });
       return [config.network?.mode, config.network?.attachments];
     };
     assert.deepEqual(joined('host'), ['host', []]);
@@ -89,11 +89,8 @@ describe('containerConfigOf', () => {
   });
 
   it('refuses options that it could only ignore', () => {
-    assert.throws(
-      () => containerConfigOf(task({ securityOpt: ['credentialspec=x'] }), surroundings),
-      /credentialspec=x/,
-    );
-    assert.throws(() => containerConfigOf(task({ pidMode: 'container:x' }), surroundings), { code: 'unsupported' });
+    assert.throws(() => containerConfigOf(task({ securityOpt: ['credentialspec=x'] }), context), /credentialspec=x/);
+    assert.throws(() => containerConfigOf(task({ pidMode: 'container:x' }), context), { code: 'unsupported' });
   });
 });
 
@@ -108,7 +105,7 @@ describe('a templated config or secret', () => {
       secrets: [{ source: 's1', target: 'db' }],
       [kind]: [{ source: 'c1' }],
     };
-    const { files } = containerConfigOf(task(container), { ...surroundings, [kind]: new Map([['c1', object]]) });
+    const { files } = containerConfigOf(task(container), { ...context, [kind]: new Map([['c1', object]]) });
     return String(files?.at(-1)?.content);
   }
 

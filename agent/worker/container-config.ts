@@ -11,7 +11,7 @@ import { taskFiles } from './task-files.ts';
 import { expandName, expandText, templateValues } from './template.ts';
 
 /** What a task's container needs beside the task itself. */
-export interface TaskSurroundings {
+export interface TaskContext {
   readonly nodeId: string;
   readonly hostname: string;
   readonly secrets: ReadonlyMap<string, Secret>;
@@ -29,10 +29,10 @@ export function containerNameOf(task: Task): string {
 }
 
 /** The container that a task asks for. Throws `invalid` for what cannot be expressed, naming the key. */
-export function containerConfigOf(task: Task, surroundings: TaskSurroundings): ContainerConfig {
+export function containerConfigOf(task: Task, context: TaskContext): ContainerConfig {
   const spec = task.spec.container;
   const name = containerNameOf(task);
-  const values = templateValues(task, name, surroundings.hostname);
+  const values = templateValues(task, name, context.hostname);
   const expand = (text: string): string => expandName(text, values);
   const env = [...spec.env.map((entry) => expandText(entry, values)), ...genericResourceEnv(task.genericResources)];
   const { privileged, capAdd, capDrop } = spec;
@@ -47,7 +47,7 @@ export function containerConfigOf(task: Task, surroundings: TaskSurroundings): C
     ...(spec.stopGraceMs === undefined ? {} : { stopTimeoutMs: spec.stopGraceMs }),
     ...(spec.healthCheck === undefined ? {} : { healthcheck: spec.healthCheck }),
     mounts: spec.mounts.map((mount) => mountOf(mount, expand)),
-    files: taskFiles({ ...spec, env }, surroundings, values),
+    files: taskFiles({ ...spec, env }, context, values),
     limits: limitsOf(task.spec),
     security: { privileged, capAdd, capDrop, ...parseSecurityOptions(spec.securityOpt) },
     readonlyRootfs: spec.readOnly,
@@ -59,8 +59,8 @@ export function containerConfigOf(task: Task, surroundings: TaskSurroundings): C
       ? {}
       : { log: { driver: task.spec.logDriver.name, options: task.spec.logDriver.options }, explicitLogDriver: true }),
     network: {
-      mode: task.spec.networks.some((wish) => driverOf(wish, surroundings) === 'host') ? 'host' : 'networks',
-      attachments: spec.networkMode === 'none' ? [] : attachmentsOf(task, surroundings),
+      mode: task.spec.networks.some((attachment) => driverOf(attachment, context) === 'host') ? 'host' : 'networks',
+      attachments: spec.networkMode === 'none' ? [] : attachmentsOf(task, context),
       exposedPorts: spec.exposedPorts,
       ports: task.hostPorts.map(bindingOf),
       dns: spec.dns,
@@ -69,25 +69,25 @@ export function containerConfigOf(task: Task, surroundings: TaskSurroundings): C
   };
 }
 
-type Wish = Task['spec']['networks'][number];
+type NetworkAttachment = Task['spec']['networks'][number];
 
 /** Tasks name networks by id; `host` and `none` are no networks to join but modes of the whole container. */
-function driverOf({ network }: Wish, { networks }: TaskSurroundings): string {
+function driverOf({ network }: NetworkAttachment, { networks }: TaskContext): string {
   return networks.get(network)?.spec.driver ?? '';
 }
 
 /** A task without a network of its own still needs outbound access and a route for its published ports. */
-function attachmentsOf(task: Task, surroundings: TaskSurroundings): readonly AttachmentRequest[] {
+function attachmentsOf(task: Task, context: TaskContext): readonly AttachmentRequest[] {
   if (task.spec.networks.length === 0) return [{ network: gatewayNetworkName, aliases: [] }];
-  return task.spec.networks.flatMap((wish) => attachmentOf(task, wish, surroundings));
+  return task.spec.networks.flatMap((attachment) => attachmentOf(task, attachment, context));
 }
 
-function attachmentOf(task: Task, wish: Wish, surroundings: TaskSurroundings): readonly AttachmentRequest[] {
-  if (['host', 'none'].includes(driverOf(wish, surroundings))) return [];
+function attachmentOf(task: Task, attachment: NetworkAttachment, context: TaskContext): readonly AttachmentRequest[] {
+  if (['host', 'none'].includes(driverOf(attachment, context))) return [];
   const endpoint = task.endpointIds
-    .map((id) => surroundings.endpoints.get(id))
-    .find((found) => found?.networkId === wish.network);
-  const request = { ...setFields(wish), network: wish.network, aliases: wish.aliases };
+    .map((id) => context.endpoints.get(id))
+    .find((found) => found?.networkId === attachment.network);
+  const request = { ...setFields(attachment), network: attachment.network, aliases: attachment.aliases };
   // Node-local networks assign their own addresses.
   if (endpoint === undefined) return [request];
   const { id: endpointId, ipv4, ipv6, mac } = endpoint;

@@ -125,9 +125,9 @@ export class NetworkSync {
     this.#enqueue('published ports', () => this.#ports.network.applyPublished([]));
     this.#enqueue('nodes', () => this.#ports.network.applyNodes([]));
     // Steps are repeated until they succeed; leaving must end all the same.
-    const patience = setTimeout(() => this.#stopped.abort(), clearTimeoutMs);
+    const timeouts = setTimeout(() => this.#stopped.abort(), clearTimeoutMs);
     await this.#queue;
-    clearTimeout(patience);
+    clearTimeout(timeouts);
     await this.stop();
   }
 

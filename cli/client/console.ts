@@ -65,7 +65,10 @@ function feed(io: Io, socket: Duplex, { tty, detachKeys = '' }: ConsoleOptions):
   const { promise, resolve } = Promise.withResolvers<'detached'>();
   const keys = parseDetachKeys(detachKeys);
   if (keys === undefined)
-    throw new AppError('invalid', `--detach-keys: invalid key sequence ${detachKeys}; expected a list such as ctrl-p,ctrl-q`);
+    throw new AppError(
+      'invalid',
+      `--detach-keys: invalid key sequence ${detachKeys}; expected a list such as ctrl-p,ctrl-q`,
+    );
   const watcher = new DetachWatcher(keys);
   io.stdin.on('data', (chunk: Buffer | string) => {
     const typed = Buffer.from(chunk);

@@ -7,7 +7,7 @@ import { fieldOfKind, type KnownKind, type ObjectOfKind, type StoredObject } fro
 import { AppError, connect, type Client, type ConnectOptions, type Credentials } from '../../proto/rpc/index.ts';
 import { note, type Io } from '../io.ts';
 import type { Relay } from './remote/relay.ts';
-import { isPassing, patiently } from './retry.ts';
+import { isTransient, withRetries } from './retry.ts';
 import { hasManager, settingsOf, type Settings } from './settings.ts';
 
 /** A manager that knows no leader for longer than an election takes may be cut off from the others. */
@@ -47,13 +47,16 @@ export class Control {
   }
 
   async list<K extends KnownKind>(kind: K, narrow: Omit<ListRequestInput, 'kind'> = {}): Promise<ObjectOfKind[K][]> {
-    const { objects } = await this.#patiently(() => this.api.list({ ...narrow, kind }, { signal: this.signal }));
+    const { objects } = await this.#withRetries(() => this.api.list({ ...narrow, kind }, { signal: this.signal }));
     return objects.map((stored) => objectOfKind(kind, stored));
   }
 
   /** By id, unambiguous start of an id, or name. Throws `notFound`. */
   async get<K extends KnownKind>(kind: K, reference: string): Promise<ObjectOfKind[K]> {
-    return objectOfKind(kind, await this.#patiently(() => this.api.get({ kind, reference }, { signal: this.signal })));
+    return objectOfKind(
+      kind,
+      await this.#withRetries(() => this.api.get({ kind, reference }, { signal: this.signal })),
+    );
   }
 
   /**
@@ -61,7 +64,7 @@ export class Control {
    * stored: `plan` then looks again (`again` is true) and says what is still to be done.
    */
   async change(plan: (again: boolean) => Promise<ChangeInput[]> | ChangeInput[]): Promise<StoredObject[]> {
-    return this.#patiently(async (attempt) => {
+    return this.#withRetries(async (attempt) => {
       const changes = await plan(attempt > 0);
       if (changes.length === 0) return [];
       await this.#requireUpgraded(changes);
@@ -80,7 +83,7 @@ export class Control {
 
   /** Makes an idempotent call, and retries it across a change of leader. */
   async call<T>(send: (api: Client<'Control'>, options: { signal: AbortSignal }) => Promise<T>): Promise<T> {
-    return this.#patiently(() => send(this.api, { signal: this.signal }));
+    return this.#withRetries(() => send(this.api, { signal: this.signal }));
   }
 
   /** The managers check this too, but not those that are too old to know of it. */
@@ -90,14 +93,14 @@ export class Control {
     if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
   }
 
-  async #patiently<T>(call: (attempt: number) => Promise<T>): Promise<T> {
+  async #withRetries<T>(call: (attempt: number) => Promise<T>): Promise<T> {
     const onWait = (reason: string): void => note(this.#io, `waiting for a manager: ${reason}`);
     try {
-      return await patiently(call, { signal: this.signal, onWait, onRetry: (error) => this.reportFailure(error) });
+      return await withRetries(call, { signal: this.signal, onWait, onRetry: (error) => this.reportFailure(error) });
     } catch (error) {
       // Said only now: an election looks the same for a moment.
       if (error instanceof AppError && error.message.includes('no leader')) note(this.#io, lostMajority);
-      throw isPassing(error, this.signal) ? (this.#relay?.failure() ?? error) : error;
+      throw isTransient(error, this.signal) ? (this.#relay?.failure() ?? error) : error;
     }
   }
 }

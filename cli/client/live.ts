@@ -3,7 +3,7 @@ import type { WatchEvent } from '../../proto/gen/tallship/v1/WatchEvent.ts';
 import type { WatchRequestInput } from '../../proto/gen/tallship/v1/WatchRequest.ts';
 import { fieldOfKind, unwrap, type KnownKind, type ObjectOfKind } from '../../proto/model/index.ts';
 import type { Control } from './control.ts';
-import { isPassing } from './retry.ts';
+import { isTransient } from './retry.ts';
 
 /** Objects of the cluster as they are at this moment, by id. */
 export type Live = { readonly [K in KnownKind]: ReadonlyMap<string, ObjectOfKind[K]> };
@@ -11,7 +11,7 @@ type Tables = { [K in KnownKind]: Map<string, ObjectOfKind[K]> };
 
 const pauseMs = 200;
 /** A manager that answers within this time is waited for. */
-const patienceMs = 60_000;
+const waitLimitMs = 60_000;
 
 /**
  * Yields when all objects are known and after every change from then on. A lost stream is opened again, on whichever manager
@@ -37,7 +37,7 @@ export async function* watchLive(
       if (signal.aborted) break;
       const now = Date.now();
       lostAt ??= now;
-      if (!isPassing(error, signal) || now - lostAt > patienceMs) throw error;
+      if (!isTransient(error, signal) || now - lostAt > waitLimitMs) throw error;
       control.reportFailure(error);
     }
     await sleep(pauseMs, undefined, { signal }).catch(() => undefined);

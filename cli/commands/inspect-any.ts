@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
-import { printWhole, withInspectFlags, type InspectFlags } from './inspect.ts';
+import { printInspected, withInspectFlags, type InspectFlags } from './inspect.ts';
 
 const paths = {
   container: (name: string) => `/containers/${name}/json`,
@@ -31,7 +31,7 @@ export function inspectAnyCommand(context: Context): Command {
       const known = context.hasManager && context.node === undefined ? (Object.keys(paths) as Type[]) : hostTypes;
       const types = flags.type === undefined ? known : [flags.type];
       const found = await Promise.all(names.map((name) => find(context, name, types, flags.size ?? false)));
-      await printWhole(context, found, flags);
+      await printInspected(context, found, flags);
     },
   );
 }

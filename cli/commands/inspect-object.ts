@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
 import { print } from '../io.ts';
-import { printWhole, withInspectFlags, type InspectFlags } from './inspect.ts';
+import { printInspected, withInspectFlags, type InspectFlags } from './inspect.ts';
 
 export interface ObjectInspector<Stored> {
   readonly name?: string;
@@ -34,9 +34,9 @@ export function inspectObjectCommand<Stored>(context: Context, inspector: Object
     if (pretty !== undefined && (flags.pretty || format === 'pretty')) {
       print(io, (await Promise.all(objects.map(async (object) => pretty(object)))).join('\n\n'));
     } else if ((hasOutput ? flags.output : io.env['TALLSHIP_INSPECT']) === 'docker') {
-      await printWhole(context, await loadDocker(), flags);
+      await printInspected(context, await loadDocker(), flags);
     } else if (format === undefined || format === 'json') {
-      await printWhole(context, objects, flags);
+      await printInspected(context, objects, flags);
     } else {
       const { renderEitherForm } = await import('../output/format.ts');
       for (const line of await renderEitherForm(format, objects, loadDocker)) print(io, line);

@@ -21,11 +21,13 @@ export interface InspectOptions {
 export function inspectCommand(context: Context, { name, description, argument, load }: InspectOptions): Command {
   const command = withInspectFlags(new Command(name).description(description));
   if (argument === undefined) {
-    return command.action(async (flags: InspectFlags) => printWhole(context, await load([]), flags));
+    return command.action(async (flags: InspectFlags) => printInspected(context, await load([]), flags));
   }
   return command
     .argument(argument)
-    .action(async (references: string[], flags: InspectFlags) => printWhole(context, await load(references), flags));
+    .action(async (references: string[], flags: InspectFlags) =>
+      printInspected(context, await load(references), flags),
+    );
 }
 
 export function withInspectFlags(command: Command, outputs: readonly string[] = ['json', 'yaml']): Command {
@@ -34,7 +36,7 @@ export function withInspectFlags(command: Command, outputs: readonly string[] = 
     .option('-f, --format <template>', "format the output with a Go template, or as one-line 'json'");
 }
 
-export async function printWhole(context: Context, things: readonly unknown[], flags: InspectFlags): Promise<void> {
+export async function printInspected(context: Context, things: readonly unknown[], flags: InspectFlags): Promise<void> {
   if (flags.format !== undefined && flags.format !== 'json') {
     const { renderTemplate } = await import('../output/format.ts');
     for (const thing of things) print(context.io, renderTemplate(flags.format, thing));

@@ -2,7 +2,7 @@ import { bad, good, type Parsed } from '../compose/values/parsed.ts';
 import { parseDuration } from '../compose/values/quantity.ts';
 
 /** A point in time as milliseconds since 1970: `10m` (ago), seconds since 1970, or RFC 3339 with UTC where no zone is given. */
-export function parseMoment(text: string, nowMs: number): Parsed<number> {
+export function parseTimestamp(text: string, nowMs: number): Parsed<number> {
   if (/^\d+(\.\d+)?$/.test(text)) return good(Math.round(Number(text) * 1000));
   const span = parseDuration(text);
   if (span.ok) return good(nowMs - span.value);

@@ -5,7 +5,7 @@ import { renderTable } from '../output/table.ts';
 import { binarySize, decimalSize, shortId } from '../output/units.ts';
 import { dialStdioCommand } from './dial-stdio.ts';
 import { eventsCommand } from './events.ts';
-import { printWhole, withInspectFlags, type InspectFlags } from './inspect.ts';
+import { printInspected, withInspectFlags, type InspectFlags } from './inspect.ts';
 import { pruneAllCommand } from './prune.ts';
 
 export function systemCommand(context: Context): Command {
@@ -137,7 +137,7 @@ export function infoCommand(context: Context): Command {
     async (flags: InspectFlags, self: Command) => {
       const info = await (await context.engine()).json<Info>('GET', '/info');
       if (flags.format !== undefined || self.getOptionValueSource('output') === 'cli') {
-        await printWhole(context, [info], flags);
+        await printInspected(context, [info], flags);
         return;
       }
       for (const [label, key] of infoLines) {

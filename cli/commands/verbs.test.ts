@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { registerHooks } from 'node:module';
 import { test } from 'node:test';
 import { Context } from '../context.ts';
-import { verbs } from './verbs.ts';
+import { commandTable } from './verbs.ts';
 
 test('verbs for one host start without gRPC, which takes longer to load than all the rest', async () => {
   const loaded: string[] = [];
@@ -12,7 +12,7 @@ test('verbs for one host start without gRPC, which takes longer to load than all
       return next(name, context);
     },
   });
-  for (const { load, onHost } of Object.values(verbs)) if (onHost) (await load())(new Context({} as never));
+  for (const { load, onHost } of Object.values(commandTable)) if (onHost) (await load())(new Context({} as never));
   hooks.deregister();
   assert.ok(loaded.includes('./container/list.ts'));
   assert.ok(!loaded.includes('@grpc/grpc-js'));

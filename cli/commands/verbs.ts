@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import type { Context } from '../context.ts';
 import { addExamples } from './examples.ts';
 
-export interface Verb {
+export interface CommandEntry {
   readonly summary: string;
   readonly group: string;
   /** Loads the code of this verb alone: that is what keeps the start fast. */
@@ -11,14 +11,14 @@ export interface Verb {
   readonly onHost?: true;
 }
 
-type Load = Verb['load'];
+type Load = CommandEntry['load'];
 
-function inCluster(summary: string, load: Load): Verb {
+function inCluster(summary: string, load: Load): CommandEntry {
   return { summary, group: 'Cluster:', load };
 }
 
 /** Verbs that speak to one host: this one, or another with `--node`. */
-function onHost(group: string): (summary: string, load: Load) => Verb {
+function onHost(group: string): (summary: string, load: Load) => CommandEntry {
   return (summary, load) => ({ summary, group, load, onHost: true });
 }
 
@@ -27,7 +27,7 @@ const images = onHost('Images:');
 const host = onHost('Host:');
 
 /** Everything that may follow `tsctl`, in the order of the help. */
-export const verbs: Readonly<Record<string, Verb>> = {
+export const commandTable: Readonly<Record<string, CommandEntry>> = {
   cluster: inCluster(
     'Create, join and manage a cluster (alias: swarm)',
     async () => (await import('./cluster.ts')).clusterCommand,
@@ -146,19 +146,19 @@ export const verbs: Readonly<Record<string, Verb>> = {
 };
 
 /** Finds a top-level command by name or alias. */
-export function findVerb(name: string): Verb | undefined {
-  return verbs[name === 'swarm' ? 'cluster' : name];
+export function findVerb(name: string): CommandEntry | undefined {
+  return commandTable[name === 'swarm' ? 'cluster' : name];
 }
 
 /** What Docker has under another name: a user of its is led there. */
-export const namesAtDocker: Readonly<Record<string, string>> = {
+export const dockerAliases: Readonly<Record<string, string>> = {
   compose: 'stack',
   buildx: 'build',
   builder: 'system',
 };
 
 /** The command of a verb, with the flag of all that speak to one host. */
-export async function commandOf({ load, onHost }: Verb, context: Context): Promise<Command> {
+export async function commandOf({ load, onHost }: CommandEntry, context: Context): Promise<Command> {
   const command = (await load())(context);
   if (onHost) addNodeOption(command);
   addExamples(command);

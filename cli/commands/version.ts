@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { version } from '../../proto/base/version.ts';
 import type { Context } from '../context.ts';
 import { print } from '../io.ts';
-import { printWhole, withInspectFlags, type InspectFlags } from './inspect.ts';
+import { printInspected, withInspectFlags, type InspectFlags } from './inspect.ts';
 
 /** With flags; `tsctl version` alone takes the short way of quick-version.ts. */
 export function versionCommand(context: Context): Command {
@@ -11,7 +11,7 @@ export function versionCommand(context: Context): Command {
       const server = await (await context.engine()).json<{ Version: string }>('GET', '/version');
       const versions = { Client: { Version: version }, Server: server };
       if (flags.format !== undefined || self.getOptionValueSource('output') === 'cli') {
-        await printWhole(context, [versions], flags);
+        await printInspected(context, [versions], flags);
       } else {
         print(context.io, `tsctl ${version}\ntsagent ${server.Version}`);
       }

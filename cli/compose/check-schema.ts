@@ -1,7 +1,7 @@
 import { schemaKeys, validate, type SchemaError } from '../schema/validate.ts';
 import { limits } from './limits.ts';
 import { sections } from './normalize.ts';
-import { dataOf, type Place, type Report, type Table, type Tree } from './tree.ts';
+import { dataOf, type SourcePosition, type Report, type Table, type Tree } from './tree.ts';
 
 /** Reports what the Compose Specification's schema does not allow. Returns whether the file is valid. */
 export function checkSchema(file: Table, report: Report): boolean {
@@ -30,7 +30,7 @@ function reportErrors(file: Table, errors: readonly SchemaError[], report: Repor
     if (first === undefined) continue;
     const path = pathOf(first.instancePath);
     const message = messageOf(group, path);
-    const at = placeOf(file, first.keyword === 'additionalProperties' ? [...path, unknownKey(first)] : path);
+    const at = positionOf(file, first.keyword === 'additionalProperties' ? [...path, unknownKey(first)] : path);
     const key = `${at.file}:${at.line}:${at.column}`;
     if (!seen.has(key)) report(at, path.length === 0 ? message : `${path.join('.')}: ${message}`);
     seen.add(key);
@@ -140,7 +140,7 @@ function distance(a: string, b: string): number {
 }
 
 /** Where the last part of a path stands that the file has; of a key, the key itself. */
-function placeOf(file: Tree, path: readonly string[]): Place {
+function positionOf(file: Tree, path: readonly string[]): SourcePosition {
   let tree = file;
   let at = file.at;
   for (const part of path) {

@@ -1,5 +1,5 @@
 import { Budget, limits } from './limits.ts';
-import { FatalProblem, placeText, type Place, type Problem, type Report } from './tree.ts';
+import { FatalProblem, formatPosition, type SourcePosition, type Problem, type Report } from './tree.ts';
 import type { Parsed } from './values/parsed.ts';
 
 /** Reads a Compose or env file. It may stop reading once the content is longer than `limits.fileBytes`. */
@@ -30,10 +30,11 @@ export class LoadContext {
 
   readonly problem: Report = (at, message) => {
     if (this.#problems.size >= limits.problems) throw new FatalProblem(at, 'too many errors; stopping here');
-    this.#problems.set(`${placeText(at)} ${message}`, { at, message });
+    this.#problems.set(`${formatPosition(at)} ${message}`, { at, message });
   };
 
-  readonly warning: Report = (at, message) => void this.#warnings.set(`${placeText(at)} ${message}`, { at, message });
+  readonly warning: Report = (at, message) =>
+    void this.#warnings.set(`${formatPosition(at)} ${message}`, { at, message });
 
   /** Runs the stages. `work` returns undefined when it stops after reporting a problem. */
   run<T extends object>(work: () => T | undefined): LoadResult<T> {
@@ -49,7 +50,7 @@ export class LoadContext {
   }
 
   /** A file's text; empty when it is optional and missing. `from` is where another file refers to it. */
-  text(path: string, from?: Place, required = true): string {
+  text(path: string, from?: SourcePosition, required = true): string {
     // Each file is read once, because it may be a pipe.
     const file = this.#files.get(path) ?? this.#read(path);
     this.#files.set(path, file);
@@ -61,15 +62,22 @@ export class LoadContext {
 
   #decode(file: string, bytes: Uint8Array): string {
     const text = new TextDecoder(encodingOf(bytes)).decode(bytes.subarray(0, limits.fileBytes));
-    const placeOf = (offset: number): Place => ({ file, line: text.slice(0, offset).split('\n').length, column: 1 });
+    const positionOf = (offset: number): SourcePosition => ({
+      file,
+      line: text.slice(0, offset).split('\n').length,
+      column: 1,
+    });
     if (bytes.length > limits.fileBytes) {
-      throw new FatalProblem(placeOf(text.length), `the file exceeds the limit of ${limits.fileBytes / 2 ** 20} MiB`);
+      throw new FatalProblem(
+        positionOf(text.length),
+        `the file exceeds the limit of ${limits.fileBytes / 2 ** 20} MiB`,
+      );
     }
     if (text.includes('\0')) {
-      throw new FatalProblem(placeOf(text.indexOf('\0')), 'the file contains a NUL byte; save it as UTF-8 text');
+      throw new FatalProblem(positionOf(text.indexOf('\0')), 'the file contains a NUL byte; save it as UTF-8 text');
     }
     if (text.includes('\uFFFD')) {
-      this.warning(placeOf(text.indexOf('\uFFFD')), 'invalid UTF-8 is read as U+FFFD; save the file as UTF-8');
+      this.warning(positionOf(text.indexOf('\uFFFD')), 'invalid UTF-8 is read as U+FFFD; save the file as UTF-8');
     }
     return text.includes('\n') ? text : text.replaceAll('\r', '\n');
   }

@@ -1,12 +1,12 @@
 import type { LoadContext } from './context.ts';
 import { interpolate, type Lookup } from './interpolate.ts';
-import { FatalProblem, textScalar, type Place, type Scalar } from './tree.ts';
+import { FatalProblem, textScalar, type SourcePosition, type Scalar } from './tree.ts';
 import { placesIn } from './yaml-syntax.ts';
 
 export interface EnvFile {
   readonly path: string;
   /** Where a Compose file refers to it. */
-  readonly from?: Place;
+  readonly from?: SourcePosition;
   readonly required?: boolean;
   /** The format of `docker run --env-file`: no quotes, inline comments or interpolation. */
   readonly raw?: boolean;

@@ -1,5 +1,5 @@
 import type { Variables } from './interpolate.ts';
-import type { Entry, Place, Report, Table, Tree } from './tree.ts';
+import type { Entry, SourcePosition, Report, Table, Tree } from './tree.ts';
 import type { Parsed } from './values/parsed.ts';
 
 /** Why a valid key is refused, and what to do instead. */
@@ -10,7 +10,7 @@ export type Refusals = Readonly<Record<string, string>>;
  * schema learns tomorrow.
  */
 export class Fields {
-  readonly at: Place;
+  readonly at: SourcePosition;
   /** For messages: `services.web`. */
   readonly path: string;
   readonly #entries: ReadonlyMap<string, Entry>;
@@ -18,7 +18,7 @@ export class Fields {
   readonly #taken = new Set<string>();
 
   /** `at`: the key under which the table stands, for what is missing in it. */
-  constructor(table: Table, path: string, report: Report, at: Place = table.at) {
+  constructor(table: Table, path: string, report: Report, at: SourcePosition = table.at) {
     this.at = at;
     this.path = path;
     this.#entries = table.entries;
@@ -26,7 +26,7 @@ export class Fields {
   }
 
   /** Where a key stands; the table's own place when it is absent. */
-  placeOf(key: string): Place {
+  positionOf(key: string): SourcePosition {
     return this.#entries.get(key)?.at ?? this.at;
   }
 
@@ -42,7 +42,7 @@ export class Fields {
   }
 
   refuse(key: string, message: string): void {
-    this.#report(this.placeOf(key), `${this.path}.${key}: ${message}`);
+    this.#report(this.positionOf(key), `${this.path}.${key}: ${message}`);
   }
 
   text(key: string): string | undefined {

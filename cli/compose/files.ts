@@ -8,7 +8,7 @@ import { checkDepth } from './limits.ts';
 import { mergeTables } from './merge.ts';
 import { normalizeFile, sections } from './normalize.ts';
 import { parseFile } from './parse.ts';
-import { folderOfPath, localPath } from './paths.ts';
+import { directoryOfPath, localPath } from './paths.ts';
 import {
   childOf,
   entriesOf,
@@ -22,7 +22,7 @@ import {
   textOf,
   withChild,
   withoutTags,
-  type Place,
+  type SourcePosition,
   type Table,
   type Tree,
 } from './tree.ts';
@@ -49,7 +49,7 @@ export class FileLoader {
     this.#chain = chain;
   }
 
-  load(documents: readonly Table[], at: Place): Table {
+  load(documents: readonly Table[], at: SourcePosition): Table {
     const layers = documents.map((document) =>
       applyExtends(this.#withIncludes(this.#prepare(document)), (path) => this.#open(path), this.#options.context),
     );
@@ -67,7 +67,7 @@ export class FileLoader {
     const path = localPath(reference, this.#options.home);
     const known = this.#extended.get(path);
     if (known !== undefined) return known;
-    const documents = parseFile(path, folderOfPath(path), this.#options.context, reference.at);
+    const documents = parseFile(path, directoryOfPath(path), this.#options.context, reference.at);
     const file = mergeTables(
       documents.map((document) => this.#prepare(document)),
       reference.at,
@@ -96,7 +96,7 @@ export class FileLoader {
     const chain = [...this.#chain, first];
     if (this.#chain.includes(first)) throw new FatalProblem(at, `include: circular reference: ${chain.join(' -> ')}`);
     checkDepth(chain.length, at, 'include');
-    const [directory = folderOfPath(first)] = pathsOf(childOf(item, 'project_directory'));
+    const [directory = directoryOfPath(first)] = pathsOf(childOf(item, 'project_directory'));
     const named = pathsOf(childOf(item, 'env_file')).map((path) => ({ path, from: at }));
     const envFiles = named.length > 0 ? named : [{ path: `${directory}/.env`, from: at, required: false }];
     const defaults = readEnvFiles(envFiles, this.#lookup, context);

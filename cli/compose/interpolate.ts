@@ -1,6 +1,6 @@
 import type { LoadContext } from './context.ts';
 import { checkDepth } from './limits.ts';
-import type { Place, Scalar } from './tree.ts';
+import type { SourcePosition, Scalar } from './tree.ts';
 
 /** Variables for `${NAME}`; an unset one is undefined. */
 export type Variables = Readonly<Record<string, string | undefined>>;
@@ -42,7 +42,7 @@ class Expander {
     let from = 0;
     for (let match = reference.exec(text); match !== null; match = reference.exec(text)) {
       const [token, bare, name = bare, operator] = match;
-      const at = this.#placeOf(offset + match.index);
+      const at = this.#positionOf(offset + match.index);
       const start = reference.lastIndex;
       const end = operator === undefined ? start : endOfArgument(text, start);
       if (token === '${' || end === undefined) {
@@ -59,7 +59,7 @@ class Expander {
     return result + text.slice(from);
   }
 
-  #valueOf(name: string, operator: string | undefined, argument: () => string, at: Place): string {
+  #valueOf(name: string, operator: string | undefined, argument: () => string, at: SourcePosition): string {
     const value = this.#lookup(name);
     if (operator === undefined) {
       if (value === undefined) this.#context.warning(at, `the variable ${name} is not set; using an empty string`);
@@ -75,7 +75,7 @@ class Expander {
   }
 
   /** Exact for a single line; for a block, its start. */
-  #placeOf(offset: number): Place {
+  #positionOf(offset: number): SourcePosition {
     const { at, quoted = false } = this.#scalar;
     return this.#isMultiline ? at : { ...at, column: at.column + offset + Number(quoted) };
   }

@@ -1,4 +1,4 @@
-import { FatalProblem, type Place, type Tree } from './tree.ts';
+import { FatalProblem, type SourcePosition, type Tree } from './tree.ts';
 
 /** Bounds on the time and memory that loading a project can take. deploy/docs/compose-files.md lists them. */
 export const limits = {
@@ -14,7 +14,7 @@ export const limits = {
   problems: 100,
 } as const;
 
-export function checkDepth(depth: number, at: Place, what: string): void {
+export function checkDepth(depth: number, at: SourcePosition, what: string): void {
   if (depth > limits.depth) throw new FatalProblem(at, `${what} nesting exceeds the limit of ${limits.depth} levels`);
 }
 
@@ -31,7 +31,7 @@ export class Budget {
   #characters = 0;
   #documents = 0;
 
-  spend(at: Place, values: number, characters: number): void {
+  spend(at: SourcePosition, values: number, characters: number): void {
     this.#values += values;
     this.#characters += characters;
     if (this.#values > limits.expandedValues) throw tooLarge(at, `${limits.expandedValues} values`);
@@ -41,13 +41,13 @@ export class Budget {
   }
 
   /** Accounts for a copy of `tree` at nesting level `depth`. */
-  copy(at: Place, tree: Tree, depth = 0): void {
+  copy(at: SourcePosition, tree: Tree, depth = 0): void {
     const size = this.#sizeOf(tree);
     checkDepth(depth + size.depth, at, 'YAML');
     this.spend(at, size.values, size.characters);
   }
 
-  document(at: Place): void {
+  document(at: SourcePosition): void {
     this.#documents += 1;
     if (this.#documents > limits.documents) throw tooLarge(at, `${limits.documents} YAML documents`);
   }
@@ -70,7 +70,7 @@ export class Budget {
   }
 }
 
-function tooLarge(at: Place, limit: string): FatalProblem {
+function tooLarge(at: SourcePosition, limit: string): FatalProblem {
   return new FatalProblem(
     at,
     `the project exceeds the limit of ${limit} once aliases, variables and referenced files are expanded`,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { ServiceSpecInput } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { loadCompose, type ComposeRequest, type ComposeResult } from './load.ts';
-import { placeText } from './tree.ts';
+import { formatPosition } from './tree.ts';
 import { bad, good } from './values/parsed.ts';
 
 /** Loads files from memory: the first is the Compose file, the others lie beside it. */
@@ -32,7 +32,7 @@ function serviceOf(result: ComposeResult, name = 's_web'): ServiceSpecInput {
 }
 
 function problemsOf(result: ComposeResult): string[] {
-  return result.ok ? [] : result.problems.map(({ at, message }) => `${placeText(at)}: ${message}`);
+  return result.ok ? [] : result.problems.map(({ at, message }) => `${formatPosition(at)}: ${message}`);
 }
 
 describe('malformed Compose files are refused where they are wrong', () => {
@@ -174,7 +174,7 @@ secrets: {key: {external: {name: key}}}
     const result = load('services: {web: {image: "a$TAG"}}');
     assert.ok(result.ok);
     assert.deepEqual(
-      result.warnings.map(({ at, message }) => `${placeText(at)}: ${message}`),
+      result.warnings.map(({ at, message }) => `${formatPosition(at)}: ${message}`),
       ['c.yaml:1:27: the variable TAG is not set; using an empty string'],
     );
   });

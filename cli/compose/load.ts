@@ -1,11 +1,11 @@
 import { LoadContext, type LoadResult, type ReadFile } from './context.ts';
 import { serviceName } from './convert/names.ts';
 import { convertProject } from './convert/project.ts';
-import type { Project, Surroundings } from './project.ts';
+import type { Project, ProjectEnvironment } from './project.ts';
 import { resolveProject, type ProjectSettings } from './resolve.ts';
 import type { Table } from './tree.ts';
 
-export interface ComposeRequest extends Surroundings, ProjectSettings {
+export interface ComposeRequest extends ProjectEnvironment, ProjectSettings {
   /** Reads Compose and env files; defaults to `read`. */
   readonly readSource?: ReadFile;
 }
@@ -36,7 +36,7 @@ export function loadCompose(request: ComposeRequest): ComposeResult {
       projectDirectory: request.folder,
       report: context.problem,
       warn: context.warning,
-      folderOf: ({ directory }) => directory ?? request.folder,
+      directoryOf: ({ directory }) => directory ?? request.folder,
     });
     const inactive = inactiveServices.map((key) => serviceName(key, { ...request, stack }));
     return { project, directory: request.folder, file, inactiveServices: inactive };

@@ -9,7 +9,7 @@ import {
   tableOf,
   textOf,
   type Entry,
-  type Place,
+  type SourcePosition,
   type Table,
   type Tree,
 } from './tree.ts';
@@ -19,7 +19,7 @@ import {
  * in one pass, which keeps the work linear. `!reset` and `!override` stay in the result, so that they also apply to a later merge with
  * an earlier file; `withoutTags` removes them.
  */
-export function mergeTables(layers: readonly Tree[], at: Place, pattern = ''): Table {
+export function mergeTables(layers: readonly Tree[], at: SourcePosition, pattern = ''): Table {
   const groups = new Map<string, { earlier: Tree[]; last: Entry }>();
   for (const layer of layers) {
     for (const [key, entry] of entriesOf(layer)) {

@@ -7,7 +7,7 @@ import {
   isNull,
   nullScalar,
   type Entry,
-  type Place,
+  type SourcePosition,
   type Scalar,
   type Table,
   type Tree,
@@ -15,7 +15,7 @@ import {
 import { placesIn, yamlDocuments, type PlaceAt } from './yaml-syntax.ts';
 
 /** The non-empty documents of a Compose file, with aliases and merge keys resolved. Paths in it are relative to `directory`. */
-export function parseFile(file: string, directory: string, context: LoadContext, from?: Place): Table[] {
+export function parseFile(file: string, directory: string, context: LoadContext, from?: SourcePosition): Table[] {
   const text = context.text(file, from).replace(/\r\n?/g, '\n');
   const placeAt = placesIn(text, file, directory);
   context.budget.spend(from ?? placeAt(0), 0, text.length);
@@ -43,7 +43,7 @@ class Reader {
     this.#context = context;
   }
 
-  read(node: ParsedNode | null, parent: Place, depth: number): Tree {
+  read(node: ParsedNode | null, parent: SourcePosition, depth: number): Tree {
     if (node === null) return nullScalar(parent);
     const at = node.range ? this.#placeAt(node.range[0]) : parent;
     if (isAlias(node)) return this.#alias(node.source, at, depth);
@@ -61,7 +61,7 @@ class Reader {
     return tree;
   }
 
-  #scalar({ source, type, tag, range }: YamlScalar.Parsed, at: Place): Scalar {
+  #scalar({ source, type, tag, range }: YamlScalar.Parsed, at: SourcePosition): Scalar {
     let text = tag?.endsWith(':binary') ? decodeBinary(source, at) : source;
     // The library adds a line break to a block scalar at the end of a file that has none.
     const endsFile = type?.startsWith('BLOCK') && range[1] === this.#text.length;
@@ -71,7 +71,7 @@ class Reader {
     return { kind: 'scalar', at, value, text: value === null ? '' : text, quoted: type?.startsWith('QUOTE') ?? false };
   }
 
-  #alias(name: string, at: Place, depth: number): Tree {
+  #alias(name: string, at: SourcePosition, depth: number): Tree {
     const target = this.#anchors.get(name);
     if (target === undefined) throw new FatalProblem(at, `the anchor &${name} is not defined before this alias`);
     if (target === 'open') throw new FatalProblem(at, `the anchor &${name} contains itself`);
@@ -79,7 +79,7 @@ class Reader {
     return target;
   }
 
-  #entries(map: YAMLMap.Parsed, parent: Place, depth: number): Map<string, Entry> {
+  #entries(map: YAMLMap.Parsed, parent: SourcePosition, depth: number): Map<string, Entry> {
     const own = new Map<string, Entry>();
     for (const item of map.items) {
       const key = this.read(item.key, parent, depth);
@@ -114,7 +114,7 @@ function withInherited(own: ReadonlyMap<string, Entry>, sources: Tree): Map<stri
   return entries;
 }
 
-function decodeBinary(text: string, at: Place): string {
+function decodeBinary(text: string, at: SourcePosition): string {
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(Uint8Array.from(atob(text), (char) => char.charCodeAt(0)));
   } catch {

@@ -20,7 +20,7 @@ export function resolvePath(folder: string, path: string, home: string): string 
   return normalizePath(path.startsWith('/') ? path : `${folder}/${path}`);
 }
 
-export function folderOfPath(path: string): string {
+export function directoryOfPath(path: string): string {
   const slash = path.lastIndexOf('/');
   return slash < 0 ? '.' : slash === 0 ? '/' : path.slice(0, slash);
 }

@@ -3,7 +3,7 @@ import type { NetworkSpecInput } from '../../proto/gen/tallship/v1/NetworkSpec.t
 import type { ServiceSpecInput } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { ImageBuild } from './image-build.ts';
 import type { Variables } from './interpolate.ts';
-import type { Place, Report } from './tree.ts';
+import type { SourcePosition, Report } from './tree.ts';
 import type { Parsed } from './values/parsed.ts';
 
 export { stackLabel } from '../../proto/model/stack.ts';
@@ -38,7 +38,7 @@ export interface Dependency {
 }
 
 /** The world outside of the files, handed in so that the same input always gives the same specs. */
-export interface Surroundings {
+export interface ProjectEnvironment {
   /** Variables of the caller and of `.env`, for `${NAME}` and for names without a value. */
   readonly variables: Variables;
   /** A file's bytes, or why they cannot be had. Paths are absolute. */
@@ -52,11 +52,11 @@ export interface Surroundings {
 }
 
 /** What all converters need. */
-export interface Conversion extends Surroundings {
+export interface Conversion extends ProjectEnvironment {
   readonly stack: string;
   readonly projectDirectory: string;
   readonly report: Report;
   readonly warn: Report;
   /** Folder to which paths written at this place are relative. */
-  readonly folderOf: (at: Place) => string;
+  readonly directoryOf: (at: SourcePosition) => string;
 }

@@ -4,7 +4,7 @@ import { fileNotFound, LoadContext, type LoadResult } from './context.ts';
 import { renderProject } from './render.ts';
 import { resolveProject, type ResolvedProject } from './resolve.ts';
 import { findProject, type Invocation } from './settings.ts';
-import { childOf, dataOf, placeText, type Tree } from './tree.ts';
+import { childOf, dataOf, formatPosition, type Tree } from './tree.ts';
 import { bad, good } from './values/parsed.ts';
 
 type Files = string | Readonly<Record<string, string | Uint8Array>>;
@@ -35,7 +35,7 @@ function resolve(input: Files, more: Partial<Invocation> = {}): Result {
 
 function messages(result: Result): string {
   return (result.ok ? result.warnings : result.problems)
-    .map(({ at, message }) => `${placeText(at)}: ${message}`)
+    .map(({ at, message }) => `${formatPosition(at)}: ${message}`)
     .join('\n');
 }
 

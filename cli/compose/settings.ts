@@ -1,9 +1,9 @@
 import type { LoadContext } from './context.ts';
 import { readEnvFiles } from './dotenv.ts';
 import { lookupIn, type Variables } from './interpolate.ts';
-import { folderOfPath, resolvePath } from './paths.ts';
+import { directoryOfPath, resolvePath } from './paths.ts';
 import { normalizeName, type ProjectSettings } from './resolve.ts';
-import { FatalProblem, type Place } from './tree.ts';
+import { FatalProblem, type SourcePosition } from './tree.ts';
 
 /** The command line and its environment. */
 export interface Invocation {
@@ -49,7 +49,7 @@ export function findProject(invocation: Invocation, context: LoadContext): Proje
 }
 
 function directoryOf(paths: readonly string[], { projectDirectory, cwd, home }: Invocation): string {
-  return resolvePath(cwd, projectDirectory ?? folderOfPath(paths.find((path) => path !== '-') ?? ''), home);
+  return resolvePath(cwd, projectDirectory ?? directoryOfPath(paths.find((path) => path !== '-') ?? ''), home);
 }
 
 function withEnvFiles(
@@ -79,7 +79,7 @@ function discoverFiles(start: string, { exists, cwd, home }: Invocation, context
     if (others.length > 0) context.warning(whole(path), `using this file and ignoring ${others.join(', ')}`);
     return [path];
   };
-  for (let directory = start; ; directory = folderOfPath(directory)) {
+  for (let directory = start; ; directory = directoryOfPath(directory)) {
     const main = pick(directory, defaultFiles);
     if (main.length > 0) return [...main, ...pick(directory, overrideFiles)];
     if (directory === '/')
@@ -99,6 +99,6 @@ function split(text: string | undefined, separator: string): string[] {
   return (text ?? '').split(separator).filter((part) => part !== '');
 }
 
-function whole(file: string): Place {
+function whole(file: string): SourcePosition {
   return { file, line: 0, column: 0 };
 }

@@ -1,7 +1,7 @@
 /** A YAML document as data with source positions, so that every error can name its line. */
 
 /** Line and column count from 1; line 0 means the file as a whole. */
-export interface Place {
+export interface SourcePosition {
   readonly file: string;
   readonly line: number;
   readonly column: number;
@@ -11,7 +11,7 @@ export interface Place {
 
 export interface Scalar {
   readonly kind: 'scalar';
-  readonly at: Place;
+  readonly at: SourcePosition;
   readonly value: string | number | boolean | null;
   /** The value as a string. Numbers inside lists keep their spelling, so a file mode stays `0440`. */
   readonly text: string;
@@ -23,20 +23,20 @@ export interface Scalar {
 
 interface List {
   readonly kind: 'list';
-  readonly at: Place;
+  readonly at: SourcePosition;
   readonly items: readonly Tree[];
   readonly mergeBy?: MergeTag;
 }
 
 export interface Entry {
   /** Where the key stands. */
-  readonly at: Place;
+  readonly at: SourcePosition;
   readonly value: Tree;
 }
 
 export interface Table {
   readonly kind: 'table';
-  readonly at: Place;
+  readonly at: SourcePosition;
   readonly entries: ReadonlyMap<string, Entry>;
   readonly mergeBy?: MergeTag;
 }
@@ -47,34 +47,34 @@ export type MergeTag = 'reset' | 'override';
 export type Tree = (Scalar & { readonly mergeBy?: MergeTag }) | List | Table;
 
 export interface Problem {
-  readonly at: Place;
+  readonly at: SourcePosition;
   /** One sentence: what is wrong, and how to fix it. */
   readonly message: string;
 }
 
 /** A problem that stops loading. `LoadContext.run` turns it into a result. */
 export class FatalProblem extends Error implements Problem {
-  readonly at: Place;
+  readonly at: SourcePosition;
 
-  constructor(at: Place, message: string) {
+  constructor(at: SourcePosition, message: string) {
     super(message);
     this.at = at;
   }
 }
 
 /** Records a problem; the caller continues, so that the user sees all of them at once. */
-export type Report = (at: Place, message: string) => void;
+export type Report = (at: SourcePosition, message: string) => void;
 
 /** `compose.yaml:3:5` */
-export function placeText({ file, line, column }: Place): string {
+export function formatPosition({ file, line, column }: SourcePosition): string {
   return line === 0 ? file : `${file}:${line}:${column}`;
 }
 
-export function textScalar(text: string, at: Place): Scalar {
+export function textScalar(text: string, at: SourcePosition): Scalar {
   return { kind: 'scalar', at, value: text, text };
 }
 
-export function tableOf(entries: Iterable<readonly [string, Entry]>, at: Place): Table {
+export function tableOf(entries: Iterable<readonly [string, Entry]>, at: SourcePosition): Table {
   return { kind: 'table', at, entries: new Map(entries) };
 }
 
@@ -132,7 +132,7 @@ export function withoutTags(tree: Tree): Tree {
   return { kind: 'table', at, entries };
 }
 
-export function nullScalar(at: Place): Scalar {
+export function nullScalar(at: SourcePosition): Scalar {
   return { kind: 'scalar', at, value: null, text: '' };
 }
 

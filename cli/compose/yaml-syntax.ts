@@ -1,8 +1,8 @@
 import { Composer, CST, Lexer, LineCounter, Parser, type ParsedNode, type ErrorCode } from 'yaml';
 import { checkDepth, limits } from './limits.ts';
-import { FatalProblem, type Place } from './tree.ts';
+import { FatalProblem, type SourcePosition } from './tree.ts';
 
-export type PlaceAt = (offset: number) => Place;
+export type PlaceAt = (offset: number) => SourcePosition;
 
 export function placesIn(text: string, file: string, directory: string): PlaceAt {
   const lines = new LineCounter();
@@ -46,7 +46,7 @@ function stopAtFirstError(composer: Composer, placeAt: PlaceAt): void {
   });
 }
 
-function syntaxError(at: Place, message: string): FatalProblem {
+function syntaxError(at: SourcePosition, message: string): FatalProblem {
   const reason = message.replace(' in block collection must be sufficiently indented and', ' must');
   return new FatalProblem(at, `invalid YAML: ${reason.charAt(0).toLowerCase()}${reason.slice(1, 200)}`);
 }

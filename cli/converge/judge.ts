@@ -107,9 +107,9 @@ function troubleOfTasks(service: Service, failures: readonly Task[], latest: Tas
   if (latest === undefined) return undefined;
   const inSlot = failures.filter((task) => slotOf(task) === slotOf(latest)).length;
   const { condition, maxAttempts } = service.spec.task.restart;
-  const patience = latest.status.state === 'REJECTED' ? rejectionsMax : failuresMax;
-  const attempts = condition === 'RESTART_NONE' ? 1 : maxAttempts === 0 ? patience : maxAttempts + 1;
-  return inSlot >= Math.min(patience, attempts) ? reasonOf(latest) : undefined;
+  const timeouts = latest.status.state === 'REJECTED' ? rejectionsMax : failuresMax;
+  const attempts = condition === 'RESTART_NONE' ? 1 : maxAttempts === 0 ? timeouts : maxAttempts + 1;
+  return inSlot >= Math.min(timeouts, attempts) ? reasonOf(latest) : undefined;
 }
 
 /** Replicas move between nodes; for global services the node is the slot. */

@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { commandOf, verbs } from '../commands/verbs.ts';
+import { commandOf, commandTable } from '../commands/verbs.ts';
 import { Context } from '../context.ts';
 
 /** Every command by its path (`service create`), in the order of the help. They can be examined but not run. */
@@ -9,6 +9,6 @@ export async function allCommands(): Promise<Map<string, Command>> {
     commands.set(path, command);
     for (const child of command.commands) add(`${path} ${child.name()}`, child);
   };
-  for (const [name, verb] of Object.entries(verbs)) add(name, await commandOf(verb, new Context({} as never)));
+  for (const [name, verb] of Object.entries(commandTable)) add(name, await commandOf(verb, new Context({} as never)));
   return commands;
 }

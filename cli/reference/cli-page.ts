@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { Help, type Command } from 'commander';
 import { examplesOf } from '../commands/examples.ts';
-import { verbs } from '../commands/verbs.ts';
+import { commandTable } from '../commands/verbs.ts';
 import { allCommands } from './all-commands.ts';
 
 export const cliPagePath = join(import.meta.dirname, '../../deploy/docs/reference/cli.md');
@@ -17,7 +17,7 @@ const help = new Help();
 
 /** The CLI reference as Markdown. */
 export async function renderCliPage(): Promise<string> {
-  const index = Object.entries(verbs).map(([name, { summary }]) => [`[${name}](#tsctl-${name})`, summary]);
+  const index = Object.entries(commandTable).map(([name, { summary }]) => [`[${name}](#tsctl-${name})`, summary]);
   const blocks = [introduction, table('Command', index)];
   const firstPaths = new Map<string, string>();
   for (const [path, command] of await allCommands()) {

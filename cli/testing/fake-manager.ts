@@ -104,7 +104,7 @@ export class FakeManager {
 
   /** Specs may refer by name; ids are stored, as by the real API. */
   #storeIds({ spec: { task } }: ObjectOfKind['SERVICE']): void {
-    for (const wish of task.networks) wish.network = this.#find('NETWORK', wish.network).object.id;
+    for (const attachment of task.networks) attachment.network = this.#find('NETWORK', attachment.network).object.id;
     for (const file of task.container.secrets) file.source = this.#find('SECRET', file.source).object.id;
     for (const file of task.container.configs) file.source = this.#find('CONFIG', file.source).object.id;
   }

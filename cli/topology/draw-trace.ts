@@ -1,13 +1,13 @@
 import type { Paint } from '../output/paint.ts';
 import { renderTable } from '../output/table.ts';
 import { shortName } from './model.ts';
-import type { Station } from './stations.ts';
-import type { Way } from './way.ts';
+import type { Hop } from './stations.ts';
+import type { TracePath } from './way.ts';
 
 export interface Trace {
-  readonly way: Way;
+  readonly way: TracePath;
   readonly tookMs: number;
-  readonly stations: readonly Station[];
+  readonly stations: readonly Hop[];
   /** Why there was no answer; absent when there was one. */
   readonly reason?: string;
 }
@@ -39,11 +39,11 @@ function drawOne({ way, tookMs, stations, reason }: Trace, port: number, paint: 
   const target = way.to === undefined ? way.address : `${shortName(way.to.container)} ${way.address}`;
   const result =
     reason === undefined ? paint('green', `replied in ${tookMs.toFixed(1)} ms`) : paint('red', `✗ ${reason}`);
-  const rows = stations.map((station) => [
-    station.host,
-    labelOf(station, way),
-    mark(station.there, '→', paint),
-    mark(station.back, '←', paint),
+  const rows = stations.map((hop) => [
+    hop.host,
+    labelOf(hop, way),
+    mark(hop.there, '→', paint),
+    mark(hop.back, '←', paint),
   ]);
   return [
     `${shortName(way.from.container)} to ${target}${port === 0 ? '' : ` port ${port}`}: ${result}`,
@@ -51,12 +51,12 @@ function drawOne({ way, tookMs, stations, reason }: Trace, port: number, paint: 
   ];
 }
 
-function labelOf({ kind, host, name }: Station, { from, to }: Way): string {
+function labelOf({ kind, host, name }: Hop, { from, to }: TracePath): string {
   if (kind === 'host') return 'host bridge';
   if (kind === 'tunnel') return host === from.host ? `tunnel to ${to?.host}` : `tunnel from ${from.host}`;
   return `${kind} ${name}`;
 }
 
-function mark(passed: Station['there'], arrow: string, paint: Paint): string {
+function mark(passed: Hop['there'], arrow: string, paint: Paint): string {
   return passed === 'passed' ? paint('green', arrow) : paint('red', passed === 'stuck' ? '?' : '·');
 }

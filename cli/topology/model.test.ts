@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { narrowPathsOf, problemsOf, type Host } from './model.ts';
+import { reducedMtuPathsOf, problemsOf, type Host } from './model.ts';
 
 const host = (name: string, vtep: string, poorPaths: readonly { vtep: string; mtu: number }[]): Host => {
   const empty = { networks: [], containers: [], publishedPorts: [], differences: [] };
@@ -20,5 +20,5 @@ test('a closed tunnel is a problem of the hosts at its ends, a narrow one is tol
   const [tunnel, ...others] = problemsOf({ hosts, services: {} });
   assert.match(tunnel?.problem ?? '', /^no reply from b over VXLAN; is the data path port .*4789.* open/);
   assert.deepEqual(others, [{ host: 'c', problem: 'node c is down' }]);
-  assert.deepEqual(narrowPathsOf({ hosts, services: {} }), ['b to a: 1400 bytes']);
+  assert.deepEqual(reducedMtuPathsOf({ hosts, services: {} }), ['b to a: 1400 bytes']);
 });

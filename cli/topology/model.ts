@@ -16,7 +16,7 @@ export interface Topology {
   readonly services: Readonly<Record<string, string>>;
 }
 
-interface Place {
+interface SourcePosition {
   readonly host: string;
   readonly container: string;
   readonly addresses: readonly string[];
@@ -29,7 +29,7 @@ export interface ClusterNetwork {
   readonly driver: string;
   readonly vni: number;
   readonly subnets: readonly string[];
-  readonly places: readonly Place[];
+  readonly places: readonly SourcePosition[];
   readonly virtualAddresses: readonly { readonly address: string; readonly backends: readonly string[] }[];
 }
 
@@ -58,7 +58,7 @@ export function networksOf({ hosts }: Topology): ClusterNetwork[] {
 /** The bridge by which containers of overlay networks leave their host. It tells something only of those that have no other network. */
 const gatewayNetworkName = 'ts_gwbridge';
 
-function placesIn({ id, name: networkName }: ObservedNetwork, hosts: readonly Host[]): Place[] {
+function placesIn({ id, name: networkName }: ObservedNetwork, hosts: readonly Host[]): SourcePosition[] {
   return hosts.flatMap((host) =>
     (observationOf(host)?.containers ?? []).flatMap(({ name, devices }) =>
       devices
@@ -105,7 +105,7 @@ export function problemsOf({ hosts }: Topology): { readonly host: string; readon
 }
 
 /** Paths that work, but carry less than the hosts' own devices. */
-export function narrowPathsOf({ hosts }: Topology): string[] {
+export function reducedMtuPathsOf({ hosts }: Topology): string[] {
   const names = new Map(hosts.map((host) => [observationOf(host)?.vtep ?? '', host.name]));
   return hosts.flatMap((host) =>
     (observationOf(host)?.poorPaths ?? [])

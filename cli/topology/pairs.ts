@@ -14,17 +14,17 @@ export interface Pair {
 }
 
 /** What one container asks, on one host. */
-export interface Questions {
+export interface ProbeBatch {
   readonly nodeId: string;
   readonly container: string;
   readonly pairs: readonly Pair[];
 }
 
 /** On each overlay network one container of every host asks all those of the other hosts: so every tunnel and every entry is used. */
-export function pairsOf(topology: Topology): Questions[] {
+export function pairsOf(topology: Topology): ProbeBatch[] {
   const overlays = networksOf(topology).filter(({ vni }) => vni > 0);
   return overlays.flatMap(({ id, name, places }) =>
-    topology.hosts.flatMap((host): Questions[] => {
+    topology.hosts.flatMap((host): ProbeBatch[] => {
       const seen = observationOf(host);
       const asker = seen?.containers.find(({ devices }) => devices.some(({ networkId }) => networkId === id));
       if (seen === undefined || asker === undefined) return [];

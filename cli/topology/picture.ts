@@ -2,7 +2,7 @@ import type { Observation } from '../../proto/model/index.ts';
 import { visibleLength } from '../output/table.ts';
 import type { Paint } from '../output/paint.ts';
 import {
-  narrowPathsOf,
+  reducedMtuPathsOf,
   networksOf,
   observationOf,
   problemsOf,
@@ -25,7 +25,7 @@ export function drawTopology(topology: Topology, columns: number, paint: Paint):
     ...drawRows(boxes, Math.max(40, Math.min(columns, 160))),
     ...networks.flatMap((network) => drawNetwork(network, topology, paint)),
     ...(networks.length === 0 ? [] : ['']),
-    ...narrowPathsOf(topology).map((path) => `reduced path MTU  ${path}; reported to containers`),
+    ...reducedMtuPathsOf(topology).map((path) => `reduced path MTU  ${path}; reported to containers`),
     ...drawProblems(problems, paint),
   ];
 }

@@ -1,15 +1,15 @@
-import type { Listener, ProbeResult, Sighting } from '../../proto/model/index.ts';
+import type { Listener, ProbeResult, HopObservation } from '../../proto/model/index.ts';
 import { shortName } from './model.ts';
-import type { Spot, Way } from './way.ts';
+import type { TraceEndpoint, TracePath } from './way.ts';
 
 /** PURE. The places that a connection's packets should pass: where they were seen, and so where they were lost. */
 
-type Direction = Sighting['way'];
+type Direction = HopObservation['way'];
 
 /** Whether packets passed a station, only came to it, or were not seen at all. */
 type Passed = 'passed' | 'stuck' | 'missed';
 
-export interface Station {
+export interface Hop {
   readonly kind: 'container' | 'network' | 'tunnel' | 'host';
   readonly host: string;
   readonly name: string;
@@ -17,8 +17,8 @@ export interface Station {
   readonly back: Passed;
 }
 
-type Plan = Pick<Station, 'kind' | 'host' | 'name'> & {
-  readonly place: Sighting['place'];
+type Plan = Pick<Hop, 'kind' | 'host' | 'name'> & {
+  readonly place: HopObservation['place'];
   readonly id: string;
   /** Whether packets must have left it, rather than come to it, on the way there and on the way back. */
   readonly leaves: Readonly<Record<Direction, boolean>>;
@@ -28,10 +28,10 @@ const through = { there: true, back: true };
 const begins = { there: true, back: false };
 const ends = { there: false, back: true };
 
-function planOf({ from, to, network }: Way): Plan[] {
-  const container = (spot: Spot, leaves: Plan['leaves']): Plan => {
-    const { host, containerId: id } = spot;
-    return { kind: 'container', place: 'container', host, id, name: shortName(spot.container), leaves };
+function planOf({ from, to, network }: TracePath): Plan[] {
+  const container = (endpoint: TraceEndpoint, leaves: Plan['leaves']): Plan => {
+    const { host, containerId: id } = endpoint;
+    return { kind: 'container', place: 'container', host, id, name: shortName(endpoint.container), leaves };
   };
   const overlay = (host: string): Plan[] =>
     network.driver === 'overlay'
@@ -51,7 +51,7 @@ function planOf({ from, to, network }: Way): Plan[] {
 }
 
 /** `seen`: what each host saw, by its name. */
-export function stationsOf(way: Way, seen: ReadonlyMap<string, readonly Sighting[]>): Station[] {
+export function hopsOf(way: TracePath, seen: ReadonlyMap<string, readonly HopObservation[]>): Hop[] {
   return planOf(way).map(({ kind, host, name, place, id, leaves }) => {
     const here = (seen.get(host) ?? []).filter(
       (each) => each.place === place && each.id === id && each.tunnelled === (kind === 'tunnel'),
@@ -72,10 +72,10 @@ export interface Outcome extends Pick<ProbeResult, 'outcome'> {
 
 /** In a sentence, why there was no answer; undefined when there was one. */
 export function explain(
-  way: Way,
+  way: TracePath,
   port: number,
   { outcome, listeners }: Outcome,
-  stations: readonly Station[],
+  stations: readonly Hop[],
 ): string | undefined {
   if (outcome === 'answered') return undefined;
   const lost =
@@ -101,11 +101,11 @@ function refusal(name: string, port: number, listeners: Outcome['listeners']): s
 }
 
 /** `stations` in the order in which packets pass them on this way. */
-function lossOn({ dataPathPort }: Way, direction: Direction, stations: readonly Station[]): string | undefined {
+function lossOn({ dataPathPort }: TracePath, direction: Direction, stations: readonly Hop[]): string | undefined {
   const at = stations.findIndex((each) => each[direction] !== 'passed');
-  const station = stations[at];
-  if (station === undefined) return undefined;
-  const { kind, host, name } = station;
+  const hop = stations[at];
+  if (hop === undefined) return undefined;
+  const { kind, host, name } = hop;
   const [before, sender] = [stations[at - 1], stations[0]];
   if (at === 0)
     return direction === 'there'
@@ -114,14 +114,14 @@ function lossOn({ dataPathPort }: Way, direction: Direction, stations: readonly 
   if (kind === 'tunnel' && before?.kind === 'tunnel')
     return `packets from ${before.host} do not reach ${host}: is the data path port (${dataPathPort}/udp) open between them?`;
   if (kind === 'tunnel') return `${host} sends no packets to the other host: check its firewall and routes`;
-  if (station[direction] === 'stuck')
+  if (hop[direction] === 'stuck')
     return `${kind === 'network' ? `network ${name} on ${host}` : host} does not forward the packets`;
   if (before?.kind === 'tunnel')
     return `${host} drops incoming VXLAN packets: does its firewall allow the data path port (${dataPathPort}/udp)?`;
-  return `packets are lost on ${host} between ${describe(before)} and ${describe(station)}${kind === 'network' && before === sender ? ': is the interface attached to the bridge?' : ''}`;
+  return `packets are lost on ${host} between ${describe(before)} and ${describe(hop)}${kind === 'network' && before === sender ? ': is the interface attached to the bridge?' : ''}`;
 }
 
-function describe(station: Station | undefined): string {
-  if (station === undefined) return 'the source';
-  return station.kind === 'host' || station.kind === 'tunnel' ? 'the host' : `${station.kind} ${station.name}`;
+function describe(hop: Hop | undefined): string {
+  if (hop === undefined) return 'the source';
+  return hop.kind === 'host' || hop.kind === 'tunnel' ? 'the host' : `${hop.kind} ${hop.name}`;
 }

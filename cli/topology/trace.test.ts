@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Sighting } from '../../proto/model/index.ts';
+import type { HopObservation } from '../../proto/model/index.ts';
 import type { Host } from './model.ts';
 import { pairsOf } from './pairs.ts';
-import { explain, stationsOf } from './stations.ts';
-import { backendsOf, findContainers, parseTarget, wayTo, type Way } from './way.ts';
+import { explain, hopsOf } from './stations.ts';
+import { backendsOf, findContainers, parseTarget, pathTo, type TracePath } from './way.ts';
 
 const task = 'abcdefghijklmnopqrstuvwxy';
 const overlay = {
@@ -40,10 +40,10 @@ const hosts = [
 ];
 const topology = { hosts, services: {} };
 
-function senderWay(address: string): Way {
+function senderWay(address: string): TracePath {
   const [from] = findContainers(topology, 'shop_web');
   assert.ok(from);
-  return wayTo(topology, from, address);
+  return pathTo(topology, from, address);
 }
 
 test('containers are found by task, service and id, targets with and without a port', () => {
@@ -70,12 +70,12 @@ test('each host asks every container of the others', () => {
 });
 
 const silent = { outcome: 'silent', listeners: [] } as const;
-const sighting = (
-  place: Sighting['place'],
+const observation = (
+  place: HopObservation['place'],
   id: string,
   leaving: boolean,
-  way: Sighting['way'] = 'there',
-): Sighting => ({
+  way: HopObservation['way'] = 'there',
+): HopObservation => ({
   place,
   id,
   device: '',
@@ -86,13 +86,13 @@ const sighting = (
 
 test('a connection is lost behind the last place that its packets passed', () => {
   const way = senderWay('10.0.1.5');
-  const onA = [sighting('container', `id-of-shop_web.1.${task}`, true), sighting('network', 'net', true)];
-  const reasonFor = (a: readonly Sighting[], b: readonly Sighting[]): string | undefined =>
+  const onA = [observation('container', `id-of-shop_web.1.${task}`, true), observation('network', 'net', true)];
+  const reasonFor = (a: readonly HopObservation[], b: readonly HopObservation[]): string | undefined =>
     explain(
       way,
       80,
       silent,
-      stationsOf(
+      hopsOf(
         way,
         new Map([
           ['a', a],
@@ -102,28 +102,29 @@ test('a connection is lost behind the last place that its packets passed', () =>
     );
   assert.match(reasonFor([], []) ?? '', /no packets leave shop_web.1/);
   assert.match(reasonFor(onA, []) ?? '', /^a sends no packets to the other host/);
-  const sent = [...onA, sighting('host', '', true)];
+  const sent = [...onA, observation('host', '', true)];
   assert.match(reasonFor(sent, []) ?? '', /^packets from a do not reach b: is the data path port .*7789.* open/);
-  const came = [sighting('host', '', false)];
+  const came = [observation('host', '', false)];
   assert.match(reasonFor(sent, came) ?? '', /^b drops incoming VXLAN packets/);
   assert.match(
-    reasonFor(sent, [...came, sighting('network', 'net', false)]) ?? '',
+    reasonFor(sent, [...came, observation('network', 'net', false)]) ?? '',
     /network shop on b does not forward the packets/,
   );
-  const arrived = [...came, sighting('network', 'net', true), sighting('container', `id-of-shop_api.2.${task}`, false)];
+  const arrived = [
+    ...came,
+    observation('network', 'net', true),
+    observation('container', `id-of-shop_api.2.${task}`, false),
+  ];
   assert.match(reasonFor(sent, arrived) ?? '', /^shop_api.2 receives the packets but does not reply/);
   const answered = [
-    sighting('container', `id-of-shop_api.2.${task}`, true, 'back'),
-    sighting('network', 'net', true, 'back'),
-    sighting('host', '', true, 'back'),
+    observation('container', `id-of-shop_api.2.${task}`, true, 'back'),
+    observation('network', 'net', true, 'back'),
+    observation('host', '', true, 'back'),
   ];
   assert.match(reasonFor(sent, [...arrived, ...answered]) ?? '', /^packets from b do not reach a/);
 });
 
 test('an address that nobody has is told as such', () => {
   const way = senderWay('10.0.1.99');
-  assert.match(
-    explain(way, 80, silent, stationsOf(way, new Map())) ?? '',
-    /no container on network shop has this address/,
-  );
+  assert.match(explain(way, 80, silent, hopsOf(way, new Map())) ?? '', /no container on network shop has this address/);
 });

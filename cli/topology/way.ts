@@ -4,17 +4,17 @@ import { dataPathPortOf, observationOf, shortName, withoutPrefix, type Topology 
 
 /** PURE. From where to where a connection goes: containers and addresses by what users call them. */
 
-export interface Spot {
+export interface TraceEndpoint {
   readonly host: string;
   readonly containerId: string;
   readonly container: string;
 }
 
 /** A way from a container to one address. */
-export interface Way {
-  readonly from: Spot;
+export interface TracePath {
+  readonly from: TraceEndpoint;
   /** Absent when the address is no container's. */
-  readonly to?: Spot;
+  readonly to?: TraceEndpoint;
   /** What stands in the packets as their sender; empty where hosts put their own address in its place. */
   readonly sender: string;
   readonly address: string;
@@ -23,7 +23,7 @@ export interface Way {
 }
 
 /** Containers by name, id or its beginning; `shop_web.1` is the task of that slot, `shop_web` any task of the service. */
-export function findContainers({ hosts }: Topology, reference: string): Spot[] {
+export function findContainers({ hosts }: Topology, reference: string): TraceEndpoint[] {
   const all = hosts.flatMap((host) =>
     (observationOf(host)?.containers ?? []).map(({ id, name }) => ({
       host: host.name,
@@ -31,7 +31,7 @@ export function findContainers({ hosts }: Topology, reference: string): Spot[] {
       container: name,
     })),
   );
-  const rules: ((spot: Spot) => boolean)[] = [
+  const rules: ((endpoint: TraceEndpoint) => boolean)[] = [
     ({ container, containerId }) => container === reference || containerId === reference,
     ({ container }) => shortName(container) === reference,
     ({ container }) => shortName(container).replace(/\.[^.]+$/, '') === reference,
@@ -51,18 +51,18 @@ export function parseTarget(text: string): { readonly name: string; readonly por
 }
 
 /** The tasks behind a service's address as the sender's host balances it; the address itself when it is none. */
-export function backendsOf(topology: Topology, { host }: Spot, address: string): readonly string[] {
+export function backendsOf(topology: Topology, { host }: TraceEndpoint, address: string): readonly string[] {
   const networks = topology.hosts.flatMap((each) => (each.name === host ? (observationOf(each)?.networks ?? []) : []));
   const found = networks.flatMap((network) => network.virtualAddresses).find((each) => each.address === address);
   return found?.backends ?? [address];
 }
 
-interface Place extends Spot {
+interface SourcePosition extends TraceEndpoint {
   readonly networkId: string;
   readonly address: string;
 }
 
-function placesOf({ hosts }: Topology): Place[] {
+function placesOf({ hosts }: Topology): SourcePosition[] {
   return hosts.flatMap((host) =>
     (observationOf(host)?.containers ?? []).flatMap(({ id, name, devices }) =>
       devices.flatMap(({ networkId, addresses }) =>
@@ -75,7 +75,7 @@ function placesOf({ hosts }: Topology): Place[] {
 }
 
 /** Addresses of a container on the networks that both are on. */
-export function sharedAddresses(topology: Topology, from: Spot, to: Spot): string[] {
+export function sharedAddresses(topology: Topology, from: TraceEndpoint, to: TraceEndpoint): string[] {
   const places = placesOf(topology);
   const own = new Set(
     places.filter(({ containerId }) => containerId === from.containerId).map((each) => each.networkId),
@@ -85,7 +85,7 @@ export function sharedAddresses(topology: Topology, from: Spot, to: Spot): strin
     .map(({ address }) => address);
 }
 
-export function wayTo(topology: Topology, from: Spot, address: string): Way {
+export function pathTo(topology: Topology, from: TraceEndpoint, address: string): TracePath {
   const places = placesOf(topology);
   const own = places.filter(({ containerId }) => containerId === from.containerId);
   const networks = topology.hosts.flatMap((host) =>

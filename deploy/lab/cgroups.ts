@@ -9,14 +9,14 @@ const cgroupRoot = '/sys/fs/cgroup';
  * The folders of one control group, one for each hierarchy of the machine: a single one with cgroup v2, one a controller with
  * v1 or hybrid, where the second, empty v2 tree is left out.
  */
-export async function groupFolders(path: string): Promise<string[]> {
+export async function groupDirectories(path: string): Promise<string[]> {
   if (existsSync(join(cgroupRoot, 'cgroup.controllers'))) return [join(cgroupRoot, path)];
   const mounts = (await readFile('/proc/self/mounts', 'utf8')).split('\n').map((line) => line.split(' '));
   return mounts.flatMap(([, folder, type]) => (type === 'cgroup' && folder !== undefined ? [join(folder, path)] : []));
 }
 
 export async function makeGroup(path: string): Promise<void> {
-  for (const folder of await groupFolders(path)) {
+  for (const folder of await groupDirectories(path)) {
     await mkdir(folder, { recursive: true });
     await passControllersDown(folder, path);
   }
@@ -46,7 +46,7 @@ async function passControllersDown(folder: string, path: string): Promise<void> 
 
 /** Stops or continues every process of a group and of the groups below it. */
 export async function freezeGroup(path: string, frozen: boolean): Promise<void> {
-  for (const folder of await groupFolders(path)) {
+  for (const folder of await groupDirectories(path)) {
     if (existsSync(join(folder, 'freezer.state'))) {
       const state = frozen ? 'FROZEN' : 'THAWED';
       await writeFile(join(folder, 'freezer.state'), state);
@@ -65,7 +65,7 @@ export async function freezeGroup(path: string, frozen: boolean): Promise<void> 
 /** Every process of a group and of the groups below it, by its number on this machine. */
 export async function processesOf(path: string): Promise<number[]> {
   const found = new Set<number>();
-  for (const folder of await groupFolders(path)) {
+  for (const folder of await groupDirectories(path)) {
     for (const group of await groupsBelow(folder)) {
       const text = await readFile(join(group, 'cgroup.procs'), 'utf8').catch(() => '');
       for (const line of text.split('\n')) if (line !== '') found.add(Number(line));
@@ -76,7 +76,7 @@ export async function processesOf(path: string): Promise<number[]> {
 
 /** Removes a group with all below it; its processes must have ended. */
 export async function removeGroup(path: string): Promise<void> {
-  for (const folder of await groupFolders(path)) {
+  for (const folder of await groupDirectories(path)) {
     for (const group of (await groupsBelow(folder)).toReversed()) {
       // The kernel lets go of a group a little after its last process has ended.
       await until(`control group ${group} can be removed`, () => removedOrGone(group));

@@ -2,12 +2,12 @@ import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { mkdir, open, readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { freezeGroup, groupFolders, makeGroup, processesOf, removeGroup } from './cgroups.ts';
-import { programFolders } from './lab-state.ts';
+import { freezeGroup, groupDirectories, makeGroup, processesOf, removeGroup } from './cgroups.ts';
+import { programDirectories } from './lab-state.ts';
 import type { Lab } from './lab-state.ts';
 import { mainAddress, renderEtcHosts, routerName } from './plan.ts';
-import { plugIn, unplug } from './network.ts';
-import { hostFolder, initOf, startTime } from './init.ts';
+import { attachHost, detachHost } from './network.ts';
+import { hostDirectory, initOf, startTime } from './init.ts';
 import { configureAgent } from './registry.ts';
 import { outputOf, runAttached, runResult, until } from './run.ts';
 import type { RunOptions, RunResult } from './run.ts';
@@ -22,7 +22,7 @@ function hostGroup(lab: Lab, host: string): string {
 /** Boots a host: new namespaces, an empty /run, its cable plugged in; what it kept on disk is still there. */
 export async function powerOn(lab: Lab, host: string, role: HostRole): Promise<void> {
   if ((await initOf(lab, host)) !== undefined) throw new Error(`${host} is already running`);
-  const folder = hostFolder(lab, host);
+  const folder = hostDirectory(lab, host);
   for (const part of ['etc', 'lib', 'log']) await mkdir(join(folder, part), { recursive: true });
   await writeFile(join(folder, 'hosts'), renderEtcHosts(lab.spec, host));
   await writeFile(join(folder, 'resolv.conf'), `nameserver ${mainAddress(routerName)}\n`);
@@ -32,7 +32,7 @@ export async function powerOn(lab: Lab, host: string, role: HostRole): Promise<v
   try {
     const init = await until(`${host} has an init process`, () => boot.firstChild());
     await writeFile(join(folder, 'init'), `${init} ${await startTime(init)}`);
-    await plugIn(lab, host, init);
+    await attachHost(lab, host, init);
     boot.go();
     await until(`${host} has booted`, async () => {
       if ((await initOf(lab, host)) === undefined) throw new Error(`${host} did not boot: ${await bootLog(folder)}`);
@@ -55,10 +55,10 @@ interface Boot {
 }
 
 async function startBoot(lab: Lab, host: string, role: HostRole): Promise<Boot> {
-  const folder = hostFolder(lab, host);
+  const folder = hostDirectory(lab, host);
   const log = await open(join(folder, 'log/boot.log'), 'w');
   const unshare = ['--mount', '--uts', '--ipc', '--pid', '--net', '--cgroup', '--fork', '--propagation', 'private'];
-  const boot = [join(import.meta.dirname, 'boot'), host, role, folder, programFolders(lab)];
+  const boot = [join(import.meta.dirname, 'boot'), host, role, folder, programDirectories(lab)];
   const child = spawn('bash', await inGroup(hostGroup(lab, host), ['unshare', ...unshare, 'tini', '--', ...boot]), {
     detached: true,
     cwd: '/',
@@ -90,7 +90,7 @@ async function startBoot(lab: Lab, host: string, role: HostRole): Promise<Boot> 
 
 /** Arguments for `bash` that run a command inside a control group from its first instruction on. */
 async function inGroup(group: string, command: readonly string[]): Promise<string[]> {
-  const folders = await groupFolders(group);
+  const folders = await groupDirectories(group);
   const script = 'while [ "$1" != -- ]; do echo $$ >"$1/cgroup.procs"; shift; done; shift; exec "$@"';
   return ['-c', script, 'lab', ...folders, '--', ...command];
 }
@@ -107,9 +107,9 @@ export async function powerOff(lab: Lab, host: string): Promise<void> {
     for (const pid of left) killQuietly(pid);
     return left.length === 0 ? true : undefined;
   });
-  await unplug(lab, host);
+  await detachHost(lab, host);
   await removeGroup(group);
-  await rm(join(hostFolder(lab, host), 'init'), { force: true });
+  await rm(join(hostDirectory(lab, host), 'init'), { force: true });
 }
 
 async function living(pids: readonly number[]): Promise<number[]> {
@@ -142,7 +142,7 @@ async function enter(lab: Lab, host: string, command: readonly string[], cwd: st
   const environment = [
     'HOME=/root',
     `TERM=${process.env['TERM'] ?? 'dumb'}`,
-    `PATH=${programFolders(lab)}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin`,
+    `PATH=${programDirectories(lab)}:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin`,
   ];
   const spaces = ['--mount', '--uts', '--ipc', '--pid', '--net', '--cgroup'];
   const inside = ['env', '-i', '-C', cwd, ...environment, ...command];

@@ -2,13 +2,13 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Lab } from './lab-state.ts';
 
-export function hostFolder(lab: Lab, host: string): string {
+export function hostDirectory(lab: Lab, host: string): string {
   return join(lab.root, host);
 }
 
 /** The number of a host's PID 1 on this machine; undefined when the host is off. */
 export async function initOf(lab: Lab, host: string): Promise<number | undefined> {
-  const text = await readFile(join(hostFolder(lab, host), 'init'), 'utf8').catch(() => '');
+  const text = await readFile(join(hostDirectory(lab, host), 'init'), 'utf8').catch(() => '');
   const [pid, started] = text.trim().split(' ');
   if (pid === undefined || pid === '') return undefined;
   return (await startTime(Number(pid))) === started ? Number(pid) : undefined;

@@ -25,7 +25,7 @@ export function describeLab(spec: LabSpec, root: string | undefined): Lab {
 }
 
 /** Where the hosts of a lab find the product's programs, for PATH: the bundle that the lab was made with, or the sources. */
-export function programFolders(lab: Lab): string {
+export function programDirectories(lab: Lab): string {
   if (lab.spec.programs !== undefined) return lab.spec.programs;
   return ['cli', 'agent', 'manager'].map((part) => join(lab.project, part)).join(':');
 }

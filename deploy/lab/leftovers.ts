@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { readFile, readdir, readlink } from 'node:fs/promises';
-import { groupFolders, groupsBelow, processesOf } from './cgroups.ts';
+import { groupDirectories, groupsBelow, processesOf } from './cgroups.ts';
 import { startTime } from './init.ts';
 import type { Lab } from './lab-state.ts';
 
@@ -14,7 +14,7 @@ export async function findLeftovers(lab: Lab): Promise<string[]> {
   const pids = new Set([...(await processesOf(group)), ...(await processesIn(lab.root))]);
   for (const pid of pids)
     if ((await startTime(pid)) !== undefined) found.push(`process ${pid} ${await commandOf(pid)}`);
-  for (const folder of await groupFolders(group)) {
+  for (const folder of await groupDirectories(group)) {
     for (const below of await groupsBelow(folder)) found.push(`control group ${below}`);
   }
   const mounts = (await readFile('/proc/self/mountinfo', 'utf8')).split('\n');

@@ -12,7 +12,7 @@ async function ipBatch(init: number, lines: readonly string[]): Promise<void> {
 }
 
 /** Gives a host that has just booted its cable into the router, and its addresses; to the router itself its two bridges. */
-export async function plugIn(lab: Lab, host: string, init: number): Promise<void> {
+export async function attachHost(lab: Lab, host: string, init: number): Promise<void> {
   if (host === routerName) return setUpRouter(init);
   const router = await initOf(lab, routerName);
   if (router === undefined) throw new Error('the router is off: "lab up" starts it');
@@ -64,7 +64,7 @@ function addressLines(plan: HostPlan): string[] {
 }
 
 /** Takes a host's cable away. A network of the kernel may live a little longer than its last process, and hold its end. */
-export async function unplug(lab: Lab, host: string): Promise<void> {
+export async function detachHost(lab: Lab, host: string): Promise<void> {
   const router = host === routerName ? undefined : await initOf(lab, routerName);
   if (router === undefined) return;
   for (const nic of planHost(hostNumber(host)).interfaces) {

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { hostFolder } from './init.ts';
+import { hostDirectory } from './init.ts';
 import type { Lab } from './lab-state.ts';
 import { routerName } from './plan.ts';
 
@@ -13,7 +13,7 @@ export const registryAddress = 'registry:5000';
  * `registry:5000/library/nginx`. The lab has no uplink, so a host with another configuration cannot reach Docker Hub either.
  */
 export async function configureAgent(lab: Lab, host: string): Promise<void> {
-  const file = join(hostFolder(lab, host), 'etc/agent.yaml');
+  const file = join(hostDirectory(lab, host), 'etc/agent.yaml');
   const settings = {
     registries: { [registryAddress]: { insecure: true }, 'docker.io': { url: `http://${registryAddress}` } },
   };
@@ -22,7 +22,7 @@ export async function configureAgent(lab: Lab, host: string): Promise<void> {
 
 /** Writes the settings with which the router runs Debian's `docker-registry`. */
 export async function configureRegistry(lab: Lab): Promise<void> {
-  const folder = hostFolder(lab, routerName);
+  const folder = hostDirectory(lab, routerName);
   const images = join(folder, 'lib/registry');
   for (const part of [images, join(folder, 'etc')]) await mkdir(part, { recursive: true });
   const settings = {

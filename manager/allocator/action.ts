@@ -1,9 +1,9 @@
 import type { PublishedPort } from '../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { Subnet } from '../../proto/gen/tallship/v1/Subnet.ts';
 import type { VirtualAddress } from '../../proto/gen/tallship/v1/VirtualAddress.ts';
-import type { Place } from './network-addresses.ts';
+import type { EndpointAddresses } from './network-addresses.ts';
 
-export interface NewEndpoint extends Place {
+export interface NewEndpoint extends EndpointAddresses {
   readonly networkId: string;
   readonly mac: string;
   readonly aliases: readonly string[];
@@ -16,7 +16,7 @@ export type Action =
       readonly id: string;
       readonly number: number;
       readonly mac: string;
-      readonly ingress: Place;
+      readonly ingress: EndpointAddresses;
     }
   | { readonly type: 'network'; readonly id: string; readonly vni: number; readonly subnets: Subnet[] }
   | { readonly type: 'networkError'; readonly id: string; readonly error: string }

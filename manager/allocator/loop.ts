@@ -2,7 +2,7 @@ import { follow, type Clock, type Log, type Random, type Running } from '../../p
 import { Projection, type Batch, type Store } from '../store/index.ts';
 import { applyAction } from './apply.ts';
 import { AllocatorModel } from './model.ts';
-import { giveBack, planAllocation, type AcknowledgedVersion } from './plan.ts';
+import { releaseAddresses, planAllocation, type AcknowledgedVersion } from './plan.ts';
 
 /** How often the quarantine is looked through while anything is in it. */
 const quarantinePeriodMs = 500;
@@ -30,7 +30,7 @@ export function startAllocator({ store, clock, log, random, acknowledged }: Allo
         try {
           const actions = planAllocation({ model, view: store.view(), acknowledged, random, nowMs: clock.now() });
           const refused = await store.updateMany(actions, (tx, action) => applyAction(tx, action, clock.now()));
-          for (const action of refused) if (action.type === 'task') giveBack(action.endpoints, model);
+          for (const action of refused) if (action.type === 'task') releaseAddresses(action.endpoints, model);
         } catch (error) {
           // Nobody knows now what of the plan was stored.
           projection.drop();

@@ -3,7 +3,7 @@ import type { Network } from '../../proto/model/index.ts';
 import { AddressPool } from './address-pool.ts';
 
 /** One place in a network; a family that the network lacks is empty. */
-export interface Place {
+export interface EndpointAddresses {
   readonly ipv4: string;
   readonly ipv6: string;
 }
@@ -23,11 +23,11 @@ export class NetworkAddresses {
   }
 
   /** One free address of each family that the network has, those asked for where some are, or a sentence that says why there is none. */
-  take(wish: Place = { ipv4: '', ipv6: '' }): Place | string {
-    const refusal = this.#refusalOf(wish.ipv4) ?? this.#refusalOf(wish.ipv6);
+  take(request: EndpointAddresses = { ipv4: '', ipv6: '' }): EndpointAddresses | string {
+    const refusal = this.#refusalOf(request.ipv4) ?? this.#refusalOf(request.ipv6);
     if (refusal !== undefined) return refusal;
-    this.reserve(wish);
-    const place = { ipv4: wish.ipv4 || this.#takeOf(4), ipv6: wish.ipv6 || this.#takeOf(6) };
+    this.reserve(request);
+    const place = { ipv4: request.ipv4 || this.#takeOf(4), ipv6: request.ipv6 || this.#takeOf(6) };
     if (place.ipv4 !== undefined && place.ipv6 !== undefined) return { ipv4: place.ipv4, ipv6: place.ipv6 };
     const missing = place.ipv4 === undefined ? 4 : 6;
     this.release({ ipv4: place.ipv4 ?? '', ipv6: place.ipv6 ?? '' });
@@ -46,11 +46,11 @@ export class NetworkAddresses {
     return `address ${address} of network ${this.name} is in use or was just released; choose fixed addresses outside the network's ip_range`;
   }
 
-  reserve({ ipv4, ipv6 }: Place): void {
+  reserve({ ipv4, ipv6 }: EndpointAddresses): void {
     for (const pool of this.#pools) pool.reserve(pool.family === 4 ? ipv4 : ipv6);
   }
 
-  release({ ipv4, ipv6 }: Place): void {
+  release({ ipv4, ipv6 }: EndpointAddresses): void {
     for (const pool of this.#pools) pool.release(pool.family === 4 ? ipv4 : ipv6);
   }
 

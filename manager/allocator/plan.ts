@@ -15,7 +15,7 @@ import type { View } from '../store/index.ts';
 import type { Action, NewEndpoint } from './action.ts';
 import { meshSubnet, nthAddress, planMeshMove } from './mesh.ts';
 import type { AllocatorModel } from './model.ts';
-import { isCoordinated, type Place } from './network-addresses.ts';
+import { isCoordinated, type EndpointAddresses } from './network-addresses.ts';
 import { chooseSubnets } from './subnets.ts';
 
 /** The network version that every node which needs the network has programmed; Infinity when no node needs it. */
@@ -184,14 +184,18 @@ function chooseVirtualAddresses(service: Service, view: View, model: AllocatorMo
   return chosen;
 }
 
-function coordinatedNetworks(wishes: readonly NetworkWish[], view: View): Network[] {
-  const networks = new Set(wishes.map((wish) => view.get('NETWORK', wish.network)));
+function coordinatedNetworks(requests: readonly NetworkWish[], view: View): Network[] {
+  const networks = new Set(requests.map((attachment) => view.get('NETWORK', attachment.network)));
   return [...networks].filter((network) => network !== undefined).filter(isCoordinated);
 }
 
-function takePlace(network: Network, model: AllocatorModel, wish?: Place): Place | string {
+function takePlace(
+  network: Network,
+  model: AllocatorModel,
+  attachment?: EndpointAddresses,
+): EndpointAddresses | string {
   const addresses = model.networks.get(network.id);
-  if (addresses !== undefined) return addresses.take(wish);
+  if (addresses !== undefined) return addresses.take(attachment);
   return network.error === '' ? `network ${network.spec.name} has no subnet yet` : network.error;
 }
 
@@ -201,7 +205,7 @@ function planTask(id: string, { view, model, random }: AllocatorInput): Planned 
     return [];
   const endpoints = model.blocked.get(task.serviceId) ?? planEndpoints(task, view, model, random);
   if (typeof endpoints !== 'string') return [{ type: 'task', id, endpoints }];
-  const left = task.spec.networks.flatMap((wish) => planHandOver(wish, view));
+  const left = task.spec.networks.flatMap((attachment) => planHandOver(attachment, view));
   if (left.length > 0) return { waits: left };
   return endpoints === task.status.message ? later : { waits: [{ type: 'wait', id, message: endpoints }] };
 }
@@ -210,40 +214,42 @@ function planTask(id: string, { view, model, random }: AllocatorInput): Planned 
  * A fixed address does not rest with a dead host: whoever asks for it gets it as soon as the task that had it is told
  * to stop. Should that host live on unheard, all others send to the new owner.
  */
-function planHandOver(wish: NetworkWish, view: View): Action[] {
-  const isAskedFor = ({ ipv4, ipv6 }: Place): boolean =>
-    (wish.ipv4 !== '' && wish.ipv4 === ipv4) || (wish.ipv6 !== '' && wish.ipv6 === ipv6);
+function planHandOver(attachment: NetworkWish, view: View): Action[] {
+  const isAskedFor = ({ ipv4, ipv6 }: EndpointAddresses): boolean =>
+    (attachment.ipv4 !== '' && attachment.ipv4 === ipv4) || (attachment.ipv6 !== '' && attachment.ipv6 === ipv6);
   const isLeft = ({ nodeId, taskId }: Endpoint): boolean => {
     const task = view.get('TASK', taskId);
     const isOver = task === undefined || compareTaskStates(task.desiredState, 'RUNNING') > 0;
     return isOver && view.get('NODE', nodeId)?.status.state === 'DOWN';
   };
-  if (wish.ipv4 === '' && wish.ipv6 === '') return [];
-  const held = view.endpointsOfNetwork(wish.network).filter((endpoint) => isAskedFor(endpoint) && isLeft(endpoint));
+  if (attachment.ipv4 === '' && attachment.ipv6 === '') return [];
+  const held = view
+    .endpointsOfNetwork(attachment.network)
+    .filter((endpoint) => isAskedFor(endpoint) && isLeft(endpoint));
   return held.map(({ id: endpointId }) => ({ type: 'free', endpointId }));
 }
 
 function planEndpoints(task: Task, view: View, model: AllocatorModel, random: Random): NewEndpoint[] | string {
-  const missing = task.spec.networks.find((wish) => view.get('NETWORK', wish.network) === undefined);
+  const missing = task.spec.networks.find((attachment) => view.get('NETWORK', attachment.network) === undefined);
   if (missing !== undefined) return `network ${missing.network} no longer exists; update the service`;
   const endpoints: NewEndpoint[] = [];
   for (const network of coordinatedNetworks(task.spec.networks, view)) {
-    const wishes = task.spec.networks.filter((wish) => wish.network === network.id);
-    const place = takePlace(network, model, wishes[0]);
+    const requests = task.spec.networks.filter((attachment) => attachment.network === network.id);
+    const place = takePlace(network, model, requests[0]);
     if (typeof place === 'string') {
-      giveBack(endpoints, model);
+      releaseAddresses(endpoints, model);
       return place;
     }
-    const aliases = [...new Set(wishes.flatMap((wish) => wish.aliases))];
+    const aliases = [...new Set(requests.flatMap((attachment) => attachment.aliases))];
     // Overlays forward by MAC address, so a task and its replacement cannot share one there.
-    const fixedMac = network.spec.driver === 'macvlan' ? wishes[0]?.mac.toLowerCase() : undefined;
+    const fixedMac = network.spec.driver === 'macvlan' ? requests[0]?.mac.toLowerCase() : undefined;
     endpoints.push({ networkId: network.id, ...place, mac: fixedMac || newMac(model, random), aliases });
   }
   return endpoints;
 }
 
 /** Addresses of a plan that came to nothing. */
-export function giveBack(endpoints: readonly NewEndpoint[], model: AllocatorModel): void {
+export function releaseAddresses(endpoints: readonly NewEndpoint[], model: AllocatorModel): void {
   for (const endpoint of endpoints) {
     model.networks.get(endpoint.networkId)?.release(endpoint);
     model.macs.delete(endpoint.mac);

@@ -38,7 +38,7 @@ export class PortRegistry {
     for (const port of service.spec.ports) {
       const conflict = this.#conflict(service.id, port);
       if (conflict !== undefined) return conflict;
-      const before = kept.findIndex((old) => isSameWish(old, port));
+      const before = kept.findIndex((old) => isSameRequest(old, port));
       const [old] = before < 0 ? [] : kept.splice(before, 1);
       const publishedPort = port.publishedPort || old?.publishedPort || (port.mode === 'HOST' ? 0 : this.#pick(port));
       if (publishedPort === undefined) {
@@ -72,6 +72,6 @@ function held({ spec, ports, removing }: PortOwner): PublishedPort[] {
   return removing ? [] : [...spec.ports, ...ports].filter((port) => port.publishedPort !== 0);
 }
 
-function isSameWish(old: PublishedPort, port: PublishedPort): boolean {
+function isSameRequest(old: PublishedPort, port: PublishedPort): boolean {
   return old.protocol === port.protocol && old.targetPort === port.targetPort && old.mode === port.mode;
 }

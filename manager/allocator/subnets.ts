@@ -19,7 +19,7 @@ import {
 } from '../../proto/model/index.ts';
 
 /** What a new subnet must keep clear of. */
-export interface Surroundings {
+export interface SubnetContext {
   readonly cluster: Cluster;
   /** Every other network of the cluster. */
   readonly networks: readonly Network[];
@@ -45,9 +45,9 @@ const candidatesMax = 100_000;
  * The subnets that a network gets: those its user named, and one from the pools for each family that is wanted besides. A sentence when
  * that cannot be.
  */
-export function chooseSubnets(network: Network, surroundings: Surroundings): Subnet[] | string {
+export function chooseSubnets(network: Network, context: SubnetContext): Subnet[] | string {
   const { spec } = network;
-  const occupied = occupiedBy(network, surroundings);
+  const occupied = occupiedBy(network, context);
   const subnets: Subnet[] = [];
   for (const wanted of spec.subnets) {
     const cidr = parseCidr(wanted.cidr);
@@ -58,10 +58,10 @@ export function chooseSubnets(network: Network, surroundings: Surroundings): Sub
     }
     subnets.push(withGateway(cidr, wanted));
   }
-  for (const cidr of surroundings.hostNetworks.flatMap((text) => parseCidr(text) ?? []))
+  for (const cidr of context.hostNetworks.flatMap((text) => parseCidr(text) ?? []))
     occupied.push({ cidr, owner: 'a host' });
   for (const family of missingFamilies(network)) {
-    const cidr = freeSubnet(family, surroundings.cluster, occupied);
+    const cidr = freeSubnet(family, context.cluster, occupied);
     if (cidr === undefined) {
       return `the cluster's IPv${family} address pools are exhausted or overlap the hosts' networks; remove unused networks or specify a subnet`;
     }
@@ -83,7 +83,7 @@ function withGateway(cidr: Cidr, wanted?: Subnet): Subnet {
   return { cidr: formatCidr(cidr), gateway, range: wanted?.range ?? '' };
 }
 
-function occupiedBy(network: Network, { cluster, networks, nodeAddresses, mesh }: Surroundings): Occupied[] {
+function occupiedBy(network: Network, { cluster, networks, nodeAddresses, mesh }: SubnetContext): Occupied[] {
   const occupied: Occupied[] = [];
   const add = (text: string, owner: string): void => {
     const cidr = parseCidr(text);

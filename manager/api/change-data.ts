@@ -1,13 +1,13 @@
 import { isEqual, problemsOfData, problemsOfLabels, type ObjectOfKind } from '../../proto/model/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { refuseUsed } from './users.ts';
-import { refuse, type Wish } from './wish.ts';
+import { refuse, type ObjectChange } from './wish.ts';
 
 type DataKind = 'SECRET' | 'CONFIG';
 
 const words = { SECRET: 'secret', CONFIG: 'config' } as const;
 
-export function createData<K extends DataKind>(tx: Transaction, kind: K, { object }: Wish<K>): ObjectOfKind[K] {
+export function createData<K extends DataKind>(tx: Transaction, kind: K, { object }: ObjectChange<K>): ObjectOfKind[K] {
   refuse(problemsOfData(words[kind], object.spec));
   return tx.create<DataKind>(kind, { spec: object.spec }) as ObjectOfKind[K];
 }
@@ -17,7 +17,7 @@ export function updateData<K extends DataKind>(
   tx: Transaction,
   kind: K,
   present: ObjectOfKind[K],
-  { object }: Wish<K>,
+  { object }: ObjectChange<K>,
 ): void {
   const { labels, name, data } = object.spec;
   refuse(problemsOfLabels(labels));

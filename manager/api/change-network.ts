@@ -14,12 +14,12 @@ import {
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { refuseUsed } from './users.ts';
-import { refuse, type Wish } from './wish.ts';
+import { refuse, type ObjectChange } from './wish.ts';
 
 /** Made with the cluster: users expect to find them. */
 const builtIn = ['host', 'none', 'bridge'];
 
-export function createNetwork(tx: Transaction, { object }: Wish<'NETWORK'>): Network {
+export function createNetwork(tx: Transaction, { object }: ObjectChange<'NETWORK'>): Network {
   const spec = { ...object.spec, driver: object.spec.driver === '' ? 'overlay' : object.spec.driver };
   refuse(problemsOfNetwork(spec));
   refuse(problemsWithOthers(tx.view, spec));
@@ -55,7 +55,7 @@ function problemsWithOthers(view: View, spec: NetworkSpec): string[] {
 }
 
 /** Only labels change: all else would have to be taken away from running containers. */
-export function updateNetwork(tx: Transaction, network: Network, { object }: Wish<'NETWORK'>): void {
+export function updateNetwork(tx: Transaction, network: Network, { object }: ObjectChange<'NETWORK'>): void {
   const { labels } = object.spec;
   refuse(problemsOfLabels(labels));
   if (!isEqual({ ...object.spec, labels: {} }, { ...network.spec, labels: {} })) {
@@ -80,6 +80,6 @@ export function removeNetwork(tx: Transaction, network: Network): void {
 /** No container is on the network any more. */
 export function isIdle(view: View, networkId: string): boolean {
   const isUsing = (task: Task): boolean =>
-    !isFinal(task.status.state) && task.spec.networks.some((wish) => wish.network === networkId);
+    !isFinal(task.status.state) && task.spec.networks.some((change) => change.network === networkId);
   return view.endpointsOfNetwork(networkId).every((endpoint) => endpoint.released) && !view.list('TASK').some(isUsing);
 }

@@ -3,9 +3,14 @@ import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftMemberStatus, RaftStatus } from '../raft/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { meshSubnetConflicts } from './mesh-subnet.ts';
-import { refuse, type Wish } from './wish.ts';
+import { refuse, type ObjectChange } from './wish.ts';
 
-export function updateNode(tx: Transaction, node: Node, { object, force }: Wish<'NODE'>, raft: RaftStatus): void {
+export function updateNode(
+  tx: Transaction,
+  node: Node,
+  { object, force }: ObjectChange<'NODE'>,
+  raft: RaftStatus,
+): void {
   const { spec } = object;
   refuse(problemsOfNode(spec));
   if (node.spec.role === 'MANAGER' && spec.role === 'WORKER') refuseLostQuorum(tx, node, raft, force);
@@ -55,7 +60,7 @@ function nameOf({ id, description }: Node): string {
  * A manager that is up has to hear that it is none any more, so that it ends its part: it is demoted first. One that is
  * lost can go by force, which never costs the quorum.
  */
-export function removeNode(tx: Transaction, node: Node, { force }: Wish<'NODE'>, raft: RaftStatus): void {
+export function removeNode(tx: Transaction, node: Node, { force }: ObjectChange<'NODE'>, raft: RaftStatus): void {
   const name = nameOf(node);
   const isManager = node.spec.role === 'MANAGER' || node.manager !== undefined;
   const isMember = ({ nodeId }: RaftMemberStatus): boolean => nodeId === node.id;
@@ -84,7 +89,7 @@ function formerSelves(tx: Transaction, { id, description }: Node): string {
   return `. To remove its old entry, which is down: tsctl node rm ${former.map((other) => other.id).join(' ')}`;
 }
 
-export function updateCluster(tx: Transaction, cluster: Cluster, { object }: Wish<'CLUSTER'>): void {
+export function updateCluster(tx: Transaction, cluster: Cluster, { object }: ObjectChange<'CLUSTER'>): void {
   refuse(problemsOfCluster(object.spec));
   const { dataPathPort } = cluster.spec;
   // Older clients do not know the field and send 0.

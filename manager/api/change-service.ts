@@ -5,7 +5,7 @@ import { dockerHub, registryOf } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { problemsOfSchedule, rollbackTarget, scheduleOf } from '../orchestrator/index.ts';
 import type { Transaction } from '../store/index.ts';
-import { refuse, type Wish } from './wish.ts';
+import { refuse, type ObjectChange } from './wish.ts';
 import type { References } from './resolve.ts';
 
 /** Drivers whose containers cannot be reached from the outside by ports of the host. */
@@ -15,9 +15,9 @@ const unpublishable = ['macvlan', 'host', 'none'];
 function prepare(spec: ServiceSpec, references: References): ServiceSpec {
   refuse(problemsOfService(spec));
   const user = `service ${spec.name}`;
-  const found = spec.task.networks.map((wish) => references.resolve('NETWORK', wish.network, user));
+  const found = spec.task.networks.map((change) => references.resolve('NETWORK', change.network, user));
   refuse(problemsOfNetworks(spec, found));
-  const networks = spec.task.networks.map((wish, at) => ({ ...wish, network: found[at]?.id ?? wish.network }));
+  const networks = spec.task.networks.map((change, at) => ({ ...change, network: found[at]?.id ?? change.network }));
   const { container } = spec.task;
   const secrets = container.secrets.map((file) => ({
     ...file,
@@ -48,7 +48,7 @@ function problemsOfNetworks(spec: ServiceSpec, networks: readonly Network[]): st
   return problems;
 }
 
-export function createService(tx: Transaction, { object }: Wish<'SERVICE'>, references: References): Service {
+export function createService(tx: Transaction, { object }: ObjectChange<'SERVICE'>, references: References): Service {
   const spec = prepare(object.spec, references);
   return tx.create('SERVICE', { spec, ...planRuns(tx, spec) });
 }
@@ -65,7 +65,7 @@ function planRuns(tx: Transaction, spec: ServiceSpec): Pick<Service, 'scheduledA
 export function updateService(
   tx: Transaction,
   service: Service,
-  { object }: Wish<'SERVICE'>,
+  { object }: ObjectChange<'SERVICE'>,
   references: References,
 ): void {
   if (service.removing) throw new AppError('notFound', `service ${service.spec.name} is being removed`);

@@ -10,7 +10,7 @@ import { createService, rollBackService, updateService } from './change-service.
 import { refuseDataPathPort } from './data-path-port.ts';
 import { find, References } from './resolve.ts';
 import { dropHistoryOfEmptyStacks } from './stack-history.ts';
-import { refuse, type AnyWish, type Wish } from './wish.ts';
+import { refuse, type AnyObjectChange, type ObjectChange } from './wish.ts';
 
 export interface Changed {
   readonly kind: KnownKind;
@@ -22,12 +22,12 @@ export interface Changed {
  * Plans all changes into one transaction, whatever their order: services are removed first, so that what they used can go with them, and
  * made after the networks, secrets and configs that they name. Gives the objects in the order of the wishes.
  */
-export function planChanges(tx: Transaction, wishes: readonly AnyWish[], raft: RaftStatus): Changed[] {
+export function planChanges(tx: Transaction, requests: readonly AnyObjectChange[], raft: RaftStatus): Changed[] {
   const references = new References(tx);
   const changed: Changed[] = [];
   for (const phase of [0, 1, 2, 3]) {
-    for (const [at, wish] of wishes.entries()) {
-      if (phaseOf(wish) === phase) changed[at] = { kind: wish.kind, object: plan(tx, wish, references, raft) };
+    for (const [at, change] of requests.entries()) {
+      if (phaseOf(change) === phase) changed[at] = { kind: change.kind, object: plan(tx, change, references, raft) };
     }
   }
   const services = changed.flatMap(({ kind, object }) => (kind === 'SERVICE' ? (tx.get(kind, object.id) ?? []) : []));
@@ -37,95 +37,100 @@ export function planChanges(tx: Transaction, wishes: readonly AnyWish[], raft: R
   return changed;
 }
 
-function phaseOf({ kind, action }: AnyWish): number {
+function phaseOf({ kind, action }: AnyObjectChange): number {
   if (kind === 'SERVICE') return action === 'DELETE' ? 0 : 2;
   return action === 'DELETE' ? 3 : 1;
 }
 
 type Planner<K extends KnownKind> = (
   tx: Transaction,
-  wish: Wish<K>,
+  change: ObjectChange<K>,
   references: References,
   raft: RaftStatus,
 ) => ObjectOfKind[K];
 
-function plan(tx: Transaction, wish: AnyWish, references: References, raft: RaftStatus): ObjectOfKind[KnownKind] {
-  switch (wish.kind) {
+function plan(
+  tx: Transaction,
+  change: AnyObjectChange,
+  references: References,
+  raft: RaftStatus,
+): ObjectOfKind[KnownKind] {
+  switch (change.kind) {
     case 'SERVICE':
-      return planService(tx, wish, references, raft);
+      return planService(tx, change, references, raft);
     case 'NETWORK':
-      return planNetwork(tx, wish, references, raft);
+      return planNetwork(tx, change, references, raft);
     case 'SECRET':
     case 'CONFIG':
-      return planData(tx, wish, references);
+      return planData(tx, change, references);
     case 'NODE':
-      return planNode(tx, wish, references, raft);
+      return planNode(tx, change, references, raft);
     case 'CLUSTER':
-      return planCluster(tx, wish, references, raft);
+      return planCluster(tx, change, references, raft);
     case 'TASK':
     case 'ENDPOINT':
-      throw notForUsers(wish);
+      throw notForUsers(change);
   }
 }
 
-const planService: Planner<'SERVICE'> = (tx, wish, references) => {
-  refuseDataPathPort(tx, wish.object.spec);
-  if (wish.action === 'CREATE') return createService(tx, wish, references);
-  const service = stored(tx, wish);
-  if (wish.action === 'UPDATE') updateService(tx, service, wish, references);
-  else if (wish.action === 'ROLLBACK') rollBackService(tx, service, references);
+const planService: Planner<'SERVICE'> = (tx, change, references) => {
+  refuseDataPathPort(tx, change.object.spec);
+  if (change.action === 'CREATE') return createService(tx, change, references);
+  const service = stored(tx, change);
+  if (change.action === 'UPDATE') updateService(tx, service, change, references);
+  else if (change.action === 'ROLLBACK') rollBackService(tx, service, references);
   else tx.patch('SERVICE', service.id, { removing: true });
   return service;
 };
 
-const planNetwork: Planner<'NETWORK'> = (tx, wish, references) => {
-  if (wish.action === 'CREATE') {
-    const network = createNetwork(tx, wish);
+const planNetwork: Planner<'NETWORK'> = (tx, change, references) => {
+  if (change.action === 'CREATE') {
+    const network = createNetwork(tx, change);
     references.add('NETWORK', network.spec.name, network.id);
     return network;
   }
-  const network = stored(tx, wish);
-  if (wish.action === 'UPDATE') updateNetwork(tx, network, wish);
-  else if (wish.action === 'DELETE') removeNetwork(tx, network);
-  else throw notForUsers(wish);
+  const network = stored(tx, change);
+  if (change.action === 'UPDATE') updateNetwork(tx, network, change);
+  else if (change.action === 'DELETE') removeNetwork(tx, network);
+  else throw notForUsers(change);
   return network;
 };
 
 function planData<K extends 'SECRET' | 'CONFIG'>(
   tx: Transaction,
-  wish: Wish<K>,
+  change: ObjectChange<K>,
   references: References,
 ): ObjectOfKind[K] {
-  const { kind } = wish;
-  if (wish.action === 'CREATE') {
-    const object = createData(tx, kind, wish);
+  const { kind } = change;
+  if (change.action === 'CREATE') {
+    const object = createData(tx, kind, change);
     references.add(kind, object.spec.name, object.id);
     return object;
   }
-  const object = stored(tx, wish);
-  if (wish.action === 'UPDATE') updateData(tx, kind, object, wish);
-  else if (wish.action === 'DELETE') removeData(tx, kind, object);
-  else throw notForUsers(wish);
+  const object = stored(tx, change);
+  if (change.action === 'UPDATE') updateData(tx, kind, object, change);
+  else if (change.action === 'DELETE') removeData(tx, kind, object);
+  else throw notForUsers(change);
   return object;
 }
 
-const planNode: Planner<'NODE'> = (tx, wish, _references, raft) => {
-  if (wish.action !== 'UPDATE' && wish.action !== 'DELETE') throw notForUsers(wish);
-  const node = stored(tx, wish);
-  if (wish.action === 'UPDATE') updateNode(tx, node, wish, raft);
-  else removeNode(tx, node, wish, raft);
+const planNode: Planner<'NODE'> = (tx, change, _references, raft) => {
+  if (change.action !== 'UPDATE' && change.action !== 'DELETE') throw notForUsers(change);
+  const node = stored(tx, change);
+  if (change.action === 'UPDATE') updateNode(tx, node, change, raft);
+  else removeNode(tx, node, change, raft);
   return node;
 };
 
-const planCluster: Planner<'CLUSTER'> = (tx, wish) => {
-  if (wish.action !== 'UPDATE') throw notForUsers(wish);
-  const cluster = stored(tx, wish);
-  updateCluster(tx, cluster, wish);
+const planCluster: Planner<'CLUSTER'> = (tx, change) => {
+  if (change.action !== 'UPDATE') throw notForUsers(change);
+  const cluster = stored(tx, change);
+  updateCluster(tx, cluster, change);
   return cluster;
 };
 
 /** The object that a wish speaks of, by id or name. Services look at versions by themselves. */
-function stored<K extends KnownKind>(tx: Transaction, { kind, action, object }: Wish<K>): ObjectOfKind[K] {
+function stored<K extends KnownKind>(tx: Transaction, { kind, action, object }: ObjectChange<K>): ObjectOfKind[K] {
   const present = find(tx.view, kind, object.id);
   if (kind !== 'SERVICE' && action === 'UPDATE' && object.version !== 0 && object.version !== present.version) {
     throw new AppError(

@@ -23,7 +23,7 @@ import { restoreRevision } from './stack-restore.ts';
 import { joinTunnel, type OpenTunnel } from './tunnel.ts';
 import { adoptVolume, forgetVolume, moveVolume, planVolumes } from './volumes.ts';
 import { watchObjects } from './watch.ts';
-import { parseWish } from './wish.ts';
+import { parseChange } from './wish.ts';
 
 const changesMax = 10_000;
 
@@ -65,11 +65,11 @@ export class Control implements Implementation<'Control'> {
     if (changes.length > changesMax) {
       throw new AppError('invalid', `too many changes in one request: ${changes.length} (limit ${changesMax})`);
     }
-    const wishes = changes.map(parseWish);
+    const requests = changes.map(parseChange);
     const { store, raft } = this.#options;
     let changed: Changed[] = [];
     await store.update((tx) => {
-      changed = planChanges(tx, wishes, raft.status());
+      changed = planChanges(tx, requests, raft.status());
     }, actorOf(context));
     const view = store.view();
     const status = raft.status();

@@ -11,7 +11,7 @@ import { revisionsOf, specsOfRevision, type RevisionSpecs, type Transaction, typ
 import { planChanges } from './change.ts';
 import { rollbackStatus } from './change-service.ts';
 import { servicesOfStack } from './stack-history.ts';
-import { parseWish } from './wish.ts';
+import { parseChange } from './wish.ts';
 
 /** Gives a stack the specs of a revision, with the checks of any other change. Idempotent. Returns warnings. */
 export function restoreRevision(
@@ -36,7 +36,7 @@ export function restoreRevision(
   ];
   planChanges(
     tx,
-    changes.map((change) => parseWish(decode('Change', encode('Change', change)))),
+    changes.map((change) => parseChange(decode('Change', encode('Change', change)))),
     raft,
   );
   for (const { id, spec, update } of live) {

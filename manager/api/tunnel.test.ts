@@ -14,5 +14,8 @@ test('a waiting client gets an error when the agent disappears in mid-response',
   const client = new PassThrough({ objectMode: true });
   client.write({ target: { node: 'n1', address: '' } });
   const agent = sideOf(new PassThrough({ objectMode: true }).end());
-  await assert.rejects(joinTunnel(store, async () => agent, sideOf(client), new AbortController().signal), /lost the connection to node n1/);
+  await assert.rejects(
+    joinTunnel(store, async () => agent, sideOf(client), new AbortController().signal),
+    /lost the connection to node n1/,
+  );
 });

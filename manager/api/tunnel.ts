@@ -22,7 +22,8 @@ export async function joinTunnel(store: Store, open: OpenTunnel, client: Frames,
     if (signal.aborted) return;
     const respond = async (): Promise<void> => {
       // A client that is waiting for the response would otherwise never close its half.
-      if (!(await pump(agent[Symbol.asyncIterator](), client))) throw new AppError('unavailable', `lost the connection to node ${target.node}`);
+      if (!(await pump(agent[Symbol.asyncIterator](), client)))
+        throw new AppError('unavailable', `lost the connection to node ${target.node}`);
     };
     await Promise.all([pump(frames, agent), respond()]);
   } finally {

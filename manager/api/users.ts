@@ -20,6 +20,6 @@ export function refuseUsed<K extends Named>(tx: Transaction, kind: K, object: Ob
 function uses({ spec: { task } }: ObjectOfKind['SERVICE'], id: string): boolean {
   const { secrets, configs } = task.container;
   return (
-    task.networks.some((wish) => wish.network === id) || [...secrets, ...configs].some((file) => file.source === id)
+    task.networks.some((change) => change.network === id) || [...secrets, ...configs].some((file) => file.source === id)
   );
 }

@@ -4,19 +4,19 @@ import { unwrap, type KnownKind, type ObjectOfKind } from '../../proto/model/ind
 import { AppError } from '../../proto/rpc/index.ts';
 
 /** One change as its caller asked for it. */
-export interface Wish<K extends KnownKind> {
+export interface ObjectChange<K extends KnownKind> {
   readonly kind: K;
   readonly action: ChangeAction;
   readonly object: ObjectOfKind[K];
   readonly force: boolean;
 }
 
-export type AnyWish = { [K in KnownKind]: Wish<K> }[KnownKind];
+export type AnyObjectChange = { [K in KnownKind]: ObjectChange<K> }[KnownKind];
 
-export function parseWish({ action, object, force }: Change): AnyWish {
+export function parseChange({ action, object, force }: Change): AnyObjectChange {
   const content = unwrap(object);
   if (content === undefined) throw new AppError('invalid', 'a change has no object');
-  return { ...content, action, force } as AnyWish;
+  return { ...content, action, force } as AnyObjectChange;
 }
 
 /** Throws `invalid` with all sentences, if there are any. */

@@ -37,7 +37,7 @@ export class Bus {
   readonly #plan: ServerPlan;
   readonly #history: History;
   readonly #writer: LogWriter;
-  readonly #keeper: Running;
+  readonly #reconciler: Running;
   #servers: ServerProcess[] = [];
   #written = '';
 
@@ -54,7 +54,7 @@ export class Bus {
     });
     this.#writer = new LogWriter(this.#history);
     let isDue = true;
-    this.#keeper = follow({
+    this.#reconciler = follow({
       source: store.watch(),
       clock,
       onError: (error) => log.warn({ err: error }, 'failed to set up the event bus; retrying'),
@@ -105,7 +105,7 @@ export class Bus {
   }
 
   async stop(): Promise<void> {
-    await this.#keeper.stop();
+    await this.#reconciler.stop();
     await this.#history.close();
     await Promise.all(this.#servers.map((server) => server.stop()));
   }
@@ -117,8 +117,8 @@ export class Bus {
     const text = renderServer(this.#plan, store.view().list('NODE'));
     if (text === this.#written) return;
     await mkdir(directory, { recursive: true, mode: 0o700 });
-    await writeWhole(files.server, text);
-    if (this.#servers.length === 0) await writeWhole(files.history, renderHistory(this.#plan));
+    await writeFully(files.server, text);
+    if (this.#servers.length === 0) await writeFully(files.history, renderHistory(this.#plan));
     this.#written = text;
     if (this.#servers.length > 0) return this.reload();
     this.#servers = [files.server, files.history].map((configFile) => new ServerProcess({ configFile, clock, log }));
@@ -135,7 +135,7 @@ function concernsServers(batch: Batch): boolean {
 }
 
 /** Readable by this process and its servers only: it holds their password. */
-async function writeWhole(path: string, text: string): Promise<void> {
+async function writeFully(path: string, text: string): Promise<void> {
   await writeFile(`${path}.new`, text, { mode: 0o600 });
   await rename(`${path}.new`, path);
 }

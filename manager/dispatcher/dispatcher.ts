@@ -8,14 +8,14 @@ import type { Batch, ChangeEvent, Store } from '../store/index.ts';
 import { relayContent } from './content-relay.ts';
 import { ContentReplicator } from './content-replicator.ts';
 import { Drains } from './drains.ts';
-import { Touched } from './events.ts';
+import { AffectedObjects } from './events.ts';
 import { Leases, type LeaseOptions } from './leases.ts';
 import { Liveness } from './liveness.ts';
-import { NetworkBook } from './network-book.ts';
-import { CommonKnowledge } from './published.ts';
+import { NetworkStateCache } from './network-book.ts';
+import { IngressState } from './published.ts';
 import { isHostAlive } from './reachable.ts';
 import { AgentSession, type AgentStream } from './session.ts';
-import { SilenceWatch } from './silence.ts';
+import { HeartbeatMonitor } from './silence.ts';
 import { StatusWriter } from './status-writer.ts';
 import { Tunnels, type Tunnel } from './tunnels.ts';
 
@@ -69,13 +69,13 @@ export class Dispatcher implements Running {
   readonly #liveness: Liveness;
   readonly #leases: Leases;
   readonly #running: Running;
-  #book: NetworkBook;
-  #common: CommonKnowledge;
+  #cache: NetworkStateCache;
+  #common: IngressState;
   /** The version of the last change that the book knows. */
   #version: number;
   #events: ChangeEvent[] = [];
   readonly #drains: Drains;
-  readonly #silence: SilenceWatch;
+  readonly #silence: HeartbeatMonitor;
   #cancelReview: () => void = () => undefined;
   #isStopped = false;
 
@@ -91,8 +91,8 @@ export class Dispatcher implements Running {
       ready.map((node) => node.id),
       clock.now(),
     );
-    this.#book = NetworkBook.of(view);
-    this.#common = CommonKnowledge.of(view);
+    this.#cache = NetworkStateCache.of(view);
+    this.#common = IngressState.of(view);
     this.#version = view.version;
     this.#statuses = new StatusWriter(options);
     this.#leases = new Leases(options);
@@ -113,7 +113,7 @@ export class Dispatcher implements Running {
       () => clock.now(),
       () => this.#reviewDrains(),
     );
-    this.#silence = new SilenceWatch({
+    this.#silence = new HeartbeatMonitor({
       ...options,
       periodMs,
       liveness: this.#liveness,
@@ -167,8 +167,8 @@ export class Dispatcher implements Running {
       return;
     }
     this.#events = [];
-    this.#book = NetworkBook.of(batch.view);
-    this.#common = CommonKnowledge.of(batch.view);
+    this.#cache = NetworkStateCache.of(batch.view);
+    this.#common = IngressState.of(batch.view);
     this.#version = batch.version;
     this.#refresh(() => true);
     for (const nodeId of this.#sessions.keys()) this.#endIfGone(nodeId);
@@ -178,13 +178,13 @@ export class Dispatcher implements Running {
     const view = this.#options.store.view();
     const events = this.#events.filter((event) => event.version > this.#version);
     this.#events = [];
-    const touched = new Touched();
-    for (const event of events) touched.note(event, view, this.#book);
+    const touched = new AffectedObjects();
+    for (const event of events) touched.note(event, view, this.#cache);
     const common = { nodes: this.#common.nodes, published: this.#common.published };
-    touched.update(view, this.#book, this.#common);
+    touched.update(view, this.#cache, this.#common);
     // The view may be newer than the events: a higher number would promise what the book does not know yet.
     this.#version = events.at(-1)?.version ?? this.#version;
-    for (const change of this.#book.flush(this.#version)) {
+    for (const change of this.#cache.flush(this.#version)) {
       this.#options.publish(`ts.net.${change.networkId}`, encode('NetworkState', change));
     }
     const concernsAll =
@@ -289,7 +289,7 @@ export class Dispatcher implements Running {
     }
     if (message.heartbeat !== undefined) {
       session.acknowledge(message.heartbeat.networks);
-      await session.answerHeartbeat((networkId) => this.#book.versionOf(networkId));
+      await session.answerHeartbeat((networkId) => this.#cache.versionOf(networkId));
     }
     const { description } = message;
     if (description !== undefined) {
@@ -305,7 +305,7 @@ export class Dispatcher implements Running {
     context: CallContext,
   ): ReturnType<Implementation<'Dispatcher'>['GetNetworkState']> {
     const session = this.#sessions.get(nodeIdOf(context));
-    const state = this.#book.state(networkId);
+    const state = this.#cache.state(networkId);
     if (state === undefined) throw new AppError('notFound', `network ${networkId} not found`);
     if (session?.uses('networks', networkId) !== true) {
       throw new AppError('forbidden', `no task on this node is attached to network ${networkId}`);
@@ -326,7 +326,7 @@ export class Dispatcher implements Running {
   }
 }
 
-function usesAny(session: AgentSession, { networks, secrets, configs }: Touched): boolean {
+function usesAny(session: AgentSession, { networks, secrets, configs }: AffectedObjects): boolean {
   const uses = (kind: 'networks' | 'secrets' | 'configs', ids: ReadonlySet<string>): boolean =>
     [...ids].some((id) => session.uses(kind, id));
   return uses('networks', networks) || uses('secrets', secrets) || uses('configs', configs);

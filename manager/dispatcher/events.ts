@@ -7,11 +7,11 @@ import {
   type Task,
 } from '../../proto/model/index.ts';
 import type { ChangeEvent, View } from '../store/index.ts';
-import type { NetworkBook } from './network-book.ts';
-import type { CommonKnowledge } from './published.ts';
+import type { NetworkStateCache } from './network-book.ts';
+import type { IngressState } from './published.ts';
 
 /** What a batch of changes touches, each thing once however often it changed. */
-export class Touched {
+export class AffectedObjects {
   readonly endpoints = new Set<string>();
   readonly services = new Set<string>();
   /** Nodes whose place in the underlay may be different. */
@@ -27,20 +27,20 @@ export class Touched {
   /** How often agents are to be heard. */
   heartbeats = false;
 
-  note(event: ChangeEvent, view: View, book: NetworkBook): void {
+  note(event: ChangeEvent, view: View, cache: NetworkStateCache): void {
     const { object, action } = event;
     switch (event.kind) {
       case 'TASK':
         return this.#task(event.object, action === 'updated' ? event.previous : undefined);
       case 'ENDPOINT':
-        return this.#endpoint(event.object, action, book);
+        return this.#endpoint(event.object, action, cache);
       case 'SERVICE':
-        return this.#service(event.object, event.previous, book);
+        return this.#service(event.object, event.previous, cache);
       case 'NODE':
         return this.#node(event.object, event.previous, view);
       case 'NETWORK':
-        if (action === 'removed') book.forgetNetwork(object.id);
-        else book.addNetwork(object.id, event.version);
+        if (action === 'removed') cache.forgetNetwork(object.id);
+        else cache.addNetwork(object.id, event.version);
         this.networks.add(object.id);
         return;
       case 'SECRET':
@@ -56,9 +56,9 @@ export class Touched {
   }
 
   /** Looks again at all that was touched. */
-  update(view: View, book: NetworkBook, common: CommonKnowledge): void {
-    for (const id of this.endpoints) book.lookAtEndpoint(id, view);
-    for (const id of this.services) book.lookAtService(id, view);
+  update(view: View, cache: NetworkStateCache, common: IngressState): void {
+    for (const id of this.endpoints) cache.lookAtEndpoint(id, view);
+    for (const id of this.services) cache.lookAtService(id, view);
     common.lookAtNodes(this.places, view);
     common.lookAtPublished(this.services, this.tasks, view);
   }
@@ -71,14 +71,14 @@ export class Touched {
     this.tasks.add(task.id);
   }
 
-  #endpoint(endpoint: Endpoint, action: ChangeEvent['action'], book: NetworkBook): void {
+  #endpoint(endpoint: Endpoint, action: ChangeEvent['action'], cache: NetworkStateCache): void {
     this.endpoints.add(endpoint.id);
-    if (endpoint.released || action === 'removed') book.touch(endpoint.networkId, 'endpoints', endpoint.id);
+    if (endpoint.released || action === 'removed') cache.touch(endpoint.networkId, 'endpoints', endpoint.id);
   }
 
-  #service(service: Service, previous: Service | undefined, book: NetworkBook): void {
+  #service(service: Service, previous: Service | undefined, cache: NetworkStateCache): void {
     this.services.add(service.id);
-    for (const { networkId } of previous?.virtualAddresses ?? []) book.touch(networkId, 'services', service.id);
+    for (const { networkId } of previous?.virtualAddresses ?? []) cache.touch(networkId, 'services', service.id);
   }
 
   #node(node: Node, previous: Node | undefined, view: View): void {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createMemoryStore } from '../store/index.ts';
-import { needsOf } from './needs.ts';
+import { assignmentSetOf } from './needs.ts';
 
 test('a host that was taken for dead starts a new task only when the former one of its slot has stopped', async () => {
   const store = createMemoryStore();
@@ -12,7 +12,7 @@ test('a host that was taken for dead starts a new task only when the former one 
     tx.create('TASK', { ...task, id: 'other', slot: 2, desiredState: 'RUNNING', status: { state: 'ASSIGNED' } });
   });
   const orders = (isHeld = false): unknown[] =>
-    [...needsOf(store.view(), 'n', ({ id }) => isHeld && id === 'old').tasks.values()]
+    [...assignmentSetOf(store.view(), 'n', ({ id }) => isHeld && id === 'old').tasks.values()]
       .map(({ id, desiredState }) => `${id} ${desiredState}`)
       .toSorted();
   assert.deepEqual(orders(), ['new TASK_READY', 'old SHUTDOWN', 'other RUNNING']);

@@ -13,7 +13,7 @@ import { isAdoptable } from '../../proto/model/outage.ts';
 import type { View } from '../store/index.ts';
 
 /** What one node has to know to run its tasks, and nothing more: secrets never reach a node that does not need them. */
-export interface Needs {
+export interface AssignmentSet {
   /** Also finished ones: their containers stay for as long as the tasks are remembered. */
   readonly tasks: ReadonlyMap<string, Task>;
   readonly secrets: ReadonlyMap<string, Secret>;
@@ -22,7 +22,7 @@ export interface Needs {
   readonly endpoints: ReadonlyMap<string, Endpoint>;
 }
 
-export const noNeeds: Needs = {
+export const emptyAssignmentSet: AssignmentSet = {
   tasks: new Map(),
   secrets: new Map(),
   configs: new Map(),
@@ -35,14 +35,14 @@ export const noNeeds: Needs = {
  * still stops there: of a host that was taken for dead and comes back, both are wished at once, and both containers
  * would write to one volume.
  */
-export function needsOf(view: View, nodeId: string, isHeld: (task: Task) => boolean): Needs {
+export function assignmentSetOf(view: View, nodeId: string, isHeld: (task: Task) => boolean): AssignmentSet {
   const tasks = view.tasksOfNode(nodeId).filter(({ status }) => {
     return compareTaskStates(status.state, 'ASSIGNED') >= 0 && status.state !== 'ORPHANED';
   });
   const live = tasks.filter((task) => !isFinal(task.status.state));
   const files = (kind: 'secrets' | 'configs'): string[] =>
     live.flatMap((task) => task.spec.container[kind].map((file) => file.source));
-  const networks = live.flatMap((task) => task.spec.networks.map((wish) => wish.network));
+  const networks = live.flatMap((task) => task.spec.networks.map((attachment) => attachment.network));
   const endpoints = live.flatMap((task) => task.endpointIds);
   const occupied = new Set(live.filter((task) => compareTaskStates(task.desiredState, 'RUNNING') > 0).map(slotOf));
   const orderOf = (task: Task): Task => {
@@ -76,7 +76,7 @@ function found<T>(ids: readonly string[], get: (id: string) => T | undefined): M
 }
 
 /** What an agent that knows `before` has to be told; undefined when that is nothing. */
-export function diffNeeds(before: Needs, now: Needs): AssignmentsInput | undefined {
+export function diffAssignmentSets(before: AssignmentSet, now: AssignmentSet): AssignmentsInput | undefined {
   const changes: AssignmentsInput = {
     tasks: changed(before.tasks, now.tasks, isSameOrder),
     removedTaskIds: missing(before.tasks, now.tasks),

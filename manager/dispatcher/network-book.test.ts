@@ -3,9 +3,9 @@ import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { createMemoryStore, type Transaction } from '../store/index.ts';
-import { Touched } from './events.ts';
-import { NetworkBook } from './network-book.ts';
-import { CommonKnowledge } from './published.ts';
+import { AffectedObjects } from './events.ts';
+import { NetworkStateCache } from './network-book.ts';
+import { IngressState } from './published.ts';
 
 type Known = Map<string, { id: string }>;
 
@@ -62,29 +62,29 @@ describe('the network book', () => {
           tx.create('SERVICE', { id: 's', spec: { name: 'web', task: { networks: [{ network: 'net' }] } } });
         });
         const watcher = store.watch();
-        const book = NetworkBook.of(store.view());
-        const known: Known = new Map(book.state('net')?.services.map((service) => [service.id, service]));
-        let version = book.versionOf('net');
+        const cache = NetworkStateCache.of(store.view());
+        const known: Known = new Map(cache.state('net')?.services.map((service) => [service.id, service]));
+        let version = cache.versionOf('net');
         for (const [name, id] of plan) {
           const before = store.view().version;
           await store.update((tx) => steps[name]?.(tx, id));
           if (store.view().version === before) continue;
           const { value: batch } = await watcher.next();
-          const touched = new Touched();
-          for (const event of batch?.events ?? []) touched.note(event, store.view(), book);
-          touched.update(store.view(), book, new CommonKnowledge());
-          for (const change of book.flush(store.view().version)) {
+          const touched = new AffectedObjects();
+          for (const event of batch?.events ?? []) touched.note(event, store.view(), cache);
+          touched.update(store.view(), cache, new IngressState());
+          for (const change of cache.flush(store.view().version)) {
             assert.equal(change.baseVersion, version);
             version = change.version;
             follow(known, change);
           }
-          const state = book.state('net');
+          const state = cache.state('net');
           assert.deepEqual(
             [...known.values()].toSorted(byId),
             [...(state?.endpoints ?? []), ...(state?.services ?? [])].toSorted(byId),
           );
           assert.deepEqual(
-            NetworkBook.of(store.view()).state('net')?.endpoints.toSorted(byId),
+            NetworkStateCache.of(store.view()).state('net')?.endpoints.toSorted(byId),
             state?.endpoints.toSorted(byId),
           );
           if (name === 'release' && store.view().get('ENDPOINT', `e${id}`) !== undefined) {

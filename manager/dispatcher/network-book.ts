@@ -20,22 +20,22 @@ interface Entry {
  * What every host must know of each network, kept by looking again at single endpoints and services. Versions are the store's, so they
  * grow across leaders: a new one begins with the version of its first view, which is above all that were given out before.
  */
-export class NetworkBook {
+export class NetworkStateCache {
   readonly #networks = new Map<string, Entry>();
   /** Where an endpoint or service stands now, to take it out when its object is gone. */
   readonly #places = new Map<string, Set<string>>();
 
-  static of(view: View): NetworkBook {
-    const book = new NetworkBook();
-    for (const network of view.list('NETWORK')) book.addNetwork(network.id, view.version);
-    for (const service of view.list('SERVICE')) book.lookAtService(service.id, view);
-    for (const endpoint of view.list('ENDPOINT')) book.lookAtEndpoint(endpoint.id, view);
-    for (const entry of book.#networks.values()) {
+  static of(view: View): NetworkStateCache {
+    const cache = new NetworkStateCache();
+    for (const network of view.list('NETWORK')) cache.addNetwork(network.id, view.version);
+    for (const service of view.list('SERVICE')) cache.lookAtService(service.id, view);
+    for (const endpoint of view.list('ENDPOINT')) cache.lookAtEndpoint(endpoint.id, view);
+    for (const entry of cache.#networks.values()) {
       entry.version = view.version;
       entry.dirty.endpoints.clear();
       entry.dirty.services.clear();
     }
-    return book;
+    return cache;
   }
 
   /** Undefined for networks that do not exist. */
@@ -182,8 +182,8 @@ function hostnamesOf({ spec }: Service): string[] {
 
 function describeService(service: Service, networkId: string): NetworkService {
   const { name, endpointMode: mode, task } = service.spec;
-  const wishes = task.networks.filter((wish) => wish.network === networkId);
-  const aliases = [...new Set([...wishes.flatMap((wish) => wish.aliases), ...hostnamesOf(service)])];
+  const requests = task.networks.filter((attachment) => attachment.network === networkId);
+  const aliases = [...new Set([...requests.flatMap((attachment) => attachment.aliases), ...hostnamesOf(service)])];
   const address = service.virtualAddresses.find((one) => one.networkId === networkId);
   const isVirtual = mode === 'VIP' && address !== undefined;
   return {

@@ -10,7 +10,7 @@ interface Place {
 }
 
 /** What all nodes hear alike: which services answer on published ports and where, and how nodes reach each other. */
-export class CommonKnowledge {
+export class IngressState {
   /** Replaced, never changed: a session compares it with what it sent last. */
   published: ReadonlyMap<string, PublishedService> = new Map();
   /** The store's version with which `published` came about. It grows across leaders. */
@@ -20,8 +20,8 @@ export class CommonKnowledge {
   readonly #serving = new Map<string, Place>();
   readonly #counts = new Map<string, Map<string, number>>();
 
-  static of(view: View): CommonKnowledge {
-    const common = new CommonKnowledge();
+  static of(view: View): IngressState {
+    const common = new IngressState();
     const idsOf = (kind: 'SERVICE' | 'TASK' | 'NODE'): string[] => view.list(kind).map((object) => object.id);
     common.lookAtPublished(idsOf('SERVICE'), idsOf('TASK'), view);
     common.lookAtNodes(idsOf('NODE'), view);

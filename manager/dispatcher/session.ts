@@ -5,15 +5,15 @@ import type { NetworkVersion } from '../../proto/gen/tallship/v1/NetworkVersion.
 import { isEqual, meshNetworkId, type Task } from '../../proto/model/index.ts';
 import type { Duplex } from '../../proto/rpc/index.ts';
 import type { View } from '../store/index.ts';
-import { diffNeeds, needsOf, noNeeds, type Needs } from './needs.ts';
-import type { CommonKnowledge } from './published.ts';
+import { diffAssignmentSets, assignmentSetOf, emptyAssignmentSet, type AssignmentSet } from './needs.ts';
+import type { IngressState } from './published.ts';
 
 export type AgentStream = Duplex<AgentMessage, ManagerMessageInput>;
 
 /** What a session reads; it keeps no copy. */
 export interface Sources {
   readonly view: () => View;
-  readonly common: () => CommonKnowledge;
+  readonly common: () => IngressState;
   /** Whether the agent must not hear yet that the task is to stop. */
   readonly isHeld: (task: Task) => boolean;
 }
@@ -26,9 +26,9 @@ export class AgentSession {
   readonly #ended = Promise.withResolvers<never>();
   /** Versions that the host has in its kernel. */
   readonly #acknowledged = new Map<string, number>();
-  #needs: Needs = noNeeds;
-  #nodes: CommonKnowledge['nodes'] = new Map();
-  #published: CommonKnowledge['published'] | undefined;
+  #needs: AssignmentSet = emptyAssignmentSet;
+  #nodes: IngressState['nodes'] = new Map();
+  #published: IngressState['published'] | undefined;
   #managers: readonly string[] = [];
   #nodeVersion = 0;
   #sequence = 0;
@@ -131,11 +131,11 @@ export class AgentSession {
 
   #nextAssignments(view: View): AssignmentsInput | undefined {
     const complete = this.#sequence === 0;
-    const needs = this.#hasOwnNews ? needsOf(view, this.nodeId, this.#sources.isHeld) : this.#needs;
+    const needs = this.#hasOwnNews ? assignmentSetOf(view, this.nodeId, this.#sources.isHeld) : this.#needs;
     this.#hasOwnNews = false;
     const { nodes, published, version } = this.#sources.common();
     const changes: AssignmentsInput = {
-      ...(needs === this.#needs ? {} : diffNeeds(this.#needs, needs)),
+      ...(needs === this.#needs ? {} : diffAssignmentSets(this.#needs, needs)),
       ...(nodes === this.#nodes ? {} : diffNodes(this.#nodes, nodes)),
       ...(published === this.#published ? {} : { published: { services: [...published.values()], version } }),
     };
@@ -148,7 +148,7 @@ export class AgentSession {
   }
 }
 
-function diffNodes(before: CommonKnowledge['nodes'], now: CommonKnowledge['nodes']): AssignmentsInput {
+function diffNodes(before: IngressState['nodes'], now: IngressState['nodes']): AssignmentsInput {
   const nodes = [...now.values()].filter((node) => before.get(node.nodeId) !== node);
   return { nodes, removedNodeIds: [...before.keys()].filter((id) => !now.has(id)) };
 }

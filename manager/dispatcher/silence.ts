@@ -6,7 +6,7 @@ import type { Liveness } from './liveness.ts';
 /** Between two looks there is at least this part of a heartbeat period; by as much a look may be late without meaning anything. */
 const checksPerPeriod = 4;
 
-export interface SilenceOptions {
+export interface HeartbeatMonitorOptions {
   readonly store: Store;
   readonly clock: Clock;
   readonly log: Log;
@@ -17,13 +17,13 @@ export interface SilenceOptions {
 }
 
 /** Looks for silent nodes and marks them as down, until it is stopped. */
-export class SilenceWatch {
-  readonly #options: SilenceOptions;
+export class HeartbeatMonitor {
+  readonly #options: HeartbeatMonitorOptions;
   readonly #evictions = new EvictionQueue();
   #cancel: () => void = () => undefined;
   #isStopped = false;
 
-  constructor(options: SilenceOptions) {
+  constructor(options: HeartbeatMonitorOptions) {
     this.#options = options;
     this.#check(options.clock.now());
   }

@@ -3,9 +3,9 @@ import { holdsLease, isAdoptable, isFenced, outagePolicyLabel, outagePolicyOf } 
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction } from '../store/index.ts';
 import type { Action } from './action.ts';
-import { findObstacle } from './obstacle.ts';
+import { findRollbackConflict } from './obstacle.ts';
 import { OutageFacts } from './outage-facts.ts';
-import { isAssigned, isWished } from './slot.ts';
+import { isAssigned, isDesired } from './slot.ts';
 
 /**
  * Carries out one action on the newest state. The plan was made on an older one, so each action looks again whether it still makes sense;
@@ -66,7 +66,7 @@ function stopTask(tx: Transaction, task: Task, desiredState: 'SHUTDOWN' | 'REMOV
 }
 
 function evictTask(tx: Transaction, task: Task, error: string, nowMs: number): void {
-  if (isFinal(task.status.state) || !(isWished(task) || isAdoptable(task))) return;
+  if (isFinal(task.status.state) || !(isDesired(task) || isAdoptable(task))) return;
   const evictedAtMs = task.evictedAtMs ?? nowMs;
   tx.patch('TASK', task.id, { desiredState: 'SHUTDOWN', evictedAtMs, status: { ...task.status, error } });
 }
@@ -128,7 +128,7 @@ function startTask(tx: Transaction, planned: Service, action: Action & { type: '
 function rollBack(tx: Transaction, planned: Service, update: Service['update'], nowMs: number): void {
   const { previousSpec, ...service } = expectSameSpec(tx, planned);
   if (previousSpec === undefined) return;
-  const obstacle = findObstacle(tx, service.id, previousSpec);
+  const obstacle = findRollbackConflict(tx, service.id, previousSpec);
   if (obstacle !== undefined) {
     const message = `update paused: it failed and cannot be rolled back, because ${obstacle}`;
     tx.patch('SERVICE', service.id, { update: { ...update, state: 'UPDATE_PAUSED', message } });

@@ -5,7 +5,11 @@ import type { Transaction } from '../store/index.ts';
  * Why a service cannot have a spec of before again: others may have taken its ports since, and nobody kept what it
  * refers to. The store would refuse such a spec each time, together with all that is written with it.
  */
-export function findObstacle(tx: Transaction, serviceId: string, { ports, task }: ServiceSpec): string | undefined {
+export function findRollbackConflict(
+  tx: Transaction,
+  serviceId: string,
+  { ports, task }: ServiceSpec,
+): string | undefined {
   const { secrets, configs } = task.container;
   const references = [
     ...task.networks.map(({ network }) => ['NETWORK', network] as const),

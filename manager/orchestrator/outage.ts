@@ -3,7 +3,7 @@ import { compareTaskStates, describeSource, type Node, type Service, type Task }
 import { holdsLease, isAdoptable, outagePolicyOf } from '../../proto/model/outage.ts';
 import type { Plan } from './action.ts';
 import type { OutageFacts } from './outage-facts.ts';
-import { isDrained, isWished, type FindNode, type Slot } from './slot.ts';
+import { isDrained, isDesired, type FindNode, type Slot } from './slot.ts';
 
 /** A replaced task on a node that stays down is given up after this time, which frees its addresses. */
 const orphanAfterMs = 5 * 60_000;
@@ -51,7 +51,7 @@ function planLost(task: Task, slot: Slot, context: Context): boolean {
     return wait !== undefined;
   }
   const reason = holdsLease(task) ? 'its node is unreachable; waiting for its lease to expire' : '';
-  if (isWished(task) || isAdoptable(task)) plan.add({ type: 'writeOff', taskId: task.id, reason });
+  if (isDesired(task) || isAdoptable(task)) plan.add({ type: 'writeOff', taskId: task.id, reason });
   else if (!holdsLease(task) && hasPassed(node === undefined ? nowMs : task.updatedAtMs + orphanAfterMs, context))
     plan.add({ type: 'orphan', taskId: task.id });
   return holdsLease(task);

@@ -68,13 +68,13 @@ const states: readonly TaskState[] = [
   'FAILED',
   'REJECTED',
 ];
-const wishes = ['TASK_READY', 'RUNNING', 'RUNNING', 'SHUTDOWN', 'REMOVE'] as const;
+const requests = ['TASK_READY', 'RUNNING', 'RUNNING', 'SHUTDOWN', 'REMOVE'] as const;
 
 const anyTask = fc.record({
   slot: fc.integer({ min: 1, max: 5 }),
   place: fc.constantFrom('a', 'b', 'c', 'gone'),
   state: fc.constantFrom(...states),
-  wish: fc.constantFrom(...wishes),
+  wish: fc.constantFrom(...requests),
   isOld: fc.boolean(),
   healthy: fc.boolean(),
   leaving: fc.boolean(),

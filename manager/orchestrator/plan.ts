@@ -7,7 +7,7 @@ import type { OutageFacts } from './outage-facts.ts';
 import { planOutage } from './outage.ts';
 import { attemptsUntil, delayOf, restartTime } from './restart.ts';
 import { assessRollout, currentTask, type Rollout } from './rollout.ts';
-import { groupSlots, isAssigned, isDrained, isGood, isWished, type FindNode, type Slot } from './slot.ts';
+import { groupSlots, isAssigned, isDrained, isGood, isDesired, type FindNode, type Slot } from './slot.ts';
 import { settleTimes } from './times.ts';
 import { globalSlots, replicatedSlots } from './wanted.ts';
 
@@ -103,7 +103,7 @@ function isCalm({ runners: [task, other], stopping }: Slot): boolean {
 /** Takes a slot away with all its tasks. */
 function dismiss(slot: Slot, wish: 'SHUTDOWN' | 'REMOVE', plan: Plan): void {
   for (const task of [...slot.runners, ...slot.stopping]) {
-    if (isWished(task) || (wish === 'REMOVE' && task.desiredState !== 'REMOVE'))
+    if (isDesired(task) || (wish === 'REMOVE' && task.desiredState !== 'REMOVE'))
       plan.add({ type: 'stop', taskId: task.id, wish });
   }
   // An agent takes away what its manager does not name, so a task on a dead node can be forgotten at once.

@@ -1,6 +1,6 @@
 import type { RestartPolicy } from '../../proto/gen/tallship/v1/RestartPolicy.ts';
 import { isFinal, type Task } from '../../proto/model/index.ts';
-import { isWished, type Slot } from './slot.ts';
+import { isDesired, type Slot } from './slot.ts';
 
 const delayMsDefault = 5000;
 /** Attempts that are remembered; who allows more never gives up. */
@@ -12,7 +12,7 @@ export function delayOf(policy: RestartPolicy): number {
 
 /** The task ended though nobody told it to. */
 function endedByItself(task: Task): boolean {
-  return isWished(task);
+  return isDesired(task);
 }
 
 function failed(task: Task): boolean {

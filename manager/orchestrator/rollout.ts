@@ -4,7 +4,7 @@ import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
 import { isUpToDate, type Service, type Task } from '../../proto/model/index.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
-import { isGood, isWished, type Slot } from './slot.ts';
+import { isGood, isDesired, type Slot } from './slot.ts';
 
 const monitorMsDefault = 5000;
 const completedMessage = 'update completed';
@@ -86,7 +86,7 @@ export function hasSucceeded({ state, message }: UpdateStatus): boolean {
 function hasFailedSuccessor({ runners, ended }: Slot, isDirty: IsDirty): boolean {
   const old = runners.find(isDirty);
   return (
-    old !== undefined && ended.some((task) => isWished(task) && !isDirty(task) && task.createdAtMs > old.createdAtMs)
+    old !== undefined && ended.some((task) => isDesired(task) && !isDirty(task) && task.createdAtMs > old.createdAtMs)
   );
 }
 

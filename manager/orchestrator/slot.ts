@@ -24,7 +24,7 @@ export function isGood(task: Task): boolean {
   return task.status.state === 'RUNNING' && task.status.healthy;
 }
 
-export function isWished(task: Task): boolean {
+export function isDesired(task: Task): boolean {
   return compareTaskStates(task.desiredState, 'RUNNING') <= 0;
 }
 
@@ -60,8 +60,8 @@ export function describeSlot(tasks: readonly Task[], findNode: FindNode): Slot {
     number,
     nodeId: number === 0 ? (sorted[0]?.nodeId ?? '') : '',
     tasks: sorted,
-    runners: present.filter(isWished),
-    stopping: present.filter((task) => !isWished(task)),
+    runners: present.filter(isDesired),
+    stopping: present.filter((task) => !isDesired(task)),
     lost: alive.filter((task) => isLost(task, findNode)),
     ended: sorted.filter((task) => isFinal(task.status.state)),
   };

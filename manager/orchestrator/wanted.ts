@@ -2,7 +2,7 @@ import { architectureOf, unmetConstraints, type Node, type Service } from '../..
 import { emptySlot, isGood, type FindNode, type Slot } from './slot.ts';
 
 /** Which slots a service should have now, and which are too many. */
-export interface Wanted {
+export interface DesiredSlots {
   readonly slots: readonly Slot[];
   readonly surplus: readonly Slot[];
 }
@@ -12,7 +12,7 @@ export interface Wanted {
  * rest stays spread. Up: the lowest free numbers. A service with data instead keeps and refills its `claimed` slots, oldest first, so
  * that scaling back to one replica always ends on the original copy.
  */
-export function replicatedSlots(service: Service, slots: readonly Slot[], claimed?: readonly number[]): Wanted {
+export function replicatedSlots(service: Service, slots: readonly Slot[], claimed?: readonly number[]): DesiredSlots {
   const { replicas } = service.spec;
   // A slot whose tasks were all told to go is no longer one of the service's.
   const present = slots.filter((slot) => slot.tasks.some((task) => task.desiredState !== 'REMOVE'));
@@ -67,7 +67,7 @@ export function globalSlots(
   slots: readonly Slot[],
   nodes: readonly Node[],
   findNode: FindNode,
-): Wanted {
+): DesiredSlots {
   const byNode = new Map(slots.map((slot) => [slot.nodeId, slot]));
   const wanted: Slot[] = [];
   const kept = new Set<Slot>();

@@ -3,7 +3,7 @@ import { isEqual, isGlobal, isUpToDate, type Service, type Task } from '../../pr
 import type { View } from '../store/index.ts';
 import { dirtyCheck } from './dirty.ts';
 import { hasSucceeded, monitorOf } from './rollout.ts';
-import { groupSlots, isGood, isWished, type FindNode } from './slot.ts';
+import { groupSlots, isGood, isDesired, type FindNode } from './slot.ts';
 
 /** What `previousSpec` becomes when a service's spec is replaced. A spec that never worked does not displace one that did. */
 export function rollbackTarget(view: View, service: Service, nowMs: number): ServiceSpec {
@@ -26,7 +26,7 @@ export function hasWorked(view: View, service: Service, nowMs: number): boolean 
   const isDirty = dirtyCheck(service, findNode);
   const works = (task: Task): boolean =>
     task.status.state === 'COMPLETE' || (isGood(task) && nowMs - task.status.goodSinceMs >= monitorOf(spec.update));
-  const slots = groupSlots(view.tasksOfService(id).filter(isWished), findNode);
+  const slots = groupSlots(view.tasksOfService(id).filter(isDesired), findNode);
   const working = slots.filter(({ tasks }) =>
     tasks.some((task) => works(task) && !isDirty(task) && isUpToDate(task, service)),
   );

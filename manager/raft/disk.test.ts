@@ -10,7 +10,7 @@ import { Disk } from './disk.ts';
 import { emptyRoster } from './roster.ts';
 import { adoptSnapshot, readWholeState, writeSnapshot } from './snapshot-file.ts';
 
-async function newFolder(test: TestContext): Promise<string> {
+async function newDirectory(test: TestContext): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'ts-raft-disk-'));
   test.after(() => rm(folder, { recursive: true, force: true }));
   return folder;
@@ -49,7 +49,7 @@ async function receive(disk: Disk, directory: string, index: number, term: numbe
 
 describe('the disk of a Raft member', () => {
   it('puts a received snapshot in the place of a log that lags or differs', async (test) => {
-    const directory = await newFolder(test);
+    const directory = await newDirectory(test);
     const disk = await open(directory);
     await disk.write([work({ entries: entries(1, 50, 1), term: 1, vote: 2, commit: 20 })]);
     const snapshot = await receive(disk, directory, 40, 3);
@@ -62,7 +62,7 @@ describe('the disk of a Raft member', () => {
   });
 
   it('removes received snapshots that nobody wanted', async (test) => {
-    const directory = await newFolder(test);
+    const directory = await newDirectory(test);
     const disk = await open(directory);
     await disk.write([work({ entries: entries(1, 50, 1), term: 1, vote: 2, commit: 50 })]);
     await receive(disk, directory, 40, 1);
@@ -74,7 +74,7 @@ describe('the disk of a Raft member', () => {
   });
 
   it('stands a crash between the snapshot and the log that goes on behind it', async (test) => {
-    const directory = await newFolder(test);
+    const directory = await newDirectory(test);
     const disk = await open(directory);
     await disk.write([work({ entries: entries(1, 50, 1), term: 1, vote: 2, commit: 20 })]);
     await disk.close();
@@ -90,7 +90,7 @@ describe('the disk of a Raft member', () => {
   });
 
   it('keeps the end of the log behind a snapshot of its own', async (test) => {
-    const directory = await newFolder(test);
+    const directory = await newDirectory(test);
     const disk = await open(directory);
     await disk.write([work({ entries: entries(1, 50, 1), term: 1, vote: 2, commit: 40 })]);
     await disk.takeSnapshot(metadataAt(40, 1), emptyRoster, chunks('a', 'b'), { entries: 10, bytes: 1000 });
@@ -108,7 +108,7 @@ describe('the disk of a Raft member', () => {
   });
 
   it('reads what is no longer in memory from the log, as it was written last', async (test) => {
-    const directory = await newFolder(test);
+    const directory = await newDirectory(test);
     const disk = await open(directory, 1);
     await disk.write([work({ entries: entries(1, 3000, 1), term: 1, vote: 2, commit: 10 })]);
     // Another leader replaces the end, in a part of the file that is read on its own.
@@ -138,7 +138,7 @@ describe('the disk of a Raft member', () => {
   });
 
   it('writes a commit index that stands alone only with the next write', async (test) => {
-    const directory = await newFolder(test);
+    const directory = await newDirectory(test);
     const disk = await open(directory);
     assert.equal(await disk.write([work({ entries: entries(1, 2, 1), term: 1, vote: 2, commit: 0 })]), true);
     assert.equal(await disk.write([work({ term: 1, vote: 2, commit: 2 })]), false);
@@ -153,7 +153,7 @@ describe('the disk of a Raft member', () => {
 
 describe('a received snapshot', () => {
   it('may be replaced by that of another leader, whose bytes differ, at any moment', async (test) => {
-    const folder = await newFolder(test);
+    const folder = await newDirectory(test);
     const texts = ['state', 'the same state, as another version writes it'] as const;
     const write = async (place: string, text: string): Promise<string> => {
       await mkdir(join(folder, place), { recursive: true });

@@ -110,7 +110,7 @@ export class Disk implements MemberDisk {
       return;
     }
     this.memory.setSnapshot(taken.snapshot);
-    const firstKept = Math.max(metadata.index + 1 - kept.entries, this.#file.stretches.firstWithin(kept.bytes));
+    const firstKept = Math.max(metadata.index + 1 - kept.entries, this.#file.logIndex.firstWithin(kept.bytes));
     this.memory.compact(Math.min(metadata.index, firstKept - 1));
     await this.#replaceSnapshot(taken);
   }
@@ -189,7 +189,7 @@ async function readDisk(options: DiskOptions): Promise<ReadDisk> {
         'missing; remove this manager from the cluster and rejoin it',
     );
   }
-  const memory = new LogCache(snapshot, log.stretches, options.cacheBytes);
+  const memory = new LogCache(snapshot, log.logIndex, options.cacheBytes);
   if (place === 'inLog') memory.append(log.contents.entries.filter((entry) => entry.index > index));
   const { hardState } = log.contents;
   const commit = place === 'inLog' ? Math.max(hardState.commit, index) : index;

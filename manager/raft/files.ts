@@ -13,7 +13,7 @@ export async function syncDirectory(path: string): Promise<void> {
 }
 
 /** For the few places that cannot wait. Shorter than `length` where the file ends. */
-export function readPieceSync(path: string, start: number, length: number): Buffer {
+export function readChunkSync(path: string, start: number, length: number): Buffer {
   const file = openSync(path, 'r');
   try {
     const buffer = Buffer.allocUnsafe(length);

@@ -11,7 +11,7 @@ const answerTimeoutMs = 15_000;
  * Asks the cluster for a place, one manager after the other, and follows them to the leader. Waits for a cluster that
  * has no leader at the moment.
  */
-export async function askToJoin(options: RaftOptions, peers: readonly string[]): Promise<RaftJoinAnswer> {
+export async function requestJoin(options: RaftOptions, peers: readonly string[]): Promise<RaftJoinAnswer> {
   let last = new AppError('invalid', 'no manager address to join was given');
   for (let round = 0; round < roundsMax && peers.length > 0; round += 1) {
     for (const peer of peers) {

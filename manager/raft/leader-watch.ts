@@ -7,14 +7,14 @@ import { noNode, type RaftCore } from './core/index.ts';
  */
 export class LeaderWatch {
   readonly #core: RaftCore;
-  readonly #patienceTicks: number;
+  readonly #timeoutTicks: number;
   #suspect = noNode;
   #ticks = 0;
   #term = 0;
 
-  constructor(core: RaftCore, patienceTicks: number) {
+  constructor(core: RaftCore, timeoutTicks: number) {
     this.#core = core;
-    this.#patienceTicks = patienceTicks;
+    this.#timeoutTicks = timeoutTicks;
   }
 
   /** The stream from a member has broken. */
@@ -34,7 +34,7 @@ export class LeaderWatch {
     if (this.#suspect === noNode) return;
     const { role, leader } = this.#core;
     const isOver = role === 'leader' || (leader !== noNode && leader !== this.#suspect);
-    if (isOver || this.#ticks >= this.#patienceTicks) {
+    if (isOver || this.#ticks >= this.#timeoutTicks) {
       // From here on the usual timeouts do their work.
       this.#suspect = noNode;
       return;

@@ -1,7 +1,7 @@
 import { entryDataBytes } from './codec.ts';
 import { MemoryStorage, sliceLimited, type Entry, type Snapshot } from './core/index.ts';
 import type { Position } from './log/record.ts';
-import type { Stretches } from './log/stretches.ts';
+import type { LogIndex } from './log/stretches.ts';
 
 /** What an entry takes beside its data. */
 const entryOwnBytes = 256;
@@ -27,16 +27,16 @@ function inOwnBuffer(entries: readonly Entry[]): Entry[] {
 
 /** The log as the core reads it. Its end is in memory; what is older lies on disk, where only members that lag ask for it. */
 export class LogCache extends MemoryStorage {
-  readonly #stretches: Stretches;
+  readonly #logIndex: LogIndex;
   readonly #bytesMax: number;
   /** Where terms begin in the part that is only on disk, after the entry before that part. Empty: all is in memory. */
   #terms: Position[] = [];
   #bytes = 0;
 
   /** `bytesMax`: of entries in memory. More only while they are not committed. */
-  constructor(snapshot: Snapshot, stretches: Stretches, bytesMax: number) {
+  constructor(snapshot: Snapshot, logIndex: LogIndex, bytesMax: number) {
     super(snapshot);
-    this.#stretches = stretches;
+    this.#logIndex = logIndex;
     this.#bytesMax = bytesMax;
   }
 
@@ -51,7 +51,7 @@ export class LogCache extends MemoryStorage {
   /** Older entries come as far as one read of the disk brings them. */
   override entries(low: number, high: number, bytesMax: number): readonly Entry[] | undefined {
     if (low >= super.firstIndex() || low < this.firstIndex()) return super.entries(low, high, bytesMax);
-    return sliceLimited(this.#stretches.read(low), 0, high - low, bytesMax);
+    return sliceLimited(this.#logIndex.read(low), 0, high - low, bytesMax);
   }
 
   override append(entries: readonly Entry[]): void {

@@ -163,7 +163,7 @@ export class Member implements RaftNode {
     return new Reads({
       core: this.#core,
       applied: () => this.#replica.index,
-      patienceTicks: 3 * tuning.electionTicks,
+      timeoutTicks: 3 * tuning.electionTicks,
       run: Math.floor(clock.random() * 2 ** 32),
     });
   }
@@ -177,7 +177,7 @@ export class Member implements RaftNode {
       transfer: (raftId, signal) => this.transferLeader(raftId, signal),
       notLeader: () => this.#notLeader(),
       onWork: () => this.#schedule(),
-      patienceTicks: 2 * this.#options.tuning.electionTicks,
+      timeoutTicks: 2 * this.#options.tuning.electionTicks,
     });
   }
 

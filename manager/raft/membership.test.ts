@@ -51,7 +51,7 @@ function create(core: MembershipCore, find: (raftId: number) => RaftPeer | undef
     transfer: async () => undefined,
     notLeader: () => new NotLeaderError('another one leads'),
     onWork: () => undefined,
-    patienceTicks: 20,
+    timeoutTicks: 20,
   });
 }
 

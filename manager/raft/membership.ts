@@ -17,7 +17,7 @@ export interface MembershipOptions {
   readonly notLeader: () => NotLeaderError;
   /** Something was proposed: the loop has work. */
   readonly onWork: () => void;
-  readonly patienceTicks: number;
+  readonly timeoutTicks: number;
 }
 
 type Outcome = 'done' | 'refused';
@@ -151,11 +151,11 @@ export class Membership {
 
   tick(): void {
     for (const resolve of this.#onTick.splice(0)) resolve();
-    const { core, patienceTicks } = this.#options;
+    const { core, timeoutTicks } = this.#options;
     const pending = this.#pending;
     if (pending !== undefined) {
       if (core.role !== 'leader') pending.ticksWithoutLead += 1;
-      if (pending.ticksWithoutLead > patienceTicks || this.#isReplaced(pending)) this.#giveUp(pending);
+      if (pending.ticksWithoutLead > timeoutTicks || this.#isReplaced(pending)) this.#giveUp(pending);
     }
     if (core.role === 'leader') this.#lookAfter();
   }

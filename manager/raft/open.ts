@@ -7,7 +7,7 @@ import { emptyConfState } from './core/index.ts';
 import { Disk } from './disk.ts';
 import { isNoSpace } from './files.ts';
 import { readIdentity, writeIdentity, type RaftIdentity } from './identity.ts';
-import { askToJoin } from './join.ts';
+import { requestJoin } from './join.ts';
 import { createMetrics } from './metrics.ts';
 import { Member } from './member.ts';
 import type { TransportHooks } from './ports.ts';
@@ -75,7 +75,7 @@ async function makeIdentity(options: RaftOptions): Promise<RaftIdentity> {
   for (const name of names) if (name.startsWith('snapshot-')) await rm(join(directory, name), { force: true });
   const base = { format: 1 as const, clusterId, nodeId };
   if (start.mode === 'join') {
-    const answer = await askToJoin(options, start.peers);
+    const answer = await requestJoin(options, start.peers);
     const identity = { ...base, raftId: answer.raftId, epoch: answer.epoch, peers: answer.members };
     await writeIdentity(directory, identity);
     return identity;

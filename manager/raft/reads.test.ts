@@ -14,7 +14,7 @@ it('a read gives up when what it waits for never comes', async () => {
     heartbeatTicks: 1,
     inflightMessagesMax: 1,
   });
-  const reads = new Reads({ core, applied: () => 1, patienceTicks: 30, run: 1 });
+  const reads = new Reads({ core, applied: () => 1, timeoutTicks: 30, run: 1 });
   core.campaign();
   while (core.hasReady()) {
     const { entries, readStates } = core.ready();

@@ -23,7 +23,7 @@ interface Group {
 export class Reads {
   readonly #core: RaftCore;
   readonly #applied: () => number;
-  readonly #patienceTicks: number;
+  readonly #timeoutTicks: number;
   /** Makes contexts differ between members and between runs of one member. */
   readonly #run: number;
   #count = 0;
@@ -32,10 +32,10 @@ export class Reads {
   #asked: Group | undefined;
   #confirmed: { readonly index: number; readonly reads: readonly Read[] }[] = [];
 
-  constructor(options: { core: RaftCore; applied: () => number; patienceTicks: number; run: number }) {
+  constructor(options: { core: RaftCore; applied: () => number; timeoutTicks: number; run: number }) {
     this.#core = options.core;
     this.#applied = options.applied;
-    this.#patienceTicks = options.patienceTicks;
+    this.#timeoutTicks = options.timeoutTicks;
     this.#run = options.run;
   }
 
@@ -84,7 +84,7 @@ export class Reads {
   /** Questions and answers may get lost with a leader: ask again after a third of the patience, give up at its end. */
   tick(): void {
     this.#now += 1;
-    if (this.#asked !== undefined && this.#now - this.#asked.askedAt > this.#patienceTicks / 3) {
+    if (this.#asked !== undefined && this.#now - this.#asked.askedAt > this.#timeoutTicks / 3) {
       this.#waiting = [...this.#asked.reads, ...this.#waiting];
       this.#asked = undefined;
     }
@@ -101,7 +101,7 @@ export class Reads {
 
   /** Rejects those that have waited for too long. */
   #keepEarly(reads: readonly Read[], reason: string): Read[] {
-    const isLate = ({ since }: Read): boolean => this.#now - since > this.#patienceTicks;
+    const isLate = ({ since }: Read): boolean => this.#now - since > this.#timeoutTicks;
     for (const read of reads.filter(isLate)) read.reject(new AppError('unavailable', reason));
     return reads.filter((read) => !isLate(read));
   }

@@ -2,10 +2,10 @@ import { setImmediate } from 'node:timers/promises';
 import type { TaskMove } from '../../proto/gen/tallship/v1/TaskMove.ts';
 import { attributeOf, isGlobal, isJob, joinedServicesOf, type Service, type Task } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
-import { lackingForGood, lackingNow } from './filters.ts';
+import { permanentRejection, temporaryRejection } from './filters.ts';
 import { SchedulerModel } from './model.ts';
 import { isWanted, type NodeLoad } from './node-load.ts';
-import { failuresMax, needsOf } from './candidates.ts';
+import { failuresMax, requirementsOf } from './candidates.ts';
 import { mountsDockerSocket } from './data/affinity.ts';
 import { holdsSlot, pinsNothing, stateOn } from './data/inventory.ts';
 import { mountsOfTask, Users } from './data/users.ts';
@@ -106,11 +106,11 @@ class Balance {
   }
 
   #suitability(task: Task): (load: NodeLoad) => boolean {
-    const needs = needsOf(task, this.#view.get('SERVICE', task.serviceId), this.#view);
+    const needs = requirementsOf(task, this.#view.get('SERVICE', task.serviceId), this.#view);
     return (load) =>
       load.node !== undefined &&
-      lackingForGood(load.node, needs) === undefined &&
-      lackingNow(load, load.node, needs) === undefined &&
+      permanentRejection(load.node, needs) === undefined &&
+      temporaryRejection(load, load.node, needs) === undefined &&
       this.#model.failuresOf(task.serviceId, load.node.id, this.#nowMs) < failuresMax;
   }
 

@@ -1,6 +1,6 @@
 import { isUpToDate, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
-import { lackingForGood, lackingNow, Reasons, type Needs } from './filters.ts';
+import { permanentRejection, temporaryRejection, Reasons, type Requirements } from './filters.ts';
 import type { SchedulerModel } from './model.ts';
 import { isWanted, type NodeLoad } from './node-load.ts';
 import type { NodeSource } from './node-queue.ts';
@@ -18,8 +18,8 @@ export interface Candidates {
 }
 
 /** What a task asks of a node today. */
-export function needsOf(task: Task, service: Service | undefined, view: View): Needs {
-  const drivers = task.spec.networks.map((wish) => view.get('NETWORK', wish.network)?.spec.driver);
+export function requirementsOf(task: Task, service: Service | undefined, view: View): Requirements {
+  const drivers = task.spec.networks.map((attachment) => view.get('NETWORK', attachment.network)?.spec.driver);
   const capabilities = [...new Set(drivers.flatMap((driver) => capabilityOf[driver ?? ''] ?? []))];
   // A new placement alone makes no new tasks: it counts for those that wait. One that was started again with an old spec keeps that spec's.
   const isCurrent = service !== undefined && isUpToDate(task, service);
@@ -29,7 +29,7 @@ export function needsOf(task: Task, service: Service | undefined, view: View): N
 const capabilityOf: Readonly<Record<string, string[]>> = { overlay: ['vxlan'], macvlan: ['macvlan'] };
 
 export function findCandidates(
-  needs: Needs,
+  needs: Requirements,
   model: SchedulerModel,
   nowMs: number,
   among?: readonly Node[],
@@ -41,7 +41,7 @@ export function findCandidates(
   const nodeIds = nodeId === '' ? among?.map(({ id }) => id) : [nodeId];
   for (const load of nodeIds?.map((id) => model.nodes.get(id)) ?? model.nodes.values()) {
     if (load?.node === undefined) continue;
-    const reason = lackingForGood(load.node, needs);
+    const reason = permanentRejection(load.node, needs);
     if (reason !== undefined) {
       reasons.add(reason);
       continue;
@@ -58,8 +58,8 @@ export function findCandidates(
   return { source, loads: new Set(loads), reasons };
 }
 
-function fits(load: NodeLoad, node: Node | undefined, needs: Needs, reasons: Reasons): boolean {
-  const reason = node === undefined ? undefined : lackingNow(load, node, needs);
+function fits(load: NodeLoad, node: Node | undefined, needs: Requirements, reasons: Reasons): boolean {
+  const reason = node === undefined ? undefined : temporaryRejection(load, node, needs);
   if (reason !== undefined) reasons.add(reason);
   return reason === undefined;
 }

@@ -6,7 +6,7 @@ import { canFence, isFenced } from '../../proto/model/outage.ts';
 import { portKey, type NodeLoad } from './node-load.ts';
 
 /** What a node must have for the tasks of one group. */
-export interface Needs {
+export interface Requirements {
   readonly task: Task;
   /** Placement comes from the service, whose present wishes count. */
   readonly placement: Service['spec']['task']['placement'];
@@ -23,7 +23,7 @@ export interface Reason {
 const mebibyte = 1024 * 1024;
 
 /** What does not change while tasks are placed: judged once per group and node. */
-export function lackingForGood(node: Node, needs: Needs): Reason | undefined {
+export function permanentRejection(node: Node, needs: Requirements): Reason | undefined {
   return lackingReadiness(node) ?? lackingPlacement(node, needs) ?? lackingCapability(node, needs) ?? lackingDisk(node);
 }
 
@@ -38,7 +38,7 @@ function lackingReadiness({ status, spec }: Node): Reason | undefined {
   return spec.availability === 'PAUSE' ? { one: 'is paused', many: 'are paused' } : undefined;
 }
 
-export function lackingPlacement(node: Node, { placement }: Pick<Needs, 'placement'>): Reason | undefined {
+export function lackingPlacement(node: Node, { placement }: Pick<Requirements, 'placement'>): Reason | undefined {
   const [unmet] = unmetConstraints(node, placement.constraints);
   if (unmet !== undefined) return { one: `does not match ${unmet}`, many: `do not match ${unmet}` };
   const { os, architecture } = node.description.platform;
@@ -52,7 +52,7 @@ export function lackingPlacement(node: Node, { placement }: Pick<Needs, 'placeme
   return { one: `is not ${wanted}`, many: `are not ${wanted}` };
 }
 
-function lackingCapability(node: Node, { task, capabilities }: Needs): Reason | undefined {
+function lackingCapability(node: Node, { task, capabilities }: Requirements): Reason | undefined {
   if (!canFetchContent(node) && imageContentOf(task.spec.container) !== undefined) {
     return { one: 'needs an upgrade to fetch built images', many: 'need an upgrade to fetch built images' };
   }
@@ -70,7 +70,7 @@ function lackingCapability(node: Node, { task, capabilities }: Needs): Reason | 
 }
 
 /** What the tasks already placed leave: judged again for every task. */
-export function lackingNow(load: NodeLoad, node: Node, { task, placement }: Needs): Reason | undefined {
+export function temporaryRejection(load: NodeLoad, node: Node, { task, placement }: Requirements): Reason | undefined {
   const { reservations } = task.spec;
   const { resources } = node.description;
   if (reservations.memoryBytes > 0 && load.memoryBytes + reservations.memoryBytes > resources.memoryBytes) {

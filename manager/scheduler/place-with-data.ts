@@ -8,7 +8,7 @@ import type { DataContext } from './data/pin.ts';
 import { readOnlyWarnings } from './data/read-only.ts';
 import { mountsOfTask, type User } from './data/users.ts';
 import type { Decision } from './decision.ts';
-import { lackingForGood, lackingNow, type Needs } from './filters.ts';
+import { permanentRejection, temporaryRejection, type Requirements } from './filters.ts';
 import type { SchedulerModel } from './model.ts';
 
 export interface Pass {
@@ -31,12 +31,12 @@ export function hasAffinity({ spec, serviceId, serviceName }: Task, { locations,
 export class DataPlacer {
   readonly #service: Service;
   readonly #user: User;
-  readonly #needs: Needs;
+  readonly #needs: Requirements;
   readonly #pass: Pass;
   /** Shared by consecutive tasks that may run anywhere. */
   #anywhere: Candidates | undefined;
 
-  constructor(service: Service, needs: Needs, pass: Pass) {
+  constructor(service: Service, needs: Requirements, pass: Pass) {
     this.#service = service;
     this.#user = {
       id: service.id,
@@ -109,7 +109,8 @@ export class DataPlacer {
   #fits(node: Node): boolean {
     const load = this.#pass.model.nodes.get(node.id);
     return (
-      load !== undefined && (lackingForGood(node, this.#needs) ?? lackingNow(load, node, this.#needs)) === undefined
+      load !== undefined &&
+      (permanentRejection(node, this.#needs) ?? temporaryRejection(load, node, this.#needs)) === undefined
     );
   }
 
@@ -117,7 +118,7 @@ export class DataPlacer {
   #waitsForSpace(node: Node): boolean {
     const { diskPressure, ...description } = node.description;
     if (diskPressure === undefined || isDisposable(this.#service.spec.labels)) return false;
-    return lackingForGood({ ...node, description }, this.#needs) === undefined;
+    return permanentRejection({ ...node, description }, this.#needs) === undefined;
   }
 
   #fitsAfterPredecessors(task: Task, node: Node): boolean {

@@ -1,9 +1,9 @@
 import type { Service, Task } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
-import { findCandidates, needsOf, takeFor } from './candidates.ts';
+import { findCandidates, requirementsOf, takeFor } from './candidates.ts';
 import type { DataContext } from './data/pin.ts';
 import type { Assignment, Decision, Explanation } from './decision.ts';
-import type { Needs } from './filters.ts';
+import type { Requirements } from './filters.ts';
 import type { Group, SchedulerModel } from './model.ts';
 import { DataPlacer, hasAffinity, type Pass } from './place-with-data.ts';
 
@@ -46,7 +46,7 @@ function* placeGroup(group: Group, view: View, pass: Pass): Generator<Decision> 
   const [first] = tasks;
   if (first === undefined) return;
   const service = view.get('SERVICE', first.serviceId);
-  const needs = needsOf(first, service, view);
+  const needs = requirementsOf(first, service, view);
   if (!hasAffinity(first, pass.data)) {
     yield* placeAnywhere(tasks, service, needs, pass);
   } else if (service?.removing === false) {
@@ -58,7 +58,7 @@ function* placeGroup(group: Group, view: View, pass: Pass): Generator<Decision> 
 function* placeAnywhere(
   tasks: readonly Task[],
   service: Service | undefined,
-  needs: Needs,
+  needs: Requirements,
   { model, data, nowMs }: Pass,
 ): Generator<Decision> {
   const candidates = findCandidates(needs, model, nowMs);

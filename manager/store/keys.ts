@@ -38,7 +38,7 @@ const uniqueKeys: KeysOfKind = {
 function referencesOf(service: Service): string[] {
   const { container, networks } = service.spec.task;
   const files = [...container.secrets, ...container.configs].map((file) => file.source);
-  return [...new Set([...networks.map((wish) => wish.network), ...files])];
+  return [...new Set([...networks.map((attachment) => attachment.network), ...files])];
 }
 
 /** Ports that every node answers on belong to one service; both those asked for and those the allocator chose. */

@@ -4,7 +4,7 @@ import { AppError, decode, toAppError } from '../../proto/rpc/index.ts';
 import { applyActions } from './apply.ts';
 import type { SnapshotOptions } from '../../proto/rpc/snapshot.ts';
 import { decodeView, encodeView } from './snapshot.ts';
-import { Transaction, type Surroundings } from './transaction.ts';
+import { Transaction, type TransactionContext } from './transaction.ts';
 import { View } from './view.ts';
 import { Watcher } from './watch.ts';
 
@@ -22,7 +22,7 @@ export interface Proposer {
   propose(entry: Uint8Array): Promise<unknown>;
 }
 
-export interface StoreOptions extends Partial<Surroundings> {
+export interface StoreOptions extends Partial<TransactionContext> {
   readonly proposer: Proposer;
 }
 
@@ -33,7 +33,7 @@ interface Pending {
 /** The replicated state: reads are local and immediate, writes go through the proposer. */
 export class Store {
   readonly #proposer: Proposer;
-  readonly #surroundings: Surroundings;
+  readonly #context: TransactionContext;
   readonly #watchers = new Set<Watcher>();
   /** Our own proposals by transaction id, until they have been applied. */
   readonly #pending = new Map<string, Pending>();
@@ -41,7 +41,7 @@ export class Store {
 
   constructor({ proposer, now = Date.now, newId: makeId = newId }: StoreOptions) {
     this.#proposer = proposer;
-    this.#surroundings = { now, newId: makeId };
+    this.#context = { now, newId: makeId };
   }
 
   /** The newest state that this manager has applied. */
@@ -72,7 +72,7 @@ export class Store {
    */
   async update(build: (tx: Transaction) => void, actor?: string): Promise<number> {
     for (let attempt = 1; ; attempt += 1) {
-      const tx = new Transaction(this.#view, this.#surroundings);
+      const tx = new Transaction(this.#view, this.#context);
       build(tx);
       if (tx.size === 0) return this.#view.version;
       try {
@@ -113,7 +113,7 @@ export class Store {
   }
 
   async #propose(tx: Transaction, actor: string | undefined): Promise<number> {
-    const id = this.#surroundings.newId();
+    const id = this.#context.newId();
     const pending: Pending = { outcome: undefined };
     this.#pending.set(id, pending);
     try {

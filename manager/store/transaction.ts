@@ -19,7 +19,7 @@ interface PlannedAction {
 /** `Transaction.actions` in the proto. */
 const actionsField = 2;
 
-export interface Surroundings {
+export interface TransactionContext {
   readonly now: () => number;
   readonly newId: () => string;
 }
@@ -28,18 +28,18 @@ export interface Surroundings {
 export class Transaction {
   /** The state before this transaction. */
   readonly view: View;
-  readonly #surroundings: Surroundings;
+  readonly #context: TransactionContext;
   readonly #planned = new Map<string, PlannedAction>();
   #undo: { key: string; before: PlannedAction | undefined }[] = [];
 
-  constructor(view: View, surroundings: Surroundings) {
+  constructor(view: View, context: TransactionContext) {
     this.view = view;
-    this.#surroundings = surroundings;
+    this.#context = context;
   }
 
   /** The time that new and changed objects get. */
   get nowMs(): number {
-    return this.#surroundings.now();
+    return this.#context.now();
   }
 
   /** The object as this transaction leaves it so far. */
@@ -51,9 +51,9 @@ export class Transaction {
 
   /** Gives the new object, with an id (unless it brings one) and times. */
   create<K extends KnownKind>(kind: K, content: NewObject<K>): ObjectOfKind[K] {
-    const nowMs = this.#surroundings.now();
+    const nowMs = this.#context.now();
     const object = { ...complete(kind, content), version: 0, createdAtMs: nowMs, updatedAtMs: nowMs };
-    if (object.id === '') object.id = this.#surroundings.newId();
+    if (object.id === '') object.id = this.#context.newId();
     if (this.get(kind, object.id) !== undefined) {
       throw new AppError('alreadyExists', `${kind.toLowerCase()} ${object.id} already exists`);
     }
@@ -129,7 +129,7 @@ export class Transaction {
   #replace<K extends KnownKind>(kind: K, object: ObjectOfKind[K]): void {
     const planned = this.#planned.get(kind + object.id)?.action;
     const action = planned === 'STORE_CREATE' ? planned : 'STORE_UPDATE';
-    this.#plan({ kind, action, object: { ...object, updatedAtMs: this.#surroundings.now() } });
+    this.#plan({ kind, action, object: { ...object, updatedAtMs: this.#context.now() } });
   }
 
   #plan(planned: PlannedAction): void {

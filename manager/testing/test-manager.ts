@@ -19,7 +19,7 @@ const program = fileURLToPath(new URL('../main.ts', import.meta.url));
  * Calls again while no leader answers, as tsctl does: an election takes its time. On a loaded machine managers may seem
  * lost for a moment, so what needs a quorum of them names `failedPrecondition` too.
  */
-export async function patiently<T>(call: () => Promise<T>, ...more: ErrorCode[]): Promise<T> {
+export async function withRetries<T>(call: () => Promise<T>, ...more: ErrorCode[]): Promise<T> {
   const passing: ErrorCode[] = ['unavailable', 'conflict', ...more];
   for (;;) {
     try {

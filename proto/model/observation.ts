@@ -9,7 +9,7 @@ export interface Observation {
   readonly containers: readonly ObservedContainer[];
   readonly publishedPorts: readonly ObservedPort[];
   /** Absent where an agent has not been upgraded yet. */
-  readonly poorPaths?: readonly PoorPath[];
+  readonly poorPaths?: readonly DegradedPath[];
   /** In words: what the kernel lacks, has wrong or too much. */
   readonly differences: readonly string[];
 }
@@ -54,14 +54,14 @@ export interface ObservedPort {
 }
 
 /** The way to another host, by its tunnel end, when something is the matter with it. */
-export interface PoorPath {
+export interface DegradedPath {
   readonly vtep: string;
   /** Bytes that get through at once; 0 when nothing comes back through the tunnel. */
   readonly mtu: number;
 }
 
 /** `…/watch`: a device that packets of a flow came to, or left by. */
-export interface Sighting {
+export interface HopObservation {
   readonly place: 'container' | 'network' | 'host';
   /** The container's id, or that of the network; empty for the host. */
   readonly id: string;

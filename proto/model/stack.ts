@@ -10,7 +10,10 @@ export function withNames(spec: ServiceSpec, names: Pick<ReadonlyMap<string, str
     source: names.get(file.source) ?? file.source,
   });
   const { task } = spec;
-  const networks = task.networks.map((wish) => ({ ...wish, network: names.get(wish.network) ?? wish.network }));
+  const networks = task.networks.map((attachment) => ({
+    ...attachment,
+    network: names.get(attachment.network) ?? attachment.network,
+  }));
   const { secrets, configs } = task.container;
   const container = { ...task.container, secrets: secrets.map(rename), configs: configs.map(rename) };
   return { ...spec, task: { ...task, networks, container } };

@@ -26,7 +26,9 @@ export function problemsOfService(spec: ServiceSpec): string[] {
     ...problemsOfResources(spec.task),
     ...problemsOfGenericResources(spec.task),
     ...problemsOfPlacement(spec),
-    ...repeated(spec.task.networks.map((wish) => wish.network)).map((name) => `network ${name} is listed twice`),
+    ...repeated(spec.task.networks.map((attachment) => attachment.network)).map(
+      (name) => `network ${name} is listed twice`,
+    ),
     ...problemsOfAddresses(spec),
     ...problemsOfSharing(spec),
     ...problemsOfOutagePolicy(spec),

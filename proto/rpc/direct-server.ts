@@ -21,7 +21,7 @@ export function serveDirectly(socket: TLSSocket, find: (path: string) => DirectS
   const requests = new Messages(socket);
   const frames = new FrameReader(opening.bytesMax);
   const gone = new AbortController();
-  const patience = setTimeout(() => socket.destroy(), opening.timeoutMs).unref();
+  const timeouts = setTimeout(() => socket.destroy(), opening.timeoutMs).unref();
   let service: DirectService | undefined;
 
   const finish = (answer: Buffer): void => {
@@ -33,7 +33,7 @@ export function serveDirectly(socket: TLSSocket, find: (path: string) => DirectS
   const begin = (found: DirectService): void => {
     service = found;
     frames.bytesMax = requestBytesMax;
-    clearTimeout(patience);
+    clearTimeout(timeouts);
     found.handle(requests, gone.signal).then(
       (answer) => finish(encodeFrame('message', found.method.responseSerialize(answer))),
       (error: unknown) => finish(encodeFailure(error)),

@@ -60,7 +60,7 @@ interface ServiceView {
 }
 
 const pollMs = 20;
-const patienceMs = 180_000;
+const waitLimitMs = 180_000;
 
 /** One replicated service, driven and watched through the API. Times are in milliseconds. */
 export class Replicas {
@@ -96,7 +96,7 @@ export class Replicas {
     const wanted = { ...Spec, Mode: { Replicated: { Replicas: replicas } } };
     await this.#docker.call('POST', `/services/${this.#id}/update?version=${Version.Index}`, wanted);
     while (!(await this.#isSettled(replicas))) {
-      if (performance.now() - start > patienceMs) throw new Error(`${replicas} replicas did not start in time`);
+      if (performance.now() - start > waitLimitMs) throw new Error(`${replicas} replicas did not start in time`);
       await sleep(pollMs);
     }
     return performance.now() - start;

@@ -10,7 +10,7 @@ import { decode, encode } from 'dns-packet';
 
 const [, , role = '', host = '', second = ''] = process.argv;
 const servedPort = 9000;
-const patienceMs = 30_000;
+const waitLimitMs = 30_000;
 
 /** Answers each byte with the same, but for a connection that begins with `s`: that is only read. */
 function serve(): void {
@@ -32,7 +32,7 @@ function open(): Promise<Socket> {
 
 /** The server at the other end may still be starting. */
 async function reach(): Promise<void> {
-  const end = Date.now() + patienceMs;
+  const end = Date.now() + waitLimitMs;
   for (;;) {
     try {
       (await open()).destroy();
@@ -98,11 +98,11 @@ function resolve(name: string): Promise<number> {
   const query = encode({ type: 'query', id: 1, flags: 0x100, questions: [{ type: 'A', name }] });
   return new Promise((done) => {
     const end = (count: number): void => {
-      clearTimeout(patience);
+      clearTimeout(timeouts);
       socket.close();
       done(count);
     };
-    const patience = setTimeout(() => end(-1), 500);
+    const timeouts = setTimeout(() => end(-1), 500);
     socket.on('error', () => end(-1));
     socket.on('message', (packet) => end((decode(packet).answers ?? []).length));
     socket.send(query, 53, '127.0.0.11');
@@ -111,7 +111,7 @@ function resolve(name: string): Promise<number> {
 
 /** The time (ms since 1970) at which a name has so many addresses. */
 async function names(): Promise<number> {
-  const end = Date.now() + patienceMs;
+  const end = Date.now() + waitLimitMs;
   while ((await resolve(host)) !== Number(second)) {
     if (Date.now() > end) throw new Error(`${host} did not resolve to ${second} addresses`);
     await sleep(3);

@@ -9,13 +9,13 @@ import { onSwarm, onTallship } from './two-systems.ts';
  */
 
 const rounds = 3;
-type Figures = Map<string, number[]>;
+type Measurements = Map<string, number[]>;
 
-function note(figures: Figures, name: string, value: number): void {
+function note(figures: Measurements, name: string, value: number): void {
   figures.set(name, [...(figures.get(name) ?? []), value]);
 }
 
-async function compare(services: readonly NetworkService[]): Promise<Figures[]> {
+async function compare(services: readonly NetworkService[]): Promise<Measurements[]> {
   const systems = services.map((service) => ({ service, figures: new Map<string, number[]>() }));
   for (const { service, figures } of systems) {
     await service.create();

@@ -30,7 +30,7 @@ const rounds = { load: 9, kill: 3 };
 const calmMs = 300;
 
 /** Figures of one system by name, one per round. */
-type Figures = Map<string, number[]>;
+type Measurements = Map<string, number[]>;
 
 async function waitForLeader({ name, findLeader }: System): Promise<Member> {
   for (let attempt = 0; attempt < 300; attempt += 1) {
@@ -60,11 +60,11 @@ async function ask(address: string, { call, clients, seconds }: Load): Promise<r
   return times;
 }
 
-function note(figures: Figures, name: string, value: number): void {
+function note(figures: Measurements, name: string, value: number): void {
   figures.set(name, [...(figures.get(name) ?? []), value]);
 }
 
-async function measureLoad(system: System, load: Load, figures: Figures): Promise<void> {
+async function measureLoad(system: System, load: Load, figures: Measurements): Promise<void> {
   const { clientAddress } = await waitForLeader(system);
   await sleep(calmMs);
   const start = performance.now();
@@ -98,7 +98,7 @@ async function measureGap(system: System): Promise<number> {
   return gap;
 }
 
-async function measure(systems: readonly System[]): Promise<readonly Figures[]> {
+async function measure(systems: readonly System[]): Promise<readonly Measurements[]> {
   const pairs = systems.map((system) => ({ system, figures: new Map<string, number[]>() }));
   // Programs get warm.
   for (const system of systems) await ask((await waitForLeader(system)).clientAddress, warmUp);
@@ -116,7 +116,7 @@ async function measure(systems: readonly System[]): Promise<readonly Figures[]> 
   return pairs.map(({ figures }) => figures);
 }
 
-function print([ours = new Map(), etcd = new Map()]: readonly Figures[]): void {
+function print([ours = new Map(), etcd = new Map()]: readonly Measurements[]): void {
   const line = (...cells: readonly string[]): void =>
     console.log(cells.map((cell, at) => (at === 0 ? cell.padEnd(28) : cell.padStart(10))).join(''));
   console.log("Tallship's Raft library over a plain in-memory map, against a complete etcd server; 3 members each.");

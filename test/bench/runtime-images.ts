@@ -13,7 +13,7 @@ export interface ImagePlan {
 }
 
 /** Calls the work with a folder that goes afterwards. */
-export async function withFolder<T>(work: (folder: string) => Promise<T>): Promise<T> {
+export async function withDirectory<T>(work: (folder: string) => Promise<T>): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), 'tallship-bench-'));
   try {
     return await work(folder);
@@ -52,7 +52,7 @@ async function digestOf(path: string): Promise<string> {
 }
 
 const fileBytes = 40_000;
-const filesInFolder = 50;
+const filesInDirectory = 50;
 let text: Buffer | undefined;
 
 /** Packs a layer of many small files, as a distribution's packages are, of text that gzip halves. */
@@ -60,8 +60,8 @@ export async function writeLayer(folder: string, name: string, bytes: number): P
   text ??= makeText(8_000_000);
   const root = join(folder, `${name}.d`);
   for (let index = 0; index * fileBytes < bytes; index++) {
-    const place = join(root, name, `${Math.floor(index / filesInFolder)}`);
-    if (index % filesInFolder === 0) mkdirSync(place, { recursive: true });
+    const place = join(root, name, `${Math.floor(index / filesInDirectory)}`);
+    if (index % filesInDirectory === 0) mkdirSync(place, { recursive: true });
     const from = (index * fileBytes) % (text.length - fileBytes);
     writeFileSync(join(place, `${index}.txt`), text.subarray(from, from + fileBytes));
   }

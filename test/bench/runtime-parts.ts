@@ -7,7 +7,7 @@ import { makeImage } from '../../deploy/stacks/make-image.ts';
 import { pushArchive } from '../../deploy/stacks/push-image.ts';
 import type { DockerClient } from './docker-client.ts';
 import type { Engine, Engines } from './runtime-hosts.ts';
-import { withFolder, writeArchive, writeLayer } from './runtime-images.ts';
+import { withDirectory, writeArchive, writeLayer } from './runtime-images.ts';
 import { quantile, type Comparison, type Sample } from './samples.ts';
 
 type Measurement = (engines: Engines) => Promise<readonly Comparison[]>;
@@ -54,7 +54,7 @@ function compare(name: string, { Tallship, Docker }: Samples, share = 0.5): Comp
 }
 
 async function loadBox({ all }: Engines): Promise<void> {
-  await withFolder(async (folder) => {
+  await withDirectory(async (folder) => {
     const archive = join(folder, 'box.tar');
     await makeImage({ name: box, programs: [], command: ['sh'] }, archive);
     for (const { docker } of all) await docker.follow('POST', '/images/load', createReadStream(archive));
@@ -62,8 +62,8 @@ async function loadBox({ all }: Engines): Promise<void> {
 }
 
 async function create(docker: DockerClient, command: readonly string[], hostConfig: object = {}): Promise<string> {
-  const wish = { Image: box, Cmd: command, HostConfig: hostConfig };
-  return (await docker.call<{ Id: string }>('POST', '/containers/create', wish)).Id;
+  const request = { Image: box, Cmd: command, HostConfig: hostConfig };
+  return (await docker.call<{ Id: string }>('POST', '/containers/create', request)).Id;
 }
 
 const start = (docker: DockerClient, id: string) => docker.call('POST', `/containers/${id}/start`);
@@ -146,8 +146,8 @@ async function measureMany(engines: Engines): Promise<Comparison[]> {
 }
 
 async function execOnce(docker: DockerClient, id: string): Promise<void> {
-  const wish = { Cmd: ['true'], AttachStdout: true, AttachStderr: true };
-  const { Id } = await docker.call<{ Id: string }>('POST', `/containers/${id}/exec`, wish);
+  const request = { Cmd: ['true'], AttachStdout: true, AttachStderr: true };
+  const { Id } = await docker.call<{ Id: string }>('POST', `/containers/${id}/exec`, request);
   await docker.read('POST', `/exec/${Id}/start`, { Detach: false, Tty: false });
   const { ExitCode } = await docker.call<{ ExitCode: number }>('GET', `/exec/${Id}/json`);
   if (ExitCode !== 0) throw new Error(`a command exited with ${ExitCode}`);
@@ -171,7 +171,7 @@ async function measureExec(engines: Engines): Promise<Comparison[]> {
 async function measurePull(engines: Engines): Promise<Comparison[]> {
   const name = 'bench/large:1';
   const layers = Array.from({ length: 10 }, (_, index) => `layer-${index}`);
-  const reference = await withFolder(async (folder) => {
+  const reference = await withDirectory(async (folder) => {
     for (const layer of layers) await writeLayer(folder, layer, 50_000_000);
     const archive = join(folder, 'image.tar');
     await writeArchive(folder, [{ name, layers }], archive);
@@ -197,7 +197,7 @@ function renderDockerfile(mark: string): string {
 
 async function measureBuild(engines: Engines): Promise<Comparison[]> {
   await loadBox(engines);
-  return withFolder(async (folder) => {
+  return withDirectory(async (folder) => {
     const context = join(folder, 'context.tar');
     for (const name of ['a', 'b']) await writeFile(join(folder, name), name.repeat(10_000));
     const build = (engine: Engine): Promise<Sample> =>
@@ -218,7 +218,7 @@ const entries = 1000;
 
 async function measureLists(engines: Engines): Promise<Comparison[]> {
   await loadBox(engines);
-  await withFolder(async (folder) => {
+  await withDirectory(async (folder) => {
     await writeLayer(folder, 'layer', 100_000);
     const images = Array.from({ length: entries }, (_, index) => ({ name: `bench/many:${index}`, layers: ['layer'] }));
     const archive = join(folder, 'images.tar');

@@ -8,7 +8,7 @@ import { makeImage } from '../../deploy/stacks/make-image.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
 
 /** Catches hangs only: no command here should take a tenth of it. */
-const patienceMs = 60_000;
+const waitLimitMs = 60_000;
 
 /** The `skip` option of tests that need the docker CLI. */
 export const noClient = skipUnless(findProgram('docker'), 'the docker CLI is not installed; run test/install-programs');
@@ -45,7 +45,7 @@ export async function openDockerHosts(hostCount = 2): Promise<DockerHosts> {
     // Not the lab's own way in: that also changes the control groups, which takes longer than most of these commands.
     const spaces = ['-t', `${await lab.initOf(hosts, host)}`, '--mount', '--uts', '--ipc', '--pid', '--net'];
     const command = ['env', '-C', '/', ...environment, 'bash', '-c', `exec 2>&1; ${line}`];
-    const result = await runResult('nsenter', [...spaces, '--', ...command], { timeoutMs: patienceMs });
+    const result = await runResult('nsenter', [...spaces, '--', ...command], { timeoutMs: waitLimitMs });
     return { ...result, text: `${result.stdout}${result.stderr}`.replaceAll('\r', '').trim() };
   };
   try {

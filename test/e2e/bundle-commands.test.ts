@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import type { Command } from 'commander';
 import { parse } from 'yaml';
-import { verbs } from '../../cli/commands/verbs.ts';
+import { commandTable } from '../../cli/commands/verbs.ts';
 import { splitWords } from '../../cli/compose/values/words.ts';
 import { allCommands } from '../../cli/reference/all-commands.ts';
 import { registryAddress } from '../../deploy/lab/index.ts';
 import { skipUnless } from '../../proto/testing/requirements.ts';
-import { closeCluster, eventually, onHost, openCluster, patienceMs, tryTsctl, type Cluster } from './cluster.ts';
+import { closeCluster, eventually, onHost, openCluster, waitLimitMs, tryTsctl, type Cluster } from './cluster.ts';
 
 /** The bundle loads commands and output formats lazily, so one that it breaks shows only when it is run. */
 
@@ -136,7 +136,7 @@ function formatsOf({ options }: Command): string[] {
 it('has a step for every top-level command', () => {
   const covered = new Set([...setUp, ...steps].map(([line]) => line.split(' ')[0]));
   assert.deepEqual(
-    Object.keys(verbs).filter((name) => !covered.has(name)),
+    Object.keys(commandTable).filter((name) => !covered.has(name)),
     [],
   );
 });
@@ -152,7 +152,7 @@ describe('the bundled tsctl', { skip }, () => {
       line.replaceAll('$DIR', directory).replaceAll('$IMAGE', cluster.image).replaceAll('$REGISTRY', registryAddress),
     );
     const script = 'cd "$0" && echo password | DOCKER_CONFIG="$0" tsctl "$@"';
-    return onHost(cluster, 'h1', ['sh', '-c', script, directory, ...(words ?? [])], { timeoutMs: patienceMs });
+    return onHost(cluster, 'h1', ['sh', '-c', script, directory, ...(words ?? [])], { timeoutMs: waitLimitMs });
   }
 
   before(async () => {

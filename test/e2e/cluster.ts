@@ -28,7 +28,7 @@ const spec = {
 };
 
 /** Catches hangs only: nothing here should take a tenth of it. */
-export const patienceMs = 120_000;
+export const waitLimitMs = 120_000;
 
 const box = {
   name: 'test/box:1',
@@ -44,7 +44,7 @@ export async function openCluster(): Promise<Cluster> {
   const known = await lab.loadLab(name).catch(() => undefined);
   if (known !== undefined) {
     try {
-      return await mend(describeCluster(known));
+      return await repair(describeCluster(known));
     } catch (error) {
       console.error(`the cluster of the test before cannot be mended, so it is made anew: ${String(error)}`);
       await lab.saveLogs(known, join(process.env['TALLSHIP_TEST_LOGS'] ?? tmpdir(), `unmended-${Date.now()}`));
@@ -55,7 +55,7 @@ export async function openCluster(): Promise<Cluster> {
   await lab.up(fresh, 'agent');
   await lab.formCluster(fresh);
   await pushImage(fresh, box);
-  return mend(describeCluster(fresh));
+  return repair(describeCluster(fresh));
 }
 
 /** A separate cluster, for a test that needs another size. The caller takes its lab down. */
@@ -82,7 +82,7 @@ function describeCluster(known: Lab): Cluster {
 const ownNetworks = ['bridge', 'host', 'ingress', 'none'];
 
 /** Brings back whatever a test has cut, paused, switched off or left running. */
-async function mend(cluster: Cluster): Promise<Cluster> {
+async function repair(cluster: Cluster): Promise<Cluster> {
   await lab.heal(cluster.lab);
   for (const host of cluster.hosts) {
     if ((await lab.initOf(cluster.lab, host)) === undefined) await lab.powerOn(cluster.lab, host, 'agent');
@@ -118,12 +118,12 @@ export interface On {
 
 /** Runs `tsctl` and gives its standard output; throws with what it said when it fails. */
 export function tsctl(cluster: Cluster, args: readonly string[], { on = 'h1' }: On = {}): Promise<string> {
-  return lab.exec(cluster.lab, on, ['tsctl', ...args], { timeoutMs: patienceMs });
+  return lab.exec(cluster.lab, on, ['tsctl', ...args], { timeoutMs: waitLimitMs });
 }
 
 /** Runs `tsctl` where it may fail. */
 export function tryTsctl(cluster: Cluster, args: readonly string[], { on = 'h1' }: On = {}): Promise<RunResult> {
-  return lab.execResult(cluster.lab, on, ['tsctl', ...args], { timeoutMs: patienceMs });
+  return lab.execResult(cluster.lab, on, ['tsctl', ...args], { timeoutMs: waitLimitMs });
 }
 
 /** Runs any program on a host as root. */
@@ -227,7 +227,7 @@ export async function eventually(what: string, holds: () => Promise<boolean>): P
       return undefined;
     }
   };
-  await lab.until(what, attempt, { timeoutMs: patienceMs, pauseMs: 200 }).catch((error: unknown) => {
+  await lab.until(what, attempt, { timeoutMs: waitLimitMs, pauseMs: 200 }).catch((error: unknown) => {
     throw new Error(`${String(error)}${reason}`);
   });
 }

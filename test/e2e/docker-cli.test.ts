@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { execResult } from '../../deploy/lab/index.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
-import { closeCluster, converged, eventually, listTasks, openCluster, patienceMs, withFile } from './cluster.ts';
+import { closeCluster, converged, eventually, listTasks, openCluster, waitLimitMs, withFile } from './cluster.ts';
 import type { Cluster } from './cluster.ts';
 
 /** Docker's own command line against a manager: whoever ran a swarm goes on as before. */
@@ -14,7 +14,7 @@ let cluster: Cluster;
 
 async function tryDocker(args: readonly string[], host = 'h1'): Promise<{ code: number; text: string }> {
   const command = ['env', 'DOCKER_HOST=unix:///run/tallship/agent.sock', program ?? 'docker', ...args];
-  const { code, stdout, stderr } = await execResult(cluster.lab, host, command, { timeoutMs: patienceMs });
+  const { code, stdout, stderr } = await execResult(cluster.lab, host, command, { timeoutMs: waitLimitMs });
   return { code, text: `${stdout}${stderr}`.trim() };
 }
 

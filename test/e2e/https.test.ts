@@ -13,7 +13,7 @@ import {
   eventually,
   onHost,
   openCluster,
-  patienceMs,
+  waitLimitMs,
   tryTsctl,
   tsctl,
   type Cluster,
@@ -28,7 +28,7 @@ let directory: string;
 
 /** The lab's router plays the Internet: the certificate authority and the visitors. */
 const shell = (script: string, host = routerName): Promise<string> =>
-  onHost(cluster, host, ['env', '-C', directory, 'sh', '-ec', script], { timeoutMs: patienceMs });
+  onHost(cluster, host, ['env', '-C', directory, 'sh', '-ec', script], { timeoutMs: waitLimitMs });
 const write = (name: string, value: object): void => writeFileSync(join(directory, name), JSON.stringify(value));
 
 async function startPebble(): Promise<void> {

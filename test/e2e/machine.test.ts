@@ -3,7 +3,7 @@ import { after, before, describe, it } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
-import { patienceMs } from './cluster.ts';
+import { waitLimitMs } from './cluster.ts';
 
 /** Lab hosts come with an agent and without systemd, so installation and upgrades are left to test/vm. */
 
@@ -23,7 +23,7 @@ const on = (host: string, script: string, input = ''): Promise<string> =>
 
 async function client(line: string, code = 0): Promise<string> {
   const command = ['env', '-u', 'XDG_CONFIG_HOME', 'HOME=/run/home', 'sh', '-c', `tsctl ${line} 2>&1`];
-  const result = await lab.execResult(hosts, lab.routerName, command, { timeoutMs: patienceMs });
+  const result = await lab.execResult(hosts, lab.routerName, command, { timeoutMs: waitLimitMs });
   assert.equal(result.code, code, result.stdout);
   return result.stdout;
 }

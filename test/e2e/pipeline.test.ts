@@ -10,7 +10,7 @@ import {
   listServices,
   onHost,
   openCluster,
-  patienceMs,
+  waitLimitMs,
   tsctl,
   type Cluster,
 } from './cluster.ts';
@@ -50,7 +50,7 @@ async function runJob(job: keyof Workflow['jobs']): Promise<RunResult[]> {
       ...Object.entries(env).map(([name, value]) => `${name}=${secrets.get(value) ?? value}`),
     ];
     const command = ['env', '-C', `${directory}/checkout`, ...variables, 'bash', '-ec', run];
-    results.push(await execResult(cluster.lab, runner, command, { timeoutMs: patienceMs }));
+    results.push(await execResult(cluster.lab, runner, command, { timeoutMs: waitLimitMs }));
   }
   return results;
 }

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { execResult, routerName, type RunResult } from '../../deploy/lab/index.ts';
-import { killAgent, onHost, patienceMs, type Cluster } from './cluster.ts';
+import { killAgent, onHost, waitLimitMs, type Cluster } from './cluster.ts';
 
 /** Sets up an ordinary user on the lab's router, who can log in to some hosts over SSH. Each host has its own /run and /etc. */
 
@@ -34,7 +34,7 @@ const startSshd = `
 export function asUser(cluster: Cluster, script: string, host = routerName, group = 'users'): Promise<RunResult> {
   const user = ['setpriv', '--reuid', uid, '--regid', group, '--clear-groups'];
   const shell = ['sh', '-ec', `export HOME=${base}/home PATH=${base}/programs/${bin}:$PATH; cd; ${script}`];
-  return execResult(cluster.lab, host, [...user, ...shell], { timeoutMs: patienceMs });
+  return execResult(cluster.lab, host, [...user, ...shell], { timeoutMs: waitLimitMs });
 }
 
 export async function setUpSsh(cluster: Cluster, hosts: readonly string[]): Promise<void> {

@@ -7,7 +7,7 @@ const writesMax = 24;
 const answerTimeoutMs = 2500;
 
 /** Fills the log by large configs that are removed at once, through the first of these managers that answers. */
-export async function burden(managers: readonly Manager[], isEnough: () => Promise<boolean>): Promise<void> {
+export async function fillLog(managers: readonly Manager[], isEnough: () => Promise<boolean>): Promise<void> {
   let refusals = 0;
   for (let count = 0; count < writesMax && !(await isEnough()); count += 1) {
     const manager = managers[refusals % managers.length];

@@ -3,7 +3,7 @@ import type { Random } from '../../proto/base/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/index.ts';
 import type { Config } from '../../proto/gen/tallship/v1/Config.ts';
 import { isLinearizable, type Operation } from '../sim/raft/history.ts';
-import { patiently } from './cluster.ts';
+import { withRetries } from './cluster.ts';
 import type { Manager } from './manager.ts';
 
 /** Who gets no answer for so long does not know what became of a write. */
@@ -24,7 +24,7 @@ let values = 0;
 
 export async function createRegister({ control }: Manager, name: string): Promise<Register> {
   const spec = { name, data: Buffer.from('register'), labels: { value: '' } };
-  await patiently(`register ${name} exists`, async (options) => {
+  await withRetries(`register ${name} exists`, async (options) => {
     try {
       await control.change({ changes: [{ action: 'CREATE', object: { config: { spec } } }] }, options);
     } catch (error) {
@@ -32,7 +32,7 @@ export async function createRegister({ control }: Manager, name: string): Promis
       if (toAppError(error).code !== 'alreadyExists') throw error;
     }
   });
-  const { config } = await patiently(`register ${name} is read`, (options) =>
+  const { config } = await withRetries(`register ${name} is read`, (options) =>
     control.get({ kind: 'CONFIG', reference: name }, options),
   );
   return { name, id: config?.id ?? '', history: [] };

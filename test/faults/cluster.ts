@@ -8,12 +8,12 @@ const clusterId = 'faults';
 /** Clocks are moved by a day: certificates must not run out by that. */
 const lifetimeMs = 365 * 24 * 3600_000;
 /** Catches hangs only. */
-const patienceMs = 120_000;
+const waitLimitMs = 120_000;
 const callTimeoutMs = 5000;
 const passing: readonly ErrorCode[] = ['unavailable', 'timeout', 'conflict'];
 
 /** Calls again while the managers have other worries. */
-export async function patiently<T>(what: string, call: (options: { timeoutMs: number }) => Promise<T>): Promise<T> {
+export async function withRetries<T>(what: string, call: (options: { timeoutMs: number }) => Promise<T>): Promise<T> {
   const answer = await until(
     what,
     async () => {
@@ -24,7 +24,7 @@ export async function patiently<T>(what: string, call: (options: { timeoutMs: nu
         throw error;
       }
     },
-    { timeoutMs: patienceMs, pauseMs: 100 },
+    { timeoutMs: waitLimitMs, pauseMs: 100 },
   );
   return answer.value;
 }
@@ -53,11 +53,11 @@ export async function startManagers(lab: Lab): Promise<Manager[]> {
 }
 
 async function join(lab: Lab, host: string, first: Manager): Promise<Manager> {
-  const { cluster } = await patiently('a join token exists', (options) =>
+  const { cluster } = await withRetries('a join token exists', (options) =>
     first.control.get({ kind: 'CLUSTER', reference: '' }, options),
   );
   const { key, signingRequest } = await createSigningRequest();
-  const issued = await patiently(`${host} has a certificate`, (options) =>
+  const issued = await withRetries(`${host} has a certificate`, (options) =>
     first.authority.issue({ signingRequest, token: cluster?.managerToken ?? '' }, options),
   );
   const credentials = { key, certificate: issued.certificate, root: issued.rootCertificate };
@@ -77,7 +77,7 @@ export async function findLeader({ control }: Manager): Promise<string | undefin
 /** Waits until every manager answers and says that all of them vote and are reached. */
 export async function untilHealthy(managers: readonly Manager[]): Promise<void> {
   const isWell = async ({ control, host }: Manager): Promise<boolean> => {
-    const { objects } = await patiently(`the manager on ${host} responds`, (options) =>
+    const { objects } = await withRetries(`the manager on ${host} responds`, (options) =>
       control.list({ kind: 'NODE' }, options),
     );
     const members = objects.flatMap(({ node }) => node?.manager ?? []);
@@ -87,6 +87,6 @@ export async function untilHealthy(managers: readonly Manager[]): Promise<void> 
   await until(
     'all managers are reachable voters',
     async () => ((await Promise.all(managers.map(isWell))).every(Boolean) ? true : undefined),
-    { timeoutMs: patienceMs, pauseMs: 200 },
+    { timeoutMs: waitLimitMs, pauseMs: 200 },
   );
 }

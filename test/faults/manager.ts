@@ -7,7 +7,7 @@ import { connect, type Client, type Credentials } from '../../proto/rpc/index.ts
 
 /** Room for a manager's log and snapshots, on a disk of its own that can be filled. */
 const diskSize = '160m';
-const readyPatienceMs = 120_000;
+const readyTimeoutMs = 120_000;
 
 export interface Placed {
   readonly lab: Lab;
@@ -74,7 +74,7 @@ export class Manager {
       `the manager on ${host} is ready`,
       async () => ((await manager.readLog()).includes('ready\n') ? true : undefined),
       {
-        timeoutMs: readyPatienceMs,
+        timeoutMs: readyTimeoutMs,
       },
     );
     await manager.#write('manager.json', JSON.stringify(config));

@@ -3,15 +3,15 @@ import type { Lab } from '../../deploy/lab/index.ts';
 import { createRandom, type Random } from '../../proto/base/index.ts';
 import { isLinearizable } from '../sim/raft/history.ts';
 import { createRegister, read, runClient, type Register } from './clients.ts';
-import { findLeader, patiently, untilHealthy } from './cluster.ts';
+import { findLeader, withRetries, untilHealthy } from './cluster.ts';
 import type { Manager } from './manager.ts';
-import { begin, kinds, pick, type Kind, type Trouble } from './troubles.ts';
+import { begin, kinds, pick, type Kind, type Fault } from './troubles.ts';
 
 const registersPerRound = 3;
 const clientsPerManager = 2;
 /** Before the first trouble, between troubles, and after the last. */
 const calmMs = 700;
-const troubleMs = { min: 500, max: 4000 };
+const faultMs = { min: 500, max: 4000 };
 
 export interface RoundOptions {
   readonly lab: Lab;
@@ -22,7 +22,7 @@ export interface RoundOptions {
 }
 
 export interface Round {
-  readonly troubles: readonly string[];
+  readonly faults: readonly string[];
   readonly registers: readonly Register[];
   /** The longest time in which no user of any manager was served. */
   readonly gapMs: number;
@@ -52,11 +52,11 @@ export async function runRound(options: RoundOptions): Promise<Round> {
     })),
   );
   const clients = users.map((user) => runClient({ ...user, registers, signal: over.signal, onServed }));
-  let troubles: string[];
+  let faults: string[];
   try {
-    troubles = await makeTrouble(options);
+    faults = await makeTrouble(options);
     await untilHealthy(managers).catch((error: unknown) => {
-      throw new Error(`round ${number} failed after: ${troubles.join(', ')}`, { cause: error });
+      throw new Error(`round ${number} failed after: ${faults.join(', ')}`, { cause: error });
     });
     await sleep(calmMs);
   } finally {
@@ -65,20 +65,20 @@ export async function runRound(options: RoundOptions): Promise<Round> {
   }
   await readAll(registers, managers);
   const { gapMs } = served;
-  return { troubles, registers, gapMs, wrong: registers.filter(({ history }) => !isLinearizable(history)) };
+  return { faults, registers, gapMs, wrong: registers.filter(({ history }) => !isLinearizable(history)) };
 }
 
 /** What the registers hold in the end belongs to their histories: a lost write is an answer that nothing explains. */
 export async function readAll(registers: readonly Register[], managers: readonly Manager[]): Promise<void> {
   for (const [at, register] of registers.entries()) {
     const manager = managers[at % managers.length];
-    if (manager !== undefined) await patiently(`${register.name} is read`, () => read(register, manager, 'end'));
+    if (manager !== undefined) await withRetries(`${register.name} is read`, () => read(register, manager, 'end'));
   }
 }
 
 /** One trouble, or two of different hosts that overlap. All are over when this returns or throws. */
 async function makeTrouble({ lab, managers, kind, random }: RoundOptions): Promise<string[]> {
-  const begun: Trouble[] = [];
+  const begun: Fault[] = [];
   try {
     const leader = managers[0] && (await findLeader(managers[0]));
     // The leader's troubles are everybody's: half of all.
@@ -87,12 +87,12 @@ async function makeTrouble({ lab, managers, kind, random }: RoundOptions): Promi
     for (const { manager: victim } of victims) {
       await sleep(calmMs);
       const chosen = kind === 'mixed' ? pick(random, kinds) : kind;
-      const trouble = await begin[chosen]({ lab, managers, random, victim });
-      begun.push(victim.nodeId === leader ? { ...trouble, what: `${trouble.what} (leader)` } : trouble);
+      const fault = await begin[chosen]({ lab, managers, random, victim });
+      begun.push(victim.nodeId === leader ? { ...fault, what: `${fault.what} (leader)` } : fault);
     }
-    await sleep(troubleMs.min + random() * (troubleMs.max - troubleMs.min));
+    await sleep(faultMs.min + random() * (faultMs.max - faultMs.min));
   } finally {
-    for (const trouble of begun) await trouble.end();
+    for (const fault of begun) await fault.end();
   }
   return begun.map(({ what }) => what);
 }

@@ -5,7 +5,7 @@ import type { Lab } from '../../deploy/lab/index.ts';
 import { createRandom } from '../../proto/base/index.ts';
 import { isLinearizable } from '../sim/raft/history.ts';
 import { offendingPart, type Register } from './clients.ts';
-import { patiently, startManagers, untilHealthy } from './cluster.ts';
+import { withRetries, startManagers, untilHealthy } from './cluster.ts';
 import type { Manager } from './manager.ts';
 import { readAll, runRound } from './round.ts';
 import { readStates, textOf } from './states.ts';
@@ -51,7 +51,7 @@ export async function run(options: RunOptions): Promise<Outcome> {
       if (round.wrong.length > 0) roundsFailed += 1;
       const verdict = round.wrong.length === 0 ? 'well' : 'FAILED';
       const numbers = `${countOperations(round.registers)} operations, longest gap ${(round.gapMs / 1000).toFixed(1)} s`;
-      report(`round ${number}: ${round.troubles.join(', ')}: ${numbers}, ${verdict}`);
+      report(`round ${number}: ${round.faults.join(', ')}: ${numbers}, ${verdict}`);
       for (const register of round.wrong)
         report(`the history of ${register.name} is not linearizable:\n${offendingPart(register)}`);
     }
@@ -100,7 +100,7 @@ async function findLost(
 async function seal([first]: readonly Manager[]): Promise<void> {
   for (const name of ['seal-1', 'seal-2', 'seal-3']) {
     const spec = { name, data: Buffer.from('seal') };
-    await patiently('the last writes are stored', async (options) =>
+    await withRetries('the last writes are stored', async (options) =>
       first?.control.change({ changes: [{ action: 'CREATE', object: { config: { spec } } }] }, options),
     );
   }

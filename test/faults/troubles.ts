@@ -1,13 +1,13 @@
 import { addressesOf, cut, heal } from '../../deploy/lab/index.ts';
 import type { Lab } from '../../deploy/lab/index.ts';
 import type { Random } from '../../proto/base/index.ts';
-import { burden } from './burden.ts';
+import { fillLog } from './burden.ts';
 import type { Manager } from './manager.ts';
 
 export const kinds = ['kill', 'stop', 'cut', 'disk', 'clock'] as const;
 export type Kind = (typeof kinds)[number];
 
-export interface Scene {
+export interface FaultContext {
   readonly lab: Lab;
   readonly managers: readonly Manager[];
   readonly random: Random;
@@ -16,7 +16,7 @@ export interface Scene {
 }
 
 /** A trouble that has begun. */
-export interface Trouble {
+export interface Fault {
   readonly what: string;
   end(): Promise<void>;
 }
@@ -24,7 +24,7 @@ export interface Trouble {
 const nothing = async (): Promise<void> => undefined;
 
 /** Begins a trouble of that kind. */
-export const begin: Readonly<Record<Kind, (scene: Scene) => Promise<Trouble>>> = {
+export const begin: Readonly<Record<Kind, (scene: FaultContext) => Promise<Fault>>> = {
   async kill({ victim }) {
     await victim.signal('KILL');
     return { what: `${victim.host} killed`, end: nothing };
@@ -40,7 +40,7 @@ export const begin: Readonly<Record<Kind, (scene: Scene) => Promise<Trouble>>> =
     await victim.run(`cat /dev/zero >${ballast} 2>/dev/null || true`);
     // Others may go on writing for it; its own API is the least sure to answer.
     const others = managers.filter((manager) => manager !== victim);
-    await burden([...others, victim], async () => (await fullCount(victim)) > before);
+    await fillLog([...others, victim], async () => (await fullCount(victim)) > before);
     const isFelt = (await fullCount(victim)) > before;
     const end = (): Promise<void> => victim.run(`rm -f ${ballast}`);
     return { what: `${victim.host}'s disk full${isFelt ? '' : ' (no write was affected)'}`, end };
@@ -61,30 +61,30 @@ export function pick<T>(random: Random, all: readonly [T, ...T[]]): T {
   return all[Math.floor(random() * all.length)] ?? all[0];
 }
 
-function otherThan({ managers, victim, random }: Scene): Manager {
+function otherThan({ managers, victim, random }: FaultContext): Manager {
   const [first = victim, ...more] = managers.filter((manager) => manager !== victim);
   return pick(random, [first, ...more]);
 }
 
-async function cutOff({ lab, victim }: Scene): Promise<Trouble> {
+async function cutOff({ lab, victim }: FaultContext): Promise<Fault> {
   await cut(lab, victim.host);
   return { what: `${victim.host} isolated`, end: () => heal(lab, victim.host) };
 }
 
-async function cutPair(scene: Scene): Promise<Trouble> {
+async function cutPair(scene: FaultContext): Promise<Fault> {
   const other = otherThan(scene);
   await cut(scene.lab, scene.victim.host, other.host);
   const end = (): Promise<void> => heal(scene.lab, scene.victim.host, other.host);
   return { what: `${scene.victim.host} and ${other.host} partitioned`, end };
 }
 
-async function loseSome({ lab, victim }: Scene): Promise<Trouble> {
+async function loseSome({ lab, victim }: FaultContext): Promise<Fault> {
   await cut(lab, victim.host, undefined, 30);
   return { what: `${victim.host} loses 30% of its packets`, end: () => heal(lab, victim.host) };
 }
 
 /** What one host sends does not reach the other; the way back is open. */
-async function cutOneWay(scene: Scene): Promise<Trouble> {
+async function cutOneWay(scene: FaultContext): Promise<Fault> {
   const { victim } = scene;
   const other = otherThan(scene);
   const rules = addressesOf(other.host).map(

@@ -159,7 +159,7 @@ export const mutations: readonly Mutation[] = [
     only: ['rot'],
     seed: 7,
     file: 'manager/raft/log/open-log.ts',
-    find: "if (isRotten(bytes, offset, salt)) throw damaged(path, offset, 'the last write is corrupt');\n  const later = findFrame(bytes, offset, salt);",
+    find: "if (isCorrupt(bytes, offset, salt)) throw damaged(path, offset, 'the last write is corrupt');\n  const later = findFrame(bytes, offset, salt);",
     replace: 'const later = undefined;',
   },
   {
@@ -200,8 +200,8 @@ export const mutations: readonly Mutation[] = [
     only: ['slowDisk', 'slowLines', 'pause'],
     seed: 6,
     file: 'manager/raft/member.ts',
-    find: 'applied: () => this.#replica.index,\n      patienceTicks',
-    replace: 'applied: () => Infinity,\n      patienceTicks',
+    find: 'applied: () => this.#replica.index,\n      timeoutTicks',
+    replace: 'applied: () => Infinity,\n      timeoutTicks',
   },
   {
     name: 'a lost proposal is confirmed when another takes its place',
@@ -282,8 +282,8 @@ export const mutations: readonly Mutation[] = [
     // Not the first ones: there so many tasks are made that it hardly goes on.
     seed: 3,
     file: 'manager/orchestrator/slot.ts',
-    find: 'runners: present.filter(isWished),',
-    replace: 'runners: present.filter((task) => isWished(task) && isGood(task)),',
+    find: 'runners: present.filter(isDesired),',
+    replace: 'runners: present.filter((task) => isDesired(task) && isGood(task)),',
   },
   {
     name: 'a volume move skips its final pass',

@@ -40,8 +40,8 @@ export function checkImports(file: SourceFile): string[] {
 }
 
 function checkImport(path: string, one: Import): string[] {
-  const from = topFolder(path);
-  const to = topFolder(one.target);
+  const from = topDirectory(path);
+  const to = topDirectory(one.target);
   if (from !== to) {
     const allowed = programs[from] ?? [];
     return allowed.includes(to) ? [] : [`${path}: ${from} must not import ${to} (${one.target})`];
@@ -52,7 +52,7 @@ function checkImport(path: string, one: Import): string[] {
 }
 
 function checkLayer(path: string, one: Import): string[] {
-  const program = topFolder(path);
+  const program = topDirectory(path);
   const own = placeOf(path);
   const other = placeOf(one.target);
   if (own === undefined || other === undefined || own.component === other.component) return [];
@@ -64,7 +64,7 @@ function checkLayer(path: string, one: Import): string[] {
 
 /** Component and layer of a file; undefined outside of the programs that have layers. */
 function placeOf(path: string): { readonly component: string; readonly layer: number } | undefined {
-  const program = topFolder(path);
+  const program = topDirectory(path);
   const known = layers[program];
   if (known === undefined) return undefined;
   const inner = path.slice(program.length + 1);
@@ -153,7 +153,7 @@ function componentOf(path: string): string {
   return parts.length === 1 ? path : parts.slice(0, 2).join('/');
 }
 
-function topFolder(path: string): string {
+function topDirectory(path: string): string {
   return path.split('/')[0] ?? '';
 }
 

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 
-export const projectFolder = resolve(import.meta.dirname, '../..');
+export const projectDirectory = resolve(import.meta.dirname, '../..');
 
 /** A TypeScript file of the project, with what it imports. Paths are relative to the project's folder. */
 export interface SourceFile {
@@ -23,14 +23,14 @@ const neverListed = new Set(['.git', 'node_modules', 'dist']);
 /** Every file that git knows or would take up; in an unpacked archive every file but what is installed or built. */
 export function listFiles(): string[] {
   return (listByGit() ?? listByWalking('')).filter(
-    (path) => !path.includes('/.gen-') && existsSync(join(projectFolder, path)),
+    (path) => !path.includes('/.gen-') && existsSync(join(projectDirectory, path)),
   );
 }
 
 function listByGit(): string[] | undefined {
   // The folder may belong to another user than the one who tests, as in many CI systems.
   const args = ['-c', 'safe.directory=*', 'ls-files', '-z', '--cached', '--others', '--exclude-standard'];
-  const options = { cwd: projectFolder, encoding: 'utf8', maxBuffer: 1 << 26, stdio: 'pipe' } as const;
+  const options = { cwd: projectDirectory, encoding: 'utf8', maxBuffer: 1 << 26, stdio: 'pipe' } as const;
   try {
     return execFileSync('git', args, options)
       .split('\0')
@@ -41,7 +41,7 @@ function listByGit(): string[] | undefined {
 }
 
 function listByWalking(folder: string): string[] {
-  return readdirSync(join(projectFolder, folder), { withFileTypes: true }).flatMap((entry) => {
+  return readdirSync(join(projectDirectory, folder), { withFileTypes: true }).flatMap((entry) => {
     const path = join(folder, entry.name);
     if (neverListed.has(entry.name)) return [];
     return entry.isDirectory() ? listByWalking(path) : [path];
@@ -53,7 +53,7 @@ export function readSources(): SourceFile[] {
   return listFiles()
     .filter((path) => path.endsWith('.ts') && !path.startsWith('proto/gen/'))
     .map((path) => {
-      const text = readFileSync(join(projectFolder, path), 'utf8');
+      const text = readFileSync(join(projectDirectory, path), 'utf8');
       return { path, text, imports: findImports(path, text) };
     });
 }
@@ -65,7 +65,7 @@ export function findImports(path: string, text: string): Import[] {
   return [...stripComments(text).matchAll(importPattern)].map((match) => {
     const name = match[2] ?? match[3] ?? '';
     const isLocal = name.startsWith('.');
-    const target = isLocal ? relative(projectFolder, resolve(projectFolder, dirname(path), name)) : name;
+    const target = isLocal ? relative(projectDirectory, resolve(projectDirectory, dirname(path), name)) : name;
     return { target, isLocal, typeOnly: match[1] !== undefined };
   });
 }

@@ -12,7 +12,7 @@ import {
   linesMax,
   unknownComponents,
 } from './rules.ts';
-import { listFiles, projectFolder, readSources } from './sources.ts';
+import { listFiles, projectDirectory, readSources } from './sources.ts';
 
 const sources = readSources();
 
@@ -58,5 +58,5 @@ test('the top of the repository holds exactly what the design names', () => {
 });
 
 test('the generated types are fresh', () => {
-  execFileSync(process.execPath, [join(projectFolder, 'proto/generate.ts'), '--check'], { stdio: 'pipe' });
+  execFileSync(process.execPath, [join(projectDirectory, 'proto/generate.ts'), '--check'], { stdio: 'pipe' });
 });

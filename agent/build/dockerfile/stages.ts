@@ -137,7 +137,7 @@ export function neededStages(stages: readonly Stage[], target: Stage, replaced: 
  * For FROM and each instruction of a stage its place among those that make files, as BuildKit's clients show it: `builder 2/5`, or `2/5` when
  * the only stage has no name. Undefined for the others.
  */
-export function placesOf(stage: Stage, stageCount: number): (string | undefined)[] {
+export function stageReferencesOf(stage: Stage, stageCount: number): (string | undefined)[] {
   const isPulled = stage.base === undefined && stage.from !== 'scratch';
   const makeFiles = ['ADD', 'COPY', 'RUN', 'WORKDIR', ...(isPulled ? ['FROM'] : [])];
   const all = [stage.instruction, ...stage.instructions].map(({ keyword }) => makeFiles.includes(keyword));

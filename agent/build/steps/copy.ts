@@ -8,7 +8,7 @@ import type { WordRules } from '../dockerfile/words.ts';
 import { runFileStep } from '../file-step.ts';
 import type { StepRoot } from '../file-step.ts';
 import { ownerIn } from '../owner.ts';
-import { scratchFolder } from '../session.ts';
+import { scratchDirectory } from '../session.ts';
 import type { Session } from '../session.ts';
 import { variablesOf } from '../state.ts';
 import type { StageState } from '../state.ts';
@@ -31,7 +31,7 @@ interface CopyFlags {
   readonly exclude: readonly string[];
   readonly parents: boolean;
   readonly checksum: string | undefined;
-  readonly keepGitFolder: boolean;
+  readonly keepGitDirectory: boolean;
   /** Undefined: as it fits the source. */
   readonly unpack: boolean | undefined;
 }
@@ -74,8 +74,8 @@ export async function copyStep(context: MountContext, instruction: Instruction, 
 /** `.` and names that end in a slash are folders. */
 function destinationOf({ settings }: StageState, destination: string): string {
   const path = joinDirectory(settings.config.WorkingDir, destination);
-  const isFolder = /(?:^|\/)\.{0,2}$/.test(destination);
-  return isFolder && path !== '/' ? `${path}/` : path;
+  const isDirectory = /(?:^|\/)\.{0,2}$/.test(destination);
+  return isDirectory && path !== '/' ? `${path}/` : path;
 }
 
 function readFlags({ keyword, flags }: Instruction, rules: WordRules): CopyFlags {
@@ -98,7 +98,7 @@ function readFlags({ keyword, flags }: Instruction, rules: WordRules): CopyFlags
     exclude: values('exclude'),
     parents: isSet('parents'),
     checksum: values('checksum')[0],
-    keepGitFolder: isSet('keep-git-dir'),
+    keepGitDirectory: isSet('keep-git-dir'),
     unpack: flags.some(({ name }) => name === 'unpack') ? isSet('unpack') : undefined,
   };
 }
@@ -145,7 +145,7 @@ async function localOrigin(
 
 async function remoteOrigin(session: Session, address: string, flags: CopyFlags): Promise<Origin> {
   if (isRepository(address)) {
-    const root = await cloneRepository(session, address, flags.keepGitFolder);
+    const root = await cloneRepository(session, address, flags.keepGitDirectory);
     return { root, paths: ['.'], ignore: [], unpack: false };
   }
   const { root, name } = await downloadFile(session, address, flags.checksum);
@@ -165,7 +165,7 @@ function escapeGlob(name: string): string {
 }
 
 function writeHeredocs(session: Session, heredocs: readonly Heredoc[], rules: WordRules): Origin {
-  const root = scratchFolder(session);
+  const root = scratchDirectory(session);
   for (const { name, content, expand } of heredocs) {
     // With a path for a name a Dockerfile could write anywhere on the host.
     if (name.includes('/') || name === '.' || name === '..') throw new Error(`invalid file name "${name}"`);

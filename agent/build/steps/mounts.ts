@@ -7,7 +7,7 @@ import { copyContext } from '../context.ts';
 import { joinDirectory } from '../dockerfile/config.ts';
 import type { Stage } from '../dockerfile/stages.ts';
 import { expandWord } from '../dockerfile/words.ts';
-import { keyOf, placeInside, scratchFolder } from '../session.ts';
+import { keyOf, resolveInRoot, scratchDirectory } from '../session.ts';
 import type { Session } from '../session.ts';
 import { variablesOf } from '../state.ts';
 import type { StageState } from '../state.ts';
@@ -41,10 +41,10 @@ export interface MountContext {
   readonly state: StageState;
 }
 
-/** `wish`: the value of `--mount`; `index`: its number among the step's mounts. Errors are plain `Error`s. */
-export async function planMount(context: MountContext, wish: string, index: number): Promise<PlannedMount> {
+/** `request`: the value of `--mount`; `index`: its number among the step's mounts. Errors are plain `Error`s. */
+export async function planMount(context: MountContext, request: string, index: number): Promise<PlannedMount> {
   const rules = { escape: context.session.escape, variables: variablesOf(context.state) };
-  const { type, options } = readMountOptions(wish, (value) => expandWord(value, rules));
+  const { type, options } = readMountOptions(request, (value) => expandWord(value, rules));
   const text = JSON.stringify([type, ...options]);
   switch (type) {
     case 'bind':
@@ -84,7 +84,7 @@ async function bindMount(context: MountContext, options: MountOptions, text: str
     input: [text, digest],
     open: async (idMap) => {
       const { path, ...root } = await openRoot(session, { image, source, readOnly, idMap });
-      return { ...root, mount: { type: 'bind', source: placeInside(path, source), target, readOnly } };
+      return { ...root, mount: { type: 'bind', source: resolveInRoot(path, source), target, readOnly } };
     },
   };
 }
@@ -128,7 +128,7 @@ function cacheMount(context: MountContext, options: MountOptions, text: string):
     const first = idMap === undefined ? folder : `${folder}-mapped`;
     const own = sharing === 'private' ? takeFree(session, first) : { folder: first };
     await session.locks.run(`make ${own.folder}`, async () => {
-      if (!existsSync(own.folder)) await makeCacheFolder(context, options, own.folder, idMap);
+      if (!existsSync(own.folder)) await makeCacheDirectory(context, options, own.folder, idMap);
     });
     return { ...own, mount: { type: 'bind', source: own.folder, target, readOnly: flagOf(options, 'ro') } };
   };
@@ -147,19 +147,19 @@ function takeFree({ usedMounts }: Session, first: string): { folder: string; clo
 }
 
 /** It gets its name last: a folder that is there has all that `from` gives it. */
-async function makeCacheFolder(
+async function makeCacheDirectory(
   { session, sources, stage }: MountContext,
   options: MountOptions,
   folder: string,
   idMap: IdMap | undefined,
 ): Promise<void> {
-  const fresh = scratchFolder(session);
+  const fresh = scratchDirectory(session);
   const from = options.get('from');
   if (from !== undefined) {
     const image = await imageFrom(session, sources, stage, from);
     const source = options.get('source') ?? '/';
     const { path } = await openRoot(session, { image, source, readOnly: true, idMap });
-    await runOrThrow('cp', ['-a', `${placeInside(path, source)}/.`, fresh]);
+    await runOrThrow('cp', ['-a', `${resolveInRoot(path, source)}/.`, fresh]);
   }
   give(fresh, options, 0o755, idMap);
   mkdirSync(dirname(folder), { recursive: true });
@@ -177,9 +177,9 @@ const sizeUnits: Readonly<Record<string, number>> = { '': 1, b: 1, k: 1024, m: 1
 
 function tmpfsMount(context: MountContext, options: MountOptions, text: string): PlannedMount {
   const target = targetOf(context, options);
-  const wish = options.get('size');
-  const [, number, unit = ''] = /^(\d+)([kmg]?)b?$/i.exec(wish ?? '') ?? [];
-  if (wish !== undefined && number === undefined) throw new Error(`invalid size "${wish}" for a tmpfs mount`);
+  const request = options.get('size');
+  const [, number, unit = ''] = /^(\d+)([kmg]?)b?$/i.exec(request ?? '') ?? [];
+  if (request !== undefined && number === undefined) throw new Error(`invalid size "${request}" for a tmpfs mount`);
   const size = number === undefined ? {} : { sizeBytes: Number(number) * (sizeUnits[unit.toLowerCase()] ?? 1) };
   return { input: text, open: async () => ({ mount: { type: 'tmpfs', target, ...size } }) };
 }
@@ -201,7 +201,7 @@ async function openSecret(
   const variable = options.get('env');
   const env = variable === undefined ? [] : [`${variable}=${secret.toString('utf8')}`];
   if (variable !== undefined && named === undefined) return { env };
-  const source = join(scratchFolder({ scratch: session.memory }), 'secret');
+  const source = join(scratchDirectory({ scratch: session.memory }), 'secret');
   writeFileSync(source, secret, { mode: 0o600 });
   give(source, options, 0o400, idMap);
   const target = joinDirectory(state.settings.config.WorkingDir, named ?? `/run/secrets/${id.split('/').at(-1)}`);
@@ -216,7 +216,7 @@ async function openSshAgent(
 ): Promise<OpenMount> {
   const { session } = context;
   const id = options.get('id') ?? 'default';
-  const source = join(scratchFolder(session), 'agent');
+  const source = join(scratchDirectory(session), 'agent');
   const stop = new AbortController();
   const signal = AbortSignal.any([session.signal, stop.signal]);
   if ((await session.request.sshAgent?.(id, source, signal)) !== true) {

@@ -3,7 +3,7 @@ import { createWriteStream, rmSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { download, runOrThrow } from '../../host/index.ts';
-import { placeInside, scratchFolder } from '../session.ts';
+import { resolveInRoot, scratchDirectory } from '../session.ts';
 import type { Session } from '../session.ts';
 
 /** Where to put what is fetched, and when to stop. */
@@ -32,7 +32,7 @@ export async function downloadFile(
   if (name === '' || name === '.' || name === '..' || name.includes('/'))
     throw new Error(`cannot determine filename from url: ${url}`);
   const { body, modifiedMs } = await download(url, session.signal);
-  const root = scratchFolder(session);
+  const root = scratchDirectory(session);
   const path = join(root, name);
   const hash = createHash('sha256');
   async function* hashed(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
@@ -50,11 +50,11 @@ export async function downloadFile(
 }
 
 /** Fetches one commit of a repository for ADD, if possible without its history; gives the folder that was asked for. */
-export async function cloneRepository(session: Place, text: string, keepGitFolder: boolean): Promise<string> {
+export async function cloneRepository(session: Place, text: string, keepGitDirectory: boolean): Promise<string> {
   const [url = '', fragment = ''] = text.split('#');
   const [reference = '', folder = ''] = fragment.split(':');
   if (url.startsWith('-') || reference.startsWith('-')) throw new Error(`invalid repository URL: ${text}`);
-  const cwd = scratchFolder(session);
+  const cwd = scratchDirectory(session);
   const git = async (...args: readonly string[]): Promise<void> => {
     const env = { ...process.env, GIT_TERMINAL_PROMPT: '0', LC_ALL: 'C' };
     await runOrThrow('git', args, { cwd, signal: session.signal, env });
@@ -67,6 +67,6 @@ export async function cloneRepository(session: Place, text: string, keepGitFolde
     await git('fetch', '--quiet', ...wanted);
   });
   await git('checkout', '--quiet', 'FETCH_HEAD');
-  if (!keepGitFolder) rmSync(join(cwd, '.git'), { recursive: true });
-  return placeInside(cwd, folder === '' ? '.' : folder);
+  if (!keepGitDirectory) rmSync(join(cwd, '.git'), { recursive: true });
+  return resolveInRoot(cwd, folder === '' ? '.' : folder);
 }

@@ -7,7 +7,7 @@ import { isHeredoc } from '../dockerfile/parse.ts';
 import type { Instruction } from '../dockerfile/parse.ts';
 import { runFileStep } from '../file-step.ts';
 import type { StepRoot } from '../file-step.ts';
-import { scratchFolder } from '../session.ts';
+import { scratchDirectory } from '../session.ts';
 import type { Session } from '../session.ts';
 import type { StageState } from '../state.ts';
 import type { StepMount, StepNetwork, StepRequest } from '../types.ts';
@@ -25,7 +25,7 @@ interface Command {
 /** A RUN with nothing left to find out but what its mounts bring. */
 interface PlannedRun extends Command, Pick<StepRequest, 'network' | 'privileged' | 'idMap'> {
   readonly env: readonly string[];
-  readonly wished: readonly PlannedMount[];
+  readonly plannedMounts: readonly PlannedMount[];
   /** For the image's history. */
   readonly createdBy: string;
 }
@@ -34,8 +34,8 @@ export async function runCommand(context: MountContext, instruction: Instruction
   const { session, state } = context;
   const { User, WorkingDir } = state.settings.config;
   const run = await planRun(context, instruction);
-  const { argv, env, network, privileged, wished, createdBy, idMap } = run;
-  const mounts = wished.map(({ input }) => input);
+  const { argv, env, network, privileged, plannedMounts, createdBy, idMap } = run;
+  const mounts = plannedMounts.map(({ input }) => input);
   const { text, heredocs } = instruction;
   return await runFileStep(session, state, {
     step,
@@ -50,19 +50,19 @@ export async function runCommand(context: MountContext, instruction: Instruction
 async function planRun(context: MountContext, instruction: Instruction): Promise<PlannedRun> {
   const { session, state } = context;
   const { Env = [] } = state.settings.config;
-  const { mountTexts, ...surroundings } = readFlags(session, instruction);
+  const { mountTexts, ...stepSettings } = readFlags(session, instruction);
   const command = commandFor(session, instruction, state);
   const args = [...state.args].filter(([name]) => !Env.some((line) => line.startsWith(`${name}=`)));
   const shown = args.length === 0 ? [] : [`|${args.length}`, ...args.map(([name, value]) => `${name}=${value}`)];
   // What is the host's cannot be had with other ids than its own.
-  const { network, privileged } = surroundings;
+  const { network, privileged } = stepSettings;
   const needsHost = privileged || network === 'host' || network.startsWith('container:');
   return {
     ...command,
-    ...surroundings,
+    ...stepSettings,
     idMap: needsHost ? undefined : session.userNamespace,
     env: withEnvironment(Env, args),
-    wished: await Promise.all(mountTexts.map((text, index) => planMount(context, text, index))),
+    plannedMounts: await Promise.all(mountTexts.map((text, index) => planMount(context, text, index))),
     createdBy: ['RUN', ...shown, ...command.argv].join(' '),
   };
 }
@@ -72,7 +72,7 @@ function requestOf(
   { argv, env, mounts, network, privileged, idMap }: PlannedRun,
   { root, opened, step }: { readonly root: StepRoot; readonly opened: readonly OpenMount[]; readonly step: number },
 ): StepRequest {
-  const { surroundings } = session.request;
+  const { stepSettings } = session.request;
   const more = opened.flatMap((one) => one.env ?? []);
   return {
     id: root.id,
@@ -83,7 +83,7 @@ function requestOf(
     network,
     privileged,
     idMap,
-    ...(surroundings === undefined ? {} : { surroundings }),
+    ...(stepSettings === undefined ? {} : { stepSettings }),
     onOutput: (data, stream) => session.report({ kind: 'output', step, stream, data }),
     signal: session.signal,
   };
@@ -118,7 +118,7 @@ function commandFor(session: Session, { text, heredocs }: Instruction, state: St
     return { argv: commandOf(`${text}\n${bodies}`, state.settings.config), mounts: [] };
   }
   if (!first.content.startsWith('#!')) return { argv: commandOf(first.content, state.settings.config), mounts: [] };
-  const source = join(scratchFolder(session), 'script');
+  const source = join(scratchDirectory(session), 'script');
   const target = `/dev/pipes/${first.name}`;
   writeFileSync(source, first.content, { mode: 0o755 });
   return { argv: [target], mounts: [{ type: 'bind', source, target, readOnly: true }] };
@@ -133,13 +133,13 @@ function proxies({ request }: Session): string[] {
 
 async function withMounts(
   session: Session,
-  { wished, idMap }: PlannedRun,
+  { plannedMounts, idMap }: PlannedRun,
   work: (opened: readonly OpenMount[]) => Promise<void>,
 ): Promise<void> {
-  await withLocks(session, wished, async () => {
+  await withLocks(session, plannedMounts, async () => {
     const opened: OpenMount[] = [];
     try {
-      for (const { open } of wished) opened.push(await open(idMap));
+      for (const { open } of plannedMounts) opened.push(await open(idMap));
       await work(opened);
     } finally {
       for (const { close } of opened) await close?.();

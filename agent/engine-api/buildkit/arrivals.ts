@@ -4,7 +4,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 const waitMs = 10_000;
 
 /** Things by the id that a client gave them. Its calls overtake each other: one may name what is only on its way. */
-export class Arrivals<Thing> {
+export class PendingRegistry<Thing> {
   readonly #what: string;
   readonly #expected = new Map<string, PromiseWithResolvers<Thing>>();
   readonly #present = new Set<string>();

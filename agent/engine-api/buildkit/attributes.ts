@@ -1,6 +1,6 @@
 import { AppError } from '../../../proto/rpc/error.ts';
 import { parsePlatform } from '../../build/index.ts';
-import type { BuildRequest, StepSurroundings } from '../../build/types.ts';
+import type { BuildRequest, StepSettings } from '../../build/types.ts';
 import { defined } from '../defined.ts';
 
 /** The words in which clients describe a build to BuildKit's Dockerfile frontend (moby/buildkit, frontend/dockerui/config.go). */
@@ -9,10 +9,10 @@ export type Attributes = Readonly<Record<string, string>>;
 /** By which clients ask for a cache in the image itself. */
 export const inlineCache = 'build-arg:BUILDKIT_INLINE_CACHE';
 
-type Wish = Omit<BuildRequest, 'context'>;
+type SolveOptions = Omit<BuildRequest, 'context'>;
 
 /** What a build is to be, besides where its files are. Throws `unsupported` for what this builder does not do. */
-export function readAttributes(attributes: Attributes): Wish {
+export function readAttributes(attributes: Attributes): SolveOptions {
   refuseUnsupported(attributes);
   const noCache = attributes['no-cache'];
   const network = attributes['force-network-mode'] ?? '';
@@ -26,7 +26,7 @@ export function readAttributes(attributes: Attributes): Wish {
     pull: attributes['image-resolve-mode'] === 'pull',
     platform: platformOf(attributes['platform'] ?? ''),
     network: ['', 'sandbox'].includes(network) ? 'default' : network,
-    surroundings: surroundingsOf(attributes),
+    stepSettings: contextOf(attributes),
     warnings: warningsOf(attributes),
   });
 }
@@ -67,7 +67,7 @@ export function isTrue(text = 'false'): boolean {
   return ['1', 't', 'true'].includes(text.toLowerCase());
 }
 
-function platformOf(text: string): Wish['platform'] {
+function platformOf(text: string): SolveOptions['platform'] {
   if (text === '') return undefined;
   if (text.includes(',')) {
     throw new AppError('unsupported', `images are built for one platform at a time: build each of ${text} separately`);
@@ -75,7 +75,7 @@ function platformOf(text: string): Wish['platform'] {
   return parsePlatform(text);
 }
 
-function surroundingsOf(attributes: Attributes): StepSurroundings {
+function contextOf(attributes: Attributes): StepSettings {
   const [hosts = '', ulimits = ''] = [attributes['add-hosts'], attributes['ulimit']];
   return defined({
     extraHosts: hosts === '' ? undefined : hosts.split(',').map((line) => line.replace('=', ':')),

@@ -2,7 +2,7 @@ import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { untilAborted } from '../../../proto/base/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { ApiContext } from '../context.ts';
-import type { Arrivals } from './arrivals.ts';
+import type { PendingRegistry } from './arrivals.ts';
 import { inlineCache } from './attributes.ts';
 import type { Attributes } from './attributes.ts';
 import { streamOfBytes } from './byte-stream.ts';
@@ -18,8 +18,8 @@ import { Trace } from './trace.ts';
 /** What the services of one builder share. */
 export interface BuildKit {
   readonly context: ApiContext;
-  readonly sessions: Arrivals<ClientSession>;
-  readonly jobs: Arrivals<Job>;
+  readonly sessions: PendingRegistry<ClientSession>;
+  readonly jobs: PendingRegistry<Job>;
 }
 
 /** Builds, their progress, and the client's sessions. */
@@ -118,7 +118,7 @@ async function joinSession(
 
 /** Lends a session to builds until its client ends it. */
 export async function serveSession(
-  sessions: Arrivals<ClientSession>,
+  sessions: PendingRegistry<ClientSession>,
   id: string,
   session: ClientSession,
 ): Promise<void> {

@@ -16,7 +16,7 @@ export interface Export {
   readonly attributes: Attributes;
 }
 
-export interface Place {
+export interface ExportTarget {
   /** Its number among the build's exports. */
   readonly index: number;
   /** Throws when the client has none. */
@@ -29,7 +29,7 @@ export async function exportImage(
   context: ApiContext,
   id: string,
   { type, attributes }: Export,
-  place: Place,
+  place: ExportTarget,
 ): Promise<Attributes> {
   const names = (attributes['name'] ?? '').split(',').filter(Boolean).map(familiarName);
   switch (type) {
@@ -59,7 +59,11 @@ export async function exportImage(
   };
 }
 
-async function push({ images }: ApiContext, names: readonly string[], { session, signal }: Place): Promise<void> {
+async function push(
+  { images }: ApiContext,
+  names: readonly string[],
+  { session, signal }: ExportTarget,
+): Promise<void> {
   for (const name of names) {
     const auth = await (await session()).login(registryOf(name), signal);
     await images.push(name, defined({ auth, signal }));
@@ -72,7 +76,7 @@ async function sendArchive(
   id: string,
   names: readonly string[],
   attributes: Attributes,
-  { index, session, signal }: Place,
+  { index, session, signal }: ExportTarget,
 ): Promise<void> {
   if (attributes['tar'] !== undefined && !isTrue(attributes['tar']))
     throw new AppError('unsupported', 'images can only be exported as archives: remove "tar=false"');
@@ -94,7 +98,7 @@ async function sendFiles(
   { images }: ApiContext,
   id: string,
   type: 'tar' | 'local',
-  { index, session, signal }: Place,
+  { index, session, signal }: ExportTarget,
 ): Promise<void> {
   const client = await session();
   const root = `build-export-${randomBytes(6).toString('hex')}`;

@@ -1,15 +1,15 @@
 import { Readable } from 'node:stream';
 import { AppError } from '../../../proto/rpc/error.ts';
-import type { BuildRequest, RemoteFolder } from '../../build/types.ts';
+import type { BuildRequest, RemoteDirectory } from '../../build/types.ts';
 import { defined } from '../defined.ts';
 import { familiarName } from '../images/names.ts';
-import type { Arrivals } from './arrivals.ts';
+import type { PendingRegistry } from './arrivals.ts';
 import { withPrefix } from './attributes.ts';
 import type { ClientSession } from './session.ts';
 import type { SolveOptions } from './solve-options.ts';
 import type { Trace } from './trace.ts';
 
-type Files = Pick<BuildRequest, 'context' | 'dockerfileFolder' | 'contexts'>;
+type Files = Pick<BuildRequest, 'context' | 'dockerfileDirectory' | 'contexts'>;
 
 /** What clients read from their standard input has an address of this host. */
 const sessionAddress = 'http://buildkit-session/';
@@ -17,16 +17,16 @@ const sessionAddress = 'http://buildkit-session/';
 /** Where context and Dockerfile come from: folders of the client, unless it says otherwise. */
 export function filesOf(
   { attributes, archive, session }: SolveOptions,
-  sessions: Arrivals<ClientSession>,
+  sessions: PendingRegistry<ClientSession>,
   trace: Trace,
   signal: AbortSignal,
 ): Files {
-  const folder = (name: string, what: string): RemoteFolder => {
+  const folder = (name: string, what: string): RemoteDirectory => {
     // Compose lends a folder that several of its builds share by a session of its own.
     const id = attributes[`local-sessionid:${name}`] ?? session;
     if (id === '') throw new AppError('invalid', 'no build context: a session or a URL is required');
     const tell = (bytes: number, ended: boolean): void => trace.transfer(`load ${what}`, 'transferring:', bytes, ended);
-    return lateFolder(async () => (await sessions.get(id, signal)).folder(name, tell));
+    return lateDirectory(async () => (await sessions.get(id, signal)).folder(name, tell));
   };
   const address = attributes['context'] ?? '';
   const key = attributes['dockerfilekey'];
@@ -42,19 +42,19 @@ export function filesOf(
     address.startsWith(sessionAddress) ? Readable.from(upload()) : remoteContext(address);
   return defined({
     context: archive ?? (isLocal ? folder(attributes['contextkey'] ?? 'context', 'build context') : remote()),
-    dockerfileFolder: isLocal || key !== undefined ? folder(key ?? 'dockerfile', definition) : undefined,
+    dockerfileDirectory: isLocal || key !== undefined ? folder(key ?? 'dockerfile', definition) : undefined,
     contexts: new Map(further),
   });
 }
 
 /** A folder whose session is looked for when its first file is needed. */
-function lateFolder(find: () => Promise<RemoteFolder>): RemoteFolder {
-  let found: Promise<RemoteFolder> | undefined;
+function lateDirectory(find: () => Promise<RemoteDirectory>): RemoteDirectory {
+  let found: Promise<RemoteDirectory> | undefined;
   return { bring: async (request) => (await (found ??= find())).bring(request) };
 }
 
 /** `docker-image://shop/web:1`, `local:NAME` of a folder in the session, or an address. */
-function furtherContext(text: string, folder: (name: string) => RemoteFolder): string | RemoteFolder {
+function furtherContext(text: string, folder: (name: string) => RemoteDirectory): string | RemoteDirectory {
   const [, scheme, name = ''] = /^(docker-image:\/\/|local:)(.+)$/.exec(text) ?? [];
   if (scheme === undefined) return remoteContext(text);
   return scheme === 'local:' ? folder(name) : familiarName(name);

@@ -3,7 +3,7 @@ import { codeOfStatus } from '../../../proto/rpc/status.ts';
 import { refuseFrontend, refuseOperations } from './control.ts';
 import type { BuildKit } from './control.ts';
 import type { Caller, GrpcService } from './grpc-service.ts';
-import type { Steering } from './job.ts';
+import type { GatewayControls } from './job.ts';
 import type { Draft, Message } from './messages.ts';
 import { describeWorker } from './worker.ts';
 
@@ -15,7 +15,7 @@ const capabilities = ['solve.base', 'return', 'proto.refarray', 'gateway.solve.m
  * results. For an ordinary `docker build` there is one part, the Dockerfile.
  */
 export function addGatewayCalls(service: GrpcService, kit: BuildKit): void {
-  const steering = async ({ metadata, signal }: Caller): Promise<Steering> => {
+  const steering = async ({ metadata, signal }: Caller): Promise<GatewayControls> => {
     const ref = String(metadata.get('buildkit-controlapi-buildid')[0] ?? '');
     return (await kit.jobs.get(ref, signal)).steering;
   };
@@ -37,7 +37,7 @@ export function addGatewayCalls(service: GrpcService, kit: BuildKit): void {
 
 async function solvePart(
   { context }: BuildKit,
-  { solve }: Steering,
+  { solve }: GatewayControls,
   { definition, frontend, options, inputs, allowResult, allowReference }: Message<'FrontendRequest'>,
 ): Promise<Draft<'FrontendResponse'>> {
   for (const one of [definition, ...Object.values(inputs)]) refuseOperations(one);

@@ -4,7 +4,7 @@ import type { Readable } from 'node:stream';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Exchange } from '../exchange.ts';
 import { streamProgress } from '../progress.ts';
-import { Arrivals } from './arrivals.ts';
+import { PendingRegistry } from './arrivals.ts';
 import type { BuildKit } from './control.ts';
 import { exportImage } from './exports.ts';
 import { encode } from './messages.ts';
@@ -22,7 +22,7 @@ const uploadMark = 'upload-request:';
  */
 export class HttpBuilds {
   readonly #kit: BuildKit;
-  readonly #uploads = new Arrivals<Readable>('upload');
+  readonly #uploads = new PendingRegistry<Readable>('upload');
   readonly #running = new Map<string, AbortController>();
 
   constructor(kit: BuildKit) {
@@ -63,14 +63,14 @@ export class HttpBuilds {
     const session = exchange.text('session');
     const files = await this.#filesOf(exchange, signal);
     const attributes = { ...attributesOf(exchange), ...files.attributes };
-    const wish = { session, archive: files.archive, attributes, limits: limitsOf(exchange) };
+    const request = { session, archive: files.archive, attributes, limits: limitsOf(exchange) };
     const quiet = exchange.flag('q');
     await streamProgress(exchange, async (write) => {
       const tell = (status: Draft<'Status'>): void => {
         if (!quiet) write({ id: 'moby.buildkit.trace', aux: encode('Status', status).toString('base64') });
       };
       const trace = new Trace(randomUUID(), tell, context.now);
-      const id = await solve(context, sessions, wish, trace, signal);
+      const id = await solve(context, sessions, request, trace, signal);
       const place = { index: 0, session: () => sessions.get(session, signal), signal };
       await exportImage(context, id, exportOf(exchange), place);
       write({ id: 'moby.image.id', aux: { ID: id } });

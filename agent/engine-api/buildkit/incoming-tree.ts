@@ -13,7 +13,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { writeWhole } from '../../host/index.ts';
+import { writeFully } from '../../host/index.ts';
 import { kindOf, permissionsOf } from './file-mode.ts';
 import type { Message } from './messages.ts';
 
@@ -65,7 +65,7 @@ export class IncomingTree {
     const path = this.#placeOf(stat.path);
     const kind = kindOf(stat.mode);
     if (kind === 'file') return this.#makeFile(id, path, stat);
-    if (kind === 'directory') this.#makeFolder(path, stat);
+    if (kind === 'directory') this.#makeDirectory(path, stat);
     // What is none of these is a pipe, a socket or a device: images get none from a context.
     if (kind === 'link') onlyNew(() => symlinkSync(stat.linkName, path));
     return false;
@@ -82,7 +82,7 @@ export class IncomingTree {
       file.descriptor = openSync(file.path, constants.O_WRONLY | constants.O_NOFOLLOW);
       this.#open += 1;
     }
-    writeWhole(file.descriptor, data);
+    writeFully(file.descriptor, data);
     if (data.length === 0) this.#finish(id, file, file.descriptor);
   }
 
@@ -100,7 +100,7 @@ export class IncomingTree {
     return join(this.#root, name);
   }
 
-  #makeFolder(path: string, stat: Stat): void {
+  #makeDirectory(path: string, stat: Stat): void {
     onlyNew(() => mkdirSync(path));
     if (!lstatSync(path).isDirectory()) throw refuse(stat.path, 'it was not a directory before');
     chmodSync(path, permissionsOf(stat.mode));

@@ -5,7 +5,7 @@ import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Route } from '../router.ts';
 import type { Handler } from '../server.ts';
-import { Arrivals } from './arrivals.ts';
+import { PendingRegistry } from './arrivals.ts';
 import { addBuildCalls, serveSession } from './control.ts';
 import type { BuildKit } from './control.ts';
 import { addGatewayCalls } from './gateway.ts';
@@ -26,7 +26,7 @@ interface BuildKitApi {
 }
 
 export function openBuildKit(context: ApiContext): BuildKitApi {
-  const kit: BuildKit = { context, sessions: new Arrivals('session'), jobs: new Arrivals('build') };
+  const kit: BuildKit = { context, sessions: new PendingRegistry('session'), jobs: new PendingRegistry('build') };
   const builds = new HttpBuilds(kit);
   const cancel: Handler = (exchange) => builds.cancel(exchange);
   return {

@@ -6,7 +6,7 @@ import type { Draft } from './messages.ts';
 const logBytesMax = 64 << 20;
 
 /** What a client may do that steers its build by calls of its own. */
-export interface Steering {
+export interface GatewayControls {
   /** Builds, and gives the image's id. */
   readonly solve: (attributes: Attributes) => Promise<string>;
   /** Ends the steering with the image to export; empty for none. */
@@ -16,13 +16,13 @@ export interface Steering {
 
 /** A running build, for the calls that ask for its progress or steer it. */
 export class Job {
-  readonly steering: Steering;
+  readonly steering: GatewayControls;
   readonly #history: Draft<'Status'>[] = [];
   #news = Promise.withResolvers<void>();
   #isEnded = false;
   #logBytes = 0;
 
-  constructor(steering: Steering) {
+  constructor(steering: GatewayControls) {
     this.steering = steering;
   }
 

@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import type { ZodType } from 'zod';
 import { AppError } from '../../../proto/rpc/error.ts';
-import type { StepSurroundings } from '../../build/types.ts';
+import type { StepSettings } from '../../build/types.ts';
 import { toLimits } from '../containers/from-request.ts';
 import { defined } from '../defined.ts';
 import type { Exchange } from '../exchange.ts';
@@ -42,7 +42,7 @@ export function attributesOf(exchange: Exchange): Attributes {
 const ulimits = nil(z.array(z.object({ Name: z.string(), Soft: z.number(), Hard: z.number() })));
 
 /** Limits of the commands, which have no words in BuildKit. */
-export function limitsOf(exchange: Exchange): NonNullable<StepSurroundings['limits']> {
+export function limitsOf(exchange: Exchange): NonNullable<StepSettings['limits']> {
   return toLimits(
     defined({
       Memory: exchange.number('memory'),

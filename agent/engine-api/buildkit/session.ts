@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream';
 import { join } from 'node:path';
 import { dockerHub } from '../../../proto/model/registry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import type { BringRequest, RemoteFolder } from '../../build/types.ts';
+import type { FileSyncRequest, RemoteDirectory } from '../../build/types.ts';
 import type { RegistryAuth } from '../../image/index.ts';
 import { GrpcConnection } from './connection.ts';
 import type { Call, Metadata } from './connection.ts';
@@ -34,7 +34,7 @@ export class ClientSession {
   }
 
   /** A folder by the name that the client gave it. `onProgress` hears now and then how many bytes have come in all. */
-  folder(name: string, onProgress: (bytes: number, ended: boolean) => void): RemoteFolder {
+  folder(name: string, onProgress: (bytes: number, ended: boolean) => void): RemoteDirectory {
     let before = 0;
     let told = 0;
     let endedWith: number | undefined;
@@ -128,7 +128,7 @@ const filterBytesMax = 32_000;
  * Tells the client what need not cross. Headers take plain characters only, and not many: then more files come than are needed, which
  * harms nobody.
  */
-function filtersOf({ paths, ignore }: BringRequest): Metadata {
+function filtersOf({ paths, ignore }: FileSyncRequest): Metadata {
   const fits = (lines: readonly string[]): boolean =>
     lines.length > 0 && lines.every((line) => /^[ -~]+$/.test(line)) && lines.join().length < filterBytesMax;
   return {

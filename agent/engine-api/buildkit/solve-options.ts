@@ -1,5 +1,5 @@
 import type { Readable } from 'node:stream';
-import type { StepSurroundings } from '../../build/types.ts';
+import type { StepSettings } from '../../build/types.ts';
 import type { Attributes } from './attributes.ts';
 
 export interface SolveOptions {
@@ -9,5 +9,5 @@ export interface SolveOptions {
   /** The build context, if it was the request body. */
   readonly archive?: Readable | undefined;
   /** Resource limits for RUN steps. Limits in the attributes take precedence. */
-  readonly limits?: StepSurroundings['limits'];
+  readonly limits?: StepSettings['limits'];
 }

@@ -3,7 +3,7 @@ import type { ApiContext } from '../context.ts';
 import { registryOf } from '../images/names.ts';
 import { readAttributes } from './attributes.ts';
 import { filesOf } from './files.ts';
-import type { Arrivals } from './arrivals.ts';
+import type { PendingRegistry } from './arrivals.ts';
 import type { ClientSession } from './session.ts';
 import type { SolveOptions } from './solve-options.ts';
 import { serveSshAgent } from './ssh-socket.ts';
@@ -12,16 +12,16 @@ import type { Trace } from './trace.ts';
 /** Builds an image with what its client lends, and gives the image's id. */
 export async function solve(
   { builder, events }: ApiContext,
-  sessions: Arrivals<ClientSession>,
+  sessions: PendingRegistry<ClientSession>,
   options: SolveOptions,
   trace: Trace,
   signal: AbortSignal,
 ): Promise<string> {
   const session = options.session === '' ? undefined : await sessions.get(options.session, signal);
-  const { surroundings, ...described } = readAttributes(options.attributes);
+  const { stepSettings, ...described } = readAttributes(options.attributes);
   const id = await builder.buildImage({
     ...described,
-    surroundings: { ...surroundings, limits: { ...options.limits, ...surroundings?.limits } },
+    stepSettings: { ...stepSettings, limits: { ...options.limits, ...stepSettings?.limits } },
     ...filesOf(options, sessions, trace, signal),
     ...(session === undefined ? {} : lentBy(session)),
     signal,

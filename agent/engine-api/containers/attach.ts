@@ -9,7 +9,7 @@ import type { Exchange } from '../exchange.ts';
 import type { Route } from '../router.ts';
 import type { Handler } from '../server.ts';
 import { GatheredOutput, contentTypeOf, frame, frameHead, join, writeAll } from '../streams.ts';
-import { parseMoment } from '../times.ts';
+import { parseTimestamp } from '../times.ts';
 import { atLeast } from '../version.ts';
 
 export function attachRoutes(context: ApiContext): Route<Handler>[] {
@@ -108,8 +108,8 @@ function queryOf(context: ApiContext, exchange: Exchange, streams: LogQuery['str
     follow: exchange.flag('follow'),
     // Anything but a number means all of it.
     tail: /^\d+$/.test(tail) ? Number(tail) : undefined,
-    since: parseMoment(exchange.text('since'), context.now()),
-    until: parseMoment(exchange.text('until'), context.now()),
+    since: parseTimestamp(exchange.text('since'), context.now()),
+    until: parseTimestamp(exchange.text('until'), context.now()),
     streams,
     signal: exchange.signal,
   });

@@ -13,7 +13,7 @@ export interface Link {
  * `--link name[:alias]`. The address is the present one: on user-defined networks names follow their containers, links do not.
  */
 export function linkTo(context: ApiContext, text: string, ownName: string): Link {
-  const [name = '', wish = name] = text.split(':');
+  const [name = '', attachment = name] = text.split(':');
   const container = context.runtime.find(name);
   // Not "notFound": clients would take that for a missing image.
   if (container === undefined) {
@@ -21,7 +21,7 @@ export function linkTo(context: ApiContext, text: string, ownName: string): Link
   }
   const address = addressOf(context, container);
   if (address === '') throw new AppError('invalid', `Cannot link to a non running container: /${container.name}`);
-  const alias = wish.replace(/^\//, '');
+  const alias = attachment.replace(/^\//, '');
   const names = new Set([alias, container.name, container.id.slice(0, 12)]);
   return {
     hosts: [...names].map((one) => `${one}:${address}`),

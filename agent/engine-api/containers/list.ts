@@ -116,8 +116,8 @@ function startsWith(all: readonly string[], start: readonly string[]): boolean {
 
 export function isIn({ networks }: ApiContext, { config, endpoints }: Container, reference: string): boolean {
   const idOf = (name: string): string => networks.inspectNetwork(name)?.id ?? name;
-  const wished = [showNetworkMode(config.network), ...(config.network?.attachments ?? []).map((one) => one.network)];
-  return [...wished.map(idOf), ...endpoints.map(({ networkId }) => networkId)].includes(idOf(reference));
+  const desired = [showNetworkMode(config.network), ...(config.network?.attachments ?? []).map((one) => one.network)];
+  return [...desired.map(idOf), ...endpoints.map(({ networkId }) => networkId)].includes(idOf(reference));
 }
 
 /** Bytes by container. */

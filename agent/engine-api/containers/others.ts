@@ -5,7 +5,7 @@ import { linkTo } from './links.ts';
 import { showNetworkMode } from '../mapping/network.ts';
 
 /** Adds what a container takes from others: their volumes (`--volumes-from`) and their addresses (`--link`). */
-export function withOthers(context: ApiContext, config: ContainerConfig): ContainerConfig {
+export function withLinkedContainers(context: ApiContext, config: ContainerConfig): ContainerConfig {
   const { volumesFrom = [], network = { mode: 'networks' } } = config;
   // On user-defined networks a link is a DNS alias, so its target need not be running yet.
   const follows = !['bridge', 'host'].includes(showNetworkMode(network));

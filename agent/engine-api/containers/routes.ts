@@ -13,7 +13,7 @@ import { execRoutes, sizeOf } from './exec.ts';
 import { checkRestartPolicy, toContainerConfig, toLimits } from './from-request.ts';
 import { showContainer } from './inspect.ts';
 import { layerSizes, listContainers } from './list.ts';
-import { withOthers } from './others.ts';
+import { withLinkedContainers } from './others.ts';
 import { restartPolicy } from '../mapping/host-config.ts';
 import { key } from '../mapping/mapping.ts';
 import { word } from '../mapping/values.ts';
@@ -110,12 +110,12 @@ const refused = {
 
 async function create(context: ApiContext, exchange: Exchange): Promise<void> {
   const body = await exchange.json(object, refused);
-  const wish = toContainerConfig(exchange.text('name'), exchange.text('platform'), body);
+  const request = toContainerConfig(exchange.text('name'), exchange.text('platform'), body);
   // Older clients count on it that others can join a container's IPC namespace.
   const usual = atLeast(exchange.version, '1.40') ? {} : { ipc: 'shareable' as const };
-  const config = { ...wish, namespaces: { ...usual, ...wish.namespaces } };
+  const config = { ...request, namespaces: { ...usual, ...request.namespaces } };
   checkRuntime(context, config.runtime ?? '');
-  const container = await context.runtime.create(withOthers(context, config));
+  const container = await context.runtime.create(withLinkedContainers(context, config));
   const lost = config.network?.mode === 'host' && !isEmpty(config.network.ports);
   const warnings = lost ? ['Published ports are discarded when using host network mode'] : [];
   exchange.send(201, { Id: container.id, Warnings: [...warnings, ...weightWarnings(config.limits, container)] });
@@ -165,9 +165,9 @@ const conditions = ['not-running', 'next-exit', 'removed'] as const;
 
 /** The head of the answer goes out at once: `docker run` starts the container only when it knows that somebody waits. */
 async function wait(context: ApiContext, exchange: Exchange): Promise<void> {
-  const wish = exchange.text('condition') || 'not-running';
-  const condition = conditions.find((known) => known === wish);
-  if (condition === undefined) throw new AppError('invalid', `invalid condition: "${wish}"`);
+  const request = exchange.text('condition') || 'not-running';
+  const condition = conditions.find((known) => known === request);
+  if (condition === undefined) throw new AppError('invalid', `invalid condition: "${request}"`);
   const waiting = context.runtime.wait(exchange.parameter('id'), condition, exchange.signal);
   const output = exchange.stream('application/json');
   const { exitCode } = await waiting;

@@ -77,11 +77,11 @@ function split(address: string): { address: string; prefix: number } {
   return { address: bare, prefix: Number(prefix) };
 }
 
-function showEndpoint(endpoint: Endpoint, wish: Partial<AttachmentRequest> = {}): object {
+function showEndpoint(endpoint: Endpoint, attachment: Partial<AttachmentRequest> = {}): object {
   const [v4, v6] = [split(endpoint.ipv4), split(endpoint.ipv6)];
   return {
     IPAMConfig: null,
-    ...endpointSettings.write({ ...wish, aliases: endpoint.aliases, mac: endpoint.mac }, {}),
+    ...endpointSettings.write({ ...attachment, aliases: endpoint.aliases, mac: endpoint.mac }, {}),
     NetworkID: endpoint.networkId,
     EndpointID: endpoint.endpointId,
     Gateway: endpoint.gatewayIpv4,
@@ -111,24 +111,30 @@ const nowhere: Endpoint = {
 /** Networks that the container is in, or will be when it runs; by name. */
 export function showNetworks({ context, container, version = apiVersion }: Shown): Record<string, object> {
   const { network } = container.config;
-  const wishOf = (...names: string[]): AttachmentRequest | undefined =>
-    network?.attachments?.find((wish) => names.includes(wish.network));
+  const requestFrom = (...names: string[]): AttachmentRequest | undefined =>
+    network?.attachments?.find((attachment) => names.includes(attachment.network));
   const live = container.endpoints.map((endpoint) => {
     const { networkId, networkName } = endpoint;
     // Until 1.45 the aliases held the short id too.
     const own = atLeast(version, '1.45') || networkName === 'bridge' ? [] : [container.id.slice(0, 12)];
     const shown = { ...endpoint, aliases: [...new Set([...endpoint.aliases, ...own])] };
-    return [networkName, showEndpoint(shown, wishOf(networkId, networkName))] as const;
+    return [networkName, showEndpoint(shown, requestFrom(networkId, networkName))] as const;
   });
   if (live.length > 0) return Object.fromEntries(live);
-  const names = network?.mode === 'host' ? ['host'] : (network?.attachments ?? []).map((wish) => wish.network);
-  const wished = network?.mode === 'networks' && names.length === 0 ? ['none'] : names;
+  const names =
+    network?.mode === 'host' ? ['host'] : (network?.attachments ?? []).map((attachment) => attachment.network);
+  const desired = network?.mode === 'networks' && names.length === 0 ? ['none'] : names;
   return Object.fromEntries(
-    wished.map((name) => {
+    desired.map((name) => {
       const known = context.networks.inspectNetwork(name);
-      const wish = wishOf(name);
-      const endpoint = { ...nowhere, networkId: known?.id ?? '', aliases: wish?.aliases ?? [], mac: wish?.mac ?? '' };
-      return [known?.name ?? name, showEndpoint(endpoint, wish)];
+      const attachment = requestFrom(name);
+      const endpoint = {
+        ...nowhere,
+        networkId: known?.id ?? '',
+        aliases: attachment?.aliases ?? [],
+        mac: attachment?.mac ?? '',
+      };
+      return [known?.name ?? name, showEndpoint(endpoint, attachment)];
     }),
   );
 }

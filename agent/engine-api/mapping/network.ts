@@ -1,5 +1,5 @@
 import type { AttachmentRequest } from '../../network/types.ts';
-import type { NetworkWish } from '../../runtime/index.ts';
+import type { NetworkConfig } from '../../runtime/index.ts';
 import { portMap, showBindings, toBindings } from '../containers/ports.ts';
 import { defined } from '../defined.ts';
 import { refuseKeys } from '../refuse.ts';
@@ -30,14 +30,14 @@ export function toAttachment(network: string, endpoint: unknown): AttachmentRequ
   return { network, ...endpointSettings.read(endpoint ?? {}, { path: ['EndpointsConfig', network] }) };
 }
 
-export const containerNetwork = fields<NetworkWish>(
+export const containerNetwork = fields<NetworkConfig>(
   {
     exposedPorts: sparse('ExposedPorts', set),
     ports: key('HostConfig.PortBindings', convert(plain(portMap), toBindings, showBindings), {}),
     publishAll: key('HostConfig.PublishAllPorts', flag, false),
     extraHosts: key('HostConfig.ExtraHosts', texts, null),
     links: key('HostConfig.Links', texts, null),
-    dns: fields<NonNullable<NetworkWish['dns']>>({
+    dns: fields<NonNullable<NetworkConfig['dns']>>({
       servers: key('HostConfig.Dns', texts, null),
       search: key('HostConfig.DnsSearch', texts, null),
       options: key('HostConfig.DnsOptions', texts, null),
@@ -55,7 +55,7 @@ export const containerNetwork = fields<NetworkWish>(
   },
 );
 
-export function showNetworkMode(network: NetworkWish | undefined): string {
+export function showNetworkMode(network: NetworkConfig | undefined): string {
   if (network?.mode === 'host') return 'host';
   if (network?.mode === 'container') return `container:${network.joins ?? ''}`;
   return network?.attachments?.[0]?.network ?? 'none';
@@ -64,7 +64,7 @@ export function showNetworkMode(network: NetworkWish | undefined): string {
 const networkName = (name = 'default'): string => (name === 'default' ? 'bridge' : name);
 
 /** The network of `NetworkMode` comes first; `EndpointsConfig` may name more. */
-function readMode(json: unknown, context: Context, others: NetworkWish): Partial<NetworkWish> {
+function readMode(json: unknown, context: Context, others: NetworkConfig): Partial<NetworkConfig> {
   const primary = networkName(key('HostConfig.NetworkMode', word).read(json, context));
   const mac = key('MacAddress', word).read(json, context);
   const ownMac = mac === undefined ? {} : { ownMac: { network: primary, mac } };

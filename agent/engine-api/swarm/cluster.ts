@@ -26,7 +26,7 @@ const answerTimeoutMs = 30_000;
 const startTimeoutMs = 20_000;
 const startPollMs = 200;
 
-export interface Patience {
+export interface TimeoutOptions {
   readonly timeoutMs?: number;
 }
 
@@ -104,7 +104,7 @@ export class Cluster {
   async list<K extends KnownKind>(
     kind: K,
     narrow: Omit<ListRequestInput, 'kind'> = {},
-    { timeoutMs = answerTimeoutMs }: Patience = {},
+    { timeoutMs = answerTimeoutMs }: TimeoutOptions = {},
   ): Promise<ObjectOfKind[K][]> {
     const { objects } = await this.#ask((control) => control.list({ ...narrow, kind }, { timeoutMs }), timeoutMs);
     return objects.flatMap((object) => object[fieldOfKind[kind]] ?? []) as ObjectOfKind[K][];
@@ -114,7 +114,7 @@ export class Cluster {
   async find<K extends KnownKind>(
     kind: K,
     reference: string,
-    { timeoutMs = answerTimeoutMs }: Patience = {},
+    { timeoutMs = answerTimeoutMs }: TimeoutOptions = {},
   ): Promise<ObjectOfKind[K]> {
     const asked = this.#ask((control) => control.get({ kind, reference }, { timeoutMs }), timeoutMs);
     const stored = await asked.catch((error: unknown) => {

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import type { WatchAction } from '../../../proto/gen/tallship/v1/WatchAction.ts';
 import type { WatchEvent } from '../../../proto/gen/tallship/v1/WatchEvent.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
-import { EventBook } from './event-book.ts';
+import { EventLog } from './event-book.ts';
 
 function service(action: WatchAction, id: string, version: number, replicas = 1): WatchEvent {
   const object = { service: { id, version, spec: { name: `s-${id}`, replicas } } };
@@ -12,18 +12,18 @@ function service(action: WatchAction, id: string, version: number, replicas = 1)
 
 const caughtUp = decode('WatchEvent', encode('WatchEvent', { action: 'CAUGHT_UP' }));
 
-function tell(book: EventBook, events: readonly WatchEvent[]): string[] {
+function tell(cache: EventLog, events: readonly WatchEvent[]): string[] {
   return events
-    .flatMap((event) => book.take(event, 5))
+    .flatMap((event) => cache.take(event, 5))
     .map(({ type, action, attributes }) => `${type} ${action} ${JSON.stringify(attributes)}`);
 }
 
 describe('events of the cluster', () => {
   it('say what changes, not what there was', () => {
-    const book = new EventBook();
-    assert.deepEqual(tell(book, [service('CREATED', 'a', 1), caughtUp]), []);
+    const cache = new EventLog();
+    assert.deepEqual(tell(cache, [service('CREATED', 'a', 1), caughtUp]), []);
     assert.deepEqual(
-      tell(book, [service('CREATED', 'b', 2), service('UPDATED', 'a', 3, 2), service('REMOVED', 'b', 4)]),
+      tell(cache, [service('CREATED', 'b', 2), service('UPDATED', 'a', 3, 2), service('REMOVED', 'b', 4)]),
       [
         'service create {"name":"s-b"}',
         'service update {"name":"s-a","replicas.old":"1","replicas.new":"2"}',
@@ -33,10 +33,10 @@ describe('events of the cluster', () => {
   });
 
   it('tell after a break what was missed, and nothing twice', () => {
-    const book = new EventBook();
-    tell(book, [service('CREATED', 'a', 1), service('CREATED', 'b', 1), caughtUp]);
-    book.restart();
-    assert.deepEqual(tell(book, [service('CREATED', 'a', 1), service('CREATED', 'c', 2), caughtUp]), [
+    const cache = new EventLog();
+    tell(cache, [service('CREATED', 'a', 1), service('CREATED', 'b', 1), caughtUp]);
+    cache.restart();
+    assert.deepEqual(tell(cache, [service('CREATED', 'a', 1), service('CREATED', 'c', 2), caughtUp]), [
       'service create {"name":"s-c"}',
       'service remove {"name":"s-b"}',
     ]);

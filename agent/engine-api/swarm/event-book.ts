@@ -25,7 +25,7 @@ interface Seen {
  * PURE: turns a watch into events. A watch begins with all that there is: the first time that says nothing new, later it tells what
  * was missed while there was no watch.
  */
-export class EventBook {
+export class EventLog {
   #known = new Map<string, Seen>();
   /** What the present watch has shown; undefined once it has caught up. */
   #shown: Set<string> | undefined = new Set();

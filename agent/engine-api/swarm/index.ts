@@ -5,7 +5,7 @@ import type { Route } from '../router.ts';
 import type { Handler } from '../server.ts';
 import { Cluster, type ClusterOptions } from './cluster.ts';
 import { dataRoutes } from './data-routes.ts';
-import { tellEvents } from './events.ts';
+import { publishEvents } from './events.ts';
 import { infoRoutes } from './info.ts';
 import { clusterNetworks } from './networks.ts';
 import { nodeRoutes } from './node-routes.ts';
@@ -21,7 +21,7 @@ export { refusedSwarmKeys, toClusterSpec } from './swarm-spec.ts';
 export function openSwarmApi(options: ClusterOptions, own: OwnApi): Route<Handler>[] {
   const cluster = new Cluster(options);
   own.signal.addEventListener('abort', () => cluster.close(), { once: true });
-  void tellEvents(cluster, own.context.events, own.signal);
+  void publishEvents(cluster, own.context.events, own.signal);
   return [
     ...swarmRoutes(cluster),
     ...nodeRoutes(cluster),

@@ -29,7 +29,7 @@ function stateOf({ member }: Cluster): string {
 }
 
 /** People look here when something is wrong: the answer must come also when the managers cannot decide. */
-const patienceMs = 3000;
+const waitLimitMs = 3000;
 
 /** The part `Swarm`; undefined outside of a cluster. */
 async function describe(cluster: Cluster): Promise<object | undefined> {
@@ -44,7 +44,7 @@ async function describe(cluster: Cluster): Promise<object | undefined> {
     RemoteManagers: member.managers.map((Addr) => ({ NodeID: '', Addr })),
   };
   if (member.role !== 'manager') return base;
-  const options = { timeoutMs: patienceMs };
+  const options = { timeoutMs: waitLimitMs };
   try {
     const [stored, nodes] = await Promise.all([
       cluster.find('CLUSTER', '', options),

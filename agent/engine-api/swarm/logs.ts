@@ -3,7 +3,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { resumeLogs } from '../../../proto/rpc/resume-logs.ts';
 import type { Exchange } from '../exchange.ts';
 import { contentTypeOf, frame, writeAll } from '../streams.ts';
-import { parseMoment } from '../times.ts';
+import { parseTimestamp } from '../times.ts';
 import type { Cluster } from './cluster.ts';
 
 /** Streams the output of a service's or a task's containers, wherever they ran. */
@@ -18,7 +18,7 @@ export async function sendLogs(
     throw new AppError('invalid', 'Bad parameters: you must choose at least one stream');
   }
   const tail = exchange.text('tail');
-  const since = parseMoment(exchange.text('since'), Date.now());
+  const since = parseTimestamp(exchange.text('since'), Date.now());
   const records = resumeLogs(
     (request) => cluster.control.logs(request, { signal: exchange.signal }),
     {

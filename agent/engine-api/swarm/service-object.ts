@@ -6,7 +6,7 @@ import { showServiceSpec } from './service-spec.ts';
 import { omitEmpty, showMeta, showTime } from './shape.ts';
 
 /** What a service refers to, for those parts that Docker shows in words. */
-export interface Surroundings {
+export interface SwarmContext {
   /** The name of a secret or config. */
   readonly nameOf: (id: string) => string;
   /** This node's address. */
@@ -17,7 +17,7 @@ export interface Surroundings {
 /** PURE: a service as Docker shows it. */
 export function showService(
   service: Service,
-  { nameOf, networks, address: own }: Surroundings,
+  { nameOf, networks, address: own }: SwarmContext,
   withDefaults = false,
 ): object {
   const { spec, previousSpec, virtualAddresses } = service;

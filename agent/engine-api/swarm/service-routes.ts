@@ -13,7 +13,7 @@ import { sendLogs } from './logs.ts';
 import { credentialsOf, versionOf } from './request.ts';
 import { countTasks, showService } from './service-object.ts';
 import { refusedKeys, toServiceSpec, updateServiceSpec } from './service-spec.ts';
-import { surroundingsOf } from './surroundings.ts';
+import { contextOf } from './surroundings.ts';
 
 export function serviceRoutes(cluster: Cluster): Route<Handler>[] {
   return [
@@ -36,7 +36,7 @@ export function serviceRoutes(cluster: Cluster): Route<Handler>[] {
 async function list(cluster: Cluster, exchange: Exchange): Promise<void> {
   const filters = exchange.filters(['id', 'label', 'mode', 'name', 'runtime']);
   const services = (await cluster.list('SERVICE')).filter((service) => !service.removing && fits(service, filters));
-  const surroundings = await surroundingsOf(
+  const context = await contextOf(
     cluster,
     services.map(({ spec }) => spec.task),
   );
@@ -47,7 +47,7 @@ async function list(cluster: Cluster, exchange: Exchange): Promise<void> {
   exchange.send(
     200,
     services.map((service) => ({
-      ...showService(service, surroundings),
+      ...showService(service, context),
       ...(tasks === undefined ? {} : { ServiceStatus: countTasks(service, tasks.get(service.id) ?? []) }),
     })),
   );
@@ -66,7 +66,7 @@ function fits({ id, spec }: Service, filters: Filters): boolean {
 async function inspect(cluster: Cluster, exchange: Exchange): Promise<void> {
   const service = await cluster.find('SERVICE', exchange.parameter('id'));
   const specs = [service.spec.task, ...(service.previousSpec === undefined ? [] : [service.previousSpec.task])];
-  exchange.send(200, showService(service, await surroundingsOf(cluster, specs), exchange.flag('insertDefaults')));
+  exchange.send(200, showService(service, await contextOf(cluster, specs), exchange.flag('insertDefaults')));
 }
 
 async function create(cluster: Cluster, exchange: Exchange): Promise<void> {
@@ -93,7 +93,7 @@ async function update(cluster: Cluster, exchange: Exchange): Promise<void> {
     throw new AppError('invalid', `unsupported registryAuthFrom value: ${authFrom}`);
   }
   const body = await exchange.json(object, refusedKeys);
-  const { nameOf, networks } = await surroundingsOf(cluster, [present.task, (previousSpec ?? present).task]);
+  const { nameOf, networks } = await contextOf(cluster, [present.task, (previousSpec ?? present).task]);
   const networkIdOf = (name: string): string | undefined =>
     networks.values().find(({ spec, removing }) => spec.name === name && !removing)?.id;
   const applyTo = (spec: ServiceSpec): ServiceSpec =>

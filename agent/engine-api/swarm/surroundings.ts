@@ -1,9 +1,9 @@
 import type { TaskSpec } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
 import type { Cluster } from './cluster.ts';
-import type { Surroundings } from './service-object.ts';
+import type { SwarmContext } from './service-object.ts';
 
 /** Everything that these specs refer to, read at once. */
-export async function surroundingsOf(cluster: Cluster, specs: readonly TaskSpec[]): Promise<Surroundings> {
+export async function contextOf(cluster: Cluster, specs: readonly TaskSpec[]): Promise<SwarmContext> {
   const uses = (kind: 'secrets' | 'configs'): boolean => specs.some((spec) => spec.container[kind].length > 0);
   const [networks, secrets, configs] = await Promise.all([
     cluster.list('NETWORK'),

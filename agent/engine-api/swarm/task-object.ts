@@ -10,7 +10,7 @@ import {
 import { genericResources, ports, taskSpec } from '../mapping/service.ts';
 import { ingressAddresses, ingressNetwork } from './ingress.ts';
 import { showNetworkObject } from './network-object.ts';
-import { withPrefix, type Surroundings } from './service-object.ts';
+import { withPrefix, type SwarmContext } from './service-object.ts';
 import { omitEmpty, showMeta, showTime } from './shape.ts';
 
 /** PURE: a state in Docker's words. */
@@ -20,13 +20,13 @@ export function showTaskState(state: TaskState): string {
 
 /** PURE: what becomes of the task, in Docker's words: one that has ended is never wished to run there. */
 export function desiredStateOf(task: Task): string {
-  return showTaskState(isFinal(task.status.state) && isWished(task) ? 'SHUTDOWN' : task.desiredState);
+  return showTaskState(isFinal(task.status.state) && isDesired(task) ? 'SHUTDOWN' : task.desiredState);
 }
 
 /** PURE: a task as Docker shows it. `endpoints` are those of all tasks that are shown. */
 export function showTask(
   task: Task,
-  { nameOf, networks }: Surroundings,
+  { nameOf, networks }: SwarmContext,
   endpoints: ReadonlyMap<string, Endpoint>,
   service: Service | undefined,
   nodeAddress: string | undefined,
@@ -52,13 +52,13 @@ export function showTask(
     // Docker's command line counts the slots of jobs from 0.
     ...omitEmpty({ Slot: ofJob ? Math.max(0, task.slot - 1) : task.slot, NodeID: task.nodeId }),
     Status: showStatus(task),
-    DesiredState: ofJob && isWished(task) ? 'complete' : desiredStateOf(task),
+    DesiredState: ofJob && isDesired(task) ? 'complete' : desiredStateOf(task),
     ...(ofJob ? { JobIteration: { Index: task.specVersion } } : {}),
     ...omitEmpty({ NetworksAttachments: attachments }),
   };
 }
 
-function isWished({ desiredState }: Task): boolean {
+function isDesired({ desiredState }: Task): boolean {
   return compareTaskStates(desiredState, 'SHUTDOWN') < 0;
 }
 

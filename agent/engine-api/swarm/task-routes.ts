@@ -6,7 +6,7 @@ import type { Route } from '../router.ts';
 import type { Handler } from '../server.ts';
 import type { Cluster } from './cluster.ts';
 import { sendLogs } from './logs.ts';
-import { surroundingsOf } from './surroundings.ts';
+import { contextOf } from './surroundings.ts';
 import { desiredStateOf, showTask } from './task-object.ts';
 
 export function taskRoutes(cluster: Cluster): Route<Handler>[] {
@@ -76,8 +76,8 @@ function fits(task: Task, filters: Filters): boolean {
 async function show(cluster: Cluster, tasks: readonly Task[]): Promise<object[]> {
   if (tasks.length === 0) return [];
   const isAttached = tasks.some((task) => task.endpointIds.length > 0);
-  const [surroundings, services, nodes, endpoints] = await Promise.all([
-    surroundingsOf(
+  const [context, services, nodes, endpoints] = await Promise.all([
+    contextOf(
       cluster,
       tasks.map(({ spec }) => spec),
     ),
@@ -90,6 +90,6 @@ async function show(cluster: Cluster, tasks: readonly Task[]): Promise<object[]>
   const addresses = new Map(nodes.map(({ id, status }) => [id, status.address]));
   const hosts = nodesByAnyId(nodes);
   return tasks.map((task) =>
-    showTask(withCurrentNode(task, hosts), surroundings, byId, owners.get(task.serviceId), addresses.get(task.nodeId)),
+    showTask(withCurrentNode(task, hosts), context, byId, owners.get(task.serviceId), addresses.get(task.nodeId)),
   );
 }

@@ -10,7 +10,7 @@ const part = { source: { ipv4: 1, ipv6: 3 }, destination: { ipv4: 2, ipv6: 4 }, 
 const udp = 17;
 
 /** Datagrams that the kernel treats alike, because they belong together. */
-export interface Conversation {
+export interface ConntrackEntry {
   /** Where the first datagram was sent to. */
   readonly destination: string;
   readonly port: number;
@@ -22,20 +22,20 @@ export interface Conversation {
  * Makes the kernel forget those of the running UDP conversations that are chosen, so that their next datagram is led anew. The socket is one
  * of the protocol `netfilter`. TCP connections are left to end by themselves.
  */
-export async function forgetConversations(
+export async function deleteConntrackEntries(
   netlink: Netlink,
-  choose: (conversation: Conversation) => boolean,
+  choose: (conntrackEntry: ConntrackEntry) => boolean,
 ): Promise<void> {
   const entries = await netlink.dump(getEntries, Buffer.alloc(4));
   const chosen = entries.filter((entry) => {
-    const conversation = parseConversation(entry);
-    return conversation !== undefined && choose(conversation);
+    const conntrackEntry = parseConntrackEntry(entry);
+    return conntrackEntry !== undefined && choose(conntrackEntry);
   });
   await netlink.applyAll(chosen.map(removal), ['ENOENT']);
 }
 
 /** Undefined for other protocols. */
-function parseConversation({ body }: Message): Conversation | undefined {
+function parseConntrackEntry({ body }: Message): ConntrackEntry | undefined {
   const entry = decodeAttributes(body.subarray(4));
   const [original, reply] = [entry.get(tuple.original), entry.get(tuple.reply)].map(decodeAttributes);
   const protocol = decodeAttributes(original?.get(tuple.protocol));

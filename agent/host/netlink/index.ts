@@ -1,10 +1,10 @@
 /** The kernel's routing tables, links and tunnels, by rtnetlink. Requests are data; a `Netlink` socket carries them out. */
 export { Netlink } from './socket.ts';
-export { NetlinkNotices, noticeGroup } from './notices.ts';
+export { NetlinkNotifications, noticeGroup } from './notices.ts';
 export type { KernelRequest, NetlinkProtocol } from './socket.ts';
 export { changeLink, changePort, createLink, getLink, linkDump, parseLink, removeLink } from './link.ts';
 export type { Link, LinkChange, LinkKind, NewLink, PortChange, VethPeer, VxlanKind } from './link.ts';
-export { limitSending } from './queue.ts';
+export { limitEgressRate } from './queue.ts';
 export { addAddress, addressDump, parseAddress, removeAddress } from './address.ts';
 export type { LinkAddress } from './address.ts';
 export {
@@ -35,4 +35,4 @@ export type { ForwardingEntry, Neighbour } from './neighbour.ts';
 export type { Message } from './wire.ts';
 export { addressBytes } from './wire.ts';
 export * from './nftables.ts';
-export { forgetConversations } from './conntrack.ts';
+export { deleteConntrackEntries } from './conntrack.ts';

@@ -8,7 +8,7 @@ import { KernelError } from '../libc.ts';
 import { createNamespace, deleteNamespace } from '../namespace.ts';
 import {
   Netlink,
-  NetlinkNotices,
+  NetlinkNotifications,
   addAddress,
   addRule,
   addressDump,
@@ -158,7 +158,7 @@ test('changes by others are heard as they happen', async () => {
   const hear = (messages: readonly Message[] = []): void => {
     if (messages.map(parseLink).some(({ name, up }) => name === 'bridge0' && !up)) heard.resolve();
   };
-  using _ = new NetlinkNotices({ namespacePath: host, groups: [noticeGroup.link], hear });
+  using _ = new NetlinkNotifications({ namespacePath: host, groups: [noticeGroup.link], hear });
   const { index } = await linkOf(netlink, 'bridge0');
   await netlink.applyAll([changeLink(index, { up: false })]);
   await heard.promise;
@@ -175,7 +175,7 @@ test('who missed changes and cannot enter the namespace at once hears again late
   const hear = (messages: readonly Message[] | undefined): void => {
     if (messages === undefined) lost.resolve();
   };
-  using _ = new NetlinkNotices({ namespacePath: path, groups: [noticeGroup.link], hear });
+  using _ = new NetlinkNotifications({ namespacePath: path, groups: [noticeGroup.link], hear });
   deleteNamespace(path);
   const changes = Array.from({ length: 500 }, (_each, turn) => changeLink(index, { up: turn % 2 === 0 }));
   const done = Promise.all(sockets.map((socket) => socket.applyAll(changes)));

@@ -21,7 +21,7 @@ export const noticeGroup = {
   netfilter: 7,
 } as const;
 
-export interface NoticesWish {
+export interface NotificationOptions {
   /** The agent's own when absent. */
   readonly namespacePath?: string | undefined;
   readonly protocol?: NetlinkProtocol;
@@ -36,19 +36,19 @@ const retryMs = 1000;
 const buffer = Buffer.allocUnsafeSlow(64 << 10);
 
 /** Hears of changes in one namespace, by whomever they were made. It keeps the namespace alive until it is disposed. */
-export class NetlinkNotices implements Disposable {
-  readonly #wish: NoticesWish;
+export class NetlinkNotifications implements Disposable {
+  readonly #request: NotificationOptions;
   #stream: Socket;
   #retry: NodeJS.Timeout | undefined;
   #disposed = false;
 
-  constructor(wish: NoticesWish) {
-    this.#wish = wish;
+  constructor(request: NotificationOptions) {
+    this.#request = request;
     this.#stream = this.#listen();
   }
 
   #listen(): Socket {
-    const { namespacePath, protocol = 'route', groups, hear } = this.#wish;
+    const { namespacePath, protocol = 'route', groups, hear } = this.#request;
     const socket = openNoticesSocket(namespacePath, protocol, groups);
     try {
       const callback = (bytes: number): boolean => {
@@ -73,7 +73,7 @@ export class NetlinkNotices implements Disposable {
       this.#retry = setTimeout(() => this.#listenAgain(), retryMs);
       return;
     }
-    this.#wish.hear(undefined);
+    this.#request.hear(undefined);
   }
 
   [Symbol.dispose](): void {

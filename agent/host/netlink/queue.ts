@@ -14,7 +14,7 @@ const bucketBytesMin = 32 * 1024;
 const waitSecondsMax = 0.1;
 
 /** Lets a device send no more than so many bytes a second, by a token bucket (tc-tbf(8)). */
-export function limitSending(index: number, bytesPerSecond: number, label = String(index)): KernelRequest {
+export function limitEgressRate(index: number, bytesPerSecond: number, label = String(index)): KernelRequest {
   const burst = Math.max(bucketBytesMin, Math.round(bytesPerSecond * bucketSeconds));
   // struct tcmsg
   const header = Buffer.alloc(20);

@@ -1,14 +1,18 @@
 import { hostPlatform } from '../manifest.ts';
 import { addLayer, createImage, isEmptyLayer, plainLayerType, withStep } from '../store/create-image.ts';
-import { about } from '../store/parts.ts';
-import type { Parts } from '../store/parts.ts';
+import { withErrorContext } from '../store/parts.ts';
+import type { StoreContext } from '../store/parts.ts';
 import { nameImage } from '../tag.ts';
 import type { Image, ImageConfig, ImportOptions } from '../types.ts';
 import { receiveArchive } from './incoming.ts';
 
 /** Makes an image of one layer out of a root file system's archive. */
-export async function importImage(parts: Parts, input: NodeJS.ReadableStream, options: ImportOptions): Promise<Image> {
-  return await about('cannot import an image: the archive', () =>
+export async function importImage(
+  parts: StoreContext,
+  input: NodeJS.ReadableStream,
+  options: ImportOptions,
+): Promise<Image> {
+  return await withErrorContext('cannot import an image: the archive', () =>
     parts.pins.during(async (pin) => {
       const { path, size, digest } = await receiveArchive(parts.blobs, input);
       pin(digest);

@@ -8,8 +8,8 @@ import type { Manifest } from '../manifest.ts';
 import { layerTypeOf } from '../shipment.ts';
 import { ensureLayer } from '../store/ensure-layer.ts';
 import type { LayerRecord } from '../store/layers.ts';
-import { about } from '../store/parts.ts';
-import type { Parts, Pin } from '../store/parts.ts';
+import { withErrorContext } from '../store/parts.ts';
+import type { StoreContext, Pin } from '../store/parts.ts';
 import { nameImage } from '../tag.ts';
 import type { Platform } from '../types.ts';
 import { Members, receiveArchive } from './incoming.ts';
@@ -70,11 +70,11 @@ class OpenArchive {
 
 /** Reads what `docker save`, `skopeo` and other tools write. Resolves to the names, or ids, of the images in it. */
 export async function loadImages(
-  parts: Parts,
+  parts: StoreContext,
   input: NodeJS.ReadableStream,
   platform: Platform | undefined,
 ): Promise<string[]> {
-  return await about('cannot load images: the archive', async () => {
+  return await withErrorContext('cannot load images: the archive', async () => {
     const members = new Members();
     const { path } = await receiveArchive(parts.blobs, input, (chunk) => members.write(chunk));
     try {
@@ -154,7 +154,7 @@ function manifestAt(
   return chosen === undefined ? undefined : manifestAt(archive, chosen.digest, platform);
 }
 
-async function loadImage(parts: Parts, archive: OpenArchive, image: Packed): Promise<string[]> {
+async function loadImage(parts: StoreContext, archive: OpenArchive, image: Packed): Promise<string[]> {
   const id = digestOf(image.config);
   await parts.pins.during(async (pin) => {
     pin(id);
@@ -169,7 +169,7 @@ async function loadImage(parts: Parts, archive: OpenArchive, image: Packed): Pro
   return image.names.length === 0 ? [id] : [...image.names];
 }
 
-async function loadLayers(parts: Parts, archive: OpenArchive, image: Packed, pin: Pin): Promise<void> {
+async function loadLayers(parts: StoreContext, archive: OpenArchive, image: Packed, pin: Pin): Promise<void> {
   const diffIds = parseConfig(image.config, 'an image configuration').rootfs.diff_ids;
   if (diffIds.length !== image.layers.length) {
     throw new AppError('invalid', `has ${image.layers.length} layers, but its configuration lists ${diffIds.length}`);

@@ -2,9 +2,9 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { hexOf } from '../digest.ts';
 import type { Digest } from '../digest.ts';
 import { defaultTag, nameOf, normalize, parseReference, taggedName } from '../reference.ts';
-import { shipmentOf } from '../shipment.ts';
-import type { Shipment } from '../shipment.ts';
-import type { Parts } from '../store/parts.ts';
+import { exportedImageOf } from '../shipment.ts';
+import type { ExportedImage } from '../shipment.ts';
+import type { StoreContext } from '../store/parts.ts';
 import { requireImage, resolveImage } from '../store/resolve.ts';
 import { archiveEnd, entryHeader, fileEntry, makeEntry, padding } from '../tar/writer.ts';
 import type { ArchivePart } from '../tree/pack.ts';
@@ -13,21 +13,25 @@ import { sendArchive } from './stream.ts';
 
 interface Saved {
   readonly image: Image;
-  readonly shipment: Shipment;
+  readonly exportedImage: ExportedImage;
   readonly tags: readonly string[];
 }
 
 /** One archive in two languages: an OCI layout (`index.json`) and Docker's (`manifest.json`), over the same blobs. */
 export async function saveImages(
-  parts: Parts,
+  parts: StoreContext,
   references: readonly string[],
   output: NodeJS.WritableStream,
 ): Promise<void> {
   const wanted = wantedImages(parts, references);
-  const saved = [...wanted].map(([image, tags]): Saved => ({ image, tags, shipment: shipmentOf(parts, image) }));
+  const saved = [...wanted].map(([image, tags]): Saved => ({
+    image,
+    tags,
+    exportedImage: exportedImageOf(parts, image),
+  }));
   await parts.pins.during(async (pin) => {
-    for (const { image, shipment } of saved) {
-      for (const { digest } of [shipment.config, ...shipment.layers]) pin(digest);
+    for (const { image, exportedImage } of saved) {
+      for (const { digest } of [exportedImage.config, ...exportedImage.layers]) pin(digest);
       for (const { chainId } of image.layers) pin(chainId);
     }
     await sendArchive(archiveOf(parts, saved), output);
@@ -35,7 +39,7 @@ export async function saveImages(
 }
 
 /** A name without tag stands for all tags of that repository, as in Docker. */
-function wantedImages(parts: Parts, references: readonly string[]): Map<Image, string[]> {
+function wantedImages(parts: StoreContext, references: readonly string[]): Map<Image, string[]> {
   const wanted = new Map<Image, string[]>();
   const want = (image: Image, tags: readonly string[]): void => {
     wanted.set(image, [...new Set([...(wanted.get(image) ?? []), ...tags])]);
@@ -54,7 +58,7 @@ function wantedImages(parts: Parts, references: readonly string[]): Map<Image, s
   return wanted;
 }
 
-function repositoryTags(parts: Parts, text: string): string[] {
+function repositoryTags(parts: StoreContext, text: string): string[] {
   const exact = resolveImage(parts, text);
   if (exact !== undefined && hexOf(exact.id).startsWith(text)) return [];
   try {
@@ -67,20 +71,20 @@ function repositoryTags(parts: Parts, text: string): string[] {
   }
 }
 
-function* archiveOf(parts: Parts, saved: readonly Saved[]): Generator<ArchivePart> {
+function* archiveOf(parts: StoreContext, saved: readonly Saved[]): Generator<ArchivePart> {
   for (const path of ['blobs/', 'blobs/sha256/'])
     yield entryHeader(makeEntry({ path, type: 'directory', mode: 0o755 }));
   const written = new Set<Digest>();
-  for (const { shipment } of saved) {
-    for (const { digest, size } of [shipment.config, ...shipment.layers]) {
+  for (const { exportedImage } of saved) {
+    for (const { digest, size } of [exportedImage.config, ...exportedImage.layers]) {
       if (written.has(digest)) continue;
       written.add(digest);
       yield entryHeader(makeEntry({ path: blobName(digest), size }));
       yield { file: parts.blobs.path(digest), size };
       yield padding(size);
     }
-    if (!written.has(shipment.digest)) yield fileEntry(blobName(shipment.digest), shipment.manifest);
-    written.add(shipment.digest);
+    if (!written.has(exportedImage.digest)) yield fileEntry(blobName(exportedImage.digest), exportedImage.manifest);
+    written.add(exportedImage.digest);
   }
   yield fileEntry('index.json', json(indexOf(saved)));
   yield fileEntry('manifest.json', json(saved.map(dockerEntry)));
@@ -98,19 +102,19 @@ function blobName(digest: Digest): string {
   return `blobs/sha256/${hexOf(digest)}`;
 }
 
-function dockerEntry({ tags, shipment }: Saved): object {
+function dockerEntry({ tags, exportedImage }: Saved): object {
   return {
-    Config: blobName(shipment.config.digest),
+    Config: blobName(exportedImage.config.digest),
     RepoTags: tags.length === 0 ? null : tags,
-    Layers: shipment.layers.map(({ digest }) => blobName(digest)),
+    Layers: exportedImage.layers.map(({ digest }) => blobName(digest)),
   };
 }
 
 /** The uppermost layer by repository and tag, which Docker's API promises. */
 function repositoriesOf(saved: readonly Saved[]): Record<string, Record<string, string>> {
   const repositories: Record<string, Record<string, string>> = {};
-  for (const { tags, shipment } of saved) {
-    const { digest } = shipment.layers.at(-1) ?? shipment.config;
+  for (const { tags, exportedImage } of saved) {
+    const { digest } = exportedImage.layers.at(-1) ?? exportedImage.config;
     for (const tag of tags) {
       const colon = tag.lastIndexOf(':');
       (repositories[tag.slice(0, colon)] ??= {})[tag.slice(colon + 1)] = hexOf(digest);
@@ -121,8 +125,12 @@ function repositoriesOf(saved: readonly Saved[]): Record<string, Record<string, 
 
 /** One entry per name (OCI image layout, `org.opencontainers.image.ref.name`; containerd reads its own annotation first). */
 function indexOf(saved: readonly Saved[]): object {
-  const manifests = saved.flatMap(({ tags, shipment }) => {
-    const entry = { mediaType: shipment.mediaType, digest: shipment.digest, size: shipment.manifest.length };
+  const manifests = saved.flatMap(({ tags, exportedImage }) => {
+    const entry = {
+      mediaType: exportedImage.mediaType,
+      digest: exportedImage.digest,
+      size: exportedImage.manifest.length,
+    };
     if (tags.length === 0) return [entry];
     return tags.map((tag) => ({
       ...entry,

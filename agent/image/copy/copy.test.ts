@@ -117,8 +117,8 @@ test('changes modes as chmod does', () => {
     ['8', 0, false, undefined],
     ['u+x,', 0, false, undefined],
   ];
-  for (const [text, mode, isFolder, expected] of cases)
-    assert.equal(parseModeChange(text)?.(mode, isFolder), expected, text);
+  for (const [text, mode, isDirectory, expected] of cases)
+    assert.equal(parseModeChange(text)?.(mode, isDirectory), expected, text);
 });
 
 test('sets owner and mode where asked', async () => {

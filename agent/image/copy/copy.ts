@@ -5,7 +5,7 @@ import { hostOwner } from '../../host/index.ts';
 import type { IdMap } from '../../host/index.ts';
 import { fsPath, toByteString } from '../tar/entry.ts';
 import type { ByteString } from '../tar/entry.ts';
-import { Folders } from '../tree/folders.ts';
+import { DirectoryCache } from '../tree/folders.ts';
 import { describeFile, readContent } from '../tree/pack.ts';
 import { baseName, joinPath } from '../tree/paths.ts';
 import { TreeWriter } from '../tree/writer.ts';
@@ -24,7 +24,7 @@ export interface CopyJob extends Selection {
   /** Clean path below it; empty for the root. */
   readonly to: string;
   /** Whether the user wrote the destination as a folder, with a closing slash. */
-  readonly toFolder: boolean;
+  readonly toDirectory: boolean;
   /** For everything that is made; the sources' own when absent. */
   readonly owner?: Owner;
   /** For everything that is copied; see `parseModeChange`. */
@@ -43,10 +43,10 @@ export interface CopyJob extends Selection {
 /** Carries out a COPY or ADD of local files (Dockerfile reference, COPY). */
 export async function copyFiles(job: CopyJob, context: JobContext): Promise<void> {
   const sources = selectSources(job);
-  const folders = new Folders(toByteString(job.target), true);
+  const folders = new DirectoryCache(toByteString(job.target), true);
   const to = toByteString(job.to);
-  const intoFolder = job.toFolder || folders.isFolder(to);
-  if (sources.length > 1 && !intoFolder && !job.parents) {
+  const intoDirectory = job.toDirectory || folders.isDirectory(to);
+  if (sources.length > 1 && !intoDirectory && !job.parents) {
     throw new AppError(
       'invalid',
       'when using COPY or ADD with more than one source file, the destination must be a directory and end with a /',
@@ -55,7 +55,7 @@ export async function copyFiles(job: CopyJob, context: JobContext): Promise<void
   const copier = new Copier(job, context);
   try {
     for (const source of sources)
-      await copier.copy(source, destinationOf(job, source, to, intoFolder), folders.isFolder(to));
+      await copier.copy(source, destinationOf(job, source, to, intoDirectory), folders.isDirectory(to));
     copier.finish();
   } finally {
     copier.close();
@@ -63,9 +63,9 @@ export async function copyFiles(job: CopyJob, context: JobContext): Promise<void
 }
 
 /** A folder's content goes to the destination itself, a file into it when that is a folder. */
-function destinationOf(job: CopyJob, source: SelectedSource, to: ByteString, intoFolder: boolean): ByteString {
+function destinationOf(job: CopyJob, source: SelectedSource, to: ByteString, intoDirectory: boolean): ByteString {
   if (job.parents) return joinPath(to, source.kept);
-  return source.isFolder || !intoFolder ? to : joinPath(to, baseName(source.name));
+  return source.isDirectory || !intoDirectory ? to : joinPath(to, baseName(source.name));
 }
 
 class Copier {
@@ -98,7 +98,7 @@ class Copier {
     }
     for (const file of source.files) {
       // A folder that is there keeps its owner and mode.
-      if (file.path === '' && source.isFolder && destinationExists && !this.#job.parents) continue;
+      if (file.path === '' && source.isDirectory && destinationExists && !this.#job.parents) continue;
       this.#copyFile(file, joinFile(destination, file.path));
       if (performance.now() - this.#turnStartedMs < 50) continue;
       await nextTurn();

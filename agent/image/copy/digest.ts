@@ -15,7 +15,7 @@ export async function digestFiles(selection: Selection, { signal }: JobContext):
   const buffer = Buffer.allocUnsafe(chunkBytes);
   let turnStartedMs = performance.now();
   for (const source of selectSources(selection)) {
-    hash.update(JSON.stringify([source.name, source.isFolder]));
+    hash.update(JSON.stringify([source.name, source.isDirectory]));
     for (const { path, place, stat } of source.files) {
       const entry = describeFile(path, place, stat);
       if (entry === undefined) continue;

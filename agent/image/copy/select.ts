@@ -34,7 +34,7 @@ export interface SelectedSource {
   readonly name: ByteString;
   /** The part of the name that `COPY --parents` keeps: what stands behind a `/./` in the path, else all of it. */
   readonly kept: ByteString;
-  readonly isFolder: boolean;
+  readonly isDirectory: boolean;
   readonly files: readonly SelectedFile[];
 }
 
@@ -97,20 +97,20 @@ function selectSource(root: ByteString, name: ByteString, filter: Filter): Omit<
   const stat = place === undefined ? undefined : lstat(place);
   if (place === undefined || stat === undefined) return undefined;
   if (!stat.isDirectory())
-    return filter(name) ? { name, isFolder: false, files: [{ path: '', place, stat }] } : undefined;
-  const files = [...folderFiles({ path: '', place, stat }, name, filter)];
-  return files.length === 0 ? undefined : { name, isFolder: true, files };
+    return filter(name) ? { name, isDirectory: false, files: [{ path: '', place, stat }] } : undefined;
+  const files = [...directoryFiles({ path: '', place, stat }, name, filter)];
+  return files.length === 0 ? undefined : { name, isDirectory: true, files };
 }
 
 /** An excluded folder still comes when a rule takes something in it back. */
-function folderFiles(folder: SelectedFile, name: ByteString, filter: Filter): SelectedFile[] {
+function directoryFiles(folder: SelectedFile, name: ByteString, filter: Filter): SelectedFile[] {
   const inside = readdirSync(fsPath(folder.place), 'latin1')
     .toSorted()
     .flatMap((child): SelectedFile[] => {
       const [path, place, full] = [joinPath(folder.path, child), `${folder.place}/${child}`, joinPath(name, child)];
       const stat = lstat(place);
       if (stat === undefined) return [];
-      if (stat.isDirectory()) return folderFiles({ path, place, stat }, full, filter);
+      if (stat.isDirectory()) return directoryFiles({ path, place, stat }, full, filter);
       return filter(full) ? [{ path, place, stat }] : [];
     });
   return inside.length > 0 || filter(name) ? [folder, ...inside] : [];

@@ -4,17 +4,17 @@ import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { runOrThrow } from '../../host/index.ts';
 import { digestOf } from '../digest.ts';
-import type { Helpers } from '../work/helpers.ts';
-import type { RootDriver, RootPlace } from './driver.ts';
+import type { WorkerPool } from '../work/helpers.ts';
+import type { RootDriver, RootLocation } from './driver.ts';
 
 /**
  * On btrfs each image gets one subvolume with its merged files, sharing their data with the layers, and each container a
  * snapshot of it. `root` is the store's folder.
  */
-export function btrfsDriver(root: string, helpers: Helpers): RootDriver {
+export function btrfsDriver(root: string, helpers: WorkerPool): RootDriver {
   const bases = join(root, 'subvolumes');
   const lock = new KeyedLock();
-  const rootPath = ({ folder }: RootPlace): string => join(folder, 'root');
+  const rootPath = ({ folder }: RootLocation): string => join(folder, 'root');
   return {
     rootPath,
     changesPath: () => undefined,
@@ -46,11 +46,11 @@ export function btrfsDriver(root: string, helpers: Helpers): RootDriver {
     remove: async (place) => {
       if (existsSync(rootPath(place))) await deleteSubvolume(rootPath(place));
     },
-    collect: async (layerFolders) => {
+    collect: async (layerDirectories) => {
       if (!existsSync(bases)) return;
       const unused = readdirSync(bases).filter(
         // One that is being made has a dot in its name.
-        (name) => !name.startsWith(emptyBase) && !layerFolders.has(name.split(/[+.]/)[0] ?? ''),
+        (name) => !name.startsWith(emptyBase) && !layerDirectories.has(name.split(/[+.]/)[0] ?? ''),
       );
       await Promise.all(unused.map((name) => deleteSubvolume(join(bases, name))));
     },
@@ -61,12 +61,12 @@ export function btrfsDriver(root: string, helpers: Helpers): RootDriver {
 const emptyBase = 'without-layers';
 
 /** The topmost layer's folder stands for the whole stack: a layer belongs to one stack only. */
-function baseNameOf({ lower, idMap }: RootPlace): string {
+function baseNameOf({ lower, idMap }: RootLocation): string {
   const name = lower[0] === undefined ? emptyBase : basename(lower[0]);
   return idMap === undefined ? name : `${name}+${digestOf(JSON.stringify(idMap)).slice(7, 19)}`;
 }
 
-async function makeBase(helpers: Helpers, { lower, idMap }: RootPlace, base: string): Promise<void> {
+async function makeBase(helpers: WorkerPool, { lower, idMap }: RootLocation, base: string): Promise<void> {
   if (existsSync(base)) return;
   const fresh = `${base}.new`;
   mkdirSync(dirname(base), { recursive: true });

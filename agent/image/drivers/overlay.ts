@@ -25,7 +25,7 @@ import {
   unmount,
 } from '../../host/index.ts';
 import type { IdMap } from '../../host/index.ts';
-import type { RootDriver, RootPlace } from './driver.ts';
+import type { RootDriver, RootLocation } from './driver.ts';
 
 /** mount(2) takes one page of options; this much is left for the layers. */
 const lowerBytesMax = 3500;
@@ -39,22 +39,22 @@ const features = 'index=off,redirect_dir=off,metacopy=off';
 /** Union mounts by the kernel: nothing is copied before it is written to. */
 export const overlayDriver: RootDriver = { check, prepare, reveal, release, remove, rootPath, changesPath };
 
-function rootPath({ folder }: RootPlace): string {
+function rootPath({ folder }: RootLocation): string {
   return join(folder, 'root');
 }
 
-function changesPath(place: RootPlace): string {
-  return join(writableFolder(place), 'upper');
+function changesPath(place: RootLocation): string {
+  return join(writableDirectory(place), 'upper');
 }
 
 /** A container with a limit writes to a disk of its own, which stays mounted as long as the container is there. */
-function writableFolder({ folder, sizeBytes }: RootPlace): string {
+function writableDirectory({ folder, sizeBytes }: RootLocation): string {
   return sizeBytes === undefined ? folder : join(folder, 'disk');
 }
 
-async function reveal(place: RootPlace): Promise<void> {
+async function reveal(place: RootLocation): Promise<void> {
   const { folder, sizeBytes } = place;
-  const disk = writableFolder(place);
+  const disk = writableDirectory(place);
   if (sizeBytes === undefined || isMountPoint(disk)) return;
   const file = join(folder, 'disk.img');
   if (!existsSync(file)) await makeDiskFile(file, sizeBytes);
@@ -78,12 +78,12 @@ async function check(root: string): Promise<void> {
   }
 }
 
-async function prepare(place: RootPlace): Promise<{ path: string; mounted: boolean }> {
+async function prepare(place: RootLocation): Promise<{ path: string; mounted: boolean }> {
   const path = rootPath(place);
   if (isMountPoint(path)) return { path, mounted: false };
   await reveal(place);
   const upper = changesPath(place);
-  const work = join(writableFolder(place), 'work');
+  const work = join(writableDirectory(place), 'work');
   if (!existsSync(upper)) makeUpper(place, upper);
   mkdirSync(work, { recursive: true });
   mkdirSync(path, { recursive: true });
@@ -92,7 +92,7 @@ async function prepare(place: RootPlace): Promise<{ path: string; mounted: boole
 }
 
 /** The union shows the upper folder's owner, mode and time as the root's: take them from the image. */
-function makeUpper({ lower, idMap }: RootPlace, upper: string): void {
+function makeUpper({ lower, idMap }: RootLocation, upper: string): void {
   const fresh = `${upper}.new`;
   rmSync(fresh, { recursive: true, force: true });
   mkdirSync(fresh, { recursive: true });
@@ -105,7 +105,7 @@ function makeUpper({ lower, idMap }: RootPlace, upper: string): void {
   renameSync(fresh, upper);
 }
 
-async function mountLayers(place: RootPlace, path: string, options: string): Promise<void> {
+async function mountLayers(place: RootLocation, path: string, options: string): Promise<void> {
   const { folder, lower, idMap } = place;
   const empty = join(folder, 'empty');
   if (lower.length === 0) mkdirSync(empty, { recursive: true });
@@ -170,13 +170,13 @@ function isMountPoint(path: string): boolean {
   return own !== undefined && own.dev !== statSync(dirname(path)).dev;
 }
 
-async function release(place: RootPlace): Promise<void> {
+async function release(place: RootLocation): Promise<void> {
   const path = rootPath(place);
   // A process that is just ending may still hold the root: it goes out of sight now and ends with its last user.
   if (existsSync(path) && isMountPoint(path)) unmount(path, { lazy: true, missingOk: true });
 }
 
-async function remove(place: RootPlace): Promise<void> {
+async function remove(place: RootLocation): Promise<void> {
   await release(place);
   unmount(join(place.folder, 'disk'), { lazy: true, missingOk: true });
   dropMappedLayers(place.folder);

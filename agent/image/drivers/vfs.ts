@@ -2,12 +2,12 @@ import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '../../../proto/rpc/error.ts';
-import type { Helpers } from '../work/helpers.ts';
-import type { RootDriver, RootPlace } from './driver.ts';
+import type { WorkerPool } from '../work/helpers.ts';
+import type { RootDriver, RootLocation } from './driver.ts';
 
 /** Every container gets a full copy of its image: slow and large, but works on any file system. */
-export function vfsDriver(helpers: Helpers): RootDriver {
-  const rootPath = ({ folder }: RootPlace): string => join(folder, 'root');
+export function vfsDriver(helpers: WorkerPool): RootDriver {
+  const rootPath = ({ folder }: RootLocation): string => join(folder, 'root');
   return {
     check: () => Promise.resolve(),
     rootPath,
@@ -30,7 +30,7 @@ export function vfsDriver(helpers: Helpers): RootDriver {
 }
 
 /** The copy gets its name last: a root that is there is whole. */
-async function copyImage(helpers: Helpers, { folder, lower, idMap }: RootPlace, path: string): Promise<void> {
+async function copyImage(helpers: WorkerPool, { folder, lower, idMap }: RootLocation, path: string): Promise<void> {
   const target = join(folder, 'root.new');
   await rm(target, { recursive: true, force: true });
   mkdirSync(target, { recursive: true });

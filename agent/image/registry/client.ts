@@ -4,7 +4,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import type { RegistryAuth, RegistrySetting } from '../types.ts';
 import { Endpoint } from './endpoint.ts';
 import type { EndpointRequest } from './endpoint.ts';
-import { isPassing, isTransientStatus, TransientError } from './retry.ts';
+import { isTransient, isTransientStatus, TransientError } from './retry.ts';
 import { readBody } from './transport.ts';
 import type { HttpResponse } from './transport.ts';
 
@@ -226,7 +226,7 @@ export class RegistryClient {
     } catch (error) {
       signal?.throwIfAborted();
       const isSilent = error instanceof AppError && error.code === 'timeout';
-      if (!isSilent && (error instanceof AppError || !isPassing(error))) throw error;
+      if (!isSilent && (error instanceof AppError || !isTransient(error))) throw error;
       const reason = error instanceof Error ? error.message : String(error);
       throw new AppError(
         isSilent ? 'timeout' : 'unavailable',

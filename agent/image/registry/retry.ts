@@ -43,14 +43,14 @@ export async function withRetry<T>(options: RetryOptions, work: () => Promise<T>
       options.signal?.throwIfAborted();
       // A connection timeout has already taken long enough.
       const isSilent = error instanceof AppError && error.code === 'timeout';
-      if (attempt >= options.attempts || isSilent || !isPassing(error)) throw error;
+      if (attempt >= options.attempts || isSilent || !isTransient(error)) throw error;
       options.onRetry?.(error, attempt);
       await delay(retryDelayMs(error, attempt), undefined, { signal: options.signal });
     }
   }
 }
 
-export function isPassing(error: unknown): boolean {
+export function isTransient(error: unknown): boolean {
   if (error instanceof TransientError) return error.retryAfterMs <= retryAfterMsMax;
   if (error instanceof AppError) return error.code === 'unavailable' || error.code === 'timeout';
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';

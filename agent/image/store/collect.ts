@@ -1,11 +1,11 @@
 import type { Digest } from '../digest.ts';
-import type { Parts } from './parts.ts';
+import type { StoreContext } from './parts.ts';
 
 /**
  * Deletes layers and blobs that nothing needs: no image, no container's root, no running operation. What is still needed is
  * decided and taken away in one synchronous stretch per item, so that nothing can start to use it in between.
  */
-export async function collectGarbage(parts: Parts): Promise<{ bytesReclaimed: number }> {
+export async function collectGarbage(parts: StoreContext): Promise<{ bytesReclaimed: number }> {
   const { layers, blobs } = parts;
   const needed = neededDigests(parts);
   const unneeded = (digest: Digest): boolean => !needed.has(digest) && !parts.pins.has(digest);
@@ -24,7 +24,7 @@ export async function collectGarbage(parts: Parts): Promise<{ bytesReclaimed: nu
   return { bytesReclaimed: bytes.reduce((sum, value) => sum + value, 0) };
 }
 
-function neededDigests({ catalog, layers, roots, pins }: Parts): Set<Digest> {
+function neededDigests({ catalog, layers, roots, pins }: StoreContext): Set<Digest> {
   const needed = new Set<Digest>();
   for (const image of catalog.all()) {
     needed.add(image.id);

@@ -5,7 +5,7 @@ import type { Descriptor } from '../manifest.ts';
 import type { CreateImageRequest, HistoryEntry, Image, ImageConfig } from '../types.ts';
 import { unpackBlob } from './ensure-layer.ts';
 import type { LayerRecord } from './layers.ts';
-import type { Parts, Pin } from './parts.ts';
+import type { StoreContext, Pin } from './parts.ts';
 import { requireImage } from './resolve.ts';
 
 /** The digest of an archive without entries: such a layer is left out of images. */
@@ -19,7 +19,7 @@ export interface NewLayer {
 }
 
 /** Unpacks a plain archive that is a blob already on top of a stack of layers. */
-export async function addLayer(parts: Parts, below: readonly Digest[], layer: NewLayer): Promise<LayerRecord> {
+export async function addLayer(parts: StoreContext, below: readonly Digest[], layer: NewLayer): Promise<LayerRecord> {
   const chain = chainIds([...below, layer.diffId]);
   return await unpackBlob(parts, { ...layer, chainId: chain.at(-1) ?? '' }, parts.layers.get(chain.at(-2) ?? ''));
 }
@@ -46,7 +46,7 @@ export interface NewImage {
 }
 
 /** Writes down an image whose layers are all there. */
-export async function createImage(parts: Parts, pin: Pin, { config, parent, hidden }: NewImage): Promise<Image> {
+export async function createImage(parts: StoreContext, pin: Pin, { config, parent, hidden }: NewImage): Promise<Image> {
   const body = Buffer.from(JSON.stringify(config));
   const id = digestOf(body);
   pin(id);
@@ -58,7 +58,10 @@ export async function createImage(parts: Parts, pin: Pin, { config, parent, hidd
 }
 
 /** An image of another's layers. */
-export async function assembleImage(parts: Parts, { layersOf, config, hidden }: CreateImageRequest): Promise<Image> {
+export async function assembleImage(
+  parts: StoreContext,
+  { layersOf, config, hidden }: CreateImageRequest,
+): Promise<Image> {
   return await parts.pins.during(async (pin) => {
     const base = layersOf === '' ? undefined : requireImage(parts, layersOf);
     for (const { chainId } of base?.layers ?? []) pin(chainId);

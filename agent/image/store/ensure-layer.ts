@@ -1,11 +1,11 @@
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import type { Digest } from '../digest.ts';
 import type { Descriptor } from '../manifest.ts';
-import { Gate } from '../work/gate.ts';
+import { Semaphore } from '../work/gate.ts';
 import type { RunOptions } from '../work/helpers.ts';
 import type { LayerJob, LayerResult, LayerSource } from '../work/layer.ts';
 import type { LayerRecord } from './layers.ts';
-import type { Parts } from './parts.ts';
+import type { StoreContext } from './parts.ts';
 
 export interface WantedLayer {
   readonly chainId: Digest;
@@ -20,10 +20,10 @@ export interface WantedLayer {
 const lock = new KeyedLock();
 
 /** More at once fill the line no better, but take more memory; the lowest layers go first. */
-const unpacking = new Gate(4);
+const unpacking = new Semaphore(4);
 
 /** Makes sure that a layer is unpacked and its blob kept. Two pulls that need the same layer fetch it once. */
-export async function ensureLayer(parts: Parts, wanted: WantedLayer, options: RunOptions): Promise<LayerRecord> {
+export async function ensureLayer(parts: StoreContext, wanted: WantedLayer, options: RunOptions): Promise<LayerRecord> {
   return await lock.run(
     wanted.chainId,
     async () => parts.layers.get(wanted.chainId) ?? (await makeLayer(parts, wanted, options)),
@@ -32,7 +32,7 @@ export async function ensureLayer(parts: Parts, wanted: WantedLayer, options: Ru
 
 /** Unpacks an archive that is a blob already, on top of its parent. */
 export async function unpackBlob(
-  parts: Parts,
+  parts: StoreContext,
   { chainId, diffId, blob }: Pick<WantedLayer, 'chainId' | 'diffId' | 'blob'>,
   parent: LayerRecord | undefined,
 ): Promise<LayerRecord> {
@@ -40,12 +40,12 @@ export async function unpackBlob(
   return await ensureLayer(parts, { chainId, diffId, blob, source, below: parent }, {});
 }
 
-async function makeLayer(parts: Parts, wanted: WantedLayer, options: RunOptions): Promise<LayerRecord> {
+async function makeLayer(parts: StoreContext, wanted: WantedLayer, options: RunOptions): Promise<LayerRecord> {
   const { blobs, layers } = parts;
   const stored = blobs.has(wanted.blob.digest);
   const blobPath = stored ? '' : blobs.incomingPath();
   const source: LayerSource = stored ? { kind: 'file', path: blobs.path(wanted.blob.digest) } : wanted.source;
-  const folder = layers.newFolder();
+  const folder = layers.newDirectory();
   const { digest, size } = wanted.blob;
   const job: LayerJob = {
     source,
@@ -78,7 +78,7 @@ async function allOrFirstError<A, B>(pair: [Promise<A>, Promise<B> | B]): Promis
 }
 
 async function finish(
-  { blobs, layers, pins, helpers }: Parts,
+  { blobs, layers, pins, helpers }: StoreContext,
   made: Omit<LayerRecord, 'blob'> & { readonly blob: Descriptor },
   result: LayerResult,
   blobPath: string,

@@ -76,7 +76,7 @@ export class LayerStore {
   }
 
   /** A new empty folder to unpack into; it becomes a layer by `add`, or is deleted by `discard`. */
-  newFolder(): string {
+  newDirectory(): string {
     const name = randomBytes(5).toString('base64url');
     mkdirSync(join(this.#folders, name), { mode: 0o755 });
     return name;

@@ -2,7 +2,7 @@ import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Digest } from '../digest.ts';
 import type { TreeLimits } from '../tree/writer.ts';
 import type { ImageLog, RegistrySettings } from '../types.ts';
-import type { Helpers } from '../work/helpers.ts';
+import type { WorkerPool } from '../work/helpers.ts';
 import { explainFault } from '../work/faults.ts';
 import type { BlobStore } from './blobs.ts';
 import type { Catalog } from './catalog.ts';
@@ -11,12 +11,12 @@ import type { LayerStore } from './layers.ts';
 import type { RootStore } from './roots.ts';
 
 /** Everything that the store's operations work on. */
-export interface Parts {
+export interface StoreContext {
   readonly blobs: BlobStore;
   readonly layers: LayerStore;
   readonly catalog: Catalog;
   readonly roots: RootStore;
-  readonly helpers: Helpers;
+  readonly helpers: WorkerPool;
   readonly durability: Durability;
   readonly pins: Pins;
   readonly registries: RegistrySettings;
@@ -55,7 +55,7 @@ export class Pins {
 }
 
 /** Puts the thing that an operation is about in front of its error, and keeps the code. */
-export async function about<T>(subject: string, work: () => Promise<T>): Promise<T> {
+export async function withErrorContext<T>(subject: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {

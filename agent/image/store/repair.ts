@@ -1,7 +1,7 @@
 import type { Digest } from '../digest.ts';
 import { unpackBlob } from './ensure-layer.ts';
 import type { LayerRecord } from './layers.ts';
-import type { Parts } from './parts.ts';
+import type { StoreContext } from './parts.ts';
 
 /** File times are those of the last tick, and the marker is written a moment before the first file. */
 const slackMs = 1_000;
@@ -10,7 +10,7 @@ const slackMs = 1_000;
  * After a power cut, files that were written shortly before may be empty or torn. Archives are hashed again, and layers unpacked
  * anew from them; what cannot be saved is deleted, and must be pulled again.
  */
-export async function repairAfterPowerCut(parts: Parts, sinceMs: number): Promise<void> {
+export async function repairAfterPowerCut(parts: StoreContext, sinceMs: number): Promise<void> {
   const { blobs, layers, log } = parts;
   const since = sinceMs - slackMs;
   for (const digest of blobs.digests()) {
@@ -27,11 +27,11 @@ export async function repairAfterPowerCut(parts: Parts, sinceMs: number): Promis
   }
 }
 
-async function isWhole({ blobs, helpers }: Parts, digest: Digest): Promise<boolean> {
+async function isWhole({ blobs, helpers }: StoreContext, digest: Digest): Promise<boolean> {
   return (await helpers.run('hashFile', { path: blobs.path(digest) })) === digest;
 }
 
-async function unpackAgain(parts: Parts, layer: LayerRecord, parent: LayerRecord | undefined): Promise<void> {
+async function unpackAgain(parts: StoreContext, layer: LayerRecord, parent: LayerRecord | undefined): Promise<void> {
   try {
     await unpackBlob(parts, layer, parent);
   } catch (error) {

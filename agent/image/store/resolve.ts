@@ -3,23 +3,23 @@ import { digestPattern } from '../digest.ts';
 import { nameOf, normalize, parseReference, storedName, taggedName } from '../reference.ts';
 import type { Reference } from '../reference.ts';
 import type { Image } from '../types.ts';
-import type { Parts } from './parts.ts';
+import type { StoreContext } from './parts.ts';
 
 const idStartPattern = /^(?:sha256:)?([a-f0-9]{1,64})$/;
 
 /** The local image of a name, an id, or the start of an id. A name goes before the start of an id, as in Docker. */
-export function resolveImage(parts: Parts, text: string): Image | undefined {
+export function resolveImage(parts: StoreContext, text: string): Image | undefined {
   if (digestPattern.test(text)) return parts.catalog.get(text);
   const whole = /^[a-f0-9]{64}$/.test(text) ? parts.catalog.get(`sha256:${text}`) : undefined;
   return whole ?? byName(parts, text) ?? byIdStart(parts, text);
 }
 
 /** The normal form of a reference, unless the catalog kept this spelling for another image (see `Catalog.normalizeNames`). */
-export function localReference({ catalog, registries }: Parts, reference: Reference): Reference {
+export function localReference({ catalog, registries }: StoreContext, reference: Reference): Reference {
   return catalog.hasName(storedName(reference)) ? reference : normalize(reference, registries);
 }
 
-function byName(parts: Parts, text: string): Image | undefined {
+function byName(parts: StoreContext, text: string): Image | undefined {
   const reference = tryParse(text);
   if (reference === undefined) return undefined;
   const normal = localReference(parts, reference);
@@ -42,7 +42,7 @@ function tryParse(text: string): Reference | undefined {
   }
 }
 
-function byIdStart(parts: Parts, text: string): Image | undefined {
+function byIdStart(parts: StoreContext, text: string): Image | undefined {
   const start = idStartPattern.exec(text)?.[1];
   if (start === undefined) return undefined;
   const found = parts.catalog.all().filter(({ id }) => id.startsWith(`sha256:${start}`));
@@ -51,7 +51,7 @@ function byIdStart(parts: Parts, text: string): Image | undefined {
 }
 
 /** Throws `notFound` with Docker's text. */
-export function requireImage(parts: Parts, text: string): Image {
+export function requireImage(parts: StoreContext, text: string): Image {
   const image = resolveImage(parts, text);
   if (image !== undefined) return image;
   const reference = tryParse(text);

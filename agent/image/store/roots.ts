@@ -6,7 +6,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { fsyncDirectory } from '../../host/index.ts';
 import type { IdMap } from '../../host/index.ts';
 import type { Digest } from '../digest.ts';
-import type { RootDriver, RootPlace } from '../drivers/driver.ts';
+import type { RootDriver, RootLocation } from '../drivers/driver.ts';
 import type { VisitedRoot } from '../types.ts';
 import type { ChangesJob } from '../work/tree-jobs.ts';
 import { replaceFile } from './durability.ts';
@@ -137,7 +137,7 @@ export class RootStore {
     });
   }
 
-  place({ containerId, top, idMap, sizeBytes }: RootRecord): RootPlace {
+  place({ containerId, top, idMap, sizeBytes }: RootRecord): RootLocation {
     const layers = top === '' ? [] : this.#layers.stack(top);
     const lower = layers.map((layer) => this.#layers.folder(layer)).toReversed();
     return { folder: join(this.#folder, containerId), lower, idMap, sizeBytes };
@@ -173,7 +173,7 @@ export class RootStore {
     }
   }
 
-  async #erase(place: RootPlace): Promise<void> {
+  async #erase(place: RootLocation): Promise<void> {
     await this.driver.remove(place);
     await rm(place.folder, { recursive: true, force: true });
   }

@@ -36,7 +36,7 @@ export interface TreeComparison {
 export function* treeChanges(job: TreeComparison): Generator<TreeChange> {
   const held = new HeldTree(job.tree);
   try {
-    yield* folderChanges({ ...job, held, complete: job.form === 'whole' }, '', mergedRoot(job.lower));
+    yield* directoryChanges({ ...job, held, complete: job.form === 'whole' }, '', mergedRoot(job.lower));
   } finally {
     held.close();
   }
@@ -48,7 +48,7 @@ interface Comparison extends TreeComparison {
   readonly complete: boolean;
 }
 
-function* folderChanges(outer: Comparison, folder: ByteString, below: Merged | undefined): Generator<TreeChange> {
+function* directoryChanges(outer: Comparison, folder: ByteString, below: Merged | undefined): Generator<TreeChange> {
   const found = outer.held.names(folder);
   const place = outer.held.folder(folder);
   // Containers work on while they are looked at, and may be removed.
@@ -71,7 +71,7 @@ function* entryChanges(comparison: Comparison, path: ByteString, below: Merged |
   }
   const bytes = stat.isFile() ? stat.size : 0;
   const inside = stat.isDirectory()
-    ? folderChanges(comparison, path, below?.stat.isDirectory() ? below : undefined)
+    ? directoryChanges(comparison, path, below?.stat.isDirectory() ? below : undefined)
     : [];
   if (below === undefined) {
     yield { path, kind: 'added', bytes };

@@ -10,7 +10,7 @@ const linksMax = 40;
  * Finds the folder in which an entry goes, without ever following a link of the archive out of the root: each component is
  * looked at, and links are resolved as a process inside the container would see them.
  */
-export class Folders {
+export class DirectoryCache {
   readonly #root: ByteString;
   readonly #isWhole: boolean;
   /** Archive's name of a folder -> its real place below the root. */
@@ -30,7 +30,7 @@ export class Folders {
   }
 
   /** Whether a clean path is a folder, or a link to one inside the root. */
-  isFolder(path: ByteString): boolean {
+  isDirectory(path: ByteString): boolean {
     const descriptor = findInside(fsPath(this.#root), fsPath(path || '.'), openFlags.path | openFlags.directory);
     if (descriptor !== undefined) closeSync(descriptor);
     return descriptor !== undefined;

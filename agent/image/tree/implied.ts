@@ -33,7 +33,7 @@ export function adoptImplied(folder: ByteString, implied: readonly ByteString[],
     const found = lookUp(below, path);
     if (found?.stat.isDirectory() === true) copyLook(found, place);
     if (found?.stat.isSymbolicLink() !== true) continue;
-    const target = resolveFolder(below, path);
+    const target = resolveDirectory(below, path);
     if (target !== undefined) waiting.push(...moveContent(folder, path, target));
   }
 }
@@ -52,7 +52,7 @@ function lookUp(root: Merged, path: ByteString): Merged | undefined {
 }
 
 /** The real path of a folder that is reached through links; undefined when it leads to none. */
-function resolveFolder(root: Merged, path: ByteString): ByteString | undefined {
+function resolveDirectory(root: Merged, path: ByteString): ByteString | undefined {
   const waiting = path.split('/').filter(Boolean);
   const real: ByteString[] = [];
   for (let links = 0, name = waiting.shift(); name !== undefined; name = waiting.shift()) {

@@ -26,7 +26,7 @@ export function materialize(layers: readonly ByteString[], target: ByteString, i
   const root = mergedRoot(layers);
   if (root === undefined) return;
   const copy = { links: new Map<string, ByteString>(), idMap };
-  copyFolderContent(root, target, copy);
+  copyDirectoryContent(root, target, copy);
   copyMeta(root, target, copy);
 }
 
@@ -36,7 +36,7 @@ interface Copy {
   readonly idMap: IdMap | undefined;
 }
 
-function copyFolderContent(folder: Merged, target: ByteString, copy: Copy): void {
+function copyDirectoryContent(folder: Merged, target: ByteString, copy: Copy): void {
   for (const name of mergedNames(folder)) {
     const child = mergedChild(folder, name);
     if (child !== undefined) copyEntry(child, `${target}/${name}`, copy);
@@ -55,7 +55,7 @@ function copyEntry(entry: Merged, target: ByteString, copy: Copy): void {
   if (stat.nlink > 1) copy.links.set(key, target);
   if (stat.isDirectory()) {
     mkdirSync(fsPath(target));
-    copyFolderContent(entry, target, copy);
+    copyDirectoryContent(entry, target, copy);
   } else copyContent(stat, source, target);
   copyMeta(entry, target, copy);
 }

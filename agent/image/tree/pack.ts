@@ -137,18 +137,18 @@ export function* packChanges(
 export function* packTree(tree: ByteString, options: PackOptions = {}): Generator<ArchivePart> {
   const packer = new Packer(tree, options);
   try {
-    yield* packFolder(packer, '');
+    yield* packDirectory(packer, '');
     yield archiveEnd();
   } finally {
     packer.tree.close();
   }
 }
 
-function* packFolder(packer: Packer, folder: ByteString): Generator<ArchivePart> {
+function* packDirectory(packer: Packer, folder: ByteString): Generator<ArchivePart> {
   for (const name of packer.tree.names(folder)?.toSorted() ?? []) {
     const path = joinPath(folder, name);
-    const isFolder = yield* packer.entry(path);
-    if (isFolder) yield* packFolder(packer, path);
+    const isDirectory = yield* packer.entry(path);
+    if (isDirectory) yield* packDirectory(packer, path);
   }
 }
 

@@ -15,13 +15,13 @@ import {
   rmSync,
   symlinkSync,
 } from 'node:fs';
-import { hostOwner, makeNode, setAttribute, writeWhole } from '../../host/index.ts';
+import { hostOwner, makeNode, setAttribute, writeFully } from '../../host/index.ts';
 import type { IdMap } from '../../host/index.ts';
 import { fsPath } from '../tar/entry.ts';
 import type { ByteString, TarEntry } from '../tar/entry.ts';
 import type { TarSink } from '../tar/reader.ts';
 import { opaqueAttribute, writeAttributes } from './attributes.ts';
-import { Folders } from './folders.ts';
+import { DirectoryCache } from './folders.ts';
 import { baseName, cleanPath, joinPath, shown } from './paths.ts';
 
 export interface TreeLimits {
@@ -48,9 +48,9 @@ export class TreeWriter implements TarSink {
   readonly #limits: TreeLimits;
   readonly #asLayer: boolean;
   readonly #idMap: IdMap | undefined;
-  readonly #folders: Folders;
+  readonly #folders: DirectoryCache;
   /** Set last: writing into a folder changes its time. */
-  readonly #folderTimes = new Map<ByteString, number>();
+  readonly #directoryTimes = new Map<ByteString, number>();
   #descriptor = -1;
   #current: TarEntry | undefined;
   #path: ByteString = '';
@@ -63,7 +63,7 @@ export class TreeWriter implements TarSink {
     this.#limits = limits;
     this.#asLayer = asLayer;
     this.#idMap = idMap;
-    this.#folders = new Folders(root, !asLayer);
+    this.#folders = new DirectoryCache(root, !asLayer);
   }
 
   get bytes(): number {
@@ -94,7 +94,7 @@ export class TreeWriter implements TarSink {
   data(chunk: Buffer, position: number): void {
     this.#bytes += chunk.length;
     if (this.#bytes > this.#limits.bytesMax) throw new Error(`contains more than ${this.#limits.bytesMax} bytes`);
-    if (this.#descriptor !== -1) writeWhole(this.#descriptor, chunk, position);
+    if (this.#descriptor !== -1) writeFully(this.#descriptor, chunk, position);
   }
 
   end(): void {
@@ -112,7 +112,7 @@ export class TreeWriter implements TarSink {
 
   /** After the last entry. */
   finish(): void {
-    for (const [path, mtime] of this.#folderTimes) {
+    for (const [path, mtime] of this.#directoryTimes) {
       // A later entry may have taken the folder's place.
       if (lstatSync(fsPath(path), { throwIfNoEntry: false })?.isDirectory()) lutimesSync(fsPath(path), mtime, mtime);
     }
@@ -125,7 +125,7 @@ export class TreeWriter implements TarSink {
   }
 
   #create(entry: TarEntry, place: ByteString): void {
-    if (entry.type === 'directory') return this.#createFolder(entry, place);
+    if (entry.type === 'directory') return this.#createDirectory(entry, place);
     if (place === '') throw new Error('replaces the root with a non-directory');
     if (entry.type === 'file') {
       this.#descriptor = this.#replacing(() => openSync(fsPath(this.#path), createNew, 0o600));
@@ -140,11 +140,11 @@ export class TreeWriter implements TarSink {
     lutimesSync(fsPath(this.#path), entry.mtime, entry.mtime);
   }
 
-  #createFolder(entry: TarEntry, place: ByteString): void {
+  #createDirectory(entry: TarEntry, place: ByteString): void {
     const path = fsPath(this.#path);
     const existing = lstatSync(path, { throwIfNoEntry: false });
     // Copying `bin/` into a system where that is a link to `usr/bin` must not tear the system apart.
-    if (!this.#asLayer && existing?.isSymbolicLink() === true && this.#folders.isFolder(place)) return;
+    if (!this.#asLayer && existing?.isSymbolicLink() === true && this.#folders.isDirectory(place)) return;
     if (existing?.isDirectory() !== true) {
       // What the layer deletes and makes anew must not show the lower layer's content.
       const overWhiteout = existing?.isCharacterDevice() === true && existing.rdev === 0;
@@ -156,7 +156,7 @@ export class TreeWriter implements TarSink {
     lchownSync(path, entry.uid, entry.gid);
     chmodSync(path, entry.mode);
     writeAttributes(this.#path, entry.attributes);
-    this.#folderTimes.set(this.#path, entry.mtime);
+    this.#directoryTimes.set(this.#path, entry.mtime);
   }
 
   #createHardLink(entry: TarEntry): void {

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { RegistryClient } from '../registry/client.ts';
-import { isPassing, retryDelayMs } from '../registry/retry.ts';
+import { isTransient, retryDelayMs } from '../registry/retry.ts';
 
 export interface DownloadRequest {
   readonly client: RegistryClient;
@@ -34,7 +34,7 @@ export async function* download(request: DownloadRequest): AsyncGenerator<Buffer
     } catch (error) {
       signal.throwIfAborted();
       if (received > before) attempt = 1;
-      if (!isPassing(error) || attempt >= fruitlessAttemptsMax) throw error;
+      if (!isTransient(error) || attempt >= fruitlessAttemptsMax) throw error;
       await delay(retryDelayMs(error, attempt), undefined, { signal });
     }
   }

@@ -1,5 +1,5 @@
 /** Lets a limited number of tasks run at once; the others wait in the order of their calls. */
-export class Gate {
+export class Semaphore {
   #free: number;
   readonly #waiting: (() => void)[] = [];
 

@@ -32,7 +32,7 @@ export interface RunOptions {
  * Threads that download, hash, unpack and pack, so that the agent's own thread never waits for a disk. Started when needed. A
  * thread runs several jobs at once, because a download mostly waits.
  */
-export class Helpers {
+export class WorkerPool {
   readonly #helpers: Helper[] = [];
   #lastId = 0;
 

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { closeSync, createReadStream, openSync } from 'node:fs';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { writeWhole } from '../../host/index.ts';
+import { writeFully } from '../../host/index.ts';
 import type { RegistryAccess } from '../registry/client.ts';
 import { TarReader } from '../tar/reader.ts';
 import { TreeWriter } from '../tree/writer.ts';
@@ -110,7 +110,7 @@ class ArchiveTap {
     for await (const chunk of refilled(source)) {
       this.#hash.update(chunk);
       this.size += chunk.length;
-      if (this.#descriptor !== -1) writeWhole(this.#descriptor, chunk);
+      if (this.#descriptor !== -1) writeFully(this.#descriptor, chunk);
       this.#onProgress(this.size);
       yield chunk;
     }

@@ -8,7 +8,7 @@ import { compress, hashFile } from './compress.ts';
 import { unpackLayer } from './layer.ts';
 import type { JobContext } from './layer.ts';
 import { toFailure } from './protocol.ts';
-import { adoptFolders, copyStack, listChanges, measureChanges, packLayer } from './tree-jobs.ts';
+import { adoptDirectories, copyStack, listChanges, measureChanges, packLayer } from './tree-jobs.ts';
 import type { Command, JobName, Jobs, Report, StartCommand } from './protocol.ts';
 
 type Handlers = {
@@ -17,7 +17,7 @@ type Handlers = {
 
 const handlers: Handlers = {
   unpackLayer,
-  adoptImplied: adoptFolders,
+  adoptImplied: adoptDirectories,
   packLayer,
   compress,
   hashFile,

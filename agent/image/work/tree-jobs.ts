@@ -7,7 +7,7 @@ import { adoptImplied } from '../tree/implied.ts';
 import { materialize } from '../tree/materialize.ts';
 import { packChanges, readContent } from '../tree/pack.ts';
 import type { ArchivePart } from '../tree/pack.ts';
-import { writeWhole } from '../../host/index.ts';
+import { writeFully } from '../../host/index.ts';
 import type { IdMap } from '../../host/index.ts';
 import { chunkBytes } from './compression.ts';
 import type { JobContext } from './layer.ts';
@@ -106,7 +106,7 @@ class ArchiveFile {
 
   #write(data: Buffer): void {
     this.#hash.update(data);
-    writeWhole(this.#descriptor, data);
+    writeFully(this.#descriptor, data);
     this.#size += data.length;
     this.#context.onProgress(this.#size);
   }
@@ -132,6 +132,6 @@ export interface ImpliedJob {
   readonly lower: readonly string[];
 }
 
-export async function adoptFolders({ folder, implied, lower }: ImpliedJob): Promise<void> {
+export async function adoptDirectories({ folder, implied, lower }: ImpliedJob): Promise<void> {
   adoptImplied(folder, implied, lower);
 }

@@ -3,13 +3,13 @@ import { capabilityNames, capabilitySets } from './capabilities.ts';
 import { anyDevice, deviceRules, kernelMounts, maskedPaths, readonlyPaths } from './defaults.ts';
 import { toResources } from './resources.ts';
 import type { DeviceNumbers } from './resources.ts';
-import { resolveProfile, withoutAdministration } from './seccomp.ts';
+import { resolveProfile, withoutSysAdmin } from './seccomp.ts';
 import type { SeccompProfile } from './seccomp.ts';
 import type { OciDevice, OciDeviceRule, OciMount, OciNamespace, OciProcess, OciSeccomp, OciSpec } from './spec.ts';
 import type { ResolvedUser } from './user.ts';
 
 /** What was found out on the host before the bundle can be written. */
-export interface Surroundings {
+export interface SpecContext {
   readonly rootPath: string;
   /** Program and arguments, init included. */
   readonly args: readonly string[];
@@ -38,7 +38,7 @@ export interface Surroundings {
 }
 
 /** The OCI configuration of a container: only data in, only data out. */
-export function buildSpec(config: ContainerConfig, host: Surroundings): OciSpec {
+export function buildSpec(config: ContainerConfig, host: SpecContext): OciSpec {
   const security = config.security ?? {};
   const privileged = security.privileged === true;
   return {
@@ -69,7 +69,7 @@ export function buildSpec(config: ContainerConfig, host: Surroundings): OciSpec 
 /** Process 1, or with another config an exec'd one: both obey the same rules. */
 export function buildProcess(
   config: ContainerConfig,
-  host: Pick<Surroundings, 'args' | 'user' | 'hostname' | 'capabilities'>,
+  host: Pick<SpecContext, 'args' | 'user' | 'hostname' | 'capabilities'>,
 ): OciProcess {
   const security = config.security ?? {};
   return {
@@ -100,13 +100,13 @@ const defaultPath = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbi
  * Docker's order: its own variables first, then the user's, which win; of two with one name the later. A name without `=` takes the
  * variable away.
  */
-function environment(config: ContainerConfig, host: Pick<Surroundings, 'hostname' | 'user'>): string[] {
+function environment(config: ContainerConfig, host: Pick<SpecContext, 'hostname' | 'user'>): string[] {
   const own = [defaultPath, `HOSTNAME=${host.hostname}`, ...(config.tty === true ? ['TERM=xterm'] : [])];
-  const wished = new Map((config.env ?? []).map((entry) => [variableName(entry), entry]));
-  if (wished.get('HOME') === 'HOME=') wished.delete('HOME');
-  const home = wished.has('HOME') ? [] : [`HOME=${host.user.home}`];
-  const given = [...wished.values()].filter((entry) => entry.includes('='));
-  return [...own.filter((entry) => !wished.has(variableName(entry))), ...given, ...home];
+  const desired = new Map((config.env ?? []).map((entry) => [variableName(entry), entry]));
+  if (desired.get('HOME') === 'HOME=') desired.delete('HOME');
+  const home = desired.has('HOME') ? [] : [`HOME=${host.user.home}`];
+  const given = [...desired.values()].filter((entry) => entry.includes('='));
+  return [...own.filter((entry) => !desired.has(variableName(entry))), ...given, ...home];
 }
 
 function variableName(entry: string): string {
@@ -118,33 +118,33 @@ function rlimits({ ulimits = [] }: Limits = {}): NonNullable<OciProcess['rlimits
 }
 
 /** A mount of the user's takes the place of the usual one. */
-function allMounts(host: Surroundings, privileged: boolean): OciMount[] {
+function allMounts(host: SpecContext, privileged: boolean): OciMount[] {
   const taken = new Set(host.mounts.map(({ destination }) => destination));
   return [...kernelMounts({ privileged }).filter(({ destination }) => !taken.has(destination)), ...host.mounts];
 }
 
-function namespaces(config: ContainerConfig, host: Surroundings): OciNamespace[] {
-  const wish = config.namespaces ?? {};
+function namespaces(config: ContainerConfig, host: SpecContext): OciNamespace[] {
+  const request = config.namespaces ?? {};
   const list: OciNamespace[] = [{ type: 'mount' }];
   if (host.networkNamespace !== '') list.push({ type: 'network', path: host.networkNamespace });
-  list.push(...ownOrJoined('pid', wish.pid, host.joined.pid), ...ownOrJoined('ipc', wish.ipc, host.joined.ipc));
-  if (wish.uts !== 'host') list.push({ type: 'uts' });
-  if (cgroupNamespace(wish, host.cgroupVersion) === 'private') list.push({ type: 'cgroup' });
-  if (wish.user !== undefined && wish.user !== 'host') {
+  list.push(...ownOrJoined('pid', request.pid, host.joined.pid), ...ownOrJoined('ipc', request.ipc, host.joined.ipc));
+  if (request.uts !== 'host') list.push({ type: 'uts' });
+  if (cgroupNamespace(request, host.cgroupVersion) === 'private') list.push({ type: 'cgroup' });
+  if (request.user !== undefined && request.user !== 'host') {
     // The network belongs to this one: in another the container would have no rights over it.
     list.push(host.userNamespace === '' ? { type: 'user' } : { type: 'user', path: host.userNamespace });
   }
   return list;
 }
 
-function ownOrJoined(type: 'pid' | 'ipc', wish: string | undefined, path: string | undefined): OciNamespace[] {
-  if (wish === 'host') return [];
+function ownOrJoined(type: 'pid' | 'ipc', request: string | undefined, path: string | undefined): OciNamespace[] {
+  if (request === 'host') return [];
   return [path === undefined ? { type } : { type, path }];
 }
 
 /** Docker's default: a private view only where there is one tree to see. */
-export function cgroupNamespace(wish: Namespaces, version: 1 | 2): 'private' | 'host' {
-  return wish.cgroup ?? (version === 2 ? 'private' : 'host');
+export function cgroupNamespace(request: Namespaces, version: 1 | 2): 'private' | 'host' {
+  return request.cgroup ?? (version === 2 ? 'private' : 'host');
 }
 
 function idMappings(user: Namespaces['user']): Pick<OciSpec['linux'], 'uidMappings' | 'gidMappings'> {
@@ -161,19 +161,19 @@ function rootPropagation(mounts: readonly OciMount[]): string {
   return options.has('slave') || options.has('rslave') ? 'rslave' : 'private';
 }
 
-function seccompOf(config: ContainerConfig, host: Surroundings): { seccomp?: OciSeccomp } {
+function seccompOf(config: ContainerConfig, host: SpecContext): { seccomp?: OciSeccomp } {
   if (host.seccomp === undefined || config.security?.privileged === true) return {};
   const capabilities = capabilityNames(config.security ?? {}, host.capabilities);
   const resolved = resolveProfile(host.seccomp, { architecture: host.architecture, capabilities, kernel: host.kernel });
   const open = !host.seccompIsDefault || capabilities.includes('CAP_SYS_ADMIN');
-  return { seccomp: open ? resolved : withoutAdministration(resolved) };
+  return { seccomp: open ? resolved : withoutSysAdmin(resolved) };
 }
 
 /** Those of a network namespace of its own have been set with it: process 1 may be in a user namespace without a right to them. */
-function sysctls(config: ContainerConfig, host: Surroundings): Record<string, string> {
+function sysctls(config: ContainerConfig, host: SpecContext): Record<string, string> {
   const owned = host.networkNamespace !== '' && config.network?.mode !== 'container';
   const domain = config.domainname ?? '';
   const named = domain === '' || config.namespaces?.uts === 'host' ? {} : { 'kernel.domainname': domain };
-  const wished = Object.entries(config.sysctls ?? {}).filter(([name]) => !owned || !name.startsWith('net.'));
-  return { ...named, ...Object.fromEntries(wished) };
+  const desired = Object.entries(config.sysctls ?? {}).filter(([name]) => !owned || !name.startsWith('net.'));
+  return { ...named, ...Object.fromEntries(desired) };
 }

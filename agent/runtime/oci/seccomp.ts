@@ -99,7 +99,7 @@ const cloneNamespaceFlags = 0x7e020000;
  * Closes the calls by which a container without CAP_SYS_ADMIN could make namespaces of its own, and reach kernel code meant for
  * administrators. clone3 passes its flags in memory, out of the filter's sight: programs fall back to clone when told it is missing.
  */
-export function withoutAdministration(seccomp: OciSeccomp): OciSeccomp {
+export function withoutSysAdmin(seccomp: OciSeccomp): OciSeccomp {
   const closed = new Set([...administration, 'clone']);
   const rest = seccomp.syscalls
     .map((rule) => ({ ...rule, names: rule.names.filter((name) => !closed.has(name)) }))

@@ -32,12 +32,12 @@ const idMax = 2 ** 31 - 1;
  * Numbers for `user[:group]` by the image's files. Numbers need no entry; names do. An account's own groups are added unless a
  * group was named. Throws `notFound` with the name that is missing.
  */
-export function resolveUser(wish: string, files: UserFiles, extraGroups: readonly string[] = []): ResolvedUser {
-  const [userWish = '', groupWish = ''] = wish.split(':');
+export function resolveUser(request: string, files: UserFiles, extraGroups: readonly string[] = []): ResolvedUser {
+  const [userSpec = '', groupSpec = ''] = request.split(':');
   const groups = parseGroups(files.group);
-  const account = findAccount(userWish === '' ? '0' : userWish, parseAccounts(files.passwd));
-  const gid = groupWish === '' ? account.gid : findGroup(groupWish, groups);
-  const member = groupWish === '' ? groups.filter(({ members }) => members.includes(account.name)) : [];
+  const account = findAccount(userSpec === '' ? '0' : userSpec, parseAccounts(files.passwd));
+  const gid = groupSpec === '' ? account.gid : findGroup(groupSpec, groups);
+  const member = groupSpec === '' ? groups.filter(({ members }) => members.includes(account.name)) : [];
   // The first group is among the others, too: a program that changes it must not lose what that group is denied (CVE-2022-36109).
   const additional = [
     gid,
@@ -47,20 +47,20 @@ export function resolveUser(wish: string, files: UserFiles, extraGroups: readonl
   return { uid: account.uid, gid, additionalGids: [...new Set(additional)], home: account.home };
 }
 
-function findAccount(wish: string, accounts: readonly Account[]): Account {
-  const number = idOf(wish);
-  const named = accounts.find(({ name }) => name === wish) ?? accounts.find(({ uid }) => uid === number);
+function findAccount(request: string, accounts: readonly Account[]): Account {
+  const number = idOf(request);
+  const named = accounts.find(({ name }) => name === request) ?? accounts.find(({ uid }) => uid === number);
   if (named !== undefined) return named;
   if (number === undefined)
-    throw new AppError('notFound', `unable to find user ${wish}: no matching entries in passwd file`);
+    throw new AppError('notFound', `unable to find user ${request}: no matching entries in passwd file`);
   return { name: '', uid: number, gid: 0, home: '/' };
 }
 
-function findGroup(wish: string, groups: readonly Group[]): number {
-  const named = groups.find(({ name }) => name === wish);
-  const number = named?.gid ?? idOf(wish);
+function findGroup(request: string, groups: readonly Group[]): number {
+  const named = groups.find(({ name }) => name === request);
+  const number = named?.gid ?? idOf(request);
   if (number === undefined)
-    throw new AppError('notFound', `unable to find group ${wish}: no matching entries in group file`);
+    throw new AppError('notFound', `unable to find group ${request}: no matching entries in group file`);
   return number;
 }
 

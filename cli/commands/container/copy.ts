@@ -52,10 +52,10 @@ interface PathStat {
   readonly mode: number;
 }
 
-const goFolderBit = 2 ** 31;
+const goDirectoryBit = 2 ** 31;
 
-function isFolder({ mode }: PathStat): boolean {
-  return mode >= goFolderBit;
+function isDirectory({ mode }: PathStat): boolean {
+  return mode >= goDirectoryBit;
 }
 
 function parseStat(header: string | string[] | undefined): PathStat {
@@ -72,13 +72,14 @@ async function copyOut({ io }: Context, engine: Engine, { container, path }: Con
   }
   const stat = parseStat(answer.headers['x-docker-container-path-stat']);
   const target = resolve(io.cwd, to);
-  const intoFolder = existsSync(target) && statSync(target).isDirectory();
-  if (!intoFolder && to.endsWith('/') && !isFolder(stat)) throw new AppError('notFound', `no such directory: ${to}`);
-  if (isFolder(stat) && existsSync(target) && !intoFolder) {
+  const intoDirectory = existsSync(target) && statSync(target).isDirectory();
+  if (!intoDirectory && to.endsWith('/') && !isDirectory(stat))
+    throw new AppError('notFound', `no such directory: ${to}`);
+  if (isDirectory(stat) && existsSync(target) && !intoDirectory) {
     throw new AppError('invalid', `cannot overwrite file ${to} with a directory`);
   }
   if (path.endsWith('/.')) await unpackFiles(answer, dirname(target), basename(target));
-  else if (intoFolder) await unpackFiles(answer, target);
+  else if (intoDirectory) await unpackFiles(answer, target);
   else await unpackFiles(answer, dirname(target), basename(target));
 }
 
@@ -100,7 +101,7 @@ async function copyIn(
   const isContents = from.endsWith('/.');
   const target = await statInContainer(engine, to);
   const pack = { folder: dirname(source), names: [basename(source)], followLinks };
-  if (target !== undefined && isFolder(target)) {
+  if (target !== undefined && isDirectory(target)) {
     await put(to.path, isContents ? packFiles({ ...pack, folder: source, names: ['.'] }) : packFiles(pack));
     return;
   }

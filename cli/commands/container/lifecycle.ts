@@ -11,7 +11,7 @@ import { updatableFlags } from './resource-flags.ts';
 
 type Act<Flags> = (engine: Engine, container: string, flags: Flags) => Promise<unknown>;
 
-interface Verb<Flags> {
+interface CommandEntry<Flags> {
   readonly name: string;
   readonly description: string;
   readonly act: Act<Flags>;
@@ -19,7 +19,7 @@ interface Verb<Flags> {
 }
 
 /** Goes on after a container that fails, prints those that worked, and ends with a failure if there was any. */
-function forEach<Flags>(context: Context, { name, description, act, options }: Verb<Flags>): Command {
+function forEach<Flags>(context: Context, { name, description, act, options }: CommandEntry<Flags>): Command {
   const command = new Command(name).description(description).argument('<container...>');
   return (options?.(command) ?? command).action(async (containers: string[], flags: Flags) => {
     const engine = await context.engine();

@@ -135,7 +135,7 @@ async function runInForeground(
       await engine.json('DELETE', `/containers/${id}`, { query: { force: true, v: true } }).catch(() => undefined);
     throw error;
   });
-  if (!body.Tty && flags.sigProxy !== 'false') open.defer(passSignalsOn(context, engine, id));
+  if (!body.Tty && flags.sigProxy !== 'false') open.defer(forwardSignals(context, engine, id));
   const options = { ...flags, tty: body.Tty, interactive: body.AttachStdin };
   const end = await joinContainer(context, engine, id, stream, options);
   // Awaited here: the answer must still be open.
@@ -174,7 +174,7 @@ async function exitCodeOf(answer: AsyncIterable<Buffer>): Promise<number> {
 }
 
 /** Ctrl-C is meant for the program, as if it ran here. */
-export function passSignalsOn({ io }: Context, engine: Engine, id: string): () => void {
+export function forwardSignals({ io }: Context, engine: Engine, id: string): () => void {
   return io.takeSignals((signal) => {
     engine.json('POST', `/containers/${id}/kill`, { query: { signal } }).catch(() => undefined);
   });

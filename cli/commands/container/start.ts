@@ -4,7 +4,7 @@ import { joinConsole } from '../../client/console.ts';
 import type { Context } from '../../context.ts';
 import { isTerminal, print } from '../../io.ts';
 import { repeated } from '../repeated.ts';
-import { joinContainer, passSignalsOn } from './run.ts';
+import { joinContainer, forwardSignals } from './run.ts';
 
 interface ContainerState {
   readonly Id: string;
@@ -70,9 +70,10 @@ async function attach(context: Context, container: string, options: AttachOption
   const query = { stream: true, stdin: interactive, stdout: true, stderr: true };
   const stream = await engine.hijack('POST', `/containers/${id}/attach`, { query });
   if (options.starts) await engine.json('POST', `/containers/${id}/start`);
-  const giveBack = config.Tty || options.sigProxy === 'false' ? () => undefined : passSignalsOn(context, engine, id);
+  const releaseAddresses =
+    config.Tty || options.sigProxy === 'false' ? () => undefined : forwardSignals(context, engine, id);
   const end = await joinContainer(context, engine, id, stream, { ...options, tty: config.Tty, interactive }).finally(
-    giveBack,
+    releaseAddresses,
   );
   if (end === 'detached') return;
   const { StatusCode: code } = await engine.json<{ StatusCode: number }>('POST', `/containers/${id}/wait`);

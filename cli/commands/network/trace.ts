@@ -1,7 +1,7 @@
 import { isIP } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { Command, Option } from 'commander';
-import type { Listener, ProbeResult, Sighting } from '../../../proto/model/index.ts';
+import type { Listener, ProbeResult, HopObservation } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { textOf } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
@@ -9,15 +9,15 @@ import { print } from '../../io.ts';
 import { painterOf } from '../../output/paint.ts';
 import { drawTrace, type Trace } from '../../topology/draw-trace.ts';
 import { observationOf, shortName, type Topology } from '../../topology/model.ts';
-import { explain, stationsOf } from '../../topology/stations.ts';
+import { explain, hopsOf } from '../../topology/stations.ts';
 import {
   backendsOf,
   findContainers,
   parseTarget,
   sharedAddresses,
-  wayTo,
-  type Spot,
-  type Way,
+  pathTo,
+  type TraceEndpoint,
+  type TracePath,
 } from '../../topology/way.ts';
 import { observe } from './observe.ts';
 
@@ -35,7 +35,7 @@ export function traceCommand(context: Context): Command {
       const addresses = await addressesOf(context, topology, sender, name);
       const targets = [...new Set(addresses.flatMap((address) => backendsOf(topology, sender, address)))];
       const traces = await Promise.all(
-        targets.map((address) => follow(context, topology, wayTo(topology, sender, address), port)),
+        targets.map((address) => follow(context, topology, pathTo(topology, sender, address), port)),
       );
       const { io } = context;
       if (output === 'json') print(io, JSON.stringify({ name, addresses, port, traces }, undefined, 2));
@@ -51,7 +51,12 @@ function unknownContainer(topology: Topology, name: string): string {
 }
 
 /** As the container itself would find them; a task's own name is known to people, not to its neighbours. */
-async function addressesOf(context: Context, topology: Topology, from: Spot, name: string): Promise<readonly string[]> {
+async function addressesOf(
+  context: Context,
+  topology: Topology,
+  from: TraceEndpoint,
+  name: string,
+): Promise<readonly string[]> {
   if (isIP(name) !== 0) return [name];
   const engine = await engineOf(context, topology, from.host);
   const query = { container: from.containerId };
@@ -74,13 +79,13 @@ function engineOf(context: Context, { hosts }: Topology, name: string) {
   return context.engine((host && observationOf(host)?.nodeId) || context.node);
 }
 
-async function follow(context: Context, topology: Topology, way: Way, port: number): Promise<Trace> {
+async function follow(context: Context, topology: Topology, way: TracePath, port: number): Promise<Trace> {
   const { from, to, sender, address, network } = way;
   const hosts = [...new Set([from.host, ...(to === undefined ? [] : [to.host])])];
   const query = { from: sender, to: address, network: network.id };
   const watches = await Promise.all(
     hosts.map(async (host) => {
-      const containers = [from, ...(to === undefined ? [] : [to])].filter((spot) => spot.host === host);
+      const containers = [from, ...(to === undefined ? [] : [to])].filter((endpoint) => endpoint.host === host);
       const container = containers.map(({ containerId }) => containerId);
       return { host, ...(await watch(await engineOf(context, topology, host), { ...query, container })) };
     }),
@@ -90,13 +95,17 @@ async function follow(context: Context, topology: Topology, way: Way, port: numb
   const [result] = await engine.json<ProbeResult[]>('POST', '/tallship/network/probe', { body });
   if (result === undefined) throw new AppError('internal', `${from.host} returned no probe result`);
   const seen = await Promise.all(watches.map(async ({ host, end }) => [host, await end(result.localPort)] as const));
-  const stations = stationsOf(way, new Map(seen));
+  const stations = hopsOf(way, new Map(seen));
   const listeners = result.outcome === 'refused' && to !== undefined ? await listenersOf(context, topology, to) : [];
   const reason = explain(way, port, { ...result, listeners }, stations);
   return { way, tookMs: result.tookMs, stations, ...(reason === undefined ? {} : { reason }) };
 }
 
-async function listenersOf(context: Context, topology: Topology, { host, containerId }: Spot): Promise<Listener[]> {
+async function listenersOf(
+  context: Context,
+  topology: Topology,
+  { host, containerId }: TraceEndpoint,
+): Promise<Listener[]> {
   const engine = await engineOf(context, topology, host);
   return engine.json('GET', `/tallship/network/listeners/${containerId}`);
 }
@@ -107,14 +116,14 @@ type Engine = Awaited<ReturnType<Context['engine']>>;
 async function watch(
   engine: Engine,
   query: Readonly<Record<string, string | readonly string[]>>,
-): Promise<{ end: (port: number) => Promise<Sighting[]> }> {
+): Promise<{ end: (port: number) => Promise<HopObservation[]> }> {
   const request = new PassThrough();
   const headers = { 'content-type': 'application/json' };
   const response = await engine.stream('POST', '/tallship/network/watch', { query, headers, stream: request });
   return {
     async end(port) {
       request.end(JSON.stringify({ port }));
-      return JSON.parse(await textOf(response)) as Sighting[];
+      return JSON.parse(await textOf(response)) as HopObservation[];
     },
   };
 }

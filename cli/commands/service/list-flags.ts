@@ -163,7 +163,7 @@ function addGenericResource({ task: { reservations } }: ServiceSpec, value: stri
 
 function addNetwork(spec: ServiceSpec, value: string): void {
   const fields = value.includes('=') ? value.split(',').map((field) => pairOf(field)) : [{ name: value }];
-  const wish = {
+  const attachment = {
     network: '',
     aliases: [] as string[],
     driverOptions: {} as Record<string, string>,
@@ -174,15 +174,15 @@ function addNetwork(spec: ServiceSpec, value: string): void {
     gatewayPriority: 0,
   };
   for (const [key, text] of fields.flatMap((field) => Object.entries(field))) {
-    if (key === 'name') wish.network = text;
-    else if (key === 'alias') wish.aliases.push(text);
-    else if (key === 'ip') wish.ipv4 = text;
-    else if (key === 'ip6') wish.ipv6 = text;
-    else if (key === 'driver-opt') Object.assign(wish.driverOptions, pairOf(text));
+    if (key === 'name') attachment.network = text;
+    else if (key === 'alias') attachment.aliases.push(text);
+    else if (key === 'ip') attachment.ipv4 = text;
+    else if (key === 'ip6') attachment.ipv6 = text;
+    else if (key === 'driver-opt') Object.assign(attachment.driverOptions, pairOf(text));
     else
       throw new AppError('invalid', `--network ${value}: unknown field ${key}; use name, alias, ip, ip6 or driver-opt`);
   }
-  spec.task.networks.push(wish);
+  spec.task.networks.push(attachment);
 }
 
 export const listFlags: readonly ServiceFlag[] = [

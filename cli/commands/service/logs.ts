@@ -4,7 +4,7 @@ import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { resumeLogs } from '../../../proto/rpc/resume-logs.ts';
 import type { Control } from '../../client/control.ts';
-import { parseMoment } from '../moment.ts';
+import { parseTimestamp } from '../moment.ts';
 import { parseCount } from '../../compose/values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { take } from '../flags.ts';
@@ -55,7 +55,7 @@ export function logsCommand(context: Context): Command {
 
 function rangeOf({ follow = false, tail, since, until }: LogsFlags): object {
   const moment = (flag: string, text: string | undefined): number =>
-    text === undefined ? 0 : take(flag, parseMoment(text, Date.now()));
+    text === undefined ? 0 : take(flag, parseTimestamp(text, Date.now()));
   return {
     follow,
     ...(/^(all|-\d+)$/.test(tail) ? {} : { tail: take('--tail', parseCount(tail)) }),

@@ -70,13 +70,13 @@ export function portsOf({ ports, spec }: Service): string {
   return shown
     .map((port) => {
       const { publishedPort, targetPort, protocol } = port;
-      return `${placeOf(port)}:${publishedPort === 0 ? '?' : publishedPort}->${targetPort}/${protocol.toLowerCase()}`;
+      return `${positionOf(port)}:${publishedPort === 0 ? '?' : publishedPort}->${targetPort}/${protocol.toLowerCase()}`;
     })
     .join(', ');
 }
 
 /** Where a port is open: `*` on every node, `host` on those of the tasks, or on one address of theirs alone. */
-function placeOf({ hostIp, mode }: PublishedPort): string {
+function positionOf({ hostIp, mode }: PublishedPort): string {
   const address = hostIp.includes(':') ? `[${hostIp}]` : hostIp;
   if (mode === 'HOST') return address === '' ? 'host' : `host:${address}`;
   return address === '' ? '*' : address;
@@ -130,7 +130,7 @@ const taskListing: Listing<TaskRow> = {
       value: ({ task }, full) => (full ? task.spec.container.image : withoutDigest(task.spec.container.image)),
     },
     { title: 'NODE', value: ({ task, node }, full) => (node === task.nodeId ? shortId(node, full) : node) },
-    { title: 'DESIRED STATE', spare: 2, value: ({ task }) => stateName(wishOf(task)) },
+    { title: 'DESIRED STATE', spare: 2, value: ({ task }) => stateName(requestFrom(task)) },
     {
       title: 'CURRENT STATE',
       value: ({ task, nowMs }) => `${stateName(task.status.state)} ${ago(task.status.atMs, nowMs)}`,
@@ -145,7 +145,7 @@ const taskListing: Listing<TaskRow> = {
 };
 
 /** What is to become of a task: one that ended by itself is not to run again. */
-function wishOf({ desiredState, status }: Task): Task['desiredState'] {
+function requestFrom({ desiredState, status }: Task): Task['desiredState'] {
   if (!isFinal(status.state) || compareTaskStates(desiredState, 'RUNNING') > 0) return desiredState;
   return status.state === 'COMPLETE' ? 'COMPLETE' : 'SHUTDOWN';
 }

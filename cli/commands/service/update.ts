@@ -63,8 +63,8 @@ export function scaleCommand(context: Context): Command {
   const command = new Command('scale')
     .description('Set the number of tasks of replicated services')
     .argument('<service=count...>');
-  return withWaitFlags(command).action(async (wishes: string[], flags: WaitFlags) => {
-    const counts = wishes.map(parseWish);
+  return withWaitFlags(command).action(async (requests: string[], flags: WaitFlags) => {
+    const counts = requests.map(parseChange);
     const control = await context.control();
     const services: Service[] = [];
     for (const { reference, count } of counts) {
@@ -77,7 +77,7 @@ export function scaleCommand(context: Context): Command {
   });
 }
 
-function parseWish(text: string): { reference: string; count: number } {
+function parseChange(text: string): { reference: string; count: number } {
   const [reference = '', count] = text.split('=');
   if (count === undefined) throw new AppError('invalid', `'${text}': expected SERVICE=COUNT, such as ${reference}=3`);
   return { reference, count: take(reference, parseCount(count)) };

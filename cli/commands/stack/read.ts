@@ -7,7 +7,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { LoadContext, type LoadResult, type ReadFile } from '../../compose/context.ts';
 import { loadCompose, type ComposeRequest, type LoadedCompose } from '../../compose/load.ts';
 import { findProject, type Invocation } from '../../compose/settings.ts';
-import { placeText, type Problem } from '../../compose/tree.ts';
+import { formatPosition, type Problem } from '../../compose/tree.ts';
 import { interruptible } from '../../interruptible.ts';
 import { note, type Io } from '../../io.ts';
 import { posixPath } from '../../posix-path.ts';
@@ -75,13 +75,13 @@ function splitFiles(cwd: string, value: string): string[] {
 /** Prints a result's warnings, or throws its errors. */
 export function reported<T>(io: Io, result: LoadResult<T>): T {
   if (!result.ok) throw problemsError(result.problems);
-  for (const { at, message } of result.warnings) note(io, `${placeText(at)}: warning: ${message}`);
+  for (const { at, message } of result.warnings) note(io, `${formatPosition(at)}: warning: ${message}`);
   return result;
 }
 
 /** All problems at once, each on a line of its own that editors understand. */
 function problemsError(problems: readonly Problem[]): AppError {
-  const lines = problems.map(({ at, message }) => `${placeText(at)}: ${message}`);
+  const lines = problems.map(({ at, message }) => `${formatPosition(at)}: ${message}`);
   return new AppError('invalid', lines.length === 1 ? lines.join('') : `${lines.length} problems\n${lines.join('\n')}`);
 }
 

@@ -22,14 +22,14 @@ export async function removeObjects(control: Control, kind: KnownKind, ids: read
 }
 
 /** Containers get their grace period to end; after this long something holds them. */
-const patienceMs = 600_000;
+const waitLimitMs = 600_000;
 
 /** Resolves when the last task of these services is over and the services themselves are gone. */
 export async function waitUntilGone(context: Context, serviceIds: readonly string[]): Promise<void> {
   if (serviceIds.length === 0) return;
   const control = await context.control();
   const stop = new AbortController();
-  const late = AbortSignal.timeout(patienceMs);
+  const late = AbortSignal.timeout(waitLimitMs);
   const signal = AbortSignal.any([stop.signal, late, context.io.signal]);
   for await (const live of watchLive(control, { kinds: ['SERVICE'] }, signal)) {
     if (serviceIds.some((id) => live.SERVICE.has(id))) continue;

@@ -41,7 +41,7 @@ export function convertAttachments(
   const attachments = joined.map(({ network, options }, index) => {
     const mac = options.text('mac_address') ?? (index === 0 ? serviceMac : '');
     if (mac !== '' && network.spec?.driver !== 'macvlan') {
-      conversion.warn(service.placeOf('mac_address'), 'mac_address has no effect on overlay networks');
+      conversion.warn(service.positionOf('mac_address'), 'mac_address has no effect on overlay networks');
     }
     const attachment = {
       network: network.name,

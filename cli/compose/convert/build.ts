@@ -2,7 +2,7 @@ import type { Fields } from '../fields.ts';
 import { isRemoteContext, type ImageBuild, type NamedContext } from '../image-build.ts';
 import { resolvePath } from '../paths.ts';
 import type { Conversion } from '../project.ts';
-import type { Place } from '../tree.ts';
+import type { SourcePosition } from '../tree.ts';
 import { parseFlag, parseSize } from '../values/quantity.ts';
 import { convertUlimits, extraHostsOf } from './container.ts';
 import type { DataDefinitions } from './files.ts';
@@ -50,14 +50,14 @@ export function convertBuild(service: Fields, sections: BuildSections, conversio
   return build;
 }
 
-function pathOf(text: string, at: Place, { folderOf, home }: Conversion): string {
-  return resolvePath(folderOf(at), text, home);
+function pathOf(text: string, at: SourcePosition, { directoryOf, home }: Conversion): string {
+  return resolvePath(directoryOf(at), text, home);
 }
 
 function sourceOf(fields: Fields, conversion: Conversion): Pick<ImageBuild, 'folder' | 'dockerfile'> {
   const context = withScheme(fields.text('context') || '.');
   const isRemote = isRemoteContext(context);
-  const folder = isRemote ? context : pathOf(context, fields.placeOf('context'), conversion);
+  const folder = isRemote ? context : pathOf(context, fields.positionOf('context'), conversion);
   const file = fields.text('dockerfile');
   const inline = fields.text('dockerfile_inline');
   if (inline) return { folder, dockerfile: new TextEncoder().encode(inline) };
@@ -74,7 +74,7 @@ function platformOf(service: Fields, fields: Fields, { warn }: Conversion): Pick
   const platforms = fields.texts('platforms');
   if (platforms.length > 1) {
     warn(
-      fields.placeOf('platforms'),
+      fields.positionOf('platforms'),
       "build.platforms: only one is built: the service's platform, or the build node's",
     );
   }
@@ -84,7 +84,7 @@ function platformOf(service: Fields, fields: Fields, { warn }: Conversion): Pick
 }
 
 function contextsOf(fields: Fields, services: ServiceNames, conversion: Conversion): Record<string, NamedContext> {
-  const contextOf = (text: string, at: Place): NamedContext => {
+  const contextOf = (text: string, at: SourcePosition): NamedContext => {
     const [, scheme, rest = ''] = /^(service:|[\w-]+:\/\/)(.*)$/.exec(text) ?? [];
     if (isRemoteContext(text)) return { kind: 'url', source: text };
     if (scheme === undefined) return { kind: 'directory', source: pathOf(text, at, conversion) };

@@ -41,7 +41,7 @@ function wordsOf(fields: Fields, key: string, { warn }: Conversion): string[] | 
   const line = fields.parsed(key, parseCommandLine);
   if (line?.operator !== undefined) {
     warn(
-      fields.placeOf(key),
+      fields.positionOf(key),
       `${fields.path}.${key}: everything from '${line.operator}' on is dropped, as in Compose; use sh -c to run a shell`,
     );
   }

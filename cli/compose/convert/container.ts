@@ -67,7 +67,7 @@ function labelsOf(service: Fields, key: string, conversion: Conversion): Record<
 
 /** Inlines seccomp profiles, because the node cannot read the project's files. */
 function securityOptionsOf(service: Fields, conversion: Conversion): string[] {
-  const at = service.placeOf('security_opt');
+  const at = service.positionOf('security_opt');
   return service.texts('security_opt').flatMap((option) => {
     const [name, value = ''] = option.split(/[=:](.*)/s);
     if (name === 'label') {
@@ -76,7 +76,7 @@ function securityOptionsOf(service: Fields, conversion: Conversion): string[] {
     }
     if (name !== 'seccomp' || /^(unconfined$|default$|\s*\{)/.test(value)) return [option];
     if (value === 'builtin') return [];
-    const path = resolvePath(conversion.folderOf(at), value, conversion.home);
+    const path = resolvePath(conversion.directoryOf(at), value, conversion.home);
     const profile = conversion.read(path);
     if (!profile.ok) service.refuse('security_opt', `cannot read ${path}: ${profile.reason}`);
     return profile.ok ? [`seccomp=${new TextDecoder().decode(profile.value)}`] : [];

@@ -32,7 +32,7 @@ export function convertDeployment(service: Fields, conversion: Conversion): Depl
   const replicas = eitherOf([service, 'scale'], [deploy, 'replicas'], parseCount);
   if (isGlobal(mode) && replicas !== undefined) {
     conversion.warn(
-      service.placeOf('deploy'),
+      service.positionOf('deploy'),
       'replicas has no effect on a global service, which runs one task per node',
     );
   }
@@ -122,7 +122,7 @@ const conditions = {
 function restartOf(service: Fields, policy: Fields | undefined, { warn }: Conversion): RestartPolicyInput {
   const old = service.optional('restart', parseRestart);
   if (policy === undefined) return old ?? {};
-  if (old !== undefined) warn(service.placeOf('restart'), 'restart has no effect when deploy.restart_policy is set');
+  if (old !== undefined) warn(service.positionOf('restart'), 'restart has no effect when deploy.restart_policy is set');
   const delayMs = policy.parsed('delay', parseDuration);
   const restart: RestartPolicyInput = {
     condition: policy.choice('condition', conditions) ?? 'RESTART_ANY',

@@ -65,7 +65,7 @@ function runtimeDevices(service: Fields, { warn }: Conversion): string[] {
     return ['', 'none', 'void'].includes(visible) ? [] : visible.split(',').map((id) => `nvidia.com/gpu=${id}`);
   }
   if (['runc', 'crun', 'io.containerd.runc.v2'].includes(runtime)) {
-    warn(service.placeOf('runtime'), "runtime has no effect: containers use the agent's OCI runtime");
+    warn(service.positionOf('runtime'), "runtime has no effect: containers use the agent's OCI runtime");
   } else if (runtime !== '') {
     service.refuse('runtime', `runtime '${runtime}' is not available; containers use the agent's OCI runtime`);
   }

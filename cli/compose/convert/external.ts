@@ -17,6 +17,6 @@ export function externalName(fields: Fields, name: string): string | undefined {
 /** An external object already exists, so the keys that say how to create it do not apply. */
 export function ignoreCreationOptions(fields: Fields, { warn }: Conversion): void {
   for (const key of fields.unread()) {
-    warn(fields.placeOf(key), `${fields.path}.${key} has no effect together with external`);
+    warn(fields.positionOf(key), `${fields.path}.${key} has no effect together with external`);
   }
 }

@@ -49,7 +49,7 @@ function convertOne(key: string, { at, value }: Entry, kind: Kind, conversion: C
   const templateDriver = fields.choice('template_driver', { golang: 'golang' }) ?? '';
   const problems: Problem[] = [];
   const data = dataOf(fields, conversion, (field, reason) => {
-    problems.push({ at: fields.placeOf(field), message: `${fields.path}.${field}: ${reason}` });
+    problems.push({ at: fields.positionOf(field), message: `${fields.path}.${field}: ${reason}` });
   });
   fields.finish();
   if (data === undefined) return { name: key, spec: undefined, problems };
@@ -86,7 +86,7 @@ function dataOf(
     if (value === undefined) unavailable('environment', `the variable ${variable} is not set`);
     return value === undefined ? undefined : new TextEncoder().encode(value);
   }
-  const full = resolvePath(conversion.folderOf(fields.placeOf('file')), path ?? '', conversion.home);
+  const full = resolvePath(conversion.directoryOf(fields.positionOf('file')), path ?? '', conversion.home);
   const file = conversion.read(full);
   if (!file.ok) unavailable('file', `cannot read ${full}: ${file.reason}`);
   return file.ok ? file.value : undefined;

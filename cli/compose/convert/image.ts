@@ -38,7 +38,7 @@ const namedPeriods = new Map([
 function pullPolicyOf(service: Fields, { warn }: Conversion): ContainerSpecInput | undefined {
   const refreshMs = service.optional('pull_refresh_after', parseDuration);
   if (refreshMs !== undefined && service.text('pull_policy') !== 'refresh') {
-    warn(service.placeOf('pull_refresh_after'), 'pull_refresh_after has no effect without pull_policy: refresh');
+    warn(service.positionOf('pull_refresh_after'), 'pull_refresh_after has no effect without pull_policy: refresh');
   }
   return service.optional('pull_policy', (text): Parsed<ContainerSpecInput> => {
     if (['missing', 'if_not_present'].includes(text)) return good({ pullPolicy: 'missing' });

@@ -3,7 +3,7 @@ import { isWithin } from '../../../proto/model/content.ts';
 import { Fields } from '../fields.ts';
 import { normalizePath, resolvePath } from '../paths.ts';
 import { stackLabel, type Conversion } from '../project.ts';
-import { childOf, tableOf, type Place, type Scalar, type Table, type Tree } from '../tree.ts';
+import { childOf, tableOf, type SourcePosition, type Scalar, type Table, type Tree } from '../tree.ts';
 import { bad, good, type Parsed } from '../values/parsed.ts';
 import { parseVolume } from '../values/mount.ts';
 import { parseFlag, parseMode, parseSize } from '../values/quantity.ts';
@@ -29,7 +29,7 @@ export function convertVolumes(section: Table | undefined, conversion: Conversio
     const external = externalName(fields, ownName ?? key);
     const options = fields.pairs('driver_opts');
     if (options['o']?.split(',').includes('bind') && options['device']?.startsWith('/') === false) {
-      options['device'] = resolvePath(conversion.folderOf(at), options['device'], conversion.home);
+      options['device'] = resolvePath(conversion.directoryOf(at), options['device'], conversion.home);
     }
     const definition = {
       name: external ?? ownName ?? `${conversion.stack}_${key}`,
@@ -55,7 +55,10 @@ export function convertMounts(service: Fields, volumes: Volumes, conversion: Con
     return [withDefinition(mount, volumes, item.at, conversion)];
   });
   if (service.parsed('use_api_socket', parseFlag) && !mounts.some(({ target }) => target === dockerSocket)) {
-    conversion.warn(service.placeOf('use_api_socket'), 'use_api_socket mounts the socket without registry credentials');
+    conversion.warn(
+      service.positionOf('use_api_socket'),
+      'use_api_socket mounts the socket without registry credentials',
+    );
     mounts.push({ type: 'BIND', source: dockerSocket, target: dockerSocket });
   }
   return [...mounts, ...service.each('tmpfs', parseTmpfs)];
@@ -71,7 +74,7 @@ function isProjectPath(item: Tree, { type, source = '' }: MountInput, { projectD
 function shortForm(service: Fields, { text, at }: Scalar, conversion: Conversion): MountInput | undefined {
   const parsed = parseVolume(
     text,
-    (path) => resolvePath(conversion.folderOf(at), path, conversion.home),
+    (path) => resolvePath(conversion.directoryOf(at), path, conversion.home),
     (option) => conversion.warn(at, `the volume option '${option}' has no effect`),
   );
   if (parsed.ok) return { ...parsed.value, ...(text.startsWith('.') ? { project: {} } : {}) };
@@ -80,7 +83,7 @@ function shortForm(service: Fields, { text, at }: Scalar, conversion: Conversion
 }
 
 /** A volume's name as the cluster knows it, and how to make the volume. */
-function withDefinition(mount: MountInput, volumes: Volumes, at: Place, { report }: Conversion): MountInput {
+function withDefinition(mount: MountInput, volumes: Volumes, at: SourcePosition, { report }: Conversion): MountInput {
   if (mount.type !== 'VOLUME' || mount.source === undefined || mount.source === '') return mount;
   const definition = volumes.get(mount.source);
   if (definition === undefined) {
@@ -124,7 +127,9 @@ function longForm(service: Fields, table: Table, conversion: Conversion): MountI
   const mount: MountInput = {
     type,
     source:
-      type === 'BIND' ? resolvePath(conversion.folderOf(fields.placeOf('source')), source, conversion.home) : source,
+      type === 'BIND'
+        ? resolvePath(conversion.directoryOf(fields.positionOf('source')), source, conversion.home)
+        : source,
     target,
     readOnly: fields.parsed('read_only', parseFlag) ?? false,
     ...(type === 'BIND' && !/^[/~]/.test(source) ? { project: {} } : {}),
@@ -141,7 +146,7 @@ function bindOptions(fields: Fields | undefined, { warn }: Conversion): Partial<
   if (fields === undefined) return {};
   const recursive = fields.text('recursive') ?? 'enabled';
   if (!['enabled', 'disabled'].includes(recursive)) {
-    warn(fields.placeOf('recursive'), `bind.recursive: ${recursive} has no effect; it is treated as enabled`);
+    warn(fields.positionOf('recursive'), `bind.recursive: ${recursive} has no effect; it is treated as enabled`);
   }
   const options = {
     propagation: fields.text('propagation') ?? '',

@@ -51,10 +51,10 @@ function convertOne(key: string, { at, value }: Entry, conversion: Conversion): 
   }
   for (const option of Object.keys(fields.pairs('driver_opts'))) {
     if (option === 'encrypted') {
-      conversion.warn(fields.placeOf('driver_opts'), `encrypted has no effect: traffic on ${name} is NOT encrypted`);
+      conversion.warn(fields.positionOf('driver_opts'), `encrypted has no effect: traffic on ${name} is NOT encrypted`);
     }
     if (!option.startsWith('com.docker.network.bridge.')) continue;
-    conversion.warn(fields.placeOf('driver_opts'), `${option} has no effect: the network is an overlay`);
+    conversion.warn(fields.positionOf('driver_opts'), `${option} has no effect: the network is an overlay`);
   }
   const spec: NetworkSpecInput = {
     name,
@@ -67,7 +67,7 @@ function convertOne(key: string, { at, value }: Entry, conversion: Conversion): 
     subnets: subnetsOf(fields.table('ipam')),
   };
   if (fields.parsed('enable_ipv4', parseFlag) === false)
-    conversion.warn(fields.placeOf('enable_ipv4'), 'enable_ipv4: false has no effect: networks always have IPv4');
+    conversion.warn(fields.positionOf('enable_ipv4'), 'enable_ipv4: false has no effect: networks always have IPv4');
   fields.finish();
   return { name, spec };
 }

@@ -1,14 +1,14 @@
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { Fields } from '../fields.ts';
 import type { Conversion } from '../project.ts';
-import type { Place } from '../tree.ts';
+import type { SourcePosition } from '../tree.ts';
 import { good } from '../values/parsed.ts';
 import { parseRange } from '../values/port.ts';
 import { parsePublish } from '../values/publish.ts';
 
 /** `ports` in short and long syntax. */
 export function convertPorts(service: Fields, canPublish: boolean, { report, warn }: Conversion): PublishedPort[] {
-  const parse = (text: string, at: Place): readonly PublishedPort[] => {
+  const parse = (text: string, at: SourcePosition): readonly PublishedPort[] => {
     // Compose gives each replica one port of the range. The routing mesh needs only one for all of them.
     const single = text.replace(/(?<=\d)-\d+(?=:\d+(\/\w+)?$)/, '');
     if (single !== text) warn(at, `${service.path}.ports: '${text}' is published as '${single}' for all replicas`);
@@ -22,7 +22,7 @@ export function convertPorts(service: Fields, canPublish: boolean, { report, war
     return parse(text, item.at).map((port) => ({ ...port, ...options }));
   });
   if (!canPublish && ports.length > 0) {
-    warn(service.placeOf('ports'), 'ports has no effect on host, none and macvlan networks');
+    warn(service.positionOf('ports'), 'ports has no effect on host, none and macvlan networks');
     return [];
   }
   // `0.0.0.0` and `[::]` both mean every address, so such a pair is one port.

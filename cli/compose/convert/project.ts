@@ -1,5 +1,5 @@
 import type { Conversion, Project, ProjectService } from '../project.ts';
-import type { Place, Report, Table } from '../tree.ts';
+import type { SourcePosition, Report, Table } from '../tree.ts';
 import { convertData } from './files.ts';
 import { convertVolumes } from './mounts.ts';
 import { serviceName } from './names.ts';
@@ -8,7 +8,7 @@ import type { ServiceNames } from './relations.ts';
 import { convertService, type Sections } from './service.ts';
 import { withoutUnsupported } from './support.ts';
 
-type ServiceEntry = readonly [key: string, { readonly at: Place; readonly table: Table }];
+type ServiceEntry = readonly [key: string, { readonly at: SourcePosition; readonly table: Table }];
 
 /** Converts a merged file whose inactive services have been removed. */
 export function convertProject(source: Table, options: Conversion): Project {

@@ -1,7 +1,7 @@
 import { isGlobal } from '../../../proto/model/index.ts';
 import { Fields } from '../fields.ts';
 import { stackLabel, type Conversion, type ProjectService } from '../project.ts';
-import type { Place, Table } from '../tree.ts';
+import type { SourcePosition, Table } from '../tree.ts';
 import { convertAttachments } from './attachments.ts';
 import { convertBuild } from './build.ts';
 import { convertCommands } from './commands.ts';
@@ -28,7 +28,7 @@ export interface Sections {
 /** Converts one service of the file to a spec. */
 export function convertService(
   key: string,
-  { at, table }: { readonly at: Place; readonly table: Table },
+  { at, table }: { readonly at: SourcePosition; readonly table: Table },
   sections: Sections,
   conversion: Conversion,
 ): ProjectService {

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import { stacksDirectory } from '../../location.ts';
 import type { ImageRecipe } from '../make-image.ts';
 
-const serveFolder = ['busybox', 'httpd', '-f', '-v', '-p', '8080', '-h', '/www'];
+const serveDirectory = ['busybox', 'httpd', '-f', '-v', '-p', '8080', '-h', '/www'];
 
 /** The shop's images. Names are relative to the registry that they are pushed to. */
 export const shopImages: readonly ImageRecipe[] = [
@@ -10,14 +10,14 @@ export const shopImages: readonly ImageRecipe[] = [
     name: 'shop/web:1',
     programs: [],
     overlay: join(stacksDirectory, 'shop/web'),
-    command: serveFolder,
+    command: serveDirectory,
     exposedPorts: ['8080/tcp'],
   },
   {
     name: 'shop/api:1',
     programs: [],
     overlay: join(stacksDirectory, 'shop/api'),
-    command: serveFolder,
+    command: serveDirectory,
     exposedPorts: ['8080/tcp'],
   },
   {

@@ -63,7 +63,7 @@ const sectorBytes = 512;
  * Whether what is at `offset` was written whole and has changed since. A write that was torn lacks at least one sector,
  * and where there was nothing there are zeros; so without any such sector it is damage.
  */
-export function isRotten(file: Buffer, offset: number, salt: number): boolean {
+export function isCorrupt(file: Buffer, offset: number, salt: number): boolean {
   const header = file.subarray(offset, offset + frameHeaderBytes);
   if (header.length < frameHeaderBytes) return false;
   const isHeaderWhole = crc32(header.subarray(0, headerCrcAt), salt) === header.readUInt32LE(headerCrcAt);

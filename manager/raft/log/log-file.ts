@@ -5,7 +5,7 @@ import { isNoSpace, writeAll, writeAllSync } from '../files.ts';
 import { alignUp, encodeHeader, frameHeaderBytes } from './frame.ts';
 import { encodeRecords, type LogRecord } from './record.ts';
 import { createSegment, firstFrameAt, type Segment } from './segment.ts';
-import type { Stretches } from './stretches.ts';
+import type { LogIndex } from './stretches.ts';
 
 export interface LogFileOptions {
   readonly directory: string;
@@ -26,7 +26,7 @@ export interface LogEnd {
   readonly nextSequence: number;
   readonly old: readonly OldSegment[];
   readonly hardState: HardState;
-  readonly stretches: Stretches;
+  readonly logIndex: LogIndex;
 }
 
 const fullRetryMs = 1000;
@@ -41,7 +41,7 @@ const latestWeight = 1 / 8;
 /** The writing side of the log. One `write` at a time: the caller gathers what waits meanwhile. */
 export class LogFile {
   /** Where to read what was written. */
-  readonly stretches: Stretches;
+  readonly logIndex: LogIndex;
   readonly #options: LogFileOptions;
   readonly #closing = new AbortController();
   #segment: Segment;
@@ -67,7 +67,7 @@ export class LogFile {
     this.#sequence = end.nextSequence;
     this.#hardState = end.hardState;
     this.#old = [...end.old];
-    this.stretches = end.stretches;
+    this.logIndex = end.logIndex;
   }
 
   /** Goes on in a segment of its own. Rejects when the disk has no room for one. */
@@ -131,7 +131,7 @@ export class LogFile {
     const { path, salt } = this.#segment;
     const start = this.#offset;
     this.#offset = alignUp(start + bytes);
-    this.stretches.note({ path, salt, start, end: this.#offset }, records);
+    this.logIndex.note({ path, salt, start, end: this.#offset }, records);
     for (const { entries, hardState } of records) {
       this.#hardState = hardState ?? this.#hardState;
       this.#lastIndex = Math.max(this.#lastIndex, entries.at(-1)?.index ?? 0);
@@ -178,7 +178,7 @@ export class LogFile {
 
   /** Removes the segments that hold nothing behind `index`. */
   async compact(index: number): Promise<void> {
-    this.stretches.forget(index);
+    this.logIndex.forget(index);
     // One after the other, oldest first: those left must always be the end of the log.
     this.#compacting = this.#compacting.then(() => this.#removeOld(index));
     await this.#compacting;

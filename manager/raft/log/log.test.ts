@@ -11,7 +11,7 @@ import type { LogContents, LogRecord } from './record.ts';
 const folders: string[] = [];
 const segmentBytes = 8 * 1024;
 
-async function newFolder(): Promise<string> {
+async function newDirectory(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'ts-raft-log-'));
   folders.push(folder);
   return folder;
@@ -90,12 +90,12 @@ describe('the Raft log on disk', () => {
       step,
       fc.infiniteStream(fc.boolean()),
       async (steps, last, coins) => {
-        const directory = await newFolder();
+        const directory = await newDirectory();
         const safe = await writeAll(directory, steps);
         // Opened once more, so that the copy below differs by one write only.
         const file = await (await openLog(optionsOf(directory))).start();
         await file.write([{ entries: [] }]);
-        const before = await newFolder();
+        const before = await newDirectory();
         await cp(directory, before, { recursive: true });
         const { model, record } = play(safe, last, safe.commit + 1);
         await file.write([record]);
@@ -112,7 +112,7 @@ describe('the Raft log on disk', () => {
   });
 
   it('refuses to start when something that was safe is damaged, and names the place', async () => {
-    const directory = await newFolder();
+    const directory = await newDirectory();
     await writeAll(
       directory,
       Array.from({ length: 5 }, () => ({ back: 0, count: 2, size: 1000 })),
@@ -134,7 +134,7 @@ describe('the Raft log on disk', () => {
   });
 
   it('refuses to start when the last write has changed: a torn one lacks a part', async () => {
-    const directory = await newFolder();
+    const directory = await newDirectory();
     await writeAll(directory, [{ back: 0, count: 1, size: 3000 }]);
     const path = join(directory, 'log-0000000001');
     const bytes = await readFile(path);
@@ -149,7 +149,7 @@ describe('the Raft log on disk', () => {
   });
 
   it('notices a file that is gone', async () => {
-    const directory = await newFolder();
+    const directory = await newDirectory();
     await writeAll(
       directory,
       Array.from({ length: 20 }, () => ({ back: 0, count: 2, size: 1000 })),
@@ -161,7 +161,7 @@ describe('the Raft log on disk', () => {
   });
 
   it('drops old files, but never the hard state', async () => {
-    const directory = await newFolder();
+    const directory = await newDirectory();
     const file = await (await openLog(optionsOf(directory))).start();
     let model: Model = { commit: 0, texts: [] };
     for (let index = 1; index <= 40; index += 1) {
@@ -181,7 +181,7 @@ describe('the Raft log on disk', () => {
   });
 
   it('takes a write that is larger than a file', async () => {
-    const directory = await newFolder();
+    const directory = await newDirectory();
     const model = await writeAll(directory, [
       { back: 0, count: 1, size: 10 },
       { back: 0, count: 3, size: 10_000 },

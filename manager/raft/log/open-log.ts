@@ -1,14 +1,14 @@
 import { open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { findFrame, isRotten, readFrame } from './frame.ts';
+import { findFrame, isCorrupt, readFrame } from './frame.ts';
 import { LogFile, type LogFileOptions, type OldSegment } from './log-file.ts';
 import { applyRecord, decodeRecords, type LogContents } from './record.ts';
 import { damaged, firstFrameAt, readSegment, segmentName, segmentNumber } from './segment.ts';
-import { Stretches, type FramePlace } from './stretches.ts';
+import { LogIndex, type FrameLocation } from './stretches.ts';
 
 export interface OpenedLog {
   readonly contents: LogContents;
-  readonly stretches: Stretches;
+  readonly logIndex: LogIndex;
   /** Bytes behind the last whole write that were cut off: a crash came before they were safe. */
   readonly tornBytes: number;
   /** Opens the writing side; nothing is changed on disk before. */
@@ -28,7 +28,7 @@ interface Replay {
   /** Of the next frame; `undefined` before the first one. */
   sequence: number | undefined;
   readonly segments: ReadSegment[];
-  readonly stretches: Stretches;
+  readonly logIndex: LogIndex;
 }
 
 const emptyLog: LogContents = { hardState: { term: 0, vote: 0, commit: 0 }, start: { index: 0, term: 0 }, entries: [] };
@@ -45,12 +45,12 @@ export async function openLog(options: LogFileOptions): Promise<OpenedLog> {
     contents: { ...emptyLog, start: isWhole ? emptyLog.start : undefined, entries: [] },
     sequence: isWhole ? 1 : undefined,
     segments: [],
-    stretches: new Stretches(),
+    logIndex: new LogIndex(),
   };
   for (const number of numbers) replay.segments.push(await playSegment(options.directory, number, replay));
   return {
     contents: replay.contents,
-    stretches: replay.stretches,
+    logIndex: replay.logIndex,
     tornBytes: replay.segments.reduce((sum, segment) => sum + segment.tornBytes, 0),
     start: () => startWriting(options, names, replay),
   };
@@ -76,19 +76,19 @@ async function playSegment(directory: string, number: number, replay: Replay): P
     offset = frame.end;
     frames += 1;
   }
-  if (isRotten(bytes, offset, salt)) throw damaged(path, offset, 'the last write is corrupt');
+  if (isCorrupt(bytes, offset, salt)) throw damaged(path, offset, 'the last write is corrupt');
   const later = findFrame(bytes, offset, salt);
   if (later !== undefined) throw damaged(path, offset, `valid frames follow at byte ${later}`);
   return { path, number, lastIndex, end: offset, frames, tornBytes: bytesUsed(bytes, offset) };
 }
 
 /** Returns the highest index in the frame. */
-function playFrame(replay: Replay, payload: Buffer, place: FramePlace): number {
+function playFrame(replay: Replay, payload: Buffer, place: FrameLocation): number {
   const { path, start: offset } = place;
   // A copy: entries live on, and would keep the whole file in memory.
   const records = decodeRecords(Buffer.from(payload));
   if (records === undefined) throw damaged(path, offset, 'unsupported format version');
-  replay.stretches.note(place, records);
+  replay.logIndex.note(place, records);
   let lastIndex = 0;
   for (const record of records) {
     const result = applyRecord(replay.contents, record);
@@ -123,7 +123,7 @@ async function startWriting(options: LogFileOptions, names: readonly string[], r
     nextSequence: sequence ?? 1,
     old: used,
     hardState: contents.hardState,
-    stretches: replay.stretches,
+    logIndex: replay.logIndex,
   });
 }
 

@@ -1,11 +1,11 @@
 import type { Entry } from '../core/index.ts';
-import { readPieceSync } from '../files.ts';
+import { readChunkSync } from '../files.ts';
 import { readFrame } from './frame.ts';
 import { decodeRecords, replaceFrom, type LogRecord } from './record.ts';
 import { damaged } from './segment.ts';
 
 /** Where in a segment entries lie. Reading goes from one stretch to the next, so each is of a size that is good for one read. */
-interface Stretch {
+interface IndexRange {
   readonly path: string;
   readonly salt: number;
   readonly start: number;
@@ -17,30 +17,30 @@ interface Stretch {
 }
 
 /** Where a frame lies. */
-export type FramePlace = Pick<Stretch, 'path' | 'salt' | 'start' | 'end'>;
+export type FrameLocation = Pick<IndexRange, 'path' | 'salt' | 'start' | 'end'>;
 
 const stretchBytes = 256 * 1024;
 
 /** Finds entries on disk again, so that not all of the log must stay in memory. */
-export class Stretches {
-  #stretches: Stretch[] = [];
+export class LogIndex {
+  #logIndex: IndexRange[] = [];
 
   /** A frame was written, or found at the start. */
-  note(place: FramePlace, records: readonly LogRecord[]): void {
-    if (records.some(({ restart }) => restart !== undefined)) this.#stretches = [];
+  note(place: FrameLocation, records: readonly LogRecord[]): void {
+    if (records.some(({ restart }) => restart !== undefined)) this.#logIndex = [];
     const entries = entriesOf(records);
     const first = entries[0]?.index;
     if (first === undefined) return;
     const next = first + entries.length;
-    while ((this.#stretches.at(-1)?.first ?? 0) >= first) this.#stretches.pop();
-    const last = this.#stretches.at(-1);
+    while ((this.#logIndex.at(-1)?.first ?? 0) >= first) this.#logIndex.pop();
+    const last = this.#logIndex.at(-1);
     if (last !== undefined && last.path === place.path && place.end - last.start <= stretchBytes) {
       last.end = place.end;
       last.next = next;
       return;
     }
     if (last !== undefined) last.next = Math.min(last.next, first);
-    this.#stretches.push({ ...place, first, next });
+    this.#logIndex.push({ ...place, first, next });
   }
 
   /**
@@ -48,7 +48,7 @@ export class Stretches {
    * any more.
    */
   read(index: number): readonly Entry[] {
-    const stretch = this.#stretches.findLast(({ first }) => first <= index);
+    const stretch = this.#logIndex.findLast(({ first }) => first <= index);
     if (stretch === undefined || index >= stretch.next) throw new Error(`entry ${index} is not in the log index`);
     const entries = readStretch(stretch);
     const from = index - (entries[0]?.index ?? 0);
@@ -59,9 +59,9 @@ export class Stretches {
 
   /** The first index from which on the log takes at most so many bytes. */
   firstWithin(bytes: number): number {
-    let index = this.#stretches.at(-1)?.next ?? 0;
+    let index = this.#logIndex.at(-1)?.next ?? 0;
     let room = bytes;
-    for (const { first, start, end } of this.#stretches.toReversed()) {
+    for (const { first, start, end } of this.#logIndex.toReversed()) {
       room -= end - start;
       if (room < 0) break;
       index = first;
@@ -71,7 +71,7 @@ export class Stretches {
 
   /** Entries up to `index` are wanted no more. */
   forget(index: number): void {
-    this.#stretches = this.#stretches.filter(({ next }) => next > index + 1);
+    this.#logIndex = this.#logIndex.filter(({ next }) => next > index + 1);
   }
 }
 
@@ -82,8 +82,8 @@ function entriesOf(records: readonly LogRecord[]): Entry[] {
   return entries;
 }
 
-function readStretch({ path, salt, start, end }: Stretch): readonly Entry[] {
-  const bytes = readPieceSync(path, start, end - start);
+function readStretch({ path, salt, start, end }: IndexRange): readonly Entry[] {
+  const bytes = readChunkSync(path, start, end - start);
   const records: LogRecord[] = [];
   for (let offset = 0; offset < bytes.length;) {
     const frame = readFrame(bytes, offset, salt);

@@ -19,7 +19,7 @@ const strangersMax = 64;
  * heard of are up to `admitsUnknown`, because the log that brings them may come from that very peer; whoever came first
  * keeps the id.
  */
-export class Gate {
+export class PeerAuthorizer {
   readonly #self: Self;
   readonly #roster: () => Roster;
   readonly #admitsUnknown: AdmitsUnknown;

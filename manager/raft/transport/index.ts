@@ -4,7 +4,7 @@ import type { Message, Snapshot } from '../core/index.ts';
 import type { MemberTransport, TransportHooks } from '../ports.ts';
 import type { Roster } from '../roster.ts';
 import type { RaftPeer } from '../types.ts';
-import { Gate, type AdmitsUnknown } from './gate.ts';
+import { PeerAuthorizer, type AdmitsUnknown } from './gate.ts';
 import { Network, type NetworkOptions } from './network.ts';
 import { Refusals } from './refusals.ts';
 import { createService } from './service.ts';
@@ -31,7 +31,7 @@ export class Transport implements MemberTransport {
     const { self, roster } = options;
     this.#network = new Network(options);
     this.#receiver = new SnapshotReceiver(join(options.directory, 'incoming-snapshot'));
-    const gate = new Gate(self, roster, options.admitsUnknown);
+    const gate = new PeerAuthorizer(self, roster, options.admitsUnknown);
     const refusals = new Refusals(options.log, options.metrics.refusals);
     this.service = createService({
       ...options,
@@ -90,7 +90,7 @@ export class Transport implements MemberTransport {
 /** A node asks to become a member: it learns who it is and who the others are. */
 function joinHandler(
   { self, roster, add }: TransportOptions,
-  gate: Gate,
+  gate: PeerAuthorizer,
   refusals: Refusals,
 ): Implementation<'RaftTransport'>['Join'] {
   return async ({ address }, { peer, signal, address: caller }) => {

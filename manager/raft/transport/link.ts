@@ -110,8 +110,8 @@ export class Link {
 
   #endIfDead(): void {
     const { clock, silenceMs } = this.#options;
-    const patienceMs = silenceMs * Math.min(1 + this.#failures, patienceMax);
-    if (this.#session !== undefined && clock.now() - this.#lastHeardMs > patienceMs) this.#session.abort();
+    const waitLimitMs = silenceMs * Math.min(1 + this.#failures, patienceMax);
+    if (this.#session !== undefined && clock.now() - this.#lastHeardMs > waitLimitMs) this.#session.abort();
   }
 
   /** Sends what waits, as one batch: before this returns, if the peer has room for it. */

@@ -7,13 +7,13 @@ import type { Message, PeerMessageType, Snapshot } from '../core/index.ts';
 import type { TransportHooks } from '../ports.ts';
 import { decodeContent, type SnapshotContent } from '../snapshot-file.ts';
 import type { RaftPeer } from '../types.ts';
-import type { Gate } from './gate.ts';
+import type { PeerAuthorizer } from './gate.ts';
 import { Reader } from './reader.ts';
 import { refusalOf, type Refusal, type Refusals } from './refusals.ts';
 import type { SnapshotReceiver } from './snapshot-receiver.ts';
 
 export interface ServiceOptions extends Pick<TransportHooks, 'step' | 'onBatchEnd' | 'hasCommitted' | 'onStreamLost'> {
-  readonly gate: Gate;
+  readonly gate: PeerAuthorizer;
   readonly refusals: Refusals;
   readonly receiver: SnapshotReceiver;
   /** Aborted when the member stops. */

@@ -1,12 +1,12 @@
 import { describeSource, isBindSource, type Node } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import { volumeLocations, type Transaction, type View } from '../../store/index.ts';
-import { needsOf } from '../candidates.ts';
+import { requirementsOf } from '../candidates.ts';
 import { copiesOf } from '../data/copies.ts';
 import { isMissing, stateOn } from '../data/inventory.ts';
 import { currentTasks, isLive } from '../data/joins.ts';
 import { copyOn, Locations, newCopy, withCopy } from '../data/locations.ts';
-import { lackingForGood, lackingNow, lackingPlacement } from '../filters.ts';
+import { permanentRejection, temporaryRejection, lackingPlacement } from '../filters.ts';
 import { SchedulerModel } from '../model.ts';
 import { moveGroupOf, unfinishedTasks, type MoveGroup } from './group.ts';
 import { involves, isActive, isReady, volumeMoves, type Member } from './record.ts';
@@ -143,8 +143,8 @@ export function placementObstacle(node: Node, members: readonly Member[], view: 
     if (service === undefined || load === undefined) continue;
     let reason = lackingPlacement(node, service.spec.task);
     for (const task of currentTasks(view.tasksOfSlot(serviceId, { slot, nodeId: '' })).filter(isLive)) {
-      const needs = needsOf(task, service, view);
-      reason ??= lackingForGood(node, needs) ?? lackingNow(load, node, needs);
+      const needs = requirementsOf(task, service, view);
+      reason ??= permanentRejection(node, needs) ?? temporaryRejection(load, node, needs);
       model.place(task, node.id);
     }
     if (reason === undefined) continue;

@@ -27,6 +27,12 @@ export function officialImages(traefik: string): ImageRecipe[] {
       exposedPorts: ['80/tcp'],
     },
     // Traefik needs the dynamic loader, which ldd lists only for programs that also have libraries.
-    { name: 'library/traefik:v3', programs: [traefik, '/usr/bin/env'], entrypoint: [traefik], command: [], exposedPorts: ['80/tcp'] },
+    {
+      name: 'library/traefik:v3',
+      programs: [traefik, '/usr/bin/env'],
+      entrypoint: [traefik],
+      command: [],
+      exposedPorts: ['80/tcp'],
+    },
   ];
 }

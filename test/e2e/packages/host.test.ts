@@ -10,7 +10,7 @@ import { writeHostTarball } from '../../../cli/distribution/host-tarball.ts';
 import { run } from '../../../deploy/lab/run.ts';
 import { version } from '../../../proto/base/version.ts';
 import { findProgram, skipUnless } from '../../../proto/testing/requirements.ts';
-import { projectFolder } from '../../tidy/sources.ts';
+import { projectDirectory } from '../../tidy/sources.ts';
 
 const skip = skipUnless(findProgram('systemctl'), 'the package systemd is not installed');
 const options = { timeoutMs: 200_000 };
@@ -49,7 +49,7 @@ describe('host packages', { skip }, () => {
     await writeHostTarball(architecture, tarball);
     await Promise.all([
       run(
-        join(projectFolder, 'deploy/debian/build'),
+        join(projectDirectory, 'deploy/debian/build'),
         [tarball, architecture, join(files, 'tallship.deb'), '-Znone'],
         options,
       ),

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { after, before, it } from 'node:test';
 import { run } from '../../../deploy/lab/run.ts';
-import { listFiles, projectFolder } from '../../tidy/sources.ts';
+import { listFiles, projectDirectory } from '../../tidy/sources.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'tallship-npm-'));
 const labName = `${process.env['TALLSHIP_TEST_LAB'] ?? 'e2e'}-npm`;
@@ -25,7 +25,7 @@ async function expectWorkingClient(tsctl: string): Promise<void> {
 }
 
 before(() => {
-  for (const file of listFiles()) cpSync(join(projectFolder, file), join(directory, 'source', file));
+  for (const file of listFiles()) cpSync(join(projectDirectory, file), join(directory, 'source', file));
   writeFileSync(join(directory, 'compose.yaml'), 'services: { web: { image: "registry:5000/web:${TAG}" } }');
   // The app's Node options must not reach the Node that runs tsctl.
   writeFileSync(join(directory, 'app.env'), 'TAG=7\nNODE_OPTIONS=--require=./missing.js\n');
@@ -56,7 +56,7 @@ it('installs from a git URL and runs the sample cluster', async (t) => {
 });
 
 it('installs from npm pack, with no native code on macOS', async () => {
-  symlinkSync(join(projectFolder, 'node_modules'), join(directory, 'source/node_modules'));
+  symlinkSync(join(projectDirectory, 'node_modules'), join(directory, 'source/node_modules'));
   await shell(
     `${install} --prefix "$PWD/packed" --os darwin --ignore-scripts "./source/$(cd source; npm pack --silent)"`,
   );

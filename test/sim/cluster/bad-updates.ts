@@ -1,9 +1,9 @@
 import { systemClock } from '../../../proto/base/index.ts';
 import { isJob } from '../../../proto/model/index.ts';
-import { ask, broken, present, randomUpdate, type Wish } from './users.ts';
+import { ask, broken, present, randomUpdate, type UserAction } from './users.ts';
 
 /** Two updates that fail, the second usually before the first has ended. The second asks for an automatic rollback. */
-export const overlappingBadUpdates: Wish = async (audience) => {
+export const overlappingBadUpdates: UserAction = async (audience) => {
   const { world } = audience;
   const service = world.pick(present(audience).filter(({ spec }) => !isJob(spec.mode)));
   if (service === undefined) return undefined;

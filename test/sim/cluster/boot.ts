@@ -6,7 +6,7 @@ import { followTerms } from '../../../manager/term.ts';
 import { createLog } from '../../../proto/base/index.ts';
 import { fieldOfKind, type KnownKind } from '../../../proto/model/index.ts';
 import type { RunMoveSteps } from '../../../proto/model/volume-move.ts';
-import type { Life, Program } from '../raft/manager.ts';
+import type { ProgramContext, Program } from '../raft/manager.ts';
 import type { Registers } from '../raft/registers.ts';
 import type { HashedState } from '../raft/witnessed.ts';
 
@@ -28,7 +28,7 @@ export interface BootOptions {
  * and the bus.
  */
 export async function bootManager(
-  life: Life,
+  life: ProgramContext,
   { seed, publish, onStore, runMoveSteps }: BootOptions,
 ): Promise<WholeProgram> {
   const { options, watch } = life;

@@ -6,7 +6,13 @@ import { overlappingBadUpdates } from './bad-updates.ts';
 import type { Host } from './host.ts';
 import { disruptFencedService } from './outages.ts';
 import { moveVolume } from './moves.ts';
-import { becomeModest, createStatefulService, wishes, wishForService, type Wish } from './users.ts';
+import {
+  requestFeasibleState,
+  createStatefulService,
+  userActions,
+  createRandomService,
+  type UserAction,
+} from './users.ts';
 import { WholeCluster } from './whole.ts';
 
 type HostFault = (cluster: WholeCluster, host: Host) => string | undefined;
@@ -67,17 +73,17 @@ export async function runWholeChaos({ seed, listener, only, troubleMs = 40_000 }
   cluster.failureRate = 0.003;
   // Pinned tasks cannot move, so most seeds stay stateless to keep exercising the rest of the scheduler.
   const hasVolumes = seed % 3 === 2;
-  const create = hasVolumes ? createStatefulService : wishForService;
-  const requests = [...wishes, overlappingBadUpdates].map((one) => (one === wishForService ? create : one));
+  const create = hasVolumes ? createStatefulService : createRandomService;
+  const requests = [...userActions, overlappingBadUpdates].map((one) => (one === createRandomService ? create : one));
   const faults = hasVolumes ? [...hostFaults, powerCycle] : hostFaults;
-  for (let service = 0; service < servicesAtFirst; service += 1) wish(cluster, create);
+  for (let service = 0; service < servicesAtFirst; service += 1) request(cluster, create);
   const likely = chooseFaults(only, (name) => !tooMuch.includes(name) && world.chance(0.3));
   const endMs = world.nowMs + troubleMs;
   while (world.nowMs < endMs && managers.violation === undefined) {
     await managers.run(world.between(0, 3000));
-    if (hasVolumes) wish(cluster, moveVolume);
+    if (hasVolumes) request(cluster, moveVolume);
     const kind = world.random();
-    if (kind < 0.5) wish(cluster, world.pick(requests));
+    if (kind < 0.5) request(cluster, world.pick(requests));
     else if (kind < 0.75) tell(cluster, world.pick(faults)?.(cluster, world.pick(cluster.hosts) as Host));
     else {
       const victim = (world.chance(0.5) ? managers.leader() : undefined) ?? world.pick(managers.managers);
@@ -95,7 +101,7 @@ function tell({ managers }: WholeCluster, text: string | undefined): void {
   if (text !== undefined) managers.world.tell('fate', text);
 }
 
-function wish(cluster: WholeCluster, one: Wish | undefined): void {
+function request(cluster: WholeCluster, one: UserAction | undefined): void {
   const { world } = cluster.managers;
   cluster.ask(async (audience) => {
     try {
@@ -115,7 +121,7 @@ async function settle(cluster: WholeCluster): Promise<void> {
   activateAll(cluster);
   let difference = cluster.findDifference();
   for (let seconds = 0; seconds < 180 && difference !== undefined; seconds += 1) {
-    cluster.ask((audience) => becomeModest(audience).catch(() => undefined));
+    cluster.ask((audience) => requestFeasibleState(audience).catch(() => undefined));
     await managers.run(1000);
     if (managers.violation !== undefined) return;
     difference = cluster.findDifference();

@@ -1,7 +1,7 @@
 import { beginMove, listCopies } from '../../../manager/scheduler/index.ts';
-import type { Wish } from './users.ts';
+import type { UserAction } from './users.ts';
 
-export const moveVolume: Wish = async ({ store, world }) => {
+export const moveVolume: UserAction = async ({ store, world }) => {
   const view = store.view();
   const copy = world.pick(listCopies(view).filter(({ status }) => status === 'active'));
   const to = world.pick(view.list('NODE').filter(({ id, spec }) => spec.role === 'WORKER' && id !== copy?.nodeId));

@@ -1,5 +1,5 @@
 import { planChanges } from '../../../manager/api/change.ts';
-import { parseWish } from '../../../manager/api/wish.ts';
+import { parseChange } from '../../../manager/api/wish.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import type { Store } from '../../../manager/store/index.ts';
 import type { ChangeAction } from '../../../proto/gen/tallship/v1/ChangeAction.ts';
@@ -13,14 +13,14 @@ import type { World } from '../machine/world.ts';
 import { singlePrefix } from './data-rule.ts';
 
 /** Where users are heard: at the manager that leads. */
-export interface Audience {
+export interface UserContext {
   readonly store: Store;
   readonly raft: RaftStatus;
   readonly world: World;
 }
 
 /** Something that users want. Gives what was asked, in words; undefined when there is nothing to ask for. */
-export type Wish = (audience: Audience) => Promise<string | undefined>;
+export type UserAction = (audience: UserContext) => Promise<string | undefined>;
 
 const servicesMax = 4;
 const networksMax = 3;
@@ -30,14 +30,14 @@ export const broken = 'image:broken';
 const scarceCpus = 1.5e9;
 
 /** What becomes of a container that nothing befalls. */
-export function fateOf({ spec, status }: Task): 'RUNNING' | 'COMPLETE' | 'FAILED' {
+export function expectedStateOf({ spec, status }: Task): 'RUNNING' | 'COMPLETE' | 'FAILED' {
   if (spec.container.image === broken) return 'FAILED';
   return spec.container.image === 'job' && status.state === 'RUNNING' ? 'COMPLETE' : 'RUNNING';
 }
 
-export async function ask({ store, raft }: Audience, action: ChangeAction, object: ObjectInput): Promise<void> {
-  const wish = parseWish(decode('Change', encode('Change', { action, object })));
-  await store.update((tx) => void planChanges(tx, [wish], raft));
+export async function ask({ store, raft }: UserContext, action: ChangeAction, object: ObjectInput): Promise<void> {
+  const attachment = parseChange(decode('Change', encode('Change', { action, object })));
+  await store.update((tx) => void planChanges(tx, [attachment], raft));
 }
 
 function randomPorts(world: World, mode: Service['spec']['mode']): PublishedPortInput[] {
@@ -55,7 +55,7 @@ export function randomUpdate(world: World): UpdatePolicyInput {
   };
 }
 
-function randomSpec({ world, store }: Audience, name: string): ServiceSpecInput {
+function randomSpec({ world, store }: UserContext, name: string): ServiceSpecInput {
   const mode = world.pick(['GLOBAL', 'REPLICATED_JOB', 'REPLICATED', 'REPLICATED', 'REPLICATED'] as const);
   const network = world.pick(store.view().list('NETWORK'))?.spec.name ?? 'net';
   const isScarce = mode === 'REPLICATED' && world.chance(0.3);
@@ -74,21 +74,21 @@ function randomSpec({ world, store }: Audience, name: string): ServiceSpecInput 
   };
 }
 
-export function present({ store }: Audience): Service[] {
+export function present({ store }: UserContext): Service[] {
   return store
     .view()
     .list('SERVICE')
     .filter((service) => !service.removing);
 }
 
-async function change(audience: Audience, edit: (spec: Service['spec']) => ServiceSpecInput): Promise<string> {
+async function change(audience: UserContext, edit: (spec: Service['spec']) => ServiceSpecInput): Promise<string> {
   const service = audience.world.pick(present(audience));
   if (service === undefined) return 'nothing';
   await ask(audience, 'UPDATE', { service: { id: service.id, spec: edit(service.spec) } });
   return service.spec.name;
 }
 
-export const wishForService: Wish = async (audience) => {
+export const createRandomService: UserAction = async (audience) => {
   const name = `s${Math.floor(audience.world.random() * 1e6)}`;
   if (audience.store.view().count('SERVICE') >= servicesMax) return undefined;
   const spec = randomSpec(audience, name);
@@ -97,7 +97,7 @@ export const wishForService: Wish = async (audience) => {
 };
 
 /** Names and sources come from small pools, so that services share data and return to it after their removal. */
-export const createStatefulService: Wish = async (audience) => {
+export const createStatefulService: UserAction = async (audience) => {
   const { world, store } = audience;
   const name = `${world.pick([singlePrefix, 'scaled'])}${world.pick([1, 2])}`;
   if (store.view().count('SERVICE') >= servicesMax) return undefined;
@@ -115,9 +115,9 @@ function replicasFor({ name = '', mode }: ServiceSpecInput, wanted: number): num
   return name.startsWith(singlePrefix) ? Math.min(wanted, 1) : wanted;
 }
 
-export const wishes: readonly Wish[] = [
-  wishForService,
-  wishForService,
+export const userActions: readonly UserAction[] = [
+  createRandomService,
+  createRandomService,
   async (audience) => {
     const replicas = Math.floor(audience.world.random() * 5);
     const name = await change(audience, (spec) => ({ ...spec, replicas: replicasFor(spec, replicas) }));
@@ -169,7 +169,7 @@ export const wishes: readonly Wish[] = [
 ];
 
 /** In the end users want only what can be: images that run, room for all tasks, another try where an update gave up. */
-export async function becomeModest(audience: Audience): Promise<void> {
+export async function requestFeasibleState(audience: UserContext): Promise<void> {
   for (const { id, spec, update } of present(audience)) {
     const { task } = spec;
     const isBroken = task.container.image === broken;

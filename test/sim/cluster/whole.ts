@@ -12,7 +12,7 @@ import { bootManager, type WholeProgram } from './boot.ts';
 import { DataRule } from './data-rule.ts';
 import { Host } from './host.ts';
 import { Rules } from './rules.ts';
-import { fateOf, type Audience } from './users.ts';
+import { expectedStateOf, type UserContext } from './users.ts';
 
 export interface WholeOptions {
   readonly seed: number;
@@ -55,7 +55,7 @@ export class WholeCluster {
         managers: this.managers.managers.map((manager) => manager.address),
         fate: (task) => {
           this.#write(task);
-          return world.chance(this.failureRate) ? 'FAILED' : fateOf(task);
+          return world.chance(this.failureRate) ? 'FAILED' : expectedStateOf(task);
         },
       });
     });
@@ -131,7 +131,7 @@ export class WholeCluster {
   }
 
   /** Lets users speak with the manager that leads, if there is one. */
-  ask(action: (audience: Audience) => Promise<void>): void {
+  ask(action: (audience: UserContext) => Promise<void>): void {
     const { world } = this.managers;
     const leader = this.managers.leader();
     const store = leader && this.#stores.get(leader.machine.name);

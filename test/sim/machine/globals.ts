@@ -1,12 +1,12 @@
 import { currentProcess } from './process.ts';
-import type { Happening } from './world.ts';
+import type { ScheduledEvent } from './world.ts';
 
 /** 2026-01-01, when all simulated worlds begin. */
 export const epochMs = 1_767_225_600_000;
 
 /** What simulated code holds as a timer. */
 export class SimTimer {
-  happening: Happening | undefined;
+  happening: ScheduledEvent | undefined;
 
   ref(): this {
     return this;

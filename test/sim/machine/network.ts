@@ -20,7 +20,7 @@ export interface Served {
 const retryMs = { low: 150, high: 600 };
 
 /** Faults that no TCP connection has, but that Raft must bear: its messages may get lost, come twice, or overtake each other. */
-export interface Unruliness {
+export interface MessageFaults {
   loss: number;
   duplication: number;
   reordering: number;
@@ -29,7 +29,7 @@ export interface Unruliness {
 /** All ways between machines, one for each direction. */
 export class Network {
   readonly world: World;
-  readonly unruliness: Unruliness = { loss: 0, duplication: 0, reordering: 0 };
+  readonly unruliness: MessageFaults = { loss: 0, duplication: 0, reordering: 0 };
   readonly machines: Machine[] = [];
   /** Sees every request as it leaves, before anything can happen to it. */
   tap: (service: string, request: object) => void = () => undefined;

@@ -1,6 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { Machine } from './machine.ts';
-import type { Happening } from './world.ts';
+import type { ScheduledEvent } from './world.ts';
 
 const context = new AsyncLocalStorage<SimProcess>();
 
@@ -40,7 +40,7 @@ export class SimProcess {
     return context.run(this, code);
   }
 
-  after(delayMs: number, run: () => void): Happening {
+  after(delayMs: number, run: () => void): ScheduledEvent {
     return this.machine.world.after(delayMs, run, this);
   }
 

@@ -5,7 +5,7 @@ import { Tally } from '../tally.ts';
 import type { SimProcess } from './process.ts';
 
 /** Something that will happen. `process`: only if that one is still alive, and not while it is paused. */
-export interface Happening {
+export interface ScheduledEvent {
   readonly run: () => void;
   readonly process: SimProcess | undefined;
   atMs: number;
@@ -49,8 +49,8 @@ export class World {
     return this.#count;
   }
 
-  after(delayMs: number, run: () => void, process?: SimProcess): Happening {
-    const happening: Happening = {
+  after(delayMs: number, run: () => void, process?: SimProcess): ScheduledEvent {
+    const happening: ScheduledEvent = {
       run,
       process,
       atMs: this.#nowMs + Math.max(delayMs, 0),
@@ -92,7 +92,7 @@ export class World {
     this.#nowMs = endMs;
   }
 
-  #begin(happening: Happening): boolean {
+  #begin(happening: ScheduledEvent): boolean {
     const { process, run, atMs } = happening;
     if (happening.isCancelled || process?.isAlive === false) return false;
     if (process !== undefined && process.pausedUntilMs > atMs) {
@@ -112,13 +112,13 @@ export class World {
 
 /** A heap: the earliest first, and what was planned first among those of one moment. */
 class Queue {
-  readonly #items: Happening[] = [];
+  readonly #items: ScheduledEvent[] = [];
 
-  get first(): Happening | undefined {
+  get first(): ScheduledEvent | undefined {
     return this.#items[0];
   }
 
-  push(item: Happening): void {
+  push(item: ScheduledEvent): void {
     const items = this.#items;
     let at = items.length;
     items.push(item);
@@ -151,6 +151,6 @@ class Queue {
   }
 }
 
-function isBefore(a: Happening, b: Happening): boolean {
+function isBefore(a: ScheduledEvent, b: ScheduledEvent): boolean {
   return a.atMs < b.atMs || (a.atMs === b.atMs && a.order < b.order);
 }

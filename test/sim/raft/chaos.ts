@@ -4,7 +4,7 @@ import type { Tally } from '../tally.ts';
 import type { Violation } from '../violation.ts';
 import { ManagerCluster } from './cluster.ts';
 import { chooseFaults, type FaultName } from './faults.ts';
-import type { Life, Program } from './manager.ts';
+import type { ProgramContext, Program } from './manager.ts';
 import { RegisterTable } from './registers.ts';
 
 export interface ChaosOptions {
@@ -28,7 +28,7 @@ export interface Outcome {
 const clientCount = 4;
 
 /** A manager that is a Raft member and nothing else. */
-async function boot({ options, watch }: Life): Promise<Program> {
+async function boot({ options, watch }: ProgramContext): Promise<Program> {
   const opened: { raft?: RaftNode } = {};
   const registers = new RegisterTable(() => opened.raft);
   const raft = await openRaft({ ...options, stateMachine: watch(registers) });

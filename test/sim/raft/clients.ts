@@ -13,7 +13,7 @@ export interface ClientsOptions {
 
 type Answer = 'done' | 'neverDone' | 'unknown';
 
-const patienceMs = { low: 1000, high: 8000 };
+const waitLimitMs = { low: 1000, high: 8000 };
 /** Registers are left behind after a while, so that the search for an order stays small. */
 const registerLifeMs = 8000;
 const registersAtOnce = 5;
@@ -86,7 +86,7 @@ export class Clients {
   async #untilAnswer({ process }: Manager, operation: Operation, action: () => Promise<Answer>): Promise<Answer> {
     const { world } = this.#options;
     return new Promise((resolve) => {
-      world.after(world.between(patienceMs.low, patienceMs.high), () => resolve('unknown'));
+      world.after(world.between(waitLimitMs.low, waitLimitMs.high), () => resolve('unknown'));
       if (process === undefined) return;
       const begin = async (): Promise<void> => {
         this.#open.set(operation, process);

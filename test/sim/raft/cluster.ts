@@ -7,12 +7,12 @@ import { World, type Listener } from '../machine/world.ts';
 import { Violation } from '../violation.ts';
 import { Clients } from './clients.ts';
 import { Ledger } from './ledger.ts';
-import { Manager, type Life, type Program } from './manager.ts';
+import { Manager, type ProgramContext, type Program } from './manager.ts';
 
 export interface ClusterOptions {
   readonly seed: number;
   readonly managers: number;
-  readonly boot: (life: Life) => Promise<Program>;
+  readonly boot: (life: ProgramContext) => Promise<Program>;
   readonly listener?: Listener;
 }
 
@@ -137,7 +137,7 @@ export class ManagerCluster {
     const status = this.leader()?.status();
     if (status === undefined || status.members.length !== this.managers.length) return false;
     // The leader takes a moment to notice that somebody is gone; the world knows at once.
-    if (this.managers.some((manager) => manager.isRotten || manager.status() === undefined)) return false;
+    if (this.managers.some((manager) => manager.isCorrupt || manager.status() === undefined)) return false;
     const isGood = ({ voter, progress }: (typeof status.members)[number]): boolean =>
       voter && progress?.state === 'replicate' && progress.reachable && progress.match >= status.committed;
     const addresses = new Set(this.managers.map(({ address }) => address));

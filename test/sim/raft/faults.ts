@@ -197,7 +197,7 @@ export const faults = {
     victim.machine.powerOff();
     const place = victim.machine.disk.rot();
     if (place === undefined) return undefined;
-    victim.isRotten = true;
+    victim.isCorrupt = true;
     return `on ${victim.machine.name} a bit of ${place} flips while it is off`;
   },
 
@@ -207,7 +207,7 @@ export const faults = {
     const { machine, process } = victim;
     const place = cluster.mayLoseMember ? machine.disk.rot() : undefined;
     if (place === undefined) return undefined;
-    victim.isRotten = true;
+    victim.isCorrupt = true;
     world.after(world.between(1000, 15_000), () => {
       if (process?.isAlive === true) machine.kill();
     });
@@ -322,7 +322,7 @@ export const faults = {
     const raftId = members?.find(({ nodeId }) => nodeId === victim.machine.name)?.raftId;
     if (victim.isRunning || raftId === undefined || cluster.managers.length < 3) return undefined;
     // With one that will soon be lost, the others may be too few without this one.
-    if (cluster.managers.some(({ isRotten }) => isRotten)) return undefined;
+    if (cluster.managers.some(({ isCorrupt }) => isCorrupt)) return undefined;
     cluster.removalAskedAtMs = cluster.world.nowMs;
     const asked = ask(cluster, cluster.leader(), async ({ program }) => program?.raft.remove(raftId, { force: true }));
     return asked ? `${victim.machine.name} is abandoned` : undefined;

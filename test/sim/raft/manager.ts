@@ -23,7 +23,7 @@ export interface Program {
 }
 
 /** What a program is given: everything for `openRaft` but the state machine, and who watches that. */
-export interface Life {
+export interface ProgramContext {
   readonly options: Omit<RaftOptions, 'stateMachine'>;
   readonly watch: (state: HashedState) => Witnessed;
 }
@@ -32,7 +32,7 @@ export interface ManagerOptions {
   readonly machine: Machine;
   readonly ledger: Ledger;
   readonly report: (violation: Violation) => void;
-  readonly boot: (life: Life) => Promise<Program>;
+  readonly boot: (life: ProgramContext) => Promise<Program>;
 }
 
 /** Small, so that logs and snapshots change often, and that news come in pieces. */
@@ -54,7 +54,7 @@ export class Manager {
   state: Witnessed | undefined;
   readonly #options: ManagerOptions;
   /** Its disk is damaged: then it should refuse to start. */
-  isRotten = false;
+  isCorrupt = false;
   /** The others are lost for good: before it starts again, it is made the only member. */
   isSurvivor = false;
   #port = 2377;
@@ -103,7 +103,7 @@ export class Manager {
         (program) => {
           this.program = program;
           // All that is on the disk was read and found whole: the damage did not matter.
-          this.isRotten = false;
+          this.isCorrupt = false;
           machine.network.listen(this.address, process, program.services);
         },
         (error: unknown) => this.#noteRefusal(error),
@@ -126,7 +126,7 @@ export class Manager {
     });
   }
 
-  #makeLife(process: SimProcess, start: RaftStart): Life {
+  #makeLife(process: SimProcess, start: RaftStart): ProgramContext {
     const { machine, ledger, report } = this.#options;
     return {
       options: {
@@ -140,7 +140,7 @@ export class Manager {
         onFailure: (error) => {
           if (!process.isAlive) return;
           // It has found the damage, and will find it again at its next start.
-          if (this.isRotten) machine.world.after(0, () => machine.kill());
+          if (this.isCorrupt) machine.world.after(0, () => machine.kill());
           else report(new Violation('members keep running', `${machine.name}: ${String(error.cause)}`));
         },
         tuning,
@@ -152,7 +152,7 @@ export class Manager {
   #noteRefusal(error: unknown): void {
     const { machine, report } = this.#options;
     machine.world.tell(machine.name, `did not start: ${String(error)}`);
-    if (this.isRotten) this.replace();
+    if (this.isCorrupt) this.replace();
     // No place in the cluster yet, or no room: it tries again. Everything else is damage that nobody did.
     else if (toAppError(error).code === 'failedPrecondition') {
       report(new Violation('members start', `${machine.name}: ${String(error)}`));
@@ -167,7 +167,7 @@ export class Manager {
     machine.kill();
     machine.disk.wipe();
     this.#disks += 1;
-    this.isRotten = false;
+    this.isCorrupt = false;
     this.isSurvivor = false;
   }
 }

@@ -86,7 +86,12 @@ services:
     userns_mode: host
     uts: host
     volumes:
-      - { type: bind, source: /a, target: /a, bind: { propagation: rslave, create_host_path: false, recursive: disabled } }
+      - {
+          type: bind,
+          source: /a,
+          target: /a,
+          bind: { propagation: rslave, create_host_path: false, recursive: disabled },
+        }
       - { type: volume, source: data, target: /b, volume: { nocopy: true, subpath: s, labels: { c: d } } }
       - { type: tmpfs, target: /t, read_only: true, tmpfs: { size: 1m, mode: '0700' } }
       - { type: image, source: i, target: /i, image: { subpath: s } }
@@ -95,7 +100,8 @@ services:
   db:
     image: a
     healthcheck: { disable: true }
-    pre_start: [{ command: a, image: i, user: u, privileged: true, working_dir: /w, environment: [A=b], per_replica: true }]
+    pre_start:
+      [{ command: a, image: i, user: u, privileged: true, working_dir: /w, environment: [A=b], per_replica: true }]
     deploy:
       mode: replicated-job
       replicas: 2
@@ -110,7 +116,15 @@ services:
           generic_resources: [discrete_resource_spec: { kind: ssd, value: 1 }]
           devices: [{ capabilities: [gpu], driver: amd, count: 2 }, { capabilities: [gpu], device_ids: ['7'] }]
       restart_policy: { condition: none, delay: 1s, max_attempts: 2, window: 3s }
-      update_config: &policy { delay: 1s, failure_action: continue, max_failure_ratio: 1, monitor: 2s, order: start-first, parallelism: 2 }
+      update_config:
+        &policy {
+          delay: 1s,
+          failure_action: continue,
+          max_failure_ratio: 1,
+          monitor: 2s,
+          order: start-first,
+          parallelism: 2,
+        }
       rollback_config: *policy
   sidecar: { image: a, network_mode: 'service:db', volumes_from: [db], scale: 2, runtime: nvidia }
   printer: { extends: debug, profiles: ['on'], networks: [lan], mac_address: '02:00:00:00:00:06' }
