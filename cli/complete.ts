@@ -1,6 +1,6 @@
 import type { Command, Option } from 'commander';
 import { ContextStore, defaultContext } from './client/context-store.ts';
-import { commandOf, findVerb, commandTable } from './commands/verbs.ts';
+import { commandOf, findVerb, commandTable } from './commands/command-table.ts';
 import { stackLabel } from './compose/project.ts';
 import type { Context } from './context.ts';
 import { splitGlobalOptions } from './global-options.ts';

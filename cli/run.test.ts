@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Command } from 'commander';
-import { commandTable } from './commands/verbs.ts';
+import { commandTable } from './commands/command-table.ts';
 import { Context } from './context.ts';
 import { runTsctl } from './testing/run-tsctl.ts';
 

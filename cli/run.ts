@@ -3,7 +3,7 @@ import { version } from '../proto/base/version.ts';
 import { AppError, toAppError } from '../proto/rpc/error.ts';
 import type { TargetFlags } from './client/target.ts';
 import { repeated } from './commands/repeated.ts';
-import { commandOf, findVerb, dockerAliases, commandTable } from './commands/verbs.ts';
+import { commandOf, findVerb, dockerAliases, commandTable } from './commands/command-table.ts';
 import { Context } from './context.ts';
 import { exitCodeOf, exitCodes } from './exit-codes.ts';
 import { isTerminal, note, type Io } from './io.ts';

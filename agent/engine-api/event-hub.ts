@@ -1,7 +1,7 @@
 import { attributesOf } from '../runtime/index.ts';
 import type { Container, Runtime, RuntimeEvent } from '../runtime/index.ts';
 import { actorAttribute, currentActor } from './actor.ts';
-import { ResourceEvents, type CompanionSources } from './companions.ts';
+import { ResourceEvents, type CompanionSources } from './resource-events.ts';
 
 /** One line of `docker events`. */
 export interface ApiEvent {

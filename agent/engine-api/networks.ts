@@ -1,7 +1,7 @@
 import * as z from 'zod';
 import { AppError } from '../../proto/rpc/error.ts';
 import { gatewayNetworkName, type NetworkInfo } from '../network/index.ts';
-import { describeNetwork, driverOf } from './companions.ts';
+import { describeNetwork, driverOf } from './resource-events.ts';
 import { isIn } from './containers/list.ts';
 import type { ApiContext } from './context.ts';
 import { defined } from './defined.ts';

@@ -7,7 +7,7 @@ import { forCluster } from './origin.ts';
 import { nameOf, normalize, parseReference } from './reference.ts';
 import { ensureLayer } from './store/ensure-layer.ts';
 import type { LayerRecord } from './store/layers.ts';
-import type { StoreContext } from './store/parts.ts';
+import type { StoreContext } from './store/context.ts';
 import { requireImage } from './store/resolve.ts';
 import type { ImageStore } from './types.ts';
 

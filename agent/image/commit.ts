@@ -1,8 +1,8 @@
 import { AppError } from '../../proto/rpc/error.ts';
 import { addLayer, createImage, isEmptyLayer, plainLayerType, withStep } from './store/create-image.ts';
 import type { NewLayer } from './store/create-image.ts';
-import { withErrorContext } from './store/parts.ts';
-import type { StoreContext, Pin } from './store/parts.ts';
+import { withErrorContext } from './store/context.ts';
+import type { StoreContext, Pin } from './store/context.ts';
 import type { RootRecord } from './store/roots.ts';
 import { nameImage } from './tag.ts';
 import { toText } from './tar/entry.ts';

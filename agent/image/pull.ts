@@ -12,8 +12,8 @@ import { withRetry } from './registry/retry.ts';
 import { readBody } from './registry/transport.ts';
 import { ensureLayer } from './store/ensure-layer.ts';
 import type { LayerRecord } from './store/layers.ts';
-import { withErrorContext } from './store/parts.ts';
-import type { StoreContext, Pin } from './store/parts.ts';
+import { withErrorContext } from './store/context.ts';
+import type { StoreContext, Pin } from './store/context.ts';
 import { localReference } from './store/resolve.ts';
 import type { Image, ImageConfig, Progress, PullOptions } from './types.ts';
 

@@ -6,7 +6,7 @@ import { accessTo } from './registry/access.ts';
 import { RegistryClient } from './registry/client.ts';
 import { withRetry } from './registry/retry.ts';
 import { readBody } from './registry/transport.ts';
-import { withErrorContext } from './store/parts.ts';
+import { withErrorContext } from './store/context.ts';
 import type { Platform, RegistryAuth, RegistrySettings, RemoteImage, TransferOptions } from './types.ts';
 
 /** Questions to registries that change nothing on this host. */

@@ -2,7 +2,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { shortDigest } from './digest.ts';
 import type { Digest } from './digest.ts';
 import { parseReference, taggedName, nameOf } from './reference.ts';
-import type { StoreContext } from './store/parts.ts';
+import type { StoreContext } from './store/context.ts';
 import { localReference, requireImage } from './store/resolve.ts';
 import { repositoryOf } from './tag.ts';
 import type { Image, PruneOptions, Removed, RemoveOptions } from './types.ts';

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { AppError } from '../../proto/rpc/error.ts';
 import { packChanges } from './commit.ts';
 import { addLayer, createImage, isEmptyLayer } from './store/create-image.ts';
-import type { StoreContext } from './store/parts.ts';
+import type { StoreContext } from './store/context.ts';
 import { requireImage } from './store/resolve.ts';
 import type { Image } from './types.ts';
 

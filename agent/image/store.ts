@@ -31,14 +31,14 @@ import { collectGarbage } from './store/collect.ts';
 import { Durability } from './store/durability.ts';
 import { LayerStore } from './store/layers.ts';
 import { assembleImage } from './store/create-image.ts';
-import { Pins, withErrorContext } from './store/parts.ts';
-import type { StoreContext } from './store/parts.ts';
+import { Pins, withErrorContext } from './store/context.ts';
+import type { StoreContext } from './store/context.ts';
 import { repairAfterPowerCut } from './store/repair.ts';
 import { requireImage, resolveImage } from './store/resolve.ts';
 import { RootStore } from './store/roots.ts';
 import type { TreeLimits } from './tree/writer.ts';
 import type { Image, ImageLog, ImageStore, ImageStoreOptions, StorageDriverName, UnpackLimits } from './types.ts';
-import { WorkerPool } from './work/helpers.ts';
+import { WorkerPool } from './work/worker-pool.ts';
 
 const silent: ImageLog = { info: () => undefined, warn: () => undefined };
 

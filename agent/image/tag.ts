@@ -1,6 +1,6 @@
 import { AppError } from '../../proto/rpc/error.ts';
 import { nameOf, parseReference, taggedName } from './reference.ts';
-import type { StoreContext } from './store/parts.ts';
+import type { StoreContext } from './store/context.ts';
 import { localReference, requireImage } from './store/resolve.ts';
 
 /** Gives an image one more name, taking it from another image if need be. */

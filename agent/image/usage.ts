@@ -1,5 +1,5 @@
 import { requireRoot } from './commit.ts';
-import type { StoreContext } from './store/parts.ts';
+import type { StoreContext } from './store/context.ts';
 import type { ImageDiskUsage } from './types.ts';
 
 /** What the store takes of the disk. Containers' roots are walked in a helper thread; the rest is known. */

@@ -1,7 +1,7 @@
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { Netlink, NetlinkNotifications, changedTable, deleteConntrackEntries, noticeGroup } from '../host/index.ts';
 import type { Message } from '../host/index.ts';
-import { DebounceTimer, reconcileDelayMs } from './alarm.ts';
+import { DebounceTimer, reconcileDelayMs } from './debounce-timer.ts';
 import { planBalancer, retiredBackends } from './balancer-plan.ts';
 import type { VirtualService } from './balancer-plan.ts';
 import { balancerRequests, balancerTable } from './balancer-rules.ts';

@@ -1,12 +1,12 @@
 import type { Netlink } from '../host/index.ts';
 import type { Firewall } from './firewall.ts';
 import type { HostPorts } from './host-ports.ts';
-import type { NamespaceReconciler } from './keeper.ts';
+import type { NamespaceReconciler } from './namespace-reconciler.ts';
 import type { NetworkModel } from './model.ts';
 import type { Networks } from './networks.ts';
 import type { Overlays } from './overlays.ts';
-import type { PathMonitor } from './paths.ts';
-import type { EndpointAllocator } from './places.ts';
+import type { PathMonitor } from './path-monitor.ts';
+import type { EndpointAllocator } from './endpoint-allocator.ts';
 import type { NameServers } from './types.ts';
 import type { ResolverSettings } from './resolver-files.ts';
 

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { ObservedPort } from '../../proto/model/index.ts';
 import { Netlink, NetlinkNotifications, deleteConntrackEntries, noticeGroup, run, runOrThrow } from '../host/index.ts';
-import { DebounceTimer, reconcileDelayMs } from './alarm.ts';
+import { DebounceTimer, reconcileDelayMs } from './debounce-timer.ts';
 import { canonical, families } from './ip.ts';
 import type { Family } from './ip.ts';
 import {

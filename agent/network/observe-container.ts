@@ -3,7 +3,7 @@ import { isNamespace } from '../host/index.ts';
 import type { ObservedBalance } from '../host/index.ts';
 import type { VirtualService } from './balancer-plan.ts';
 import { readBalancer } from './balancer-rules.ts';
-import { containerNetworkDrift, readInside } from './inside.ts';
+import { containerNetworkDrift, readInside } from './container-state.ts';
 import type { SandboxRecord } from './records.ts';
 
 export interface ContainerView {

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { createNamespace, deleteNamespace, isNamespace } from '../host/index.ts';
 import type { Netlink } from '../host/index.ts';
-import { NamespaceReconciler } from './keeper.ts';
+import { NamespaceReconciler } from './namespace-reconciler.ts';
 import type { NetworkModel } from './model.ts';
 import { overlayState } from './overlay-plan.ts';
 import type { NetworkRecord } from './records.ts';

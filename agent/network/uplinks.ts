@@ -9,7 +9,7 @@ import {
   routeDump,
 } from '../host/index.ts';
 import type { Message, Netlink } from '../host/index.ts';
-import { DebounceTimer, reconcileDelayMs } from './alarm.ts';
+import { DebounceTimer, reconcileDelayMs } from './debounce-timer.ts';
 import { defaultMtu } from './host-plan.ts';
 import { parseSubnet, subnetText } from './ip.ts';
 import { readLinks } from './kernel.ts';

@@ -3,7 +3,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { followPath, holdPath, resolveContainerPath, shownPath, viewFiles } from './container-files.ts';
 import type { ArchiveReader, Context } from './context.ts';
 import type { CopyInOptions } from './port.ts';
-import { userIn } from './surroundings.ts';
+import { userIn } from './spec-context.ts';
 import type { Unit } from './unit.ts';
 import { Unpacker } from './unpacker.ts';
 import { idMapOf } from './user-namespace.ts';

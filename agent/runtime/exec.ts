@@ -12,7 +12,7 @@ import { buildProcess } from './oci/build-spec.ts';
 import type { OciProcess } from './oci/spec.ts';
 import type { Exec, ExecConfig, ProcessStreams } from './port.ts';
 import { connectStreams } from './streams.ts';
-import { hostnameOf, ownCapabilities, userIn } from './surroundings.ts';
+import { hostnameOf, ownCapabilities, userIn } from './spec-context.ts';
 import type { Unit } from './unit.ts';
 
 /** One more process in a container, from its creation until its result has been fetched. */

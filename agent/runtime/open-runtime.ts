@@ -22,7 +22,7 @@ import type { Runtime } from './port.ts';
 import { ContainerRuntime } from './runtime.ts';
 import { warnAboutRuntime } from './safe-versions.ts';
 import { SeccompCache } from './seccomp-cache.ts';
-import { loadDefaultProfile } from './surroundings.ts';
+import { loadDefaultProfile } from './spec-context.ts';
 import { Units } from './units.ts';
 
 export interface RuntimeOptions {

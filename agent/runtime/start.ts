@@ -17,7 +17,7 @@ import { capabilityNames } from './oci/capabilities.ts';
 import type { OciSpec } from './oci/spec.ts';
 import { openMounts, rootsOf } from './mounts.ts';
 import { saveState, saveDesiredState } from './records.ts';
-import { cgroupPathOf, gatherSpecContext, hostnameOf } from './surroundings.ts';
+import { cgroupPathOf, gatherSpecContext, hostnameOf } from './spec-context.ts';
 import type { Unit } from './unit.ts';
 import { idMapOf } from './user-namespace.ts';
 import { startWatchdog } from './watchdog.ts';

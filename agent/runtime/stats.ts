@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { timestamp } from './context.ts';
 import type { Context } from './context.ts';
 import type { NetworkUsage, Usage } from './port.ts';
-import { cgroupPathOf } from './surroundings.ts';
+import { cgroupPathOf } from './spec-context.ts';
 import type { Unit } from './unit.ts';
 
 export const cgroupRoot = '/sys/fs/cgroup';

@@ -13,7 +13,7 @@ import { deleteContainer } from './monitor.ts';
 import { buildSpec } from './oci/build-spec.ts';
 import type { OciMount } from './oci/spec.ts';
 import { clearRun, removeBundle, runMark, sandboxRequest } from './start.ts';
-import { gatherSpecContext } from './surroundings.ts';
+import { gatherSpecContext } from './spec-context.ts';
 import { Unit } from './unit.ts';
 
 /** The network that a build's commands see unless they say otherwise. */

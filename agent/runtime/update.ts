@@ -10,7 +10,7 @@ import { toResources } from './oci/resources.ts';
 import type { ContainerUpdate } from './port.ts';
 import { saveUnit } from './records.ts';
 import { cgroupRoot } from './stats.ts';
-import { cgroupPathOf } from './surroundings.ts';
+import { cgroupPathOf } from './spec-context.ts';
 import type { Unit } from './unit.ts';
 
 /** What this kernel can do of the limits asked for. As in Docker, weights are no promise: without them a container runs all the same. */

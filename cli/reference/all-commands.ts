@@ -1,5 +1,5 @@
 import type { Command } from 'commander';
-import { commandOf, commandTable } from '../commands/verbs.ts';
+import { commandOf, commandTable } from '../commands/command-table.ts';
 import { Context } from '../context.ts';
 
 /** Every command by its path (`service create`), in the order of the help. They can be examined but not run. */

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { Help, type Command } from 'commander';
 import { examplesOf } from '../commands/examples.ts';
-import { commandTable } from '../commands/verbs.ts';
+import { commandTable } from '../commands/command-table.ts';
 import { allCommands } from './all-commands.ts';
 
 export const cliPagePath = join(import.meta.dirname, '../../deploy/docs/reference/cli.md');

@@ -1,8 +1,8 @@
 import type { Paint } from '../output/paint.ts';
 import { renderTable } from '../output/table.ts';
 import { shortName } from './model.ts';
-import type { Hop } from './stations.ts';
-import type { TracePath } from './way.ts';
+import type { Hop } from './hops.ts';
+import type { TracePath } from './trace-path.ts';
 
 export interface Trace {
   readonly way: TracePath;

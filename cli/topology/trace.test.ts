@@ -3,8 +3,8 @@ import { test } from 'node:test';
 import type { HopObservation } from '../../proto/model/index.ts';
 import type { Host } from './model.ts';
 import { pairsOf } from './pairs.ts';
-import { explain, hopsOf } from './stations.ts';
-import { backendsOf, findContainers, parseTarget, pathTo, type TracePath } from './way.ts';
+import { explain, hopsOf } from './hops.ts';
+import { backendsOf, findContainers, parseTarget, pathTo, type TracePath } from './trace-path.ts';
 
 const task = 'abcdefghijklmnopqrstuvwxy';
 const overlay = {

@@ -1,7 +1,7 @@
 import { isEqual, problemsOfData, problemsOfLabels, type ObjectOfKind } from '../../proto/model/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { refuseUsed } from './users.ts';
-import { refuse, type ObjectChange } from './wish.ts';
+import { refuse, type ObjectChange } from './object-change.ts';
 
 type DataKind = 'SECRET' | 'CONFIG';
 

@@ -14,7 +14,7 @@ import {
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { refuseUsed } from './users.ts';
-import { refuse, type ObjectChange } from './wish.ts';
+import { refuse, type ObjectChange } from './object-change.ts';
 
 /** Made with the cluster: users expect to find them. */
 const builtIn = ['host', 'none', 'bridge'];

@@ -3,7 +3,7 @@ import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftMemberStatus, RaftStatus } from '../raft/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { meshSubnetConflicts } from './mesh-subnet.ts';
-import { refuse, type ObjectChange } from './wish.ts';
+import { refuse, type ObjectChange } from './object-change.ts';
 
 export function updateNode(
   tx: Transaction,

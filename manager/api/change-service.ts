@@ -5,7 +5,7 @@ import { dockerHub, registryOf } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { problemsOfSchedule, rollbackTarget, scheduleOf } from '../orchestrator/index.ts';
 import type { Transaction } from '../store/index.ts';
-import { refuse, type ObjectChange } from './wish.ts';
+import { refuse, type ObjectChange } from './object-change.ts';
 import type { References } from './resolve.ts';
 
 /** Drivers whose containers cannot be reached from the outside by ports of the host. */

@@ -10,7 +10,7 @@ import { createService, rollBackService, updateService } from './change-service.
 import { refuseDataPathPort } from './data-path-port.ts';
 import { find, References } from './resolve.ts';
 import { dropHistoryOfEmptyStacks } from './stack-history.ts';
-import { refuse, type AnyObjectChange, type ObjectChange } from './wish.ts';
+import { refuse, type AnyObjectChange, type ObjectChange } from './object-change.ts';
 
 export interface Changed {
   readonly kind: KnownKind;

@@ -23,7 +23,7 @@ import { restoreRevision } from './stack-restore.ts';
 import { joinTunnel, type OpenTunnel } from './tunnel.ts';
 import { adoptVolume, forgetVolume, moveVolume, planVolumes } from './volumes.ts';
 import { watchObjects } from './watch.ts';
-import { parseChange } from './wish.ts';
+import { parseChange } from './object-change.ts';
 
 const changesMax = 10_000;
 

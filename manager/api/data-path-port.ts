@@ -1,6 +1,6 @@
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { Transaction } from '../store/index.ts';
-import { refuse } from './wish.ts';
+import { refuse } from './object-change.ts';
 
 /** A service that published the cluster's own VXLAN port would capture all overlay traffic. */
 export function refuseDataPathPort(tx: Transaction, { ports }: ServiceSpec): void {

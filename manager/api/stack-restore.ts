@@ -11,7 +11,7 @@ import { revisionsOf, specsOfRevision, type RevisionSpecs, type Transaction, typ
 import { planChanges } from './change.ts';
 import { rollbackStatus } from './change-service.ts';
 import { servicesOfStack } from './stack-history.ts';
-import { parseChange } from './wish.ts';
+import { parseChange } from './object-change.ts';
 
 /** Gives a stack the specs of a revision, with the checks of any other change. Idempotent. Returns warnings. */
 export function restoreRevision(

@@ -11,11 +11,11 @@ import { Drains } from './drains.ts';
 import { AffectedObjects } from './events.ts';
 import { Leases, type LeaseOptions } from './leases.ts';
 import { Liveness } from './liveness.ts';
-import { NetworkStateCache } from './network-book.ts';
-import { IngressState } from './published.ts';
+import { NetworkStateCache } from './network-state-cache.ts';
+import { IngressState } from './ingress-state.ts';
 import { isHostAlive } from './reachable.ts';
 import { AgentSession, type AgentStream } from './session.ts';
-import { HeartbeatMonitor } from './silence.ts';
+import { HeartbeatMonitor } from './heartbeat-monitor.ts';
 import { StatusWriter } from './status-writer.ts';
 import { Tunnels, type Tunnel } from './tunnels.ts';
 

@@ -7,8 +7,8 @@ import {
   type Task,
 } from '../../proto/model/index.ts';
 import type { ChangeEvent, View } from '../store/index.ts';
-import type { NetworkStateCache } from './network-book.ts';
-import type { IngressState } from './published.ts';
+import type { NetworkStateCache } from './network-state-cache.ts';
+import type { IngressState } from './ingress-state.ts';
 
 /** What a batch of changes touches, each thing once however often it changed. */
 export class AffectedObjects {

@@ -5,8 +5,8 @@ import type { NetworkVersion } from '../../proto/gen/tallship/v1/NetworkVersion.
 import { isEqual, meshNetworkId, type Task } from '../../proto/model/index.ts';
 import type { Duplex } from '../../proto/rpc/index.ts';
 import type { View } from '../store/index.ts';
-import { diffAssignmentSets, assignmentSetOf, emptyAssignmentSet, type AssignmentSet } from './needs.ts';
-import type { IngressState } from './published.ts';
+import { diffAssignmentSets, assignmentSetOf, emptyAssignmentSet, type AssignmentSet } from './assignment-set.ts';
+import type { IngressState } from './ingress-state.ts';
 
 export type AgentStream = Duplex<AgentMessage, ManagerMessageInput>;
 

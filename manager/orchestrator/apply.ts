@@ -3,7 +3,7 @@ import { holdsLease, isAdoptable, isFenced, outagePolicyLabel, outagePolicyOf } 
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction } from '../store/index.ts';
 import type { Action } from './action.ts';
-import { findRollbackConflict } from './obstacle.ts';
+import { findRollbackConflict } from './rollback-conflict.ts';
 import { OutageFacts } from './outage-facts.ts';
 import { isAssigned, isDesired } from './slot.ts';
 

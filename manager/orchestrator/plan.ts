@@ -9,7 +9,7 @@ import { attemptsUntil, delayOf, restartTime } from './restart.ts';
 import { assessRollout, currentTask, type Rollout } from './rollout.ts';
 import { groupSlots, isAssigned, isDrained, isGood, isDesired, type FindNode, type Slot } from './slot.ts';
 import { settleTimes } from './times.ts';
-import { globalSlots, replicatedSlots } from './wanted.ts';
+import { globalSlots, replicatedSlots } from './desired-slots.ts';
 
 /** Everything that decides about one service. */
 export interface ServiceSnapshot {

@@ -1,7 +1,7 @@
 import { entryDataBytes } from './codec.ts';
 import { MemoryStorage, sliceLimited, type Entry, type Snapshot } from './core/index.ts';
 import type { Position } from './log/record.ts';
-import type { LogIndex } from './log/stretches.ts';
+import type { LogIndex } from './log/log-index.ts';
 
 /** What an entry takes beside its data. */
 const entryOwnBytes = 256;

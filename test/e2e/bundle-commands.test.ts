@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import type { Command } from 'commander';
 import { parse } from 'yaml';
-import { commandTable } from '../../cli/commands/verbs.ts';
+import { commandTable } from '../../cli/commands/command-table.ts';
 import { splitWords } from '../../cli/compose/values/words.ts';
 import { allCommands } from '../../cli/reference/all-commands.ts';
 import { registryAddress } from '../../deploy/lab/index.ts';

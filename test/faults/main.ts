@@ -1,7 +1,7 @@
 import { parseArgs } from 'node:util';
 import { down } from '../../deploy/lab/index.ts';
 import { describeFaultsLab, run } from './run.ts';
-import { kinds, type Kind } from './troubles.ts';
+import { kinds, type Kind } from './faults.ts';
 
 const usage = `npm run faults -- [--managers 3|5] [--rounds N] [--kinds LIST] [--seed S]
   --managers  number of managers, one per lab host (default: 3)

@@ -5,7 +5,7 @@ import { isLinearizable } from '../sim/raft/history.ts';
 import { createRegister, read, runClient, type Register } from './clients.ts';
 import { findLeader, withRetries, untilHealthy } from './cluster.ts';
 import type { Manager } from './manager.ts';
-import { begin, kinds, pick, type Kind, type Fault } from './troubles.ts';
+import { begin, kinds, pick, type Kind, type Fault } from './faults.ts';
 
 const registersPerRound = 3;
 const clientsPerManager = 2;

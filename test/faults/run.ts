@@ -9,7 +9,7 @@ import { withRetries, startManagers, untilHealthy } from './cluster.ts';
 import type { Manager } from './manager.ts';
 import { readAll, runRound } from './round.ts';
 import { readStates, textOf } from './states.ts';
-import type { Kind } from './troubles.ts';
+import type { Kind } from './faults.ts';
 
 export interface RunOptions {
   /** With a host for each manager; made here, and gone afterwards. */

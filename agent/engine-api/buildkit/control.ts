@@ -2,7 +2,7 @@ import type { ServerDuplexStream } from '@grpc/grpc-js';
 import { untilAborted } from '../../../proto/base/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { ApiContext } from '../context.ts';
-import type { PendingRegistry } from './arrivals.ts';
+import type { PendingRegistry } from './pending-registry.ts';
 import { inlineCache } from './attributes.ts';
 import type { Attributes } from './attributes.ts';
 import { streamOfBytes } from './byte-stream.ts';

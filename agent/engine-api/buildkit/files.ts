@@ -3,7 +3,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import type { BuildRequest, RemoteDirectory } from '../../build/types.ts';
 import { defined } from '../defined.ts';
 import { familiarName } from '../images/names.ts';
-import type { PendingRegistry } from './arrivals.ts';
+import type { PendingRegistry } from './pending-registry.ts';
 import { withPrefix } from './attributes.ts';
 import type { ClientSession } from './session.ts';
 import type { SolveOptions } from './solve-options.ts';

@@ -4,7 +4,7 @@ import type { Readable } from 'node:stream';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Exchange } from '../exchange.ts';
 import { streamProgress } from '../progress.ts';
-import { PendingRegistry } from './arrivals.ts';
+import { PendingRegistry } from './pending-registry.ts';
 import type { BuildKit } from './control.ts';
 import { exportImage } from './exports.ts';
 import { encode } from './messages.ts';

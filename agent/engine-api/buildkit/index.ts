@@ -5,7 +5,7 @@ import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Route } from '../router.ts';
 import type { Handler } from '../server.ts';
-import { PendingRegistry } from './arrivals.ts';
+import { PendingRegistry } from './pending-registry.ts';
 import { addBuildCalls, serveSession } from './control.ts';
 import type { BuildKit } from './control.ts';
 import { addGatewayCalls } from './gateway.ts';

@@ -3,7 +3,7 @@ import type { ApiContext } from '../context.ts';
 import { registryOf } from '../images/names.ts';
 import { readAttributes } from './attributes.ts';
 import { filesOf } from './files.ts';
-import type { PendingRegistry } from './arrivals.ts';
+import type { PendingRegistry } from './pending-registry.ts';
 import type { ClientSession } from './session.ts';
 import type { SolveOptions } from './solve-options.ts';
 import { serveSshAgent } from './ssh-socket.ts';

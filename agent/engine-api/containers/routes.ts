@@ -13,7 +13,7 @@ import { execRoutes, sizeOf } from './exec.ts';
 import { checkRestartPolicy, toContainerConfig, toLimits } from './from-request.ts';
 import { showContainer } from './inspect.ts';
 import { layerSizes, listContainers } from './list.ts';
-import { withLinkedContainers } from './others.ts';
+import { withLinkedContainers } from './linked-containers.ts';
 import { restartPolicy } from '../mapping/host-config.ts';
 import { key } from '../mapping/mapping.ts';
 import { word } from '../mapping/values.ts';

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { EventHub } from '../event-hub.ts';
 import type { Cluster } from './cluster.ts';
-import { EventLog, watchedKinds } from './event-book.ts';
+import { EventLog, watchedKinds } from './event-log.ts';
 
 /** A manager that has gone, or a host that has none. */
 const pauseMs = 2000;

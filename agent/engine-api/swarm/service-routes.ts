@@ -13,7 +13,7 @@ import { sendLogs } from './logs.ts';
 import { credentialsOf, versionOf } from './request.ts';
 import { countTasks, showService } from './service-object.ts';
 import { refusedKeys, toServiceSpec, updateServiceSpec } from './service-spec.ts';
-import { contextOf } from './surroundings.ts';
+import { contextOf } from './context.ts';
 
 export function serviceRoutes(cluster: Cluster): Route<Handler>[] {
   return [

@@ -6,7 +6,7 @@ import type { Route } from '../router.ts';
 import type { Handler } from '../server.ts';
 import type { Cluster } from './cluster.ts';
 import { sendLogs } from './logs.ts';
-import { contextOf } from './surroundings.ts';
+import { contextOf } from './context.ts';
 import { desiredStateOf, showTask } from './task-object.ts';
 
 export function taskRoutes(cluster: Cluster): Route<Handler>[] {

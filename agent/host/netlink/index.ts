@@ -1,6 +1,6 @@
 /** The kernel's routing tables, links and tunnels, by rtnetlink. Requests are data; a `Netlink` socket carries them out. */
 export { Netlink } from './socket.ts';
-export { NetlinkNotifications, noticeGroup } from './notices.ts';
+export { NetlinkNotifications, noticeGroup } from './notifications.ts';
 export type { KernelRequest, NetlinkProtocol } from './socket.ts';
 export { changeLink, changePort, createLink, getLink, linkDump, parseLink, removeLink } from './link.ts';
 export type { Link, LinkChange, LinkKind, NewLink, PortChange, VethPeer, VxlanKind } from './link.ts';

@@ -1,7 +1,7 @@
 import { hostPlatform } from '../manifest.ts';
 import { addLayer, createImage, isEmptyLayer, plainLayerType, withStep } from '../store/create-image.ts';
-import { withErrorContext } from '../store/parts.ts';
-import type { StoreContext } from '../store/parts.ts';
+import { withErrorContext } from '../store/context.ts';
+import type { StoreContext } from '../store/context.ts';
 import { nameImage } from '../tag.ts';
 import type { Image, ImageConfig, ImportOptions } from '../types.ts';
 import { receiveArchive } from './incoming.ts';

@@ -5,7 +5,7 @@ import { hostOwner } from '../../host/index.ts';
 import type { IdMap } from '../../host/index.ts';
 import { fsPath, toByteString } from '../tar/entry.ts';
 import type { ByteString } from '../tar/entry.ts';
-import { DirectoryCache } from '../tree/folders.ts';
+import { DirectoryCache } from '../tree/directory-cache.ts';
 import { describeFile, readContent } from '../tree/pack.ts';
 import { baseName, joinPath } from '../tree/paths.ts';
 import { TreeWriter } from '../tree/writer.ts';

@@ -4,7 +4,7 @@ import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { runOrThrow } from '../../host/index.ts';
 import { digestOf } from '../digest.ts';
-import type { WorkerPool } from '../work/helpers.ts';
+import type { WorkerPool } from '../work/worker-pool.ts';
 import type { RootDriver, RootLocation } from './driver.ts';
 
 /**

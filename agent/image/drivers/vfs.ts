@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, renameSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '../../../proto/rpc/error.ts';
-import type { WorkerPool } from '../work/helpers.ts';
+import type { WorkerPool } from '../work/worker-pool.ts';
 import type { RootDriver, RootLocation } from './driver.ts';
 
 /** Every container gets a full copy of its image: slow and large, but works on any file system. */

@@ -1,5 +1,5 @@
 import type { Digest } from '../digest.ts';
-import type { StoreContext } from './parts.ts';
+import type { StoreContext } from './context.ts';
 
 /**
  * Deletes layers and blobs that nothing needs: no image, no container's root, no running operation. What is still needed is

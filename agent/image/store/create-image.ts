@@ -5,7 +5,7 @@ import type { Descriptor } from '../manifest.ts';
 import type { CreateImageRequest, HistoryEntry, Image, ImageConfig } from '../types.ts';
 import { unpackBlob } from './ensure-layer.ts';
 import type { LayerRecord } from './layers.ts';
-import type { StoreContext, Pin } from './parts.ts';
+import type { StoreContext, Pin } from './context.ts';
 import { requireImage } from './resolve.ts';
 
 /** The digest of an archive without entries: such a layer is left out of images. */

@@ -1,11 +1,11 @@
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import type { Digest } from '../digest.ts';
 import type { Descriptor } from '../manifest.ts';
-import { Semaphore } from '../work/gate.ts';
-import type { RunOptions } from '../work/helpers.ts';
+import { Semaphore } from '../work/semaphore.ts';
+import type { RunOptions } from '../work/worker-pool.ts';
 import type { LayerJob, LayerResult, LayerSource } from '../work/layer.ts';
 import type { LayerRecord } from './layers.ts';
-import type { StoreContext } from './parts.ts';
+import type { StoreContext } from './context.ts';
 
 export interface WantedLayer {
   readonly chainId: Digest;

@@ -1,7 +1,7 @@
 import type { Digest } from '../digest.ts';
 import { unpackBlob } from './ensure-layer.ts';
 import type { LayerRecord } from './layers.ts';
-import type { StoreContext } from './parts.ts';
+import type { StoreContext } from './context.ts';
 
 /** File times are those of the last tick, and the marker is written a moment before the first file. */
 const slackMs = 1_000;

@@ -3,7 +3,7 @@ import { digestPattern } from '../digest.ts';
 import { nameOf, normalize, parseReference, storedName, taggedName } from '../reference.ts';
 import type { Reference } from '../reference.ts';
 import type { Image } from '../types.ts';
-import type { StoreContext } from './parts.ts';
+import type { StoreContext } from './context.ts';
 
 const idStartPattern = /^(?:sha256:)?([a-f0-9]{1,64})$/;
 

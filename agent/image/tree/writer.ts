@@ -21,7 +21,7 @@ import { fsPath } from '../tar/entry.ts';
 import type { ByteString, TarEntry } from '../tar/entry.ts';
 import type { TarSink } from '../tar/reader.ts';
 import { opaqueAttribute, writeAttributes } from './attributes.ts';
-import { DirectoryCache } from './folders.ts';
+import { DirectoryCache } from './directory-cache.ts';
 import { baseName, cleanPath, joinPath, shown } from './paths.ts';
 
 export interface TreeLimits {

@@ -5,7 +5,7 @@ import { pruneCommand } from '../prune.ts';
 import { buildCommand } from './build.ts';
 import { historyCommand, listCommand } from './list.ts';
 import { pullCommand } from './pull.ts';
-import { importCommand, loadCommand, pushCommand, removeCommand, saveCommand, tagCommand } from './ship.ts';
+import { importCommand, loadCommand, pushCommand, removeCommand, saveCommand, tagCommand } from './transfer.ts';
 
 export function imageCommand(context: Context): Command {
   const inspect = inspectCommand(context, {

@@ -9,7 +9,7 @@ import { print } from '../../io.ts';
 import { painterOf } from '../../output/paint.ts';
 import { drawTrace, type Trace } from '../../topology/draw-trace.ts';
 import { observationOf, shortName, type Topology } from '../../topology/model.ts';
-import { explain, hopsOf } from '../../topology/stations.ts';
+import { explain, hopsOf } from '../../topology/hops.ts';
 import {
   backendsOf,
   findContainers,
@@ -18,7 +18,7 @@ import {
   pathTo,
   type TraceEndpoint,
   type TracePath,
-} from '../../topology/way.ts';
+} from '../../topology/trace-path.ts';
 import { observe } from './observe.ts';
 
 export function traceCommand(context: Context): Command {

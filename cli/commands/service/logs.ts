@@ -4,7 +4,7 @@ import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { resumeLogs } from '../../../proto/rpc/resume-logs.ts';
 import type { Control } from '../../client/control.ts';
-import { parseTimestamp } from '../moment.ts';
+import { parseTimestamp } from '../timestamp.ts';
 import { parseCount } from '../../compose/values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { take } from '../flags.ts';

@@ -11,7 +11,7 @@ import type { Context } from '../../context.ts';
 import { note, print } from '../../io.ts';
 import { buildImage } from '../image/build-image.ts';
 import { withTag } from '../image/names.ts';
-import { pushImage } from '../image/ship.ts';
+import { pushImage } from '../image/transfer.ts';
 import { pinTask, type PinFlags } from '../service/pin-image.ts';
 import { keepDeployedImage, type ResolveFlags } from './resolve-image.ts';
 

@@ -5,7 +5,7 @@ import { isNoSpace, writeAll, writeAllSync } from '../files.ts';
 import { alignUp, encodeHeader, frameHeaderBytes } from './frame.ts';
 import { encodeRecords, type LogRecord } from './record.ts';
 import { createSegment, firstFrameAt, type Segment } from './segment.ts';
-import type { LogIndex } from './stretches.ts';
+import type { LogIndex } from './log-index.ts';
 
 export interface LogFileOptions {
   readonly directory: string;

@@ -4,7 +4,7 @@ import { findFrame, isCorrupt, readFrame } from './frame.ts';
 import { LogFile, type LogFileOptions, type OldSegment } from './log-file.ts';
 import { applyRecord, decodeRecords, type LogContents } from './record.ts';
 import { damaged, firstFrameAt, readSegment, segmentName, segmentNumber } from './segment.ts';
-import { LogIndex, type FrameLocation } from './stretches.ts';
+import { LogIndex, type FrameLocation } from './log-index.ts';
 
 export interface OpenedLog {
   readonly contents: LogContents;

@@ -4,13 +4,13 @@ import type { Message, Snapshot } from '../core/index.ts';
 import type { MemberTransport, TransportHooks } from '../ports.ts';
 import type { Roster } from '../roster.ts';
 import type { RaftPeer } from '../types.ts';
-import { PeerAuthorizer, type AdmitsUnknown } from './gate.ts';
+import { PeerAuthorizer, type AdmitsUnknown } from './peer-authorizer.ts';
 import { Network, type NetworkOptions } from './network.ts';
 import { Refusals } from './refusals.ts';
 import { createService } from './service.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
 
-export type { Self } from './gate.ts';
+export type { Self } from './peer-authorizer.ts';
 
 export interface TransportOptions extends NetworkOptions, TransportHooks {
   readonly directory: string;

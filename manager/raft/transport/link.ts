@@ -6,7 +6,7 @@ import { connect, type Client, type Credentials, type Sink } from '../../../prot
 import { encodeMessage } from '../codec.ts';
 import type { Message } from '../core/index.ts';
 import type { RaftClock, RaftPeer } from '../types.ts';
-import type { Self } from './gate.ts';
+import type { Self } from './peer-authorizer.ts';
 
 export interface LinkOptions {
   readonly self: Self;

@@ -6,7 +6,7 @@ import type { TransportHooks } from '../ports.ts';
 import type { Roster } from '../roster.ts';
 import type { SnapshotFile } from '../snapshot-file.ts';
 import type { RaftClock, RaftPeer } from '../types.ts';
-import type { Self } from './gate.ts';
+import type { Self } from './peer-authorizer.ts';
 import { Link } from './link.ts';
 import { sendSnapshot } from './snapshot-sender.ts';
 

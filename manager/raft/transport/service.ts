@@ -7,7 +7,7 @@ import type { Message, PeerMessageType, Snapshot } from '../core/index.ts';
 import type { TransportHooks } from '../ports.ts';
 import { decodeContent, type SnapshotContent } from '../snapshot-file.ts';
 import type { RaftPeer } from '../types.ts';
-import type { PeerAuthorizer } from './gate.ts';
+import type { PeerAuthorizer } from './peer-authorizer.ts';
 import { Reader } from './reader.ts';
 import { refusalOf, type Refusal, type Refusals } from './refusals.ts';
 import type { SnapshotReceiver } from './snapshot-receiver.ts';

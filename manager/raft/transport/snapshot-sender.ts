@@ -4,7 +4,7 @@ import { encodeMessage } from '../codec.ts';
 import type { Message } from '../core/index.ts';
 import { readState, type SnapshotFile } from '../snapshot-file.ts';
 import type { RaftPeer } from '../types.ts';
-import type { Self } from './gate.ts';
+import type { Self } from './peer-authorizer.ts';
 
 export interface SnapshotTransfer {
   readonly self: Self;

@@ -4,7 +4,7 @@ import type { Digest } from './digest.ts';
 import { parseManifest } from './manifest.ts';
 import type { Descriptor } from './manifest.ts';
 import type { LayerRecord } from './store/layers.ts';
-import type { StoreContext } from './store/parts.ts';
+import type { StoreContext } from './store/context.ts';
 import type { Image } from './types.ts';
 import { compressionOf } from './work/compression.ts';
 

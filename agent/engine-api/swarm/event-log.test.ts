@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import type { WatchAction } from '../../../proto/gen/tallship/v1/WatchAction.ts';
 import type { WatchEvent } from '../../../proto/gen/tallship/v1/WatchEvent.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
-import { EventLog } from './event-book.ts';
+import { EventLog } from './event-log.ts';
 
 function service(action: WatchAction, id: string, version: number, replicas = 1): WatchEvent {
   const object = { service: { id, version, spec: { name: `s-${id}`, replicas } } };

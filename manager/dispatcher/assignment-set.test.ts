@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { createMemoryStore } from '../store/index.ts';
-import { assignmentSetOf } from './needs.ts';
+import { assignmentSetOf } from './assignment-set.ts';
 
 test('a host that was taken for dead starts a new task only when the former one of its slot has stopped', async () => {
   const store = createMemoryStore();

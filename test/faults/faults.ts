@@ -1,7 +1,7 @@
 import { addressesOf, cut, heal } from '../../deploy/lab/index.ts';
 import type { Lab } from '../../deploy/lab/index.ts';
 import type { Random } from '../../proto/base/index.ts';
-import { fillLog } from './burden.ts';
+import { fillLog } from './fill-log.ts';
 import type { Manager } from './manager.ts';
 
 export const kinds = ['kill', 'stop', 'cut', 'disk', 'clock'] as const;

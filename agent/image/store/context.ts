@@ -2,7 +2,7 @@ import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Digest } from '../digest.ts';
 import type { TreeLimits } from '../tree/writer.ts';
 import type { ImageLog, RegistrySettings } from '../types.ts';
-import type { WorkerPool } from '../work/helpers.ts';
+import type { WorkerPool } from '../work/worker-pool.ts';
 import { explainFault } from '../work/faults.ts';
 import type { BlobStore } from './blobs.ts';
 import type { Catalog } from './catalog.ts';

@@ -1,7 +1,7 @@
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { Netlink, NetlinkNotifications, neighbourNotice, noticeGroup, parseLink } from '../host/index.ts';
 import type { Message } from '../host/index.ts';
-import { DebounceTimer, reconcileDelayMs } from './alarm.ts';
+import { DebounceTimer, reconcileDelayMs } from './debounce-timer.ts';
 import { readNamespace, takeSteps } from './kernel.ts';
 import type { NetlinkSockets, Scope } from './kernel.ts';
 import { planNamespace } from './plan.ts';

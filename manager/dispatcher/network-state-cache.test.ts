@@ -4,8 +4,8 @@ import fc from 'fast-check';
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { createMemoryStore, type Transaction } from '../store/index.ts';
 import { AffectedObjects } from './events.ts';
-import { NetworkStateCache } from './network-book.ts';
-import { IngressState } from './published.ts';
+import { NetworkStateCache } from './network-state-cache.ts';
+import { IngressState } from './ingress-state.ts';
 
 type Known = Map<string, { id: string }>;
 

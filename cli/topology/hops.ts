@@ -1,6 +1,6 @@
 import type { Listener, ProbeResult, HopObservation } from '../../proto/model/index.ts';
 import { shortName } from './model.ts';
-import type { TraceEndpoint, TracePath } from './way.ts';
+import type { TraceEndpoint, TracePath } from './trace-path.ts';
 
 /** PURE. The places that a connection's packets should pass: where they were seen, and so where they were lost. */
 

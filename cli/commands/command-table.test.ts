@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { registerHooks } from 'node:module';
 import { test } from 'node:test';
 import { Context } from '../context.ts';
-import { commandTable } from './verbs.ts';
+import { commandTable } from './command-table.ts';
 
 test('verbs for one host start without gRPC, which takes longer to load than all the rest', async () => {
   const loaded: string[] = [];

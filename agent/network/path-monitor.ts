@@ -1,6 +1,6 @@
 import type { DegradedPath } from '../../proto/model/index.ts';
 import { PathProbe, answersEcho, notePathMtu, pathMtu } from '../host/index.ts';
-import { DebounceTimer } from './alarm.ts';
+import { DebounceTimer } from './debounce-timer.ts';
 import { vxlanPortOf } from './host-plan.ts';
 import type { NetworkModel } from './model.ts';
 

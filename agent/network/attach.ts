@@ -14,7 +14,7 @@ import {
   replaceRoute,
 } from '../host/index.ts';
 import type { LinkKind, PortChange } from '../host/index.ts';
-import type { ContainerRoute } from './inside.ts';
+import type { ContainerRoute } from './container-state.ts';
 import type { Endpoint } from './types.ts';
 
 /** Devices of containers: made here, and put into a bridge or onto a parent. */

@@ -1,6 +1,6 @@
 import { NetlinkNotifications, noticeGroup, parseLink } from '../host/index.ts';
 import type { Message } from '../host/index.ts';
-import { DebounceTimer, reconcileDelayMs } from './alarm.ts';
+import { DebounceTimer, reconcileDelayMs } from './debounce-timer.ts';
 import { Balancer } from './balancer.ts';
 import type { BalancerOptions } from './balancer.ts';
 import type { VirtualService } from './balancer-plan.ts';
