@@ -46,7 +46,7 @@ export interface ProtoGrpcType {
       AddressPool: MessageTypeDefinition<_tallship_v1_AddressPoolInput, _tallship_v1_AddressPool>
       Availability: EnumTypeDefinition
       /**
-       * Identity. These calls are open to clients without a certificate: a join token or an old certificate speaks for them.
+       * Node identity. These calls need no client certificate: a join token or an earlier certificate authenticates them.
        */
       CertificateAuthority: SubtypeConstructor<typeof grpc.Client, _tallship_v1_CertificateAuthorityClient> & { service: _tallship_v1_CertificateAuthorityDefinition }
       CgroupLimits: MessageTypeDefinition<_tallship_v1_CgroupLimitsInput, _tallship_v1_CgroupLimits>

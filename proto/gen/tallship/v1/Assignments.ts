@@ -11,23 +11,23 @@ import type { EndpointInput as _tallship_v1_EndpointInput, Endpoint as _tallship
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * With `complete`, whatever is not named here is to be taken away.
+ * With `complete`, the agent removes everything that is not listed.
  */
 export interface AssignmentsInput {
   'complete'?: (boolean);
   /**
-   * Grows by one; after a gap the agent ends the session and begins anew.
+   * Increments by one. After a gap, the agent opens a new session.
    */
   'sequence'?: (number | string | Long);
   'tasks'?: (_tallship_v1_TaskInput)[];
   'removedTaskIds'?: (string)[];
   /**
-   * What those tasks need; data included.
+   * The secrets and configs of those tasks, with their data.
    */
   'secrets'?: (_tallship_v1_SecretInput)[];
   'configs'?: (_tallship_v1_ConfigInput)[];
   /**
-   * Networks of those tasks and all nodes' places in the underlay.
+   * The networks of those tasks, and every node's underlay addresses.
    */
   'networks'?: (_tallship_v1_NetworkInput)[];
   'removedNetworkIds'?: (string)[];
@@ -44,23 +44,23 @@ export interface AssignmentsInput {
 }
 
 /**
- * With `complete`, whatever is not named here is to be taken away.
+ * With `complete`, the agent removes everything that is not listed.
  */
 export interface Assignments {
   'complete': (boolean);
   /**
-   * Grows by one; after a gap the agent ends the session and begins anew.
+   * Increments by one. After a gap, the agent opens a new session.
    */
   'sequence': (number);
   'tasks': (_tallship_v1_Task)[];
   'removedTaskIds': (string)[];
   /**
-   * What those tasks need; data included.
+   * The secrets and configs of those tasks, with their data.
    */
   'secrets': (_tallship_v1_Secret)[];
   'configs': (_tallship_v1_Config)[];
   /**
-   * Networks of those tasks and all nodes' places in the underlay.
+   * The networks of those tasks, and every node's underlay addresses.
    */
   'networks': (_tallship_v1_Network)[];
   'removedNetworkIds': (string)[];

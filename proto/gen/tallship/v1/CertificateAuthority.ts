@@ -9,18 +9,18 @@ import type { IssuedCertificateInput as _tallship_v1_IssuedCertificateInput, Iss
 import type { RootCertificateInput as _tallship_v1_RootCertificateInput, RootCertificate as _tallship_v1_RootCertificate } from '../../tallship/v1/RootCertificate.ts';
 
 /**
- * Identity. These calls are open to clients without a certificate: a join token or an old certificate speaks for them.
+ * Node identity. These calls need no client certificate: a join token or an earlier certificate authenticates them.
  */
 export interface CertificateAuthorityClient extends grpc.Client {
   /**
-   * The root certificate; a joining node compares it with the digest in its token before it believes anything.
+   * The root certificate. A joining node verifies it against the digest in its token.
    */
   GetRoot(argument: _tallship_v1_GetRootRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_RootCertificate>): grpc.ClientUnaryCall;
   GetRoot(argument: _tallship_v1_GetRootRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_RootCertificate>): grpc.ClientUnaryCall;
   GetRoot(argument: _tallship_v1_GetRootRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_RootCertificate>): grpc.ClientUnaryCall;
   GetRoot(argument: _tallship_v1_GetRootRequestInput, callback: grpc.requestCallback<_tallship_v1_RootCertificate>): grpc.ClientUnaryCall;
   /**
-   * The root certificate; a joining node compares it with the digest in its token before it believes anything.
+   * The root certificate. A joining node verifies it against the digest in its token.
    */
   getRoot(argument: _tallship_v1_GetRootRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_RootCertificate>): grpc.ClientUnaryCall;
   getRoot(argument: _tallship_v1_GetRootRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_RootCertificate>): grpc.ClientUnaryCall;
@@ -45,11 +45,11 @@ export interface CertificateAuthorityClient extends grpc.Client {
 }
 
 /**
- * Identity. These calls are open to clients without a certificate: a join token or an old certificate speaks for them.
+ * Node identity. These calls need no client certificate: a join token or an earlier certificate authenticates them.
  */
 export interface CertificateAuthorityHandlers extends grpc.UntypedServiceImplementation {
   /**
-   * The root certificate; a joining node compares it with the digest in its token before it believes anything.
+   * The root certificate. A joining node verifies it against the digest in its token.
    */
   GetRoot: grpc.handleUnaryCall<_tallship_v1_GetRootRequest, _tallship_v1_RootCertificateInput>;
   

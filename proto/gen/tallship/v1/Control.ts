@@ -167,14 +167,14 @@ export interface ControlClient extends grpc.Client {
   logs(argument: _tallship_v1_LogsRequestInput, options?: grpc.CallOptions): grpc.ClientReadableStream<_tallship_v1_LogRecord>;
   
   /**
-   * What the manager that is asked measures itself: never passed on to the leader.
+   * The metrics of this manager; never forwarded to the leader.
    */
   Metrics(argument: _tallship_v1_MetricsRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_MetricsAnswer>): grpc.ClientUnaryCall;
   Metrics(argument: _tallship_v1_MetricsRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_MetricsAnswer>): grpc.ClientUnaryCall;
   Metrics(argument: _tallship_v1_MetricsRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_MetricsAnswer>): grpc.ClientUnaryCall;
   Metrics(argument: _tallship_v1_MetricsRequestInput, callback: grpc.requestCallback<_tallship_v1_MetricsAnswer>): grpc.ClientUnaryCall;
   /**
-   * What the manager that is asked measures itself: never passed on to the leader.
+   * The metrics of this manager; never forwarded to the leader.
    */
   metrics(argument: _tallship_v1_MetricsRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_MetricsAnswer>): grpc.ClientUnaryCall;
   metrics(argument: _tallship_v1_MetricsRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_MetricsAnswer>): grpc.ClientUnaryCall;
@@ -281,12 +281,12 @@ export interface ControlClient extends grpc.Client {
   rotateToken(argument: _tallship_v1_RotateTokenRequestInput, callback: grpc.requestCallback<_tallship_v1_Cluster>): grpc.ClientUnaryCall;
   
   /**
-   * The whole state, as a file that `tsctl cluster restore` takes.
+   * A backup of the cluster state for `tsctl cluster restore`.
    */
   Snapshot(argument: _tallship_v1_SnapshotRequestInput, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_tallship_v1_SnapshotChunk>;
   Snapshot(argument: _tallship_v1_SnapshotRequestInput, options?: grpc.CallOptions): grpc.ClientReadableStream<_tallship_v1_SnapshotChunk>;
   /**
-   * The whole state, as a file that `tsctl cluster restore` takes.
+   * A backup of the cluster state for `tsctl cluster restore`.
    */
   snapshot(argument: _tallship_v1_SnapshotRequestInput, metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientReadableStream<_tallship_v1_SnapshotChunk>;
   snapshot(argument: _tallship_v1_SnapshotRequestInput, options?: grpc.CallOptions): grpc.ClientReadableStream<_tallship_v1_SnapshotChunk>;
@@ -359,7 +359,7 @@ export interface ControlHandlers extends grpc.UntypedServiceImplementation {
   Logs: grpc.handleServerStreamingCall<_tallship_v1_LogsRequest, _tallship_v1_LogRecordInput>;
   
   /**
-   * What the manager that is asked measures itself: never passed on to the leader.
+   * The metrics of this manager; never forwarded to the leader.
    */
   Metrics: grpc.handleUnaryCall<_tallship_v1_MetricsRequest, _tallship_v1_MetricsAnswerInput>;
   
@@ -396,7 +396,7 @@ export interface ControlHandlers extends grpc.UntypedServiceImplementation {
   RotateToken: grpc.handleUnaryCall<_tallship_v1_RotateTokenRequest, _tallship_v1_ClusterInput>;
   
   /**
-   * The whole state, as a file that `tsctl cluster restore` takes.
+   * A backup of the cluster state for `tsctl cluster restore`.
    */
   Snapshot: grpc.handleServerStreamingCall<_tallship_v1_SnapshotRequest, _tallship_v1_SnapshotChunkInput>;
   

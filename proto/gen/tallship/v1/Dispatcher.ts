@@ -61,14 +61,14 @@ export interface DispatcherClient extends grpc.Client {
   getNetworkState(argument: _tallship_v1_NetworkStateRequestInput, callback: grpc.requestCallback<_tallship_v1_NetworkState>): grpc.ClientUnaryCall;
   
   /**
-   * The node forgets the cluster: its tasks go elsewhere at once, as if it had been silent for long.
+   * The node leaves the cluster. Its tasks are rescheduled without waiting for a heartbeat timeout.
    */
   Leave(argument: _tallship_v1_LeaveRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_LeaveAnswer>): grpc.ClientUnaryCall;
   Leave(argument: _tallship_v1_LeaveRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_LeaveAnswer>): grpc.ClientUnaryCall;
   Leave(argument: _tallship_v1_LeaveRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_LeaveAnswer>): grpc.ClientUnaryCall;
   Leave(argument: _tallship_v1_LeaveRequestInput, callback: grpc.requestCallback<_tallship_v1_LeaveAnswer>): grpc.ClientUnaryCall;
   /**
-   * The node forgets the cluster: its tasks go elsewhere at once, as if it had been silent for long.
+   * The node leaves the cluster. Its tasks are rescheduled without waiting for a heartbeat timeout.
    */
   leave(argument: _tallship_v1_LeaveRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_LeaveAnswer>): grpc.ClientUnaryCall;
   leave(argument: _tallship_v1_LeaveRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_LeaveAnswer>): grpc.ClientUnaryCall;
@@ -140,7 +140,7 @@ export interface DispatcherHandlers extends grpc.UntypedServiceImplementation {
   GetNetworkState: grpc.handleUnaryCall<_tallship_v1_NetworkStateRequest, _tallship_v1_NetworkStateInput>;
   
   /**
-   * The node forgets the cluster: its tasks go elsewhere at once, as if it had been silent for long.
+   * The node leaves the cluster. Its tasks are rescheduled without waiting for a heartbeat timeout.
    */
   Leave: grpc.handleUnaryCall<_tallship_v1_LeaveRequest, _tallship_v1_LeaveAnswerInput>;
   

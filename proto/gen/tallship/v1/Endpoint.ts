@@ -4,7 +4,7 @@
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * The truth of the data plane: which address lives where. Written by the allocator only.
+ * The source of truth for the data plane: which address is on which node. Written by the allocator only.
  */
 export interface EndpointInput {
   'id'?: (string);
@@ -36,7 +36,7 @@ export interface EndpointInput {
 }
 
 /**
- * The truth of the data plane: which address lives where. Written by the allocator only.
+ * The source of truth for the data plane: which address is on which node. Written by the allocator only.
  */
 export interface Endpoint {
   'id': (string);

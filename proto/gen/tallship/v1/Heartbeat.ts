@@ -5,7 +5,7 @@ import type { NetworkVersionInput as _tallship_v1_NetworkVersionInput, NetworkVe
 
 export interface HeartbeatInput {
   /**
-   * Network versions that this host has programmed in its kernel: what the quarantine of addresses and the end of serving tasks wait for.
+   * Network versions programmed in this host's kernel. Address reuse and connection draining wait for them.
    * `mesh` stands for the published ports.
    */
   'networks'?: (_tallship_v1_NetworkVersionInput)[];
@@ -13,7 +13,7 @@ export interface HeartbeatInput {
 
 export interface Heartbeat {
   /**
-   * Network versions that this host has programmed in its kernel: what the quarantine of addresses and the end of serving tasks wait for.
+   * Network versions programmed in this host's kernel. Address reuse and connection draining wait for them.
    * `mesh` stands for the published ports.
    */
   'networks': (_tallship_v1_NetworkVersion)[];

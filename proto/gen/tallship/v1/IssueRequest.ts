@@ -17,7 +17,7 @@ export interface IssueRequestInput {
    */
   'availability'?: (_tallship_v1_AvailabilityInput);
   /**
-   * Renewals: the present certificate (PEM), also one that ran out, and the signature of `signing_request` by its key (SHA-256).
+   * Renewals: the current certificate (PEM), even if expired, and its key's SHA-256 signature of `signing_request`.
    */
   'previousCertificate'?: (string);
   'proof'?: (Buffer | Uint8Array | string);
@@ -37,7 +37,7 @@ export interface IssueRequest {
    */
   'availability': (_tallship_v1_Availability);
   /**
-   * Renewals: the present certificate (PEM), also one that ran out, and the signature of `signing_request` by its key (SHA-256).
+   * Renewals: the current certificate (PEM), even if expired, and its key's SHA-256 signature of `signing_request`.
    */
   'previousCertificate': (string);
   'proof': (Buffer);

@@ -4,7 +4,7 @@
 import type { KindInput as _tallship_v1_KindInput, Kind as _tallship_v1_Kind } from '../../tallship/v1/Kind.ts';
 
 /**
- * Empty fields do not narrow; within one field any value is enough.
+ * An empty field matches everything; the values of one field are alternatives.
  */
 export interface ListRequestInput {
   'kind'?: (_tallship_v1_KindInput);
@@ -19,7 +19,7 @@ export interface ListRequestInput {
 }
 
 /**
- * Empty fields do not narrow; within one field any value is enough.
+ * An empty field matches everything; the values of one field are alternatives.
  */
 export interface ListRequest {
   'kind': (_tallship_v1_Kind);

@@ -13,7 +13,7 @@ export interface LogRecordInput {
    */
   'stream'?: (number);
   /**
-   * One line without its end.
+   * One line, without the newline.
    */
   'line'?: (Buffer | Uint8Array | string);
   /**
@@ -40,7 +40,7 @@ export interface LogRecord {
    */
   'stream': (number);
   /**
-   * One line without its end.
+   * One line, without the newline.
    */
   'line': (Buffer);
   /**

@@ -13,7 +13,7 @@ export interface LogsRequestInput {
   'tail'?: (number);
   'sinceMs'?: (number | string | Long);
   /**
-   * 0: no end.
+   * 0: no limit.
    */
   'untilMs'?: (number | string | Long);
   /**
@@ -32,7 +32,7 @@ export interface LogsRequest {
   'tail'?: (number);
   'sinceMs': (number);
   /**
-   * 0: no end.
+   * 0: no limit.
    */
   'untilMs': (number);
   /**

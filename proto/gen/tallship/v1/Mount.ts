@@ -18,7 +18,7 @@ export interface MountInput {
    */
   'propagation'?: (string);
   /**
-   * Binds: make the host path when it is missing.
+   * Binds: create the host path if it is missing.
    */
   'createHostPath'?: (boolean);
   /**
@@ -67,7 +67,7 @@ export interface Mount {
    */
   'propagation': (string);
   /**
-   * Binds: make the host path when it is missing.
+   * Binds: create the host path if it is missing.
    */
   'createHostPath': (boolean);
   /**

@@ -20,11 +20,11 @@ export interface NetworkInput {
    */
   'subnets'?: (_tallship_v1_SubnetInput)[];
   /**
-   * Set where a wish cannot be met: "subnet 10.0.0.0/24 overlaps network a".
+   * Set when the spec cannot be satisfied: "subnet 10.0.0.0/24 overlaps network a".
    */
   'error'?: (string);
   /**
-   * Set when it was removed while tasks that are being stopped still use it: nothing may join any more, the object goes with the last one.
+   * Set when the network was removed while stopping tasks still use it. Nothing may attach, and it is deleted after the last task.
    */
   'removing'?: (boolean);
 }
@@ -44,11 +44,11 @@ export interface Network {
    */
   'subnets': (_tallship_v1_Subnet)[];
   /**
-   * Set where a wish cannot be met: "subnet 10.0.0.0/24 overlaps network a".
+   * Set when the spec cannot be satisfied: "subnet 10.0.0.0/24 overlaps network a".
    */
   'error': (string);
   /**
-   * Set when it was removed while tasks that are being stopped still use it: nothing may join any more, the object goes with the last one.
+   * Set when the network was removed while stopping tasks still use it. Nothing may attach, and it is deleted after the last task.
    */
   'removing': (boolean);
 }

@@ -12,7 +12,7 @@ export interface NetworkSpecInput {
   'driver'?: (string);
   'driverOptions'?: ({[key: string]: string});
   /**
-   * No way out and no published ports.
+   * No external connectivity and no published ports.
    */
   'internal'?: (boolean);
   /**
@@ -35,7 +35,7 @@ export interface NetworkSpec {
   'driver': (string);
   'driverOptions': ({[key: string]: string});
   /**
-   * No way out and no published ports.
+   * No external connectivity and no published ports.
    */
   'internal': (boolean);
   /**

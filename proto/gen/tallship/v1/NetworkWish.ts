@@ -2,6 +2,9 @@
 // Original file: specs.proto
 
 
+/**
+ * A network attachment.
+ */
 export interface NetworkWishInput {
   /**
    * Name or id as the user wrote it; the API stores the id.
@@ -28,6 +31,9 @@ export interface NetworkWishInput {
   'gatewayPriority'?: (number);
 }
 
+/**
+ * A network attachment.
+ */
 export interface NetworkWish {
   /**
    * Name or id as the user wrote it; the API stores the id.

@@ -23,7 +23,7 @@ export interface NodeInput {
   'manager'?: (_tallship_v1_ManagerStatusInput);
   'network'?: (_tallship_v1_NodeNetworkInput);
   /**
-   * It leaves Raft even if the managers that stay lose their majority by that. Kept here because another leader may have to carry it out.
+   * The node leaves Raft even if that loses quorum. Stored because a later leader may have to complete the removal.
    */
   'demotedByForce'?: (boolean);
   'storageRequest'?: (_tallship_v1_StorageRequestInput);
@@ -48,7 +48,7 @@ export interface Node {
   'manager'?: (_tallship_v1_ManagerStatus);
   'network': (_tallship_v1_NodeNetwork);
   /**
-   * It leaves Raft even if the managers that stay lose their majority by that. Kept here because another leader may have to carry it out.
+   * The node leaves Raft even if that loses quorum. Stored because a later leader may have to complete the removal.
    */
   'demotedByForce': (boolean);
   'storageRequest'?: (_tallship_v1_StorageRequest);

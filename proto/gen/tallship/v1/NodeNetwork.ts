@@ -3,7 +3,7 @@
 
 
 /**
- * The node's place in the overlay underlay; written by the allocator.
+ * The node's underlay and ingress addresses; written by the allocator.
  */
 export interface NodeNetworkInput {
   /**
@@ -11,11 +11,11 @@ export interface NodeNetworkInput {
    */
   'number'?: (number);
   /**
-   * Tunnel end: the address that other hosts send VXLAN to.
+   * VTEP: the address that other hosts send VXLAN to.
    */
   'vtepAddress'?: (string);
   /**
-   * Addresses on the ingress device by which published ports are passed on, without prefix length.
+   * Addresses of the ingress device that forwards published ports, without prefix length.
    */
   'ingressIpv4'?: (string);
   'ingressIpv6'?: (string);
@@ -27,7 +27,7 @@ export interface NodeNetworkInput {
 }
 
 /**
- * The node's place in the overlay underlay; written by the allocator.
+ * The node's underlay and ingress addresses; written by the allocator.
  */
 export interface NodeNetwork {
   /**
@@ -35,11 +35,11 @@ export interface NodeNetwork {
    */
   'number': (number);
   /**
-   * Tunnel end: the address that other hosts send VXLAN to.
+   * VTEP: the address that other hosts send VXLAN to.
    */
   'vtepAddress': (string);
   /**
-   * Addresses on the ingress device by which published ports are passed on, without prefix length.
+   * Addresses of the ingress device that forwards published ports, without prefix length.
    */
   'ingressIpv4': (string);
   'ingressIpv6': (string);

@@ -6,7 +6,7 @@ import type { AvailabilityInput as _tallship_v1_AvailabilityInput, Availability 
 
 export interface NodeSpecInput {
   /**
-   * Role that the user wants; a manager runs tsmanager and votes once it has caught up.
+   * The desired role. A manager runs tsmanager and votes once it has caught up.
    */
   'role'?: (_tallship_v1_NodeRoleInput);
   'availability'?: (_tallship_v1_AvailabilityInput);
@@ -15,7 +15,7 @@ export interface NodeSpecInput {
 
 export interface NodeSpec {
   /**
-   * Role that the user wants; a manager runs tsmanager and votes once it has caught up.
+   * The desired role. A manager runs tsmanager and votes once it has caught up.
    */
   'role': (_tallship_v1_NodeRole);
   'availability': (_tallship_v1_Availability);

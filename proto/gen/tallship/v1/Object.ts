@@ -11,7 +11,7 @@ import type { SecretInput as _tallship_v1_SecretInput, Secret as _tallship_v1_Se
 import type { ConfigInput as _tallship_v1_ConfigInput, Config as _tallship_v1_Config } from '../../tallship/v1/Config.ts';
 
 /**
- * One of all kinds: exactly one field is set. The store, the watch and the control API carry objects in this form.
+ * An object of any kind: exactly one field is set. The store, the watch and the control API carry objects in this form.
  */
 export interface ObjectInput {
   'cluster'?: (_tallship_v1_ClusterInput);
@@ -25,7 +25,7 @@ export interface ObjectInput {
 }
 
 /**
- * One of all kinds: exactly one field is set. The store, the watch and the control API carry objects in this form.
+ * An object of any kind: exactly one field is set. The store, the watch and the control API carry objects in this form.
  */
 export interface Object {
   'cluster'?: (_tallship_v1_Cluster);

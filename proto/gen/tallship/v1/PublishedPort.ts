@@ -8,13 +8,13 @@ export interface PublishedPortInput {
   'protocol'?: (_tallship_v1_ProtocolInput);
   'targetPort'?: (number);
   /**
-   * 0: the allocator picks one from 30000-32767; the choice stands in Service.ports.
+   * 0: the allocator picks a port from 30000-32767 and stores it in Service.ports.
    */
   'publishedPort'?: (number);
   'mode'?: (_tallship_v1_PublishModeInput);
   'name'?: (string);
   /**
-   * The address of a node on which it answers, e.g. 127.0.0.1; all when empty.
+   * The node address to listen on, such as 127.0.0.1; all addresses when empty.
    */
   'hostIp'?: (string);
 }
@@ -23,13 +23,13 @@ export interface PublishedPort {
   'protocol': (_tallship_v1_Protocol);
   'targetPort': (number);
   /**
-   * 0: the allocator picks one from 30000-32767; the choice stands in Service.ports.
+   * 0: the allocator picks a port from 30000-32767 and stores it in Service.ports.
    */
   'publishedPort': (number);
   'mode': (_tallship_v1_PublishMode);
   'name': (string);
   /**
-   * The address of a node on which it answers, e.g. 127.0.0.1; all when empty.
+   * The node address to listen on, such as 127.0.0.1; all addresses when empty.
    */
   'hostIp': (string);
 }

@@ -5,7 +5,7 @@ import type { RaftMemberInput as _tallship_v1_RaftMemberInput, RaftMember as _ta
 
 export interface RaftBatchInput {
   /**
-   * First batch of a stream only: which history it is about, who sends, and where that member can be reached now. The certificate must be that node's.
+   * First batch of a stream only: the Raft history, the sender and its current address. The certificate must be that node's.
    */
   'clusterId'?: (string);
   'epoch'?: (number);
@@ -22,7 +22,7 @@ export interface RaftBatchInput {
 
 export interface RaftBatch {
   /**
-   * First batch of a stream only: which history it is about, who sends, and where that member can be reached now. The certificate must be that node's.
+   * First batch of a stream only: the Raft history, the sender and its current address. The certificate must be that node's.
    */
   'clusterId': (string);
   'epoch': (number);

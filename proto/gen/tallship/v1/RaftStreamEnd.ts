@@ -5,22 +5,22 @@ import type { Long } from '@grpc/proto-loader';
 
 export interface RaftStreamEndInput {
   /**
-   * Empty: all is well.
+   * Empty on success.
    */
   'reason'?: (string);
   /**
-   * Snapshots only: this many bytes are here already; send again from there on.
+   * Snapshots only: the number of bytes already received. The sender resumes at this offset.
    */
   'offset'?: (number | string | Long);
 }
 
 export interface RaftStreamEnd {
   /**
-   * Empty: all is well.
+   * Empty on success.
    */
   'reason': (string);
   /**
-   * Snapshots only: this many bytes are here already; send again from there on.
+   * Snapshots only: the number of bytes already received. The sender resumes at this offset.
    */
   'offset': (number);
 }

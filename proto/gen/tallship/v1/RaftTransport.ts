@@ -44,14 +44,14 @@ export interface RaftTransportClient extends grpc.Client {
   sendSnapshot(callback: grpc.requestCallback<_tallship_v1_RaftStreamEnd>): grpc.ClientWritableStream<_tallship_v1_RaftSnapshotChunkInput>;
   
   /**
-   * One long stream per pair and direction; messages are batched. An answer ends a stream that is not welcome, with the reason.
+   * One long-lived stream of batched messages per peer and direction. A response rejects the stream and gives the reason.
    */
   Stream(metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_RaftStreamEnd>): grpc.ClientWritableStream<_tallship_v1_RaftBatchInput>;
   Stream(metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_RaftStreamEnd>): grpc.ClientWritableStream<_tallship_v1_RaftBatchInput>;
   Stream(options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_RaftStreamEnd>): grpc.ClientWritableStream<_tallship_v1_RaftBatchInput>;
   Stream(callback: grpc.requestCallback<_tallship_v1_RaftStreamEnd>): grpc.ClientWritableStream<_tallship_v1_RaftBatchInput>;
   /**
-   * One long stream per pair and direction; messages are batched. An answer ends a stream that is not welcome, with the reason.
+   * One long-lived stream of batched messages per peer and direction. A response rejects the stream and gives the reason.
    */
   stream(metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_RaftStreamEnd>): grpc.ClientWritableStream<_tallship_v1_RaftBatchInput>;
   stream(metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_RaftStreamEnd>): grpc.ClientWritableStream<_tallship_v1_RaftBatchInput>;
@@ -75,7 +75,7 @@ export interface RaftTransportHandlers extends grpc.UntypedServiceImplementation
   SendSnapshot: grpc.handleClientStreamingCall<_tallship_v1_RaftSnapshotChunk, _tallship_v1_RaftStreamEndInput>;
   
   /**
-   * One long stream per pair and direction; messages are batched. An answer ends a stream that is not welcome, with the reason.
+   * One long-lived stream of batched messages per peer and direction. A response rejects the stream and gives the reason.
    */
   Stream: grpc.handleClientStreamingCall<_tallship_v1_RaftBatch, _tallship_v1_RaftStreamEndInput>;
   

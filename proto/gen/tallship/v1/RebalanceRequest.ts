@@ -8,7 +8,7 @@ export interface RebalanceRequestInput {
    */
   'services'?: (string)[];
   /**
-   * Only tells what would move.
+   * Report the moves without making them.
    */
   'dryRun'?: (boolean);
 }
@@ -19,7 +19,7 @@ export interface RebalanceRequest {
    */
   'services': (string)[];
   /**
-   * Only tells what would move.
+   * Report the moves without making them.
    */
   'dryRun': (boolean);
 }

@@ -10,11 +10,11 @@ export interface RestartPolicyInput {
    */
   'delayMs'?: (number);
   /**
-   * Attempts within `window_ms` before the slot is given up; 0, or 1000 and more: no end.
+   * Maximum restarts of a slot within `window_ms`; 0, or 1000 and more: unlimited.
    */
   'maxAttempts'?: (number);
   /**
-   * 0: since ever.
+   * 0: unbounded.
    */
   'windowMs'?: (number);
 }
@@ -26,11 +26,11 @@ export interface RestartPolicy {
    */
   'delayMs'?: (number);
   /**
-   * Attempts within `window_ms` before the slot is given up; 0, or 1000 and more: no end.
+   * Maximum restarts of a slot within `window_ms`; 0, or 1000 and more: unlimited.
    */
   'maxAttempts': (number);
   /**
-   * 0: since ever.
+   * 0: unbounded.
    */
   'windowMs': (number);
 }

@@ -28,7 +28,7 @@ export interface ServiceInput {
    */
   'ports'?: (_tallship_v1_PublishedPortInput)[];
   /**
-   * Set by `service rm`: tasks are shut down, then the object goes.
+   * Set by `service rm`: the tasks are shut down, then the object is deleted.
    */
   'removing'?: (boolean);
   /**
@@ -36,7 +36,7 @@ export interface ServiceInput {
    */
   'scheduledAtMs'?: (number | string | Long);
   /**
-   * The spec is newer than the last time of the schedule: nothing of it runs yet.
+   * The spec is newer than the last scheduled run, so none of its tasks has started.
    */
   'waits'?: (boolean);
 }
@@ -62,7 +62,7 @@ export interface Service {
    */
   'ports': (_tallship_v1_PublishedPort)[];
   /**
-   * Set by `service rm`: tasks are shut down, then the object goes.
+   * Set by `service rm`: the tasks are shut down, then the object is deleted.
    */
   'removing': (boolean);
   /**
@@ -70,7 +70,7 @@ export interface Service {
    */
   'scheduledAtMs': (number);
   /**
-   * The spec is newer than the last time of the schedule: nothing of it runs yet.
+   * The spec is newer than the last scheduled run, so none of its tasks has started.
    */
   'waits': (boolean);
 }

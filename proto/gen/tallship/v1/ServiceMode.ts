@@ -8,7 +8,7 @@ export const ServiceMode = {
    */
   GLOBAL: 'GLOBAL',
   /**
-   * As REPLICATED and GLOBAL, but each task is to end well, once. A new spec runs the job again.
+   * Like REPLICATED and GLOBAL, but each task runs to completion once. A new spec runs the job again.
    */
   REPLICATED_JOB: 'REPLICATED_JOB',
   GLOBAL_JOB: 'GLOBAL_JOB',
@@ -23,7 +23,7 @@ export type ServiceModeInput =
   | 'GLOBAL'
   | 1
   /**
-   * As REPLICATED and GLOBAL, but each task is to end well, once. A new spec runs the job again.
+   * Like REPLICATED and GLOBAL, but each task runs to completion once. A new spec runs the job again.
    */
   | 'REPLICATED_JOB'
   | 2

@@ -18,7 +18,7 @@ export interface ServiceSpecInput {
   'replicas'?: (number);
   'update'?: (_tallship_v1_UpdatePolicyInput);
   /**
-   * How a rollback proceeds; `update` serves where absent.
+   * The policy for rollbacks; defaults to `update`.
    */
   'rollback'?: (_tallship_v1_UpdatePolicyInput);
   'endpointMode'?: (_tallship_v1_EndpointModeInput);
@@ -48,7 +48,7 @@ export interface ServiceSpec {
   'replicas': (number);
   'update': (_tallship_v1_UpdatePolicy);
   /**
-   * How a rollback proceeds; `update` serves where absent.
+   * The policy for rollbacks; defaults to `update`.
    */
   'rollback'?: (_tallship_v1_UpdatePolicy);
   'endpointMode': (_tallship_v1_EndpointMode);

@@ -12,7 +12,7 @@ export interface SnapshotRecordInput {
   'storeVersion'?: (number | string | Long);
   'objects'?: (_tallship_v1_ObjectInput)[];
   /**
-   * Only in the last record, which holds no objects: whatever ends without it was cut off.
+   * Only in the last record, which holds no objects. A snapshot without it is truncated.
    */
   'end'?: (_tallship_v1_SnapshotEndInput);
   /**
@@ -28,7 +28,7 @@ export interface SnapshotRecord {
   'storeVersion': (number);
   'objects': (_tallship_v1_Object)[];
   /**
-   * Only in the last record, which holds no objects: whatever ends without it was cut off.
+   * Only in the last record, which holds no objects. A snapshot without it is truncated.
    */
   'end'?: (_tallship_v1_SnapshotEnd);
   /**

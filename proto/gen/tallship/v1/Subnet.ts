@@ -12,7 +12,7 @@ export interface SubnetInput {
    */
   'gateway'?: (string);
   /**
-   * Part of the subnet from which addresses are given out; all of it when empty.
+   * The range to allocate addresses from; the whole subnet when empty.
    */
   'range'?: (string);
 }
@@ -27,7 +27,7 @@ export interface Subnet {
    */
   'gateway': (string);
   /**
-   * Part of the subnet from which addresses are given out; all of it when empty.
+   * The range to allocate addresses from; the whole subnet when empty.
    */
   'range': (string);
 }

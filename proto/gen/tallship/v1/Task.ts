@@ -21,7 +21,7 @@ export interface TaskInput {
    */
   'slot'?: (number);
   /**
-   * Bound once and for ever by the scheduler; given at once for global services.
+   * Set once by the scheduler, or at creation for global services.
    */
   'nodeId'?: (string);
   'spec'?: (_tallship_v1_TaskSpecInput);
@@ -48,11 +48,11 @@ export interface TaskInput {
    */
   'hostPorts'?: (_tallship_v1_PublishedPortInput)[];
   /**
-   * Another node suits it better (see Rebalance): it is replaced as soon as the rest of its service is well.
+   * Marked by Rebalance: the task is replaced as soon as the rest of its service is healthy.
    */
   'leaving'?: (boolean);
   /**
-   * When the attempts before it in its slot ended that count against the restart policy's `max_attempts`, oldest first.
+   * End times of the slot's earlier attempts that count toward `max_attempts`, oldest first.
    */
   'attemptsAtMs'?: (number | string | Long)[];
   'storage'?: (_tallship_v1_TaskStorageInput);
@@ -79,7 +79,7 @@ export interface Task {
    */
   'slot': (number);
   /**
-   * Bound once and for ever by the scheduler; given at once for global services.
+   * Set once by the scheduler, or at creation for global services.
    */
   'nodeId': (string);
   'spec': (_tallship_v1_TaskSpec);
@@ -106,11 +106,11 @@ export interface Task {
    */
   'hostPorts': (_tallship_v1_PublishedPort)[];
   /**
-   * Another node suits it better (see Rebalance): it is replaced as soon as the rest of its service is well.
+   * Marked by Rebalance: the task is replaced as soon as the rest of its service is healthy.
    */
   'leaving': (boolean);
   /**
-   * When the attempts before it in its slot ended that count against the restart policy's `max_attempts`, oldest first.
+   * End times of the slot's earlier attempts that count toward `max_attempts`, oldest first.
    */
   'attemptsAtMs': (number)[];
   'storage'?: (_tallship_v1_TaskStorage);

@@ -9,7 +9,7 @@ export interface TaskMoveInput {
   'fromNodeId'?: (string);
   'toNodeId'?: (string);
   /**
-   * Why it stays where it is all the same: it keeps data there. Empty: it moves.
+   * Why the task is not moved, such as local data. Empty: it is moved.
    */
   'stays'?: (string);
 }
@@ -21,7 +21,7 @@ export interface TaskMove {
   'fromNodeId': (string);
   'toNodeId': (string);
   /**
-   * Why it stays where it is all the same: it keeps data there. Empty: it moves.
+   * Why the task is not moved, such as local data. Empty: it is moved.
    */
   'stays': (string);
 }

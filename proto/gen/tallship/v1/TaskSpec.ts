@@ -12,7 +12,7 @@ export interface TaskSpecInput {
   'container'?: (_tallship_v1_ContainerSpecInput);
   'limits'?: (_tallship_v1_ResourcesInput);
   /**
-   * What the scheduler sets aside on the node.
+   * Resources that the scheduler reserves on the node.
    */
   'reservations'?: (_tallship_v1_ResourcesInput);
   'restart'?: (_tallship_v1_RestartPolicyInput);
@@ -20,7 +20,7 @@ export interface TaskSpecInput {
   'networks'?: (_tallship_v1_NetworkWishInput)[];
   'logDriver'?: (_tallship_v1_LogDriverInput);
   /**
-   * Raised to replace all tasks though nothing else changed.
+   * Incremented to replace all tasks when nothing else has changed.
    */
   'forceUpdate'?: (number);
 }
@@ -29,7 +29,7 @@ export interface TaskSpec {
   'container': (_tallship_v1_ContainerSpec);
   'limits': (_tallship_v1_Resources);
   /**
-   * What the scheduler sets aside on the node.
+   * Resources that the scheduler reserves on the node.
    */
   'reservations': (_tallship_v1_Resources);
   'restart': (_tallship_v1_RestartPolicy);
@@ -37,7 +37,7 @@ export interface TaskSpec {
   'networks': (_tallship_v1_NetworkWish)[];
   'logDriver'?: (_tallship_v1_LogDriver);
   /**
-   * Raised to replace all tasks though nothing else changed.
+   * Incremented to replace all tasks when nothing else has changed.
    */
   'forceUpdate': (number);
 }

@@ -18,11 +18,11 @@ export const TaskState = {
   FAILED: 'FAILED',
   REJECTED: 'REJECTED',
   /**
-   * Only wished for: the task is to be stopped and forgotten.
+   * Desired state only: the task is to be stopped and deleted.
    */
   REMOVE: 'REMOVE',
   /**
-   * The node was down for so long that nobody can say what became of the task.
+   * The node has been down for so long that the task's state is unknown.
    */
   ORPHANED: 'ORPHANED',
 } as const;
@@ -56,12 +56,12 @@ export type TaskStateInput =
   | 'REJECTED'
   | 768
   /**
-   * Only wished for: the task is to be stopped and forgotten.
+   * Desired state only: the task is to be stopped and deleted.
    */
   | 'REMOVE'
   | 800
   /**
-   * The node was down for so long that nobody can say what became of the task.
+   * The node has been down for so long that the task's state is unknown.
    */
   | 'ORPHANED'
   | 832

@@ -10,7 +10,7 @@ export interface TunnelFrameInput {
   'target'?: (_tallship_v1_TunnelTargetInput);
   'data'?: (Buffer | Uint8Array | string);
   /**
-   * This side sends no more.
+   * Half-close: this side has finished sending.
    */
   'end'?: (boolean);
   /**
@@ -26,7 +26,7 @@ export interface TunnelFrame {
   'target'?: (_tallship_v1_TunnelTarget);
   'data': (Buffer);
   /**
-   * This side sends no more.
+   * Half-close: this side has finished sending.
    */
   'end': (boolean);
   /**

@@ -4,7 +4,7 @@
 
 export interface TunnelTargetInput {
   /**
-   * Id, unambiguous start of an id, or hostname.
+   * ID, unique ID prefix or hostname.
    */
   'node'?: (string);
   /**
@@ -15,7 +15,7 @@ export interface TunnelTargetInput {
 
 export interface TunnelTarget {
   /**
-   * Id, unambiguous start of an id, or hostname.
+   * ID, unique ID prefix or hostname.
    */
   'node': (string);
   /**

@@ -12,7 +12,7 @@ export interface UpdatePolicyInput {
   'delayMs'?: (number);
   'failureAction'?: (_tallship_v1_FailureActionInput);
   /**
-   * How long a new task is watched before it counts as good; 5000 when absent.
+   * How long a new task is monitored for failure; 5000 when absent.
    */
   'monitorMs'?: (number);
   /**
@@ -30,7 +30,7 @@ export interface UpdatePolicy {
   'delayMs': (number);
   'failureAction': (_tallship_v1_FailureAction);
   /**
-   * How long a new task is watched before it counts as good; 5000 when absent.
+   * How long a new task is monitored for failure; 5000 when absent.
    */
   'monitorMs'?: (number);
   /**

@@ -10,7 +10,7 @@ export interface UpdateStatusInput {
   'completedAtMs'?: (number | string | Long);
   'message'?: (string);
   /**
-   * Service.spec_version that this speaks of: a newer spec begins a new update, also after a pause.
+   * The Service.spec_version that this status describes. A newer spec starts a new update, even after a pause.
    */
   'specVersion'?: (number | string | Long);
 }
@@ -21,7 +21,7 @@ export interface UpdateStatus {
   'completedAtMs': (number);
   'message': (string);
   /**
-   * Service.spec_version that this speaks of: a newer spec begins a new update, also after a pause.
+   * The Service.spec_version that this status describes. A newer spec starts a new update, even after a pause.
    */
   'specVersion': (number);
 }

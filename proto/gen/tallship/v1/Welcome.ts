@@ -6,7 +6,7 @@ export interface WelcomeInput {
   'heartbeatPeriodMs'?: (number);
   'clusterId'?: (string);
   /**
-   * Where the bus answers: `host:port` of every manager's nats-server.
+   * `host:port` of every manager's nats-server.
    */
   'busAddresses'?: (string)[];
 }
@@ -15,7 +15,7 @@ export interface Welcome {
   'heartbeatPeriodMs': (number);
   'clusterId': (string);
   /**
-   * Where the bus answers: `host:port` of every manager's nats-server.
+   * `host:port` of every manager's nats-server.
    */
   'busAddresses': (string)[];
 }
