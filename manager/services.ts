@@ -59,7 +59,7 @@ export function createServices({
 
 /**
  * A certificate outlives the role that it names: a demoted manager must not come back by it. Only the leader knows the
- * roles, and only once it has applied all that its predecessors decided; before, Raft would already keep the wish until then.
+ * roles, and only once it has applied all that its predecessors decided; before, Raft would already keep the request until then.
  */
 export function admitManagers(
   store: Store,

@@ -71,7 +71,7 @@ function legacyControllers(mounts: readonly MountEntry[]): string[] {
   return [...new Set(options)].filter((option) => known.has(option));
 }
 
-/** Whether the kernel has IPv6 at all: `ipv6.disable=1` at its start takes it away, as some operators wish. */
+/** Whether the kernel has IPv6 at all: `ipv6.disable=1` at its start takes it away, which some operators use. */
 export function hasIpv6(): boolean {
   return existsSync('/proc/net/if_inet6');
 }

@@ -33,7 +33,7 @@ const routing = [noticeGroup.route4, noticeGroup.route6, noticeGroup.rule4, noti
 const settings = [noticeGroup.settings4, noticeGroup.settings6];
 
 /**
- * Keeps one network namespace as it is desired: at each wish it takes the steps from what it knows to be there; soon after the kernel
+ * Keeps one network namespace as it is desired: at each request it takes the steps from what it knows to be there; soon after the kernel
  * has reported a change, its own ones too, it reads everything again and repairs what differs.
  */
 export class NamespaceReconciler implements Disposable {
@@ -82,7 +82,7 @@ export class NamespaceReconciler implements Disposable {
   }
 
   /**
-   * Does work of one's own in this namespace, e.g. plugging in a container, with no plan being made meanwhile. The wish for what it
+   * Does work of one's own in this namespace, e.g. plugging in a container, with no plan being made meanwhile. The request for what it
    * creates must be in place when it ends.
    */
   alone<T>(work: (netlink: Netlink) => Promise<T>): Promise<T> {

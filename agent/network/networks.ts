@@ -23,7 +23,7 @@ import { defaultNetworkName, drivers, gatewayNetworkName, iccOption } from './re
 import type { Driver, NetworkRecord, SubnetRecord } from './records.ts';
 import { hostCidr, readUplinks } from './uplinks.ts';
 
-/** A wish for a network of this host alone. */
+/** A request for a network of this host alone. */
 export interface NetworkRequest {
   readonly name: string;
   /** `bridge` when absent. */

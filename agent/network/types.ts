@@ -97,7 +97,7 @@ export interface Sandbox {
 
 /** The port by which runtime and worker reach the network. Every call is idempotent: after a crash it can be made again. */
 export interface ContainerNetwork {
-  /** Throws an `AppError` that names the network, port or address when the wish cannot be met; leaves nothing behind then. */
+  /** Throws an `AppError` that names the network, port or address when the request cannot be met; leaves nothing behind then. */
   setUp(request: SandboxRequest): Promise<Sandbox>;
   /** Takes namespace, links, rules, ports and names away; does nothing for an unknown container. */
   tearDown(containerId: string): Promise<void>;

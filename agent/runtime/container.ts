@@ -38,7 +38,7 @@ export interface Container {
   /** 64 hex digits. */
   readonly id: string;
   readonly name: string;
-  /** The wish merged with the image's own configuration. */
+  /** The request merged with the image's own configuration. */
   readonly config: ContainerConfig;
   /** Digest of the image's configuration, `sha256:…`. */
   readonly imageId: string;

@@ -1,7 +1,7 @@
 import type { ContainerDefaults, HealthcheckConfig } from '../image/types.ts';
 import type { ContainerConfig, HealthCheck, MountSpec } from './config.ts';
 
-/** The wish completed with what the image says, by Docker's rules. */
+/** The request completed with what the image says, by Docker's rules. */
 export function mergeImage(config: ContainerConfig, image: ContainerDefaults): ContainerConfig {
   const keepsCommand = config.entrypoint === undefined || (config.clearEntrypoint && config.entrypoint.length === 0);
   const command = config.command ?? (keepsCommand ? (image.Cmd ?? []) : []);

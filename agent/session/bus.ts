@@ -24,14 +24,14 @@ export interface BusOptions {
 
 const reconnectWaitMs = 500;
 
-interface Wish {
+interface SubscriptionRequest {
   readonly subject: string;
   readonly listener: (data: Uint8Array) => void;
   live?: Subscription;
 }
 
 export function openBus({ name, credentials, log }: BusOptions): Bus {
-  const requests = new Set<Wish>();
+  const requests = new Set<SubscriptionRequest>();
   let connection: NatsConnection | undefined;
   let isCutOff = false;
   let servers = '';
@@ -86,7 +86,7 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
     }
   };
 
-  const listen = (opened: NatsConnection, request: Wish): void => {
+  const listen = (opened: NatsConnection, request: SubscriptionRequest): void => {
     request.live = opened.subscribe(request.subject, {
       callback: (error, message) => {
         if (error === null) request.listener(message.data);
@@ -107,7 +107,7 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
       return true;
     },
     subscribe(subject, listener) {
-      const request: Wish = { subject, listener };
+      const request: SubscriptionRequest = { subject, listener };
       requests.add(request);
       if (connection !== undefined) listen(connection, request);
       return () => {

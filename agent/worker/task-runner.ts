@@ -286,7 +286,7 @@ export class TaskRunner {
     const known = error instanceof AppError;
     if (!known) this.#ports.log.error({ err: error, task: this.#task.id }, 'task failed with an internal error');
     const message = error instanceof Error ? error.message : String(error);
-    // A wish that no attempt on this node can meet is REJECTED, as in Swarm; anything else may go better next time.
+    // A request that no attempt on this node can meet is REJECTED, as in Swarm; anything else may go better next time.
     const state = known && ['invalid', 'notFound', 'unsupported'].includes(error.code) ? 'REJECTED' : 'FAILED';
     this.#set(state, { message: state === 'REJECTED' ? 'preparing' : 'starting', error: message });
   }

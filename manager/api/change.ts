@@ -129,7 +129,7 @@ const planCluster: Planner<'CLUSTER'> = (tx, change) => {
   return cluster;
 };
 
-/** The object that a wish speaks of, by id or name. Services look at versions by themselves. */
+/** The object that a request speaks of, by id or name. Services look at versions by themselves. */
 function stored<K extends KnownKind>(tx: Transaction, { kind, action, object }: ObjectChange<K>): ObjectOfKind[K] {
   const present = find(tx.view, kind, object.id);
   if (kind !== 'SERVICE' && action === 'UPDATE' && object.version !== 0 && object.version !== present.version) {

@@ -17,7 +17,7 @@ export type Action =
   /** A prepared task may start. */
   | { readonly type: 'release'; readonly taskId: string }
   /** SHUTDOWN keeps the task in the history, REMOVE does not. */
-  | { readonly type: 'stop'; readonly taskId: string; readonly wish: 'SHUTDOWN' | 'REMOVE' }
+  | { readonly type: 'stop'; readonly taskId: string; readonly desiredState: 'SHUTDOWN' | 'REMOVE' }
   /** Shuts down a task whose node is down. An evicted task can be adopted again; one that is written off cannot. */
   | { readonly type: 'evict' | 'writeOff'; readonly taskId: string; readonly reason: string }
   /** An evicted task runs on, and its replacements are removed. */

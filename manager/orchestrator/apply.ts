@@ -20,7 +20,7 @@ export function applyAction(tx: Transaction, planned: Service, action: Action, n
         if (task.desiredState === 'TASK_READY') tx.patch('TASK', task.id, { desiredState: 'RUNNING' });
       });
     case 'stop':
-      return withTask(tx, action.taskId, (task) => stopTask(tx, task, action.wish));
+      return withTask(tx, action.taskId, (task) => stopTask(tx, task, action.desiredState));
     case 'evict':
       return withTask(tx, action.taskId, (task) => evictTask(tx, task, action.reason, nowMs));
     case 'writeOff':

@@ -57,7 +57,7 @@ function stopOthers(slot: Slot, job: Job): void {
   const mayStay = (task: Task): boolean => !isOld(task, job) && !isDrained(task, job.findNode);
   const current = hasCompleted(slot, job) ? undefined : slot.runners.find(mayStay);
   for (const task of slot.runners) {
-    if (task !== current) job.plan.add({ type: 'stop', taskId: task.id, wish: 'SHUTDOWN' });
+    if (task !== current) job.plan.add({ type: 'stop', taskId: task.id, desiredState: 'SHUTDOWN' });
   }
 }
 

@@ -74,7 +74,7 @@ const anyTask = fc.record({
   slot: fc.integer({ min: 1, max: 5 }),
   place: fc.constantFrom('a', 'b', 'c', 'gone'),
   state: fc.constantFrom(...states),
-  wish: fc.constantFrom(...requests),
+  desiredState: fc.constantFrom(...requests),
   isOld: fc.boolean(),
   healthy: fc.boolean(),
   leaving: fc.boolean(),
@@ -104,12 +104,12 @@ const anyWorld: fc.Arbitrary<World> = fc.record({
     specVersion: fc.constant(2),
   }),
   tasks: fc.array(
-    anyTask.map(({ slot, place, state, wish, isOld, healthy, leaving }): TaskInput => {
+    anyTask.map(({ slot, place, state, desiredState, isOld, healthy, leaving }): TaskInput => {
       const isAssigned = !['NEW', 'PENDING'].includes(state);
       return {
         slot,
         nodeId: isAssigned ? place : '',
-        desiredState: wish,
+        desiredState,
         status: { state, healthy, atMs: nowMs - 10, goodSinceMs: healthy ? nowMs - 20 : 0 },
         specVersion: isOld ? 1 : 2,
         spec: { forceUpdate: isOld ? 0 : 1 },

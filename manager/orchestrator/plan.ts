@@ -101,13 +101,13 @@ function isCalm({ runners: [task, other], stopping }: Slot): boolean {
 }
 
 /** Takes a slot away with all its tasks. */
-function dismiss(slot: Slot, wish: 'SHUTDOWN' | 'REMOVE', plan: Plan): void {
+function dismiss(slot: Slot, desiredState: 'SHUTDOWN' | 'REMOVE', plan: Plan): void {
   for (const task of [...slot.runners, ...slot.stopping]) {
-    if (isDesired(task) || (wish === 'REMOVE' && task.desiredState !== 'REMOVE'))
-      plan.add({ type: 'stop', taskId: task.id, wish });
+    if (isDesired(task) || (desiredState === 'REMOVE' && task.desiredState !== 'REMOVE'))
+      plan.add({ type: 'stop', taskId: task.id, desiredState });
   }
   // An agent takes away what its manager does not name, so a task on a dead node can be forgotten at once.
-  if (wish === 'REMOVE')
+  if (desiredState === 'REMOVE')
     for (const task of [...slot.lost, ...slot.ended]) plan.add({ type: 'forget', taskId: task.id });
 }
 
@@ -161,7 +161,7 @@ function replace(slot: Slot, current: Task, context: Context): boolean {
 }
 
 function stopAll(tasks: readonly Task[], plan: Plan): void {
-  for (const task of tasks) plan.add({ type: 'stop', taskId: task.id, wish: 'SHUTDOWN' });
+  for (const task of tasks) plan.add({ type: 'stop', taskId: task.id, desiredState: 'SHUTDOWN' });
 }
 
 /** A slot where nothing runs: new, ended, or lost with its node. */

@@ -129,7 +129,7 @@ function findRefusal(path: string, peer: Identity | undefined): AppError | undef
 }
 
 /** Turns callers away before their message is read: to take one apart can cost a thousand times more than to send it. */
-const doorkeeper: grpc.ServerInterceptor = ({ path }, call) => {
+const authorizer: grpc.ServerInterceptor = ({ path }, call) => {
   const refusal = findRefusal(path, peerOf(call));
   // Without work to do an interceptor would still see each message pass.
   if (refusal === undefined) return call as grpc.ServerInterceptingCall;
@@ -182,7 +182,7 @@ async function serveLocally(options: ServerOptions): Promise<RpcServer> {
 async function serveRemotely(options: ServerOptions, listener: TlsListener): Promise<RpcServer> {
   const services = servicesOf(options);
   const entrances = Object.entries(limits).map(([caller, limit]) => {
-    const server = createServer(services, options, { ...limit, interceptors: [doorkeeper] });
+    const server = createServer(services, options, { ...limit, interceptors: [authorizer] });
     // The listener has taken TLS off what it hands over.
     return { caller, server, connections: server.createConnectionInjector(grpc.ServerCredentials.createInsecure()) };
   });

@@ -6,7 +6,7 @@ export type DeviceNumbers = (path: string) => { readonly major: number; readonly
 
 const defaultPeriodUs = 100_000;
 
-/** Limits in the OCI's terms; keys without a wish are left out, so that an update changes nothing else. */
+/** Limits in the OCI's terms; keys without a request are left out, so that an update changes nothing else. */
 export function toResources(limits: Limits, device: DeviceNumbers): OciResources {
   return dropEmpty({
     memory: dropEmpty({

@@ -55,7 +55,7 @@ export function decodeConfChange(entry: Pick<Entry, 'type' | 'data'>): ConfChang
   return entry.type === 'confChangeV1' ? decodeVersion1(fields) : decodeVersion2(fields);
 }
 
-/** An empty change without a wish for a joint configuration means: leave the present one. */
+/** An empty change without a request for a joint configuration means: leave the present one. */
 export function isLeaveJoint(change: ConfChange): boolean {
   return change.steps.length === 0 && change.transition === 'auto';
 }

@@ -91,7 +91,7 @@ export class Rules {
       this.#break('task states only grow', change(before.status.state, task.status.state));
     }
     if (compareTaskStates(task.desiredState, before.desiredState) < 0 && !isAdoptable(before)) {
-      this.#break('task states only grow', `the wish for ${change(before.desiredState, task.desiredState)}`);
+      this.#break('task states only grow', `the desired state of ${change(before.desiredState, task.desiredState)}`);
     }
     if (before.nodeId !== '' && before.nodeId !== task.nodeId) {
       this.#break('a task stays on its node', change(before.nodeId, task.nodeId));
