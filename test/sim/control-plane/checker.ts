@@ -51,7 +51,9 @@ export class Checker {
     const back = compareTaskStates(task.status.state, previous.status.state) < 0;
     if (back) this.#report(`task ${task.id} went from ${previous.status.state} back to ${task.status.state}`);
     if (compareTaskStates(task.desiredState, previous.desiredState) < 0 && !isAdoptable(previous)) {
-      this.#report(`the desired state of task ${task.id} went from ${previous.desiredState} back to ${task.desiredState}`);
+      this.#report(
+        `the desired state of task ${task.id} went from ${previous.desiredState} back to ${task.desiredState}`,
+      );
     }
     if (previous.nodeId !== '' && previous.nodeId !== task.nodeId) this.#report(`task ${task.id} changed its node`);
   }
