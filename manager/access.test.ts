@@ -220,7 +220,7 @@ async function isAdmitted(rpc: string, role: Role): Promise<boolean> {
     const call = isStreaming ? method(options) : method({}, options);
     call.write?.({}).catch(() => undefined);
     if (isStreaming) call.end?.();
-    await (call[Symbol.asyncIterator]?.().next() ?? call.answer ?? call);
+    await Promise.resolve(call[Symbol.asyncIterator]?.().next() ?? call.answer ?? call);
     return true;
   } catch (error) {
     assert.ok(error instanceof AppError, String(error));
