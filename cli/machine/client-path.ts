@@ -1,3 +1,4 @@
+import { existsSync, readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
 import { configDirectory } from '../client/context-store.ts';
@@ -8,4 +9,9 @@ export function clientPath({ env, cwd }: Io, ...parts: readonly string[]): strin
   const directory = configDirectory(env);
   if (directory === undefined) throw new AppError('failedPrecondition', 'set HOME or TALLSHIP_CLIENT_CONFIG');
   return resolve(cwd, directory, ...parts);
+}
+
+/** Empty if the directory does not exist, or if there is no home directory, as in a systemd timer. */
+export function listClientDirectory(io: Io, name: string): string[] {
+  return configDirectory(io.env) !== undefined && existsSync(clientPath(io, name)) ? readdirSync(clientPath(io, name)) : [];
 }

@@ -1,10 +1,11 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import { configDirectory } from '../client/context-store.ts';
 import { formatEndpoint, parseSshEndpoint } from '../client/endpoint.ts';
 import type { Io } from '../io.ts';
-import { clientPath } from './client-path.ts';
+import { clientPath, listClientDirectory } from './client-path.ts';
 import type { Login } from './host.ts';
 import { listVms } from './vm.ts';
 
@@ -38,6 +39,7 @@ export class LoginStore {
   }
 
   get(nodeId: string): SavedLogin | undefined {
+    if (configDirectory(this.#io.env) === undefined) return undefined;
     const path = this.#path(nodeId);
     if (!existsSync(path)) return undefined;
     try {
@@ -50,8 +52,7 @@ export class LoginStore {
 
   /** Works without the cluster, which may be what needs repair. */
   inContext(context: string | undefined): SavedLogin[] {
-    const directory = clientPath(this.#io, 'machines');
-    const files = existsSync(directory) ? readdirSync(directory).filter((file) => file.endsWith('.json')) : [];
+    const files = listClientDirectory(this.#io, 'machines').filter((file) => file.endsWith('.json'));
     return files
       .flatMap((file) => this.get(file.slice(0, -'.json'.length)) ?? [])
       .filter((one) => one.context === context);

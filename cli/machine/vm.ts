@@ -1,12 +1,12 @@
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { AppError } from '../../proto/rpc/error.ts';
 import { sshArguments } from '../client/ssh-arguments.ts';
 import type { Io } from '../io.ts';
-import { clientPath } from './client-path.ts';
+import { clientPath, listClientDirectory } from './client-path.ts';
 import { waitUntilClear } from './fleet.ts';
 import type { Login } from './host.ts';
 import { failureOf, runProgram, tryProgram } from './program.ts';
@@ -22,8 +22,7 @@ const namePattern = /^[a-z]([a-z\d-]{0,30}[a-z\d])?$/;
 const socketPathBytesMax = 103;
 
 export function listVms(io: Io): Vm[] {
-  const directory = clientPath(io, 'vms');
-  const names = existsSync(directory) ? readdirSync(directory).filter((name) => namePattern.test(name)) : [];
+  const names = listClientDirectory(io, 'vms').filter((name) => namePattern.test(name));
   return names.map((name) => new Vm(io, name)).filter((vm) => vm.exists);
 }
 
