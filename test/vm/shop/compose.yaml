@@ -24,6 +24,10 @@ services:
       - 8080:3000
     volumes:
       - /var/run/docker.sock:/var/run/docker.sock
+    deploy:
+      placement:
+        # Tasks that mount the socket would all prefer the manager.
+        max_replicas_per_node: 1
 
 volumes:
   pgdata:
