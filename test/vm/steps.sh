@@ -78,7 +78,8 @@ step_reboot() {
   vm=$(nodes_of shop_db)
   boot=$(on "$vm" cat /proc/sys/kernel/random/boot_id)
   # With an open session, only the image's stop signal makes PostgreSQL shut down; SIGTERM would wait for it.
-  tsctl task exec shop_db sh -c 'setsid psql -h /tmp -U postgres -c "SELECT pg_sleep(3600)" </dev/null >/dev/null 2>&1 &'
+  # The client runs elsewhere: as PID 1, PostgreSQL takes the failure of any orphan in its container for a crash.
+  tsctl exec -d "$(tsctl ps -q --filter name=shop_app)" psql -c 'SELECT pg_sleep(3600)'
   eventually prints PgSleep tsctl task exec shop_app psql -c 'SELECT wait_event FROM pg_stat_activity'
   on "$vm" sudo systemctl reboot || [ $? = 255 ]
   eventually on "$vm" "! grep $boot /proc/sys/kernel/random/boot_id"
