@@ -23,7 +23,7 @@ export function contentRoutes(parts: Parts): Route<Handler>[] {
     route('POST', 'origin', (exchange) => content.files.recordOrigin(exchange.text('key'), exchange.text('digest'))),
     route('POST', 'replicate', async (exchange) => {
       const { digests } = await exchange.json(z.object({ digests: z.array(z.string()) }));
-      return content.replicate(digests);
+      return content.replicate(digests, exchange.text('leaving'));
     }),
     route('POST', 'preview', async (exchange) => {
       const { entries } = requireTree(parseManifest(await new ByteReader(exchange.body).read(manifestBytesMax)));

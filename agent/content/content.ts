@@ -77,8 +77,8 @@ export class Content {
     }
   }
 
-  replicate(digests: string[]): Promise<ReplicationStatus> {
-    return this.#client.replicateContent({ digests }, { timeoutMs: replicateTimeoutMs });
+  replicate(digests: string[], leavingNodeId = ''): Promise<ReplicationStatus> {
+    return this.#client.replicateContent({ digests, leavingNodeId }, { timeoutMs: replicateTimeoutMs });
   }
 
   /** Adds a local image to the store, where `rmi` and `image prune` cannot reach it. Returns its manifest digest. */

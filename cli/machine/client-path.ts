@@ -13,5 +13,7 @@ export function clientPath({ env, cwd }: Io, ...parts: readonly string[]): strin
 
 /** Empty if the directory does not exist, or if there is no home directory, as in a systemd timer. */
 export function listClientDirectory(io: Io, name: string): string[] {
-  return configDirectory(io.env) !== undefined && existsSync(clientPath(io, name)) ? readdirSync(clientPath(io, name)) : [];
+  return configDirectory(io.env) !== undefined && existsSync(clientPath(io, name))
+    ? readdirSync(clientPath(io, name))
+    : [];
 }

@@ -41,6 +41,26 @@ describe('content replication', () => {
     assert.deepEqual(replicator.replicate(['x', 'y']), { pending: ['y'], missing: ['y'], error: '' });
   });
 
+  it('holds back a leaving node until another has what a service or its rollback needs', async () => {
+    await store.update((tx) => {
+      tx.create('SERVICE', {
+        id: 's',
+        spec: { name: 's', task: taskOf('new') },
+        previousSpec: { task: taskOf('old') },
+      });
+    });
+    for (const id of ['a', 'b']) report(id, { added: ['new', 'old', 'unused'] });
+    assert.deepEqual(replicator.evacuate('a').pending, []);
+    replicator.disconnect('a');
+    assert.throws(() => replicator.evacuate('a'), /has not reported/);
+    assert.deepEqual(replicator.evacuate('b').pending, ['new', 'old']);
+    assert.deepEqual(sent, ['m hold new', 'm hold old']);
+    report('m', { added: ['new', 'old'] });
+    assert.deepEqual(replicator.evacuate('b').pending, []);
+    replicator.disconnect('m');
+    assert.deepEqual(replicator.evacuate('b').pending, ['new', 'old']);
+  });
+
   it('accepts one copy on a cluster of one node', () => {
     for (const id of ['a', 'b']) replicator.disconnect(id);
     report('m', { added: ['x'] });

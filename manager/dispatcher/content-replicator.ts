@@ -4,6 +4,7 @@ import type { ContentReport } from '../../proto/gen/tallship/v1/ContentReport.ts
 import type { ReplicationStatus } from '../../proto/gen/tallship/v1/ReplicationStatus.ts';
 import { contentOf } from '../../proto/model/content.ts';
 import { isFinal, type Task } from '../../proto/model/index.ts';
+import { AppError } from '../../proto/rpc/error.ts';
 import { retainedContainers, type View } from '../store/index.ts';
 
 export interface ContentReplicatorOptions {
@@ -97,6 +98,16 @@ export class ContentReplicator {
     }
     this.#scheduleReview();
     return status;
+  }
+
+  /** Copies what services, tasks and rollbacks need and only this node holds. Idempotent. */
+  evacuate(nodeId: string): ReplicationStatus {
+    const member = this.#members.get(nodeId);
+    if (member === undefined) throw new AppError('unavailable', 'the node has not reported its content');
+    const view = this.#options.view();
+    const needed = new Set([...retainedContainers(view).flatMap(contentOf), ...contentOfTasks(view.list('TASK'))]);
+    const pending = [...member.held].filter((digest) => needed.has(digest) && this.holdersOf(digest).length === 1);
+    return { ...this.replicate(pending), pending };
   }
 
   /** Tells one more node to hold the content if it has too few copies. False when no node is left to tell. */

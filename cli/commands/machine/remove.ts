@@ -1,4 +1,6 @@
 import { Command } from 'commander';
+import type { ReplicationStatus } from '../../../proto/gen/tallship/v1/ReplicationStatus.ts';
+import { canFetchContent } from '../../../proto/model/content.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { ContextStore } from '../../client/context-store.ts';
@@ -64,6 +66,8 @@ async function remove(context: Context, reference: string, flags: RemoveFlags): 
       report('draining');
       await updateNode(control, node, { availability: 'DRAIN' });
       await wait(() => runningTask(control, node));
+      report('copying built images and project files');
+      await wait(() => uncopiedContent(remaining, node));
       // A task may have created a volume since the first look.
       data = await checkData(remaining, node, flags);
     }
@@ -109,12 +113,16 @@ async function checkData(context: Context, node: Node, { leaveData = false }: Re
   if (node.status.state === 'READY') {
     const { Volumes } = await (await context.engine(node.id)).json<{ Volumes: { Name: string }[] }>('GET', '/volumes');
     data.push(...Volumes.map(({ Name }) => Name).filter((name) => !copies.some(({ source }) => source === name)));
-  } else note(context.io, `warning: ${node.description.hostname} is down, so its anonymous volumes cannot be listed`);
+  } else
+    note(
+      context.io,
+      `warning: ${node.description.hostname} is down, so its anonymous volumes cannot be listed, nor its built images copied`,
+    );
   if (data.length === 0 || leaveData) return data;
   throw new AppError(
     'failedPrecondition',
     [`${node.description.hostname} has data that the cluster would lose access to:`, ...data].join('\n  ') +
-      '\nMove or remove it first (see `tsctl volume --help`), or use --leave-data to leave it on the host.',
+      '\nMove it with `tsctl volume move`, remove it, or use --leave-data to leave it on the host.',
   );
 }
 
@@ -153,6 +161,16 @@ async function updateNode(control: Control, { id }: Node, change: Partial<Node['
     const { version, spec } = await control.get('NODE', id);
     return [{ action: 'UPDATE', object: { node: { id, version, spec: { ...spec, ...change } } } }];
   });
+}
+
+async function uncopiedContent(context: Context, node: Node): Promise<string | undefined> {
+  if (!canFetchContent(node)) return undefined;
+  const request = { query: { leaving: node.id }, body: { digests: [] } };
+  const { pending, error } = await (
+    await context.managerEngine()
+  ).json<ReplicationStatus>('POST', '/content/replicate', request);
+  if (pending.length === 0) return undefined;
+  return `it has the only copy of built images or project files, so it stays in the cluster, drained${error && `: ${error}`}`;
 }
 
 async function runningTask(control: Control, { id }: Node): Promise<string | undefined> {
