@@ -14,7 +14,7 @@ export function applyDecision(tx: Transaction, decision: Decision, nowMs: number
   if (decision.type === 'explain') {
     tx.patch('TASK', task.id, { status: { ...task.status, message: decision.message } });
     if (decision.stopFirst === true)
-      tx.patch('TASK', task.id, { storage: { required: [], warning: '', stopFirst: true } });
+      tx.patch('TASK', task.id, { storage: { required: [], adopted: [], warning: '', stopFirst: true } });
     return;
   }
   const { nodeId, warning = '', copies = [], stranded = [] } = decision;
@@ -29,8 +29,9 @@ export function applyDecision(tx: Transaction, decision: Decision, nowMs: number
   });
   for (const { source } of copies) holdCopy(tx, source, nodeId);
   const required = copies.filter(({ isRequired }) => isRequired).map(({ source }) => source);
+  const adopted = required.filter((source) => copyOn(new Locations(tx.view).get(source), nodeId)?.isAdopted);
   if (required.length > 0 || warning !== '') {
-    tx.patch('TASK', task.id, { storage: { stopFirst: false, ...task.storage, required, warning } });
+    tx.patch('TASK', task.id, { storage: { stopFirst: false, ...task.storage, required, adopted, warning } });
   }
   for (const { id } of stranded) tx.patch('TASK', id, { leaving: true });
   // Whoever sees the task on its node sees its addresses there, too.

@@ -30,6 +30,8 @@ export interface Copy {
   readonly isGlobal: boolean;
   /** A move left this stale copy behind, and the current copy descends from it, so a move back may replace it. */
   readonly isSuperseded?: boolean;
+  /** A user chose it with `volume adopt`. */
+  readonly isAdopted?: boolean;
 }
 
 /** Ties one slot of a replicated service or job to a copy. */

@@ -1,15 +1,14 @@
-import { hash } from 'node:crypto';
-import { existsSync, statSync } from 'node:fs';
-import { readFile, rm } from 'node:fs/promises';
+import { statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isWithin } from '../../../proto/model/content.ts';
 import { describeSource, isBindSource } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { mountInfo, runOrThrow, writeFileAtomic, type ByteStreams } from '../../host/index.ts';
+import { mountInfo, runOrThrow, type ByteStreams } from '../../host/index.ts';
 import type { Container, Runtime } from '../../runtime/index.ts';
 import type { VolumeStore } from '../../volume/index.ts';
 import { contentOf, resolve } from '../storage/inspect.ts';
-import { fingerprint, type Tree } from './transfer.ts';
+import { Marker } from './marker.ts';
+import type { Tree } from './transfer.ts';
 
 export interface ItemOptions {
   readonly stateDirectory: string;
@@ -25,18 +24,18 @@ export class Item {
   /** Where the target collects the copy: next to its final place, which it reaches by a rename. */
   readonly staging: Tree;
   readonly #moveId: string;
-  readonly #marker: string;
+  readonly #marker: Marker;
   readonly #options: ItemOptions;
 
   constructor(moveId: string, source: string, options: ItemOptions) {
-    const key = hash('sha256', source).slice(0, 16);
+    this.#marker = new Marker(options.stateDirectory, source);
+    const { key } = this.#marker;
     const root = resolve(isBindSource(source) ? source : options.volumes.directoryOf(source));
     const staging = join(dirname(root), `.tallship-move-${moveId}-${key}`);
     this.source = source;
     this.tree = { root, work: join(options.stateDirectory, 'moves', `${moveId}-${key}`) };
     this.staging = { root: join(staging, 'data'), work: staging };
     this.#moveId = moveId;
-    this.#marker = join(options.stateDirectory, 'moves', `${key}.redundant`);
     this.#options = options;
   }
 
@@ -78,20 +77,18 @@ export class Item {
     if (isWithin(this.tree.work, root)) throw this.refusal("contains the agent's own state");
   }
 
-  /** Records that another node has everything in this copy, which is now at `root`. */
+  /** Records that another node has everything in this copy, which is now at `root`: in place on the source, staged on the target. */
   async markRedundant(root: string, streams: ByteStreams): Promise<void> {
-    await writeFileAtomic(this.#marker, `${this.#moveId}\n${await fingerprint({ ...this.tree, root }, streams)}`);
+    await this.#marker.write(root, { moveId: this.#moveId, isRetired: root === this.tree.root }, streams);
   }
 
   /** The id of the move that marked the copy as redundant, provided that it has not changed since. */
-  async redundantSince(streams: ByteStreams): Promise<string | undefined> {
-    if (!existsSync(this.#marker) || !existsSync(this.tree.root)) return undefined;
-    const [moveId, marked] = (await readFile(this.#marker, 'utf8')).split('\n');
-    return marked === (await fingerprint(this.tree, streams)) ? moveId : undefined;
+  redundantSince(streams: ByteStreams): Promise<string | undefined> {
+    return this.#marker.unchangedSince(this.tree.root, streams);
   }
 
   async unmark(): Promise<void> {
-    await rm(this.#marker, { force: true });
+    await this.#marker.remove();
   }
 
   async removeTemporary(): Promise<void> {

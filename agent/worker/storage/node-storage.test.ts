@@ -10,6 +10,7 @@ import { decode, encode } from '../../../proto/rpc/index.ts';
 import { blankContainer } from '../../runtime/create.ts';
 import type { Container } from '../../runtime/index.ts';
 import { openVolumeStore, type Volume, type VolumeRequest, type VolumeStore } from '../../volume/index.ts';
+import { Item } from '../move/item.ts';
 import { NodeStorage, type NodeStorageOptions } from './node-storage.ts';
 
 const config = { name: 'db', image: 'db' };
@@ -59,9 +60,9 @@ async function openHost(t: TestContext): Promise<Host> {
   };
 }
 
-function taskOf(mount: MountInput, required: string[] = []): Task {
+function taskOf(mount: MountInput, required: string[] = [], adopted: string[] = []): Task {
   const spec = { container: { mounts: [{ target: '/data', ...mount }] } };
-  return decode('Task', encode('Task', { id: 'new', serviceId: 'db', slot: 1, spec, storage: { required } }));
+  return decode('Task', encode('Task', { id: 'new', serviceId: 'db', slot: 1, spec, storage: { required, adopted } }));
 }
 
 function statesOf(storage: NodeStorage): string[] {
@@ -173,4 +174,28 @@ test('a bound file becomes data when it is written in place, but not when the ho
   renameSync(`${replaced}.new`, replaced);
   const runtime = { find: () => container, subscribe: () => () => undefined, wait: () => assert.fail() };
   assert.deepEqual(statesOf(host.start({ runtime, tasks: () => tasks })), ['SHARED', 'SHARED', 'USED']);
+});
+
+test('rejects a copy that was moved away, until it is adopted or replaced', async (t) => {
+  const host = await openHost(t);
+  const storage = host.start();
+  const { path } = await host.create('db');
+  const runtime = { list: () => [], remove: () => assert.fail() };
+  const item = new Item('m1', 'db', { stateDirectory: host.root, volumes: host.volumes, runtime });
+  const { root, work } = item.tree;
+  mkdirSync(work, { recursive: true });
+  const task = taskOf({ source: 'db' }, ['db']);
+  const staged = join(work, 'staged');
+  const moveBack = async (): Promise<void> => {
+    renameSync(root, staged);
+    await item.markRedundant(staged, t);
+    renameSync(staged, root);
+  };
+  const adopt = (): Promise<unknown> => storage.attach(taskOf({ source: 'db' }, ['db'], ['db']), config);
+  for (const release of [adopt, moveBack, async () => writeFileSync(join(path, 'restored'), '')]) {
+    await item.markRedundant(root, t);
+    await assert.rejects(storage.attach(task, config), /volume db was moved .*tsctl volume adopt db NODE/);
+    await release();
+    assert.equal(await storage.attach(task, config), config);
+  }
 });

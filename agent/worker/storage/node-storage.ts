@@ -25,6 +25,7 @@ import { containerNameOf, taskIdLabel } from '../container-config.ts';
 import { AnonymousVolumes } from './anonymous.ts';
 import { FileWrites } from './file-writes.ts';
 import { StorageInspector, type ListMounts } from './inspect.ts';
+import { refuseMovedAway } from './moved-away.ts';
 import { StorageState } from './state.ts';
 
 export interface NodeStorageOptions {
@@ -144,6 +145,7 @@ export class NodeStorage {
   /** The last step before a task's container is created. Returns its configuration with the slot's anonymous volumes. */
   async attach(task: Task, config: ContainerConfig): Promise<ContainerConfig> {
     await this.#waitForRetired(task);
+    await refuseMovedAway(task, this.#options);
     this.verify(task);
     await this.#releaseDeployedFiles(task);
     const binds = this.#bindsOf(task);

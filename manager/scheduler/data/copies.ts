@@ -91,7 +91,7 @@ export function adoptCopy(tx: Transaction, source: string, node: Node): void {
     refuseInUse(source, previous, tx.view);
     location = withCopy(withoutCopy(location, previous, node.id), { ...previous, state: 'stale' });
   }
-  const copy: Copy = { ...(copyOn(location, node.id) ?? newCopy(node, source)), state: 'present' };
+  const copy: Copy = { ...(copyOn(location, node.id) ?? newCopy(node, source)), state: 'present', isAdopted: true };
   const claims = location.claims.map((claim) => ({ ...claim, nodeId: claim.nodeId || node.id }));
   locations.write(tx, { ...withCopy(location, copy), claims, primary: node.id });
 }

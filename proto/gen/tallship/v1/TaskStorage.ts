@@ -18,6 +18,10 @@ export interface TaskStorageInput {
    * What the task starts without: anonymous volumes left on another node, or a missing read-only bind source.
    */
   'warning'?: (string);
+  /**
+   * Sources whose copy on this node was chosen with `volume adopt`. The agent accepts them even if they were moved away.
+   */
+  'adopted'?: (string)[];
 }
 
 /**
@@ -36,4 +40,8 @@ export interface TaskStorage {
    * What the task starts without: anonymous volumes left on another node, or a missing read-only bind source.
    */
   'warning': (string);
+  /**
+   * Sources whose copy on this node was chosen with `volume adopt`. The agent accepts them even if they were moved away.
+   */
+  'adopted': (string)[];
 }
