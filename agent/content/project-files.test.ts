@@ -111,6 +111,19 @@ describe('project files on a node (needs root)', () => {
     assert.deepEqual(readdirSync(source), ['page', 'photo']);
   });
 
+  it('does not overwrite what a container wrote before a live bind was deployed', async () => {
+    const live = { page: '1', settings: 'c' };
+    mkdirSync(source, { recursive: true });
+    for (const [name, text] of Object.entries(live)) writeFileSync(join(source, name), text);
+    await resolve(live, { nodeId: 'here', dataRoot: source });
+    for (const page of ['1', '2']) {
+      const checkout = { page, settings: 'default' };
+      assert.deepEqual((await files.preview(source, entriesOf(checkout))).conflicts, ['settings']);
+      await sync(checkout);
+      assert.deepEqual([read(source, 'page'), read(source, 'settings')], [page, 'c']);
+    }
+  });
+
   it('turns files into directories and back', async () => {
     await sync({ a: '1', b: '/', 'b/c': '1' });
     const next = { a: '/', 'a/c': '2', b: '2' };

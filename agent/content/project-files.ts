@@ -62,7 +62,8 @@ export class ProjectFiles {
   /** These move with the data, or the next deploy could not tell a container's changes from the project's. */
   async exportRecords(paths: readonly string[]): Promise<SyncRecords> {
     const records: Record<string, string> = {};
-    for (const path of paths) records[path] = JSON.stringify(await this.#state(path));
+    // The project stays behind with the original files, and its edits must reach the moved copy.
+    for (const path of paths) records[path] = JSON.stringify({ ...(await this.#state(path)), isLive: false });
     return records;
   }
 
@@ -182,7 +183,7 @@ export class ProjectFiles {
     const { store } = this.#options;
     if (!store.has(digest) || (await this.#state(path)).digest === digest) return;
     const { entries: base } = requireTree(store.manifest(digest));
-    await this.#save(path, { digest, base, found: base.flatMap((entry) => entry.path || []) });
+    await this.#save(path, { digest, base, found: base.flatMap((entry) => entry.path || []), isLive: true });
   }
 
   /** Symlinks down to the outermost mount are the administrator's; those below it may be a container's. */
