@@ -149,6 +149,37 @@ describe('planning project files', () => {
     assert.equal((await deploy(laptop, 'state:/state'))[0]?.project?.dataRoot, join(directory, 'state'));
   });
 
+  for (const from of ['n1', laptop]) {
+    for (const exists of [true, false]) {
+      it(`shares ${exists ? 'a' : 'a missing'} file in a writable directory (from ${from || 'a laptop'})`, async () => {
+        if (exists) write('certs/cert.pem');
+        const volumes = ['certs:/certs', 'certs/cert.pem:/cert.pem:ro'];
+        const [outer, file] = await deploy(from, ...volumes);
+        assert.deepEqual(
+          [file?.source, file?.project?.dataRoot, file?.createHostPath],
+          [`${outer?.source}/cert.pem`, outer?.source, false],
+        );
+        assert.equal(/cannot start until a container creates it/.test(warnings.join()), !exists);
+        write('certs/cert.pem');
+        assert.deepEqual(await deploy(from, ...volumes), [outer, file]);
+      });
+    }
+  }
+
+  it('sends a read-only file as content although the whole project is writable', async () => {
+    write('nginx.conf');
+    assert.equal((await deploy('n1', '.:/app', 'nginx.conf:/nginx.conf:ro'))[1]?.project?.dataRoot, '');
+  });
+
+  it('does not guess between the old and the new path of a moved project', async () => {
+    const copyAt = (source: string): History['copies'][number] => ({ source, nodeId: 'n1', projectKey: 'shop/db' });
+    history = { services: [], copies: [copyAt('/a/db'), copyAt('/b/db')] };
+    for (const volume of ['db:/db', 'db/inner:/db'])
+      await assert.rejects(deploy(laptop, volume), /\/a\/db, \/b\/db.*volume forget/);
+    history = { services: [], copies: [copyAt('/a/db'), copyAt(join(directory, 'db'))] };
+    assert.equal((await deploy('n1', 'db:/db'))[0]?.source, join(directory, 'db'));
+  });
+
   it('refuses a missing file, and announces a new directory', async () => {
     await assert.rejects(
       deploy('n1', 'nginx.conf:/etc/nginx/nginx.conf'),

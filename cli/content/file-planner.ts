@@ -57,7 +57,7 @@ export class FilePlanner {
     if (source.type === 'missing') return this.#missing(source);
     const snapshot = this.#snapshot(source);
     if (!snapshot.ok) return this.#unsent(source, snapshot.reason);
-    const isData = source.type === 'file' ? this.#holdsState(source) : this.#isWritten(source);
+    const isData = source.type === 'file' && source.isWritable ? this.#holdsState(source) : this.#isWritten(source);
     return isData ? this.#seed(source, snapshot.value) : this.#content(source, snapshot.value);
   }
 
@@ -117,6 +117,10 @@ export class FilePlanner {
     const { name, path, uses } = source;
     const users = [...new Set(uses.map(({ service }) => service.name))].join(', ');
     const wasSent = (this.#previous.get(source)?.delivery.digest ?? '') !== '';
+    if (!wasSent && looksLikeFile(source) && this.#isSharedFile(source)) {
+      this.#options.warn(`${name} does not exist; ${users} cannot start until a container creates it`);
+      return { ...this.#dataLocation(source), digest: '', seedOnly: true, createHostPath: false };
+    }
     if (wasSent || looksLikeFile(source) || uses.some(({ mount }) => !mount.createHostPath)) {
       throw new AppError(
         'notFound',
@@ -230,11 +234,26 @@ export class FilePlanner {
 
   /** Whether a container can write to the source, through any mount that overlaps it. */
   #isWritten(source: Source): boolean {
-    if (source.isWritable || source.type === 'file') return source.isWritable;
+    if (source.isWritable || source.type === 'file') return source.isWritable || this.#isSharedFile(source);
     return this.#options.sources.some(
       ({ path, type, isWritable }) =>
         isWritable && type !== 'file' && (isWithin(path, source.path) || isWithin(source.path, path)),
     );
+  }
+
+  /**
+   * Whether a read-only file lies in a directory that containers write. A mount of the whole project does not count, as it
+   * would pin every configuration file. Nor does a database, which would not be seeded if the file arrived first.
+   */
+  #isSharedFile(file: Source): boolean {
+    const { sources, directory } = this.#options;
+    if (file.isWritable) return false;
+    return sources.some((outer) => {
+      if (!outer.isWritable || !isWithin(file.path, outer.path) || isWithin(directory, outer.path)) return false;
+      if (file.type === 'missing') return true;
+      const snapshot = this.#snapshot(outer);
+      return !snapshot.ok || !this.#isDatabase(snapshot.value);
+    });
   }
 
   /** Whether the source is there for containers to fill, rather than for the user to edit. */

@@ -3,6 +3,7 @@ import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { ProjectSource } from '../../proto/gen/tallship/v1/ProjectSource.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isWithin } from '../../proto/model/content.ts';
+import { AppError } from '../../proto/rpc/error.ts';
 import type { Source } from './sources.ts';
 
 /** What a source's mounts say in the deployed specs. */
@@ -58,11 +59,24 @@ function deliveryOf({ isWritable, type }: Source, { source, createHostPath, proj
   return { source, createHostPath, digest, nodeId, dataRoot, seedOnly };
 }
 
-function recordedDelivery({ key, path, isWritable, type }: Source, copies: History['copies']): Delivery | undefined {
+function recordedDelivery(wanted: Source, copies: History['copies']): Delivery | undefined {
+  const { key, path, isWritable, type } = wanted;
   if (!isWritable) return undefined;
-  const own = copies.find(({ source }) => source === path) ?? copies.find(({ projectKey }) => projectKey === key);
-  if (own !== undefined) return { ...plainBind, source: own.source, dataRoot: own.source };
+  const own = copies.some(({ source }) => source === path) ? path : recordedPath(wanted, key, copies);
+  if (own !== undefined) return { ...plainBind, source: own, dataRoot: own };
   const outer = copies.find(({ projectKey }) => isWithin(key, projectKey) && !isWithin(key, `${projectKey}/..`));
   if (outer === undefined || type === 'file') return undefined;
-  return { ...plainBind, source: `${outer.source}${key.slice(outer.projectKey.length)}`, dataRoot: outer.source };
+  const dataRoot = recordedPath(wanted, outer.projectKey, copies) ?? outer.source;
+  return { ...plainBind, source: `${dataRoot}${key.slice(outer.projectKey.length)}`, dataRoot };
+}
+
+/** A project that was moved has a record for each of its paths. */
+function recordedPath({ name, path }: Source, key: string, copies: History['copies']): string | undefined {
+  const paths = [...new Set(copies.filter(({ projectKey }) => projectKey === key).map(({ source }) => source))];
+  const local = paths.find((root) => isWithin(path, root));
+  if (local !== undefined || paths.length <= 1) return local ?? paths[0];
+  throw new AppError(
+    'failedPrecondition',
+    `${name} has data at several paths: ${paths.join(', ')}; find their nodes with \`tsctl volume ls --cluster\`, and give up the outdated ones with \`tsctl volume forget PATH NODE\``,
+  );
 }
