@@ -1,7 +1,7 @@
 import { follow, type Clock, type Log, type Running } from '../proto/base/index.ts';
 import type { Node } from '../proto/model/index.ts';
 import type { RaftNode } from './raft/index.ts';
-import type { Batch, Store, View } from './store/index.ts';
+import type { Batch, Store, Transaction, View } from './store/index.ts';
 
 export interface RejoinCleanupOptions {
   readonly store: Store;
@@ -26,9 +26,11 @@ export function startRejoinCleanup({ store, raft, clock, log }: RejoinCleanupOpt
     return members.some((one) => one.nodeId === id && (one.raftId === raftId || one.progress?.reachable === true));
   };
 
-  const remove = async ({ id, version, spec, description: { hostname } }: Node): Promise<void> => {
+  const remove = async (old: Node): Promise<void> => {
+    const { id, version, spec } = old;
+    const { hostname } = old.description;
     await store.update((tx) => {
-      if (tx.get('NODE', id)?.version === version) tx.remove('NODE', id);
+      if (tx.get('NODE', id)?.version === version) removeReplaced(tx, old);
     });
     if (store.view().get('NODE', id) !== undefined) return;
     log.info({ labels: spec.labels }, `removed node ${id} because its host ${hostname} has rejoined`);
@@ -56,6 +58,18 @@ export function startRejoinCleanup({ store, raft, clock, log }: RejoinCleanupOpt
       },
     },
   });
+}
+
+/** Labels attract tasks and their secrets, so like volumes they pass only to a node that names the old ID as its own. */
+export function removeReplaced(tx: Transaction, old: Node): void {
+  const successor = tx.view
+    .nodesWithHostname(old.description.hostname)
+    .find((node) => replaces(node, old) && node.description.storage?.formerNodeIds.includes(old.id));
+  if (successor !== undefined) {
+    const { id, spec } = successor;
+    tx.patch('NODE', id, { spec: { ...spec, labels: { ...old.spec.labels, ...spec.labels } } });
+  }
+  tx.remove('NODE', old.id);
 }
 
 /** For two nodes with the same hostname, which alone proves nothing: removal locks a node out for good. */
