@@ -95,3 +95,14 @@ test("a rollback stops an added global service that has its image's anonymous vo
   const { removing, spec } = find(store.view(), 'SERVICE', 'db');
   assert.deepEqual([removing, spec.task.placement.constraints], [false, ['node.id==none']]);
 });
+
+test('a rollback to the spec of an earlier release follows a moved project, but not another directory', async () => {
+  const mount = { type: 'BIND', target: '/db' } as const;
+  for (const source of ['/mnt/other', '/old/db']) await deploy({ image: 'v1', mounts: [{ ...mount, source }] });
+  await deploy({
+    image: 'v2',
+    mounts: [{ ...mount, source: '/new/db', project: { key: 's/db', dataRoot: '/new/db' } }],
+  });
+  assert.equal((await restore(2)).mounts[0]?.source, '/new/db');
+  assert.equal((await restore(1)).mounts[0]?.source, '/mnt/other');
+});

@@ -1,3 +1,4 @@
+import { basename } from 'node:path/posix';
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { RestoreStackRevisionRequest } from '../../proto/gen/tallship/v1/RestoreStackRevisionRequest.ts';
@@ -66,7 +67,9 @@ function restoringChanges(view: View, { networks, services }: RevisionSpecs, liv
       const current = byName.get(rest.name);
       const container = {
         ...task.container,
-        mounts: task.container.mounts.map((mount) => followData(mount, dataMounts)),
+        mounts: task.container.mounts.map((mount) =>
+          mount.project === undefined ? followPlainBind(mount, current) : followData(mount, dataMounts),
+        ),
       };
       // Tokens expire, so the newest credentials for a registry are the best.
       const { image, registryAuth } = current?.spec.task.container ?? container;
@@ -91,6 +94,15 @@ function followData(mount: Mount, dataMounts: ReadonlyMap<string, Mount>): Mount
     createHostPath: current.createHostPath,
     project: { ...current.project, digest },
   };
+}
+
+/** Earlier releases stored only the absolute path of a project source. A deploy recognizes it in the same way. */
+function followPlainBind(mount: Mount, service: Service | undefined): Mount {
+  const current = service?.spec.task.container.mounts.find(({ target }) => target === mount.target);
+  if (mount.type !== 'BIND' || !current?.project?.dataRoot) return mount;
+  const { source, createHostPath, project } = current;
+  const hasMoved = source !== mount.source && basename(source) === basename(mount.source);
+  return hasMoved ? { ...mount, source, createHostPath, project } : mount;
 }
 
 /** Removing a service deletes its anonymous volumes. Only agents know of those that an image declares. */
