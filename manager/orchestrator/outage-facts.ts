@@ -1,3 +1,6 @@
+import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
+import { managedPathOf } from '../../proto/model/content.ts';
+import { isWritableProjectFile } from '../../proto/model/data-mounts.ts';
 import { dataMountsOf, type Node, type Task } from '../../proto/model/index.ts';
 import { outageTimingsOf } from '../../proto/model/outage.ts';
 import { volumeLocations, type View, type VolumeLocation } from '../store/index.ts';
@@ -35,6 +38,20 @@ export class OutageFacts {
 
   #locationsOf(task: Task): VolumeLocation[] {
     const labels = this.#view.get('SERVICE', task.serviceId)?.spec.labels ?? task.labels;
-    return dataMountsOf({ ...task, labels }).flatMap(({ source }) => volumeLocations.get(this.#view, source) ?? []);
+    const { container } = task.spec;
+    const directory = this.#view.get('NODE', task.nodeId)?.description.storage?.projectsDirectory;
+    const mounts = container.mounts.flatMap((mount) => asData(mount, directory));
+    const spec = { ...task.spec, container: { ...container, mounts } };
+    return dataMountsOf({ ...task, labels, spec }).flatMap(
+      ({ source }) => volumeLocations.get(this.#view, source) ?? [],
+    );
   }
+}
+
+/** Once a project file has been written, it has a location record under one of two paths. */
+function asData(mount: Mount, projectsDirectory = ''): Mount[] {
+  const { project } = mount;
+  if (project === undefined || projectsDirectory === '' || !isWritableProjectFile(mount)) return [mount];
+  const paths = [mount.source, managedPathOf(projectsDirectory, project.key)];
+  return paths.map((dataRoot) => ({ ...mount, project: { ...project, dataRoot } }));
 }
