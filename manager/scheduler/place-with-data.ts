@@ -63,10 +63,8 @@ export class DataPlacer {
       const message = `waiting for the previous task to stop on ${own.description.hostname}`;
       return { type: 'explain', task, message, stopFirst: true };
     }
-    if (own !== undefined && own === home && this.#waitsForSpace(own)) {
-      const message = `its anonymous volumes are on ${own.description.hostname}, which is under disk pressure; free some space there`;
-      return { type: 'explain', task, message };
-    }
+    const wait = own !== undefined && own === home ? this.#explainWaitFor(own) : undefined;
+    if (wait !== undefined) return { type: 'explain', task, message: wait };
     const candidates = this.#candidatesAmong(this.#preferred(affinity));
     const node = takeFor(task, this.#service, candidates, model, data.locations.view)?.node;
     // The model may be behind the view, whose inventory the affinity was computed from.
@@ -114,11 +112,19 @@ export class DataPlacer {
     );
   }
 
-  /** Disk pressure passes, and is no reason to start on empty volumes elsewhere. */
-  #waitsForSpace(node: Node): boolean {
-    const { diskPressure, ...description } = node.description;
-    if (diskPressure === undefined || isDisposable(this.#service.spec.labels)) return false;
-    return permanentRejection({ ...node, description }, this.#needs) === undefined;
+  /** A pause or a shortage passes, and is no reason to start on empty anonymous volumes elsewhere. */
+  #explainWaitFor(node: Node): string | undefined {
+    const load = this.#pass.model.nodes.get(node.id);
+    if (load === undefined || node.spec.availability === 'DRAIN' || isDisposable(this.#service.spec.labels))
+      return undefined;
+    const { diskPressure: _diskPressure, ...description } = node.description;
+    const recovered: Node = { ...node, description, spec: { ...node.spec, availability: 'ACTIVE' } };
+    if (permanentRejection(recovered, this.#needs) !== undefined) return undefined;
+    // Like a constraint, a maximum per node asks for the move.
+    const needs = { ...this.#needs, placement: { ...this.#needs.placement, maxReplicasPerNode: 0 } };
+    const obstacle = permanentRejection(node, needs) ?? temporaryRejection(load, node, needs);
+    if (obstacle === undefined) return undefined;
+    return `its anonymous volumes are on ${description.hostname}, which ${obstacle.one}; fix that, or drain the node to start without them`;
   }
 
   #fitsAfterPredecessors(task: Task, node: Node): boolean {

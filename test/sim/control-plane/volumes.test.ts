@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { OutageFacts } from '../../../manager/orchestrator/outage-facts.ts';
 import { adoptVolume, forgetVolume } from '../../../manager/api/volumes.ts';
-import { planMoves } from '../../../manager/scheduler/index.ts';
+import { adoptCopy, forgetCopy, planMoves } from '../../../manager/scheduler/index.ts';
 import { volumeLocations } from '../../../manager/store/index.ts';
 import { DataCluster } from './data-cluster.ts';
 
@@ -230,3 +231,44 @@ for (const [kind, mount, path] of [
     cluster.assertWaits('app', new RegExp(`tsctl volume move ${path} NODE`));
   });
 }
+
+test('a task waits for its anonymous volumes on a paused or full node, until the node is drained', async (t) => {
+  const cluster = await DataCluster.start(t);
+  const { memoryBytes } = cluster.sim.store.view().get('NODE', 'node3')?.description.resources ?? assert.fail();
+  const task = { reservations: { memoryBytes } };
+  await cluster.deploy('db', [''], { on: 3 });
+  await cluster.deploy('db', [''], { replicas: 0 });
+  await cluster.deploy('large', [], { on: 3, task });
+  await cluster.deploy('db', [''], { task });
+  cluster.assertWaits('db', /anonymous volumes are on node3, which lacks memory/);
+  await cluster.remove('large');
+  assert.deepEqual(cluster.nodesOf('db'), [3]);
+  await cluster.setAvailability(3, 'PAUSE');
+  await cluster.deploy('db', ['']);
+  assert.ok(cluster.nodesOf('db').every((node) => node === 3));
+  assert.match(JSON.stringify(cluster.sim.store.view().list('TASK')), /volumes are on node3, which is paused/);
+  await cluster.setAvailability(3, 'DRAIN');
+  assert.deepEqual(cluster.nodesOf('db'), [1]);
+});
+
+test('an assignment names the copies that a user has adopted', async (t) => {
+  const cluster = await DataCluster.start(t);
+  await cluster.deploy('db', ['data', 'logs'], { on: 3 });
+  await cluster.sim.store.update((tx) => adoptCopy(tx, 'data', tx.get('NODE', 'node3') ?? assert.fail()));
+  await cluster.deploy('db', ['data', 'logs']);
+  assert.deepEqual(cluster.agent(3).running()[0]?.storage?.adopted, ['data']);
+});
+
+test('a task does not return from an outage to a project file that was given up', async (t) => {
+  const cluster = await DataCluster.start(t);
+  const path = '/projects/shop/acme.json';
+  await cluster.deploy('app', [{ source: '/home/shop/acme.json', project: { key: 'shop/acme.json' } }], { on: 3 });
+  cluster.agent(3).disk.tracked.add(path);
+  await cluster.setDisk(3, path, 'STORAGE_USED');
+  const task = { ...(cluster.agent(3).running()[0] ?? assert.fail()), endpointIds: [] };
+  const facts = (): OutageFacts => new OutageFacts(cluster.sim.store.view());
+  await cluster.power(3, 'off');
+  assert.deepEqual([facts().pinOf(task), facts().isIntact(task)], [path, true]);
+  await cluster.sim.store.update((tx) => forgetCopy(tx, path, 'node3'));
+  assert.equal(facts().isIntact(task), false);
+});
