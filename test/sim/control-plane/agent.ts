@@ -17,6 +17,7 @@ import {
   type Task,
 } from '../../../proto/model/index.ts';
 import { contentCapability } from '../../../proto/model/content.ts';
+import { formatCapability } from '../../../proto/model/format.ts';
 import { fenceCapability, isFenced } from '../../../proto/model/outage.ts';
 import { decode, encode, type CallContext, type Implementation } from '../../../proto/rpc/index.ts';
 import { SimulatedDisk } from './disk.ts';
@@ -53,7 +54,7 @@ export class SimulatedAgent {
   readonly networks = new Map<string, NetworkState>();
   /** Networks whose state was fetched since the session began. */
   readonly upToDate = new Set<string>();
-  capabilities = ['vxlan', 'macvlan', contentCapability, fenceCapability];
+  capabilities = ['vxlan', 'macvlan', contentCapability, fenceCapability, formatCapability];
   readonly #options: AgentOptions;
   /** Lease deadlines by task id; 0 until the first grant. */
   readonly #deadlines = new Map<string, number>();
