@@ -66,3 +66,6 @@
 
 # Scheduled backups of the cluster state on a manager.
 #snapshots: { intervalHours: 6, keep: 12 }
+
+# The free space below which this node takes no new tasks, and the collection of unused cluster images.
+#disk: { minFree: 5g, collectImages: true, unusedImageHours: 168 }
