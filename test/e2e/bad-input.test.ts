@@ -168,7 +168,7 @@ test('a certificate that has expired is refused at once, with the time that this
   const ask = `TALLSHIP_MANAGER=${mainAddress('h1')}:2377 ${inTenYears} tsctl node ls`;
   const answer = await execResult(cluster.lab, 'h4', ['sh', '-c', ask]);
   assert.notEqual(answer.code, 0);
-  assert.match(answer.stderr, /certificate has expired; it is 20\d\d-/);
+  assert.match(answer.stderr, /certificate has expired; check this host's clock, which reads 20\d\d-/);
 });
 
 test('noise on the ports of the managers changes nothing', async () => {

@@ -100,8 +100,14 @@ const samples: Record<string, string> = {
   to: 'web:80',
 };
 
-/** Flags that make a streaming command finish. */
-const finishing: Readonly<Record<string, string>> = { events: '--since 10m --until 0s', stats: '--no-stream all' };
+/** Optional arguments that a command needs here, such as flags that end a stream. */
+const extraArguments: Readonly<Record<string, string>> = {
+  events: '--since 10m --until 0s',
+  stats: '--no-stream all',
+  deploy: 'all',
+  diff: 'all',
+  rollback: '1',
+};
 
 const isObject = (value: unknown): boolean => typeof value === 'object' && Object.keys(value ?? {}).length > 0;
 const isJsonLines = (out: string): boolean =>
@@ -113,6 +119,7 @@ const isText = (out: string): boolean => /^[^[{].*\w/s.test(out);
 
 const formatChecks: Readonly<Record<string, (out: string) => boolean>> = {
   '-o table': isText,
+  '-o text': isText,
   '-o wide': isText,
   '-o picture': isText,
   '-o dot': (out) => /^(di)?graph /.test(out),
@@ -181,7 +188,7 @@ describe('the bundled tsctl', { skip }, () => {
         .filter(({ required }) => required)
         .map((one) => samples[one.name()] ?? 'all');
       const check = async (format: string): Promise<void> => {
-        const line = [path, format, finishing[command.name()] ?? '', ...args].join(' ');
+        const line = [path, format, ...args, extraArguments[command.name()] ?? ''].join(' ');
         const out = await run(line);
         assert.ok(formatChecks[format]?.(out), `tsctl ${line}:\n${out}`);
       };

@@ -227,7 +227,7 @@ export async function eventually(what: string, holds: () => Promise<boolean>): P
       return undefined;
     }
   };
-  await lab.until(what, attempt, { timeoutMs: waitLimitMs, pauseMs: 200 }).catch((error: unknown) => {
+  await lab.until(what, attempt, { timeoutMs: waitLimitMs, pauseMs: 500 }).catch((error: unknown) => {
     throw new Error(`${String(error)}${reason}`);
   });
 }
