@@ -94,7 +94,9 @@ test('nothing but the listed exceptions is refused', () => {
       .filter(({ description }) => description.startsWith('not supported'))
       .map(({ long }) => `${path} ${long}`),
   ]);
-  assert.deepEqual(refused.toSorted(), excepted.toSorted());
+  // `machine init` takes the flags of `swarm init`.
+  const distinct = new Set(refused.map((line) => line.replace('machine init', 'swarm init')));
+  assert.deepEqual([...distinct].toSorted(), excepted.toSorted());
 });
 
 test('each exception fails with its reason before anything is contacted', async () => {
