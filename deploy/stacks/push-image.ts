@@ -22,7 +22,15 @@ export async function pushImage(lab: Lab, recipe: ImageRecipe): Promise<string> 
 /** Puts the one image of an archive, as `docker save` writes it, into the lab's registry. The archive lies where the hosts see it. */
 export async function pushArchive(lab: Lab, archive: string, name: string): Promise<string> {
   const reference = `${registryAddress}/${name}`;
-  const copy = ['copy', '--quiet', '--retry-times', '5', '--dest-tls-verify=false'];
+  const copy = [
+    'copy',
+    '--quiet',
+    '--retry-times',
+    '5',
+    '--dest-compress-format=gzip',
+    '--dest-compress-level=1',
+    '--dest-tls-verify=false',
+  ];
   const command = ['skopeo', '--insecure-policy', ...copy, `docker-archive:${archive}`, `docker://${reference}`];
   await exec(lab, routerName, command);
   return reference;

@@ -4,7 +4,9 @@ import { join } from 'node:path';
 import * as lab from '../../deploy/lab/index.ts';
 import type { Lab, RunOptions, RunResult } from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
-import type { Endpoint, Network, Node, Service, Task } from '../../proto/model/index.ts';
+import { fieldOfKind } from '../../proto/model/index.ts';
+import type { Endpoint, Network, Node, ObjectOfKind, Service, Task } from '../../proto/model/index.ts';
+import { connect } from '../../proto/rpc/index.ts';
 
 /**
  * A cluster of five hosts for the end-to-end tests, driven as a user drives it: through `tsctl` on one of its hosts. All test files
@@ -89,16 +91,16 @@ async function repair(cluster: Cluster): Promise<Cluster> {
     else await lab.pause(cluster.lab, host, false);
   }
   await allReady(cluster);
-  for (const service of await listServices(cluster)) await tsctl(cluster, ['service', 'rm', service.spec.name]);
+  const removeAll = async (kind: 'SERVICE' | 'NETWORK' | 'CONFIG' | 'SECRET'): Promise<void> => {
+    const ids = (await list(cluster, kind))
+      .filter((object) => !('removing' in object && object.removing))
+      .filter(({ spec: { name } }) => kind !== 'NETWORK' || !ownNetworks.includes(name))
+      .map(({ id }) => id);
+    if (ids.length > 0) await tsctl(cluster, [kind.toLowerCase(), 'rm', ...ids]);
+  };
+  await removeAll('SERVICE');
   await eventually('no task is left', async () => (await listTasks(cluster)).length === 0);
-  for (const kind of ['network', 'config', 'secret']) {
-    const names = await readJson<readonly (Network | Service)[]>(cluster, [kind, 'ls']);
-    for (const {
-      id,
-      spec: { name },
-    } of names)
-      if (!ownNetworks.includes(name)) await tsctl(cluster, [kind, 'rm', id]);
-  }
+  for (const kind of ['NETWORK', 'CONFIG', 'SECRET'] as const) await removeAll(kind);
   return cluster;
 }
 
@@ -143,15 +145,50 @@ export async function killAgent(cluster: Cluster, host: string): Promise<void> {
   await lab.waitForAgent(cluster.lab, host);
 }
 
-async function readJson<T>(cluster: Cluster, args: readonly string[], on?: On): Promise<T> {
-  // What `-o json` prints are the API's own objects; a wrong shape fails the test that reads it.
-  return JSON.parse(await tsctl(cluster, [...args, '-o', 'json'], on)) as T;
+const listCommands = {
+  NODE: 'node ls',
+  TASK: 'node ps',
+  SERVICE: 'service ls',
+  NETWORK: 'network ls',
+  CONFIG: 'config ls',
+  SECRET: 'secret ls',
+} as const;
+
+/** Tests poll these lists, so this asks the host's manager directly. Only on failure does it start `tsctl`, which waits out an election. */
+async function list<K extends keyof typeof listCommands>(
+  cluster: Cluster,
+  kind: K,
+  { on = 'h1' }: On = {},
+): Promise<ObjectOfKind[K][]> {
+  const control = connect('Control', {
+    address: `unix:/proc/${await lab.initOf(cluster.lab, on)}/root/run/tallship/manager.sock`,
+  });
+  try {
+    const { objects } = await control.list({ kind }, { timeoutMs: 5000 });
+    return objects.map((object) => object[fieldOfKind[kind]] as ObjectOfKind[K]);
+  } catch {
+    return JSON.parse(await tsctl(cluster, [...listCommands[kind].split(' '), '-o', 'json'], { on }));
+  } finally {
+    control.close();
+  }
 }
 
-export const listNodes = (cluster: Cluster, on?: On): Promise<Node[]> => readJson(cluster, ['node', 'ls'], on);
-export const listTasks = (cluster: Cluster, on?: On): Promise<Task[]> => readJson(cluster, ['node', 'ps'], on);
-export const listServices = (cluster: Cluster, on?: On): Promise<Service[]> => readJson(cluster, ['service', 'ls'], on);
-export const listNetworks = (cluster: Cluster, on?: On): Promise<Network[]> => readJson(cluster, ['network', 'ls'], on);
+export async function listNodes(cluster: Cluster, on?: On): Promise<Node[]> {
+  return (await list(cluster, 'NODE', on)).sort((a, b) => a.description.hostname.localeCompare(b.description.hostname));
+}
+
+export async function listTasks(cluster: Cluster, on?: On): Promise<Task[]> {
+  const tasks = await list(cluster, 'TASK', on);
+  return tasks.sort(
+    (a, b) => a.serviceName.localeCompare(b.serviceName) || a.slot - b.slot || b.createdAtMs - a.createdAtMs,
+  );
+}
+
+export async function listServices(cluster: Cluster, on?: On): Promise<Service[]> {
+  const services = (await list(cluster, 'SERVICE', on)).filter(({ removing }) => !removing);
+  return services.sort((a, b) => a.spec.name.localeCompare(b.spec.name));
+}
+
 export type { Endpoint, Network, Node, Service, Task };
 
 /** A task that runs, with the host where it does. */
