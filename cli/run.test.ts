@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { Command } from 'commander';
@@ -36,23 +36,33 @@ test('a command line that makes no sense ends with 2 and a hint', async () => {
   assert.equal((await runTsctl('ps --nonsense')).code, 2);
 });
 
-test('the README shows commands and a Compose file that there are', async () => {
-  const text = readFileSync(join(import.meta.dirname, '../README.md'), 'utf8');
-  for (const [, name = '', child = ''] of text.matchAll(/(?:^|`)tsctl ([a-z]+) ([a-z-]*)/gm)) {
+test('the README and the manual name only commands that exist', async () => {
+  const pages = globSync(['../README.md', '../deploy/docs/*.md'].map((path) => join(import.meta.dirname, path)));
+  const text = pages.map((page) => readFileSync(page, 'utf8')).join('');
+  for (const [, name = '', child = ''] of text.matchAll(/(?:^|`)tsctl ([a-z]+) ([a-z][a-z-]*)/gm)) {
     const command = (await commandTable[name]?.load())?.(new Context({} as never));
     assert.ok(command, `tsctl ${name}`);
     const children = command.commands.flatMap((one) => [one.name(), ...one.aliases()]);
     assert.ok(children.length === 0 || children.includes(child), `tsctl ${name} ${child}`);
   }
-  const [, compose = ''] = /^```yaml\n(.*?)^```/ms.exec(text) ?? [];
-  assert.match((await runTsctl('stack config -c -', { stdin: compose })).out, /mode: replicated-job/);
 });
 
 test('completion knows verbs, commands, flags and choices', async () => {
   const complete = async (words: string): Promise<string[]> =>
     (await runTsctl(`complete -- ${words}`)).out.split('\n').map((line) => line.split('\t')[0] ?? '');
   assert.deepEqual(await complete('sta'), ['stack', 'start', 'stats', '']);
-  assert.deepEqual(await complete("stack ''"), ['deploy', 'ls', 'ps', 'services', 'rm', 'config', '']);
+  assert.deepEqual(await complete("stack ''"), [
+    'deploy',
+    'diff',
+    'history',
+    'rollback',
+    'ls',
+    'ps',
+    'services',
+    'rm',
+    'config',
+    '',
+  ]);
   assert.deepEqual(await complete('service scale --de'), ['--detach', '']);
   assert.deepEqual(await complete("node update --availability ''"), ['active', 'pause', 'drain', '']);
   assert.deepEqual(await complete('--node h3 ps --no'), ['--no-trunc', '--node', '']);

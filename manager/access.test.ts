@@ -59,6 +59,7 @@ const access: Readonly<Record<string, readonly Role[]>> = {
   'Dispatcher.AcceptTunnel': nodes,
   'Dispatcher.FetchContent': nodes,
   'Dispatcher.ReplicateContent': ['manager'],
+  'Dispatcher.RenewLease': nodes,
   'Dispatcher.Leave': nodes,
 };
 
