@@ -55,7 +55,7 @@ export class Leases {
     if (task?.nodeId !== nodeId || !isFenced(task) || holder?.isExpired === true) {
       return { durationMs: 0, refusal: 'the task is no longer assigned to this node' };
     }
-    const refusal = holder === undefined ? this.#findRollbackConflict(task, view) : undefined;
+    const refusal = holder === undefined ? this.#findRefusal(task, view) : undefined;
     if (refusal !== undefined) return { durationMs: 0, refusal };
     // Never shorter than before: the agent may miss this response and keep its earlier deadline.
     const durationMs = Math.max(holder?.durationMs ?? 0, outageTimingsOf(view.cluster()?.spec).fenceLeaseMs);
@@ -64,7 +64,7 @@ export class Leases {
     return { durationMs, refusal: '' };
   }
 
-  #findRollbackConflict(task: Task, view: View): string | undefined {
+  #findRefusal(task: Task, view: View): string | undefined {
     if (task.desiredState !== 'RUNNING') return 'the task is not meant to run';
     const outdated = view
       .list('NODE')
