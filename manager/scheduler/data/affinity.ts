@@ -39,7 +39,7 @@ export function affinityOf(task: Task, user: User, context: DataContext): Affini
   const { locations, users } = context;
   const mounts = mountsOfTask(task, locations.view);
   const pins = task.slot === 0 ? [] : mounts.map((mount) => pinOf(user, task.slot, mount, context));
-  const obstacle = explainStopped(task, locations) ?? findRollbackConflict(user, pins, locations);
+  const obstacle = explainStopped(task, locations) ?? findObstacle(user, pins, locations);
   if (obstacle !== undefined) return wait(obstacle);
   const readOnly = readOnlyPathsOf(task);
   // Even a read-only bind creates its source, which would hide that another service's data is missing.
@@ -64,7 +64,7 @@ export function isLocal(source: string, locations: Locations): boolean {
   return locations.get(source).primary !== '' || !locations.nodes.some((node) => pinsNothing(stateOn(node, source)));
 }
 
-function findRollbackConflict(user: User, pins: readonly Pin[], locations: Locations): string | undefined {
+function findObstacle(user: User, pins: readonly Pin[], locations: Locations): string | undefined {
   const probing = pins.find(({ type }) => type === 'probing');
   if (probing !== undefined) return `looking for ${probing.source} on the nodes`;
   const ambiguous = pins.find(({ type }) => type === 'ambiguous');
@@ -137,7 +137,7 @@ function narrowForPeer(
   const slot = isSingle(user) || isSingle(peer) ? (slotsOf(peer, locations.view)[0] ?? 1) : task.slot;
   const pins = mountsOf(peer, slot).map((mount) => pinOf(peer, slot, mount, context));
   const undecided = pins.filter(({ type }) => type === 'probing' || type === 'ambiguous');
-  const obstacle = findRollbackConflict(peer, undecided, locations);
+  const obstacle = findObstacle(peer, undecided, locations);
   if (obstacle !== undefined) return wait(obstacle);
   const binding = pins.filter(isBinding);
   const sources = pins.filter((pin) => !binding.includes(pin)).map(({ source }) => source);
