@@ -70,8 +70,7 @@ async function attach(context: Context, container: string, options: AttachOption
   const query = { stream: true, stdin: interactive, stdout: true, stderr: true };
   const stream = await engine.hijack('POST', `/containers/${id}/attach`, { query });
   if (options.starts) await engine.json('POST', `/containers/${id}/start`);
-  const release =
-    config.Tty || options.sigProxy === 'false' ? () => undefined : forwardSignals(context, engine, id);
+  const release = config.Tty || options.sigProxy === 'false' ? () => undefined : forwardSignals(context, engine, id);
   const end = await joinContainer(context, engine, id, stream, { ...options, tty: config.Tty, interactive }).finally(
     release,
   );
