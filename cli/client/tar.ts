@@ -39,7 +39,8 @@ export function packFiles({ folder, names, exact = false, renameTo, followLinks 
 /** Unpacks below a folder. `renameTo` replaces the first part of each name. */
 export async function unpackFiles(archive: Readable, folder: string, renameTo?: string): Promise<void> {
   const rename = renameTo === undefined ? [] : tarDialect().rename(renameTo);
-  const args = [`--directory=${folder}`, '--extract', '--file=-', ...rename];
+  // Without --ignore-zeros, tar may exit at the end marker while the stream is still open, which fails the pipeline.
+  const args = [`--directory=${folder}`, '--extract', '--ignore-zeros', '--file=-', ...rename];
   const tar = spawn('tar', args, { stdio: ['pipe', 'ignore', 'pipe'] });
   await Promise.all([endOf(tar), pipeline(archive, tar.stdin)]);
 }
