@@ -101,6 +101,8 @@ if (inOwnMounts(import.meta.filename)) {
       assert.equal(runtime.find(id) !== undefined, text === intact);
     }
     assert.match(JSON.stringify(host.complaints), /quarantined/);
+    // The killed process counts as running until init has reaped it.
+    await runtime.wait(id);
     await runtime.start(id);
     assert.equal((await runtime.execCollect(id, { command: ['cat', '/written'] })).output, 'kept\n');
     await runtime.remove(id, { force: true });
