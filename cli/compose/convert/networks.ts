@@ -19,7 +19,7 @@ export type NetworkDefinitions = ReadonlyMap<string, NetworkDefinition>;
 /** Network of services that name none. */
 export const defaultNetwork = 'default';
 
-/** Stands in for Docker's default bridge, so that services with `network_mode: bridge` reach each other across nodes. */
+/** Replaces Docker's default bridge, so that services with `network_mode: bridge` reach each other across nodes. */
 export const bridgeModeNetwork = 'default-bridge';
 
 /** The section `networks`, with the default network that Compose adds. */

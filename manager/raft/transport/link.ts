@@ -30,7 +30,7 @@ const queueBytesMax = 64 * 1024 * 1024;
  * A busy host may need several times the usual silence to set a connection up: each attempt gets more time, up to so
  * many times as much.
  */
-const patienceMax = 5;
+const backoffMax = 5;
 const lateMs = 20;
 const backOffMs = { first: 20, max: 1000 };
 
@@ -110,7 +110,7 @@ export class Link {
 
   #endIfDead(): void {
     const { clock, silenceMs } = this.#options;
-    const waitLimitMs = silenceMs * Math.min(1 + this.#failures, patienceMax);
+    const waitLimitMs = silenceMs * Math.min(1 + this.#failures, backoffMax);
     if (this.#session !== undefined && clock.now() - this.#lastHeardMs > waitLimitMs) this.#session.abort();
   }
 
