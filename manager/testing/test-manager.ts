@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -38,11 +38,18 @@ export async function issueFor(root: KeyAndCertificate, nodeId: string, clusterI
   return { key, certificate: await issueCertificate(options), root: root.certificate };
 }
 
-/** A real tsmanager on loopback with a folder of its own, started as the agent does it. */
+/** For a process that is not a child of this one. A zombie counts as exited. */
+async function waitForExit(pid: string): Promise<void> {
+  while (/\) [^Z]/.test(await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => ''))) await sleep(pauseMs);
+}
+
+/** A real tsmanager on loopback with its own directory, started the way the agent starts it. */
 export class TestManager {
   readonly config: ManagerConfig;
   readonly control: Client<'Control'>;
   #child: ChildProcess | undefined;
+  /** Its nats-server processes outlive a SIGKILL for a moment, and write files as they shut down. */
+  readonly #serverExits: Promise<void>[] = [];
 
   private constructor(config: ManagerConfig) {
     this.config = config;
@@ -90,12 +97,15 @@ export class TestManager {
     const child = this.#child;
     if (child === undefined || child.exitCode !== null || child.signalCode !== null) return [];
     const ended = once(child, 'exit');
+    const servers = await readFile(`/proc/${child.pid}/task/${child.pid}/children`, 'utf8').catch(() => '');
     child.kill(signal);
+    this.#serverExits.push(...(servers.match(/\d+/g) ?? []).map(waitForExit));
     return ended;
   }
 
   async dispose(): Promise<void> {
     this.control.close();
     await this.end('SIGKILL');
+    await Promise.all(this.#serverExits);
   }
 }
