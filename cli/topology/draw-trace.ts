@@ -41,7 +41,7 @@ function drawOne({ way, tookMs, stations, reason }: Trace, port: number, paint: 
     reason === undefined ? paint('green', `replied in ${tookMs.toFixed(1)} ms`) : paint('red', `✗ ${reason}`);
   const rows = stations.map((hop) => [
     hop.host,
-    labelOf(hop, way),
+    hopLabel(hop, way),
     mark(hop.there, '→', paint),
     mark(hop.back, '←', paint),
   ]);
@@ -51,7 +51,7 @@ function drawOne({ way, tookMs, stations, reason }: Trace, port: number, paint: 
   ];
 }
 
-function labelOf({ kind, host, name }: Hop, { from, to }: TracePath): string {
+export function hopLabel({ kind, host, name }: Hop, { from, to }: TracePath): string {
   if (kind === 'host') return 'host bridge';
   if (kind === 'tunnel') return host === from.host ? `tunnel to ${to?.host}` : `tunnel from ${from.host}`;
   return `${kind} ${name}`;

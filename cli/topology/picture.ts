@@ -2,16 +2,15 @@ import type { Observation } from '../../proto/model/index.ts';
 import { visibleLength } from '../output/table.ts';
 import type { Paint } from '../output/paint.ts';
 import {
-  reducedMtuPathsOf,
   networksOf,
   observationOf,
-  problemsOf,
   shortName,
   withoutPrefix,
   type ClusterNetwork,
   type Host,
   type Topology,
 } from './model.ts';
+import { problemsOf, reducedMtuPathsOf } from './problems.ts';
 
 /** The cluster as boxes on a line: hosts with what runs in them, joined by the underlay; below it the networks and what is wrong. */
 export function drawTopology(topology: Topology, columns: number, paint: Paint): string[] {

@@ -6,7 +6,7 @@ import { painterOf } from '../../output/paint.ts';
 import { renderTable } from '../../output/table.ts';
 import { pairsOf, type Pair } from '../../topology/pairs.ts';
 import { observationOf, shortName } from '../../topology/model.ts';
-import { observe } from './observe.ts';
+import { collectTopology } from '../../topology/collect.ts';
 
 export function checkCommand(context: Context): Command {
   return new Command('check')
@@ -14,7 +14,7 @@ export function checkCommand(context: Context): Command {
     .addOption(new Option('-o, --output <format>', 'output format').choices(['table', 'json']).default('table'))
     .action(async ({ output }: { output: string }) => {
       const { io } = context;
-      const topology = await observe(context);
+      const topology = await collectTopology(context);
       const groups = pairsOf(topology);
       const results = (await Promise.all(groups.map((group) => probe(context, group)))).flat();
       const lost = results.filter(({ tookMs }) => tookMs === undefined);

@@ -4,9 +4,9 @@ import { columnsOf, print } from '../../io.ts';
 import { yamlOf } from '../../output/list.ts';
 import { painterOf } from '../../output/paint.ts';
 import { dotOf } from '../../topology/dot.ts';
-import { problemsOf } from '../../topology/model.ts';
+import { problemsOf } from '../../topology/problems.ts';
 import { drawTopology } from '../../topology/picture.ts';
-import { observe } from './observe.ts';
+import { collectTopology } from '../../topology/collect.ts';
 
 export function topologyCommand(context: Context): Command {
   return new Command('topology')
@@ -17,7 +17,7 @@ export function topologyCommand(context: Context): Command {
         .default('picture'),
     )
     .action(async ({ output }: { output: string }) => {
-      const topology = await observe(context);
+      const topology = await collectTopology(context);
       const { io } = context;
       if (output === 'json') print(io, JSON.stringify(topology, undefined, 2));
       else if (output === 'yaml') print(io, await yamlOf(topology));

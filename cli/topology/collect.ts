@@ -1,10 +1,10 @@
-import type { Node, Observation } from '../../../proto/model/index.ts';
-import { toAppError } from '../../../proto/rpc/error.ts';
-import type { Context } from '../../context.ts';
-import type { Host, Topology } from '../../topology/model.ts';
+import type { Node, Observation } from '../../proto/model/index.ts';
+import { toAppError } from '../../proto/rpc/error.ts';
+import type { Context } from '../context.ts';
+import type { Host, Topology } from './model.ts';
 
 /** What all hosts see of the network in their kernels; this host alone outside of a cluster. */
-export async function observe(context: Context): Promise<Topology> {
+export async function collectTopology(context: Context): Promise<Topology> {
   if (!context.hasManager) return { hosts: [await observeHost(context, 'this host', '', undefined)], services: {} };
   const control = await context.control();
   const [nodes, services] = await Promise.all([control.list('NODE'), control.list('SERVICE')]);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { reducedMtuPathsOf, problemsOf, type Host } from './model.ts';
+import { reducedMtuPathsOf, problemsOf } from './problems.ts';
+import type { Host } from './model.ts';
 
 const host = (name: string, vtep: string, poorPaths: readonly { vtep: string; mtu: number }[]): Host => {
   const empty = { networks: [], containers: [], publishedPorts: [], differences: [] };
