@@ -18,14 +18,20 @@ export class Control {
   readonly api: Client<'Control'>;
   readonly #io: Io;
   readonly #relay: Relay | undefined;
+  readonly #destination: ConnectOptions;
+  #telemetry: Client<'Telemetry'> | undefined;
   #leaderlessSinceMs: number | undefined;
 
   /** Without a relay, connects to the local manager or to TALLSHIP_MANAGER. */
   constructor(io: Io, actor: string, relay?: Relay) {
     this.#relay = relay;
     this.#io = io;
-    const destination = relay === undefined ? destinationOf(settingsOf(io)) : { address: relay.address };
-    this.api = connect('Control', { ...destination, actor: () => actor });
+    this.#destination = relay === undefined ? destinationOf(settingsOf(io)) : { address: relay.address };
+    this.api = connect('Control', { ...this.#destination, actor: () => actor });
+  }
+
+  get telemetry(): Client<'Telemetry'> {
+    return (this.#telemetry ??= connect('Telemetry', this.#destination));
   }
 
   get signal(): AbortSignal {
@@ -34,6 +40,7 @@ export class Control {
 
   close(): void {
     this.api.close();
+    this.#telemetry?.close();
     this.#relay?.close();
   }
 

@@ -7,6 +7,7 @@ import type { DispatcherClient } from '../gen/tallship/v1/Dispatcher.ts';
 import type { ImageRetentionClient } from '../gen/tallship/v1/ImageRetention.ts';
 import type { LogStoreClient } from '../gen/tallship/v1/LogStore.ts';
 import type { RaftTransportClient } from '../gen/tallship/v1/RaftTransport.ts';
+import type { TelemetryClient } from '../gen/tallship/v1/Telemetry.ts';
 import { actorHeader } from './actor.ts';
 import { isDirect } from './direct.ts';
 import { callDirectly, type DirectCall } from './direct-client.ts';
@@ -22,6 +23,7 @@ interface ClientsByService {
   Dispatcher: DispatcherClient;
   CertificateAuthority: CertificateAuthorityClient;
   RaftTransport: RaftTransportClient;
+  Telemetry: TelemetryClient;
   LogStore: LogStoreClient;
   ImageRetention: ImageRetentionClient;
 }

@@ -6,10 +6,11 @@ import type { ProtoGrpcType as ControlTypes } from '../gen/control.ts';
 import type { ProtoGrpcType as DispatcherTypes } from '../gen/dispatcher.ts';
 import type { ProtoGrpcType as RaftTypes } from '../gen/raft.ts';
 import type { ProtoGrpcType as StoreTypes } from '../gen/store.ts';
+import type { ProtoGrpcType as TelemetryTypes } from '../gen/telemetry.ts';
 import { createFillers } from './codec.ts';
 import { decodeMessages, encodeMessages } from './raft-batch.ts';
 
-type V1 = (CaTypes & ControlTypes & DispatcherTypes & RaftTypes & StoreTypes)['tallship']['v1'];
+type V1 = (CaTypes & ControlTypes & DispatcherTypes & RaftTypes & StoreTypes & TelemetryTypes)['tallship']['v1'];
 
 /** Names of all message types, with what `encode` takes and `decode` gives. */
 type MessageName = { [Name in keyof V1]: V1[Name] extends { deserialize: unknown } ? Name : never }[keyof V1];
@@ -21,11 +22,12 @@ export type ServiceName =
   | 'Dispatcher'
   | 'CertificateAuthority'
   | 'RaftTransport'
+  | 'Telemetry'
   | 'LogStore'
   | 'ImageRetention';
 
 const packageName = 'tallship.v1';
-const files = ['ca', 'control', 'dispatcher', 'raft', 'store'].map((name) => `tallship/v1/${name}.proto`);
+const files = ['ca', 'control', 'dispatcher', 'raft', 'store', 'telemetry'].map((name) => `tallship/v1/${name}.proto`);
 const includeDirs = [fileURLToPath(new URL('..', import.meta.url))];
 const definitions = loadSync(files, { includeDirs, longs: Number, enums: String, defaults: true });
 const fillerOf = createFillers(definitions, packageName);

@@ -8,6 +8,7 @@ import type { DispatcherHandlers } from '../gen/tallship/v1/Dispatcher.ts';
 import type { ImageRetentionHandlers } from '../gen/tallship/v1/ImageRetention.ts';
 import type { LogStoreHandlers } from '../gen/tallship/v1/LogStore.ts';
 import type { RaftTransportHandlers } from '../gen/tallship/v1/RaftTransport.ts';
+import type { TelemetryHandlers } from '../gen/tallship/v1/Telemetry.ts';
 import { directProtocol, isDirect } from './direct.ts';
 import { serveDirectly, type DirectService } from './direct-server.ts';
 import { AppError } from './error.ts';
@@ -54,6 +55,7 @@ interface HandlersByService {
   Dispatcher: DispatcherHandlers;
   CertificateAuthority: CertificateAuthorityHandlers;
   RaftTransport: RaftTransportHandlers;
+  Telemetry: TelemetryHandlers;
   LogStore: LogStoreHandlers;
   ImageRetention: ImageRetentionHandlers;
 }
@@ -108,6 +110,7 @@ const callers: Readonly<Record<ServiceName, readonly Identity['role'][] | undefi
   Control: ['manager', 'operator'],
   Dispatcher: ['manager', 'worker'],
   RaftTransport: ['manager'],
+  Telemetry: ['manager', 'operator'],
   LogStore: ['manager', 'worker'],
   ImageRetention: ['manager', 'worker'],
 };
