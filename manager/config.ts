@@ -31,6 +31,8 @@ const schema = z.object({
       snapshotFile: z.string().optional(),
     })
     .optional(),
+  /** The user and working directory to switch to. The agent always sets it. */
+  sandbox: z.object({ uid: z.int().positive(), gid: z.int().positive(), directory: z.string() }).optional(),
   /** Where the bus listens, for several managers on one machine; the usual ports when absent. */
   busPorts: z.object({ client: z.number(), route: z.number(), leaf: z.number(), history: z.number() }).optional(),
 });

@@ -1,4 +1,5 @@
 import { chmod, mkdir, rm } from 'node:fs/promises';
+import type { Server } from 'node:net';
 import { dirname } from 'node:path';
 import { X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -21,6 +22,8 @@ const termEndMs = 2000;
 
 export interface ManagerOptions {
   readonly config: ManagerConfig;
+  /** The API's port, if it had to be bound as root. */
+  readonly boundPort?: Server | undefined;
   readonly log: Log;
   /** The manager cannot go on: the process should end, and its agent starts it again. */
   readonly onFailure: (error: Error) => void;
@@ -34,10 +37,10 @@ export interface Manager {
 }
 
 /** Brings one manager to life; resolves when its API answers. Everything is wired together here and nothing decided. */
-export async function startManager({ config, log, onFailure }: ManagerOptions): Promise<Manager> {
+export async function startManager({ config, boundPort, log, onFailure }: ManagerOptions): Promise<Manager> {
   let credentials = await readCredentials(config);
   const clusterId = identityOf(new X509Certificate(credentials.certificate).raw)?.clusterId ?? '';
-  const listener = new TlsListener(credentials);
+  const listener = new TlsListener(credentials, boundPort);
   const { store, raft, metrics } = await openState({ config, clusterId, credentials: () => credentials, onFailure });
   const bus = new Bus(busOptions(config, clusterId, store));
   const leader = new LeaderClient(raft, () => credentials);

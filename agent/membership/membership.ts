@@ -275,6 +275,7 @@ export class Membership {
     if (managers.toSorted().join() === this.#record.managers.toSorted().join()) return;
     this.#record = { ...this.#record, managers };
     await this.#store.saveRecord(this.#record);
+    this.#manager.refreshFiles();
   }
 
   /** Stops tsmanager; the place in the cluster stays. */

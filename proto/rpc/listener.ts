@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import type { AddressInfo, Socket } from 'node:net';
+import type { AddressInfo, Server as TcpServer, Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { directProtocol, splitAddress } from './direct.ts';
 import { secureContextOf, type Credentials } from './identity.ts';
@@ -8,8 +8,11 @@ import { secureContextOf, type Credentials } from './identity.ts';
 export class TlsListener {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
+  readonly #boundPort: TcpServer | undefined;
 
-  constructor(credentials: Credentials) {
+  /** `listen` takes over the socket of `boundPort` instead of binding its own. */
+  constructor(credentials: Credentials, boundPort?: TcpServer) {
+    this.#boundPort = boundPort;
     this.#server = createServer({
       ...secureContextOf(credentials),
       // Peers without a valid certificate are let in as nobody: they may only ask for one.
@@ -31,7 +34,7 @@ export class TlsListener {
   /** Gives the port; rejects when the address is taken. */
   async listen(address: string, onConnection: (socket: TLSSocket) => void): Promise<number> {
     this.#server.on('secureConnection', onConnection);
-    await once(this.#server.listen(splitAddress(address)), 'listening');
+    await once(this.#server.listen(this.#boundPort ?? splitAddress(address)), 'listening');
     return (this.#server.address() as AddressInfo).port;
   }
 
