@@ -49,6 +49,7 @@ export const clusterSpec = fields<ClusterSpec>({
   logEntriesForSlowFollowers: sparse('Raft.LogEntriesForSlowFollowers', count, 10_000),
   heartbeatPeriodMs: key('Dispatcher.HeartbeatPeriod', period, 1e9),
   certificateLifetimeMs: key('CAConfig.NodeCertExpiry', period, 90 * 24 * 3600e9),
+  forceRotate: key('CAConfig.ForceRotate', count),
   // Tallship extensions, shown once they are set.
   evictionDelayMs: key('Dispatcher.EvictionDelay', delay),
   massEvictionIntervalMs: key('Dispatcher.MassEvictionInterval', delay),

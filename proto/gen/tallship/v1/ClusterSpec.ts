@@ -54,6 +54,10 @@ export interface ClusterSpecInput {
    * How long a fenced task runs without contact to the leader; 30000 when absent.
    */
   'fenceLeaseMs'?: (number | string | Long);
+  /**
+   * Changing this number rotates the root CA.
+   */
+  'forceRotate'?: (number | string | Long);
 }
 
 export interface ClusterSpec {
@@ -106,4 +110,8 @@ export interface ClusterSpec {
    * How long a fenced task runs without contact to the leader; 30000 when absent.
    */
   'fenceLeaseMs'?: (number);
+  /**
+   * Changing this number rotates the root CA.
+   */
+  'forceRotate'?: (number);
 }
