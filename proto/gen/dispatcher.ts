@@ -49,6 +49,7 @@ import type { NetworkWishInput as _tallship_v1_NetworkWishInput, NetworkWish as 
 import type { NodeInput as _tallship_v1_NodeInput, Node as _tallship_v1_Node } from './tallship/v1/Node.ts';
 import type { NodeAddressInput as _tallship_v1_NodeAddressInput, NodeAddress as _tallship_v1_NodeAddress } from './tallship/v1/NodeAddress.ts';
 import type { NodeDescriptionInput as _tallship_v1_NodeDescriptionInput, NodeDescription as _tallship_v1_NodeDescription } from './tallship/v1/NodeDescription.ts';
+import type { NodeEncryptionInput as _tallship_v1_NodeEncryptionInput, NodeEncryption as _tallship_v1_NodeEncryption } from './tallship/v1/NodeEncryption.ts';
 import type { NodeNetworkInput as _tallship_v1_NodeNetworkInput, NodeNetwork as _tallship_v1_NodeNetwork } from './tallship/v1/NodeNetwork.ts';
 import type { NodeSpecInput as _tallship_v1_NodeSpecInput, NodeSpec as _tallship_v1_NodeSpec } from './tallship/v1/NodeSpec.ts';
 import type { NodeStatusInput as _tallship_v1_NodeStatusInput, NodeStatus as _tallship_v1_NodeStatus } from './tallship/v1/NodeStatus.ts';
@@ -162,6 +163,7 @@ export interface ProtoGrpcType {
       Node: MessageTypeDefinition<_tallship_v1_NodeInput, _tallship_v1_Node>
       NodeAddress: MessageTypeDefinition<_tallship_v1_NodeAddressInput, _tallship_v1_NodeAddress>
       NodeDescription: MessageTypeDefinition<_tallship_v1_NodeDescriptionInput, _tallship_v1_NodeDescription>
+      NodeEncryption: MessageTypeDefinition<_tallship_v1_NodeEncryptionInput, _tallship_v1_NodeEncryption>
       NodeNetwork: MessageTypeDefinition<_tallship_v1_NodeNetworkInput, _tallship_v1_NodeNetwork>
       NodeRole: EnumTypeDefinition
       NodeSpec: MessageTypeDefinition<_tallship_v1_NodeSpecInput, _tallship_v1_NodeSpec>

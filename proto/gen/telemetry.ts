@@ -9,6 +9,7 @@ import type { ClusterSpecInput as _tallship_v1_ClusterSpecInput, ClusterSpec as 
 import type { ConfigInput as _tallship_v1_ConfigInput, Config as _tallship_v1_Config } from './tallship/v1/Config.ts';
 import type { ContainerSpecInput as _tallship_v1_ContainerSpecInput, ContainerSpec as _tallship_v1_ContainerSpec } from './tallship/v1/ContainerSpec.ts';
 import type { ContainerStatsInput as _tallship_v1_ContainerStatsInput, ContainerStats as _tallship_v1_ContainerStats } from './tallship/v1/ContainerStats.ts';
+import type { DataRotationInput as _tallship_v1_DataRotationInput, DataRotation as _tallship_v1_DataRotation } from './tallship/v1/DataRotation.ts';
 import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from './tallship/v1/DataSpec.ts';
 import type { DeviceRateInput as _tallship_v1_DeviceRateInput, DeviceRate as _tallship_v1_DeviceRate } from './tallship/v1/DeviceRate.ts';
 import type { DeviceWeightInput as _tallship_v1_DeviceWeightInput, DeviceWeight as _tallship_v1_DeviceWeight } from './tallship/v1/DeviceWeight.ts';
@@ -39,6 +40,7 @@ import type { NodeReportInput as _tallship_v1_NodeReportInput, NodeReport as _ta
 import type { NodeSpecInput as _tallship_v1_NodeSpecInput, NodeSpec as _tallship_v1_NodeSpec } from './tallship/v1/NodeSpec.ts';
 import type { NodeStatsInput as _tallship_v1_NodeStatsInput, NodeStats as _tallship_v1_NodeStats } from './tallship/v1/NodeStats.ts';
 import type { NodeStatusInput as _tallship_v1_NodeStatusInput, NodeStatus as _tallship_v1_NodeStatus } from './tallship/v1/NodeStatus.ts';
+import type { NodeTrustInput as _tallship_v1_NodeTrustInput, NodeTrust as _tallship_v1_NodeTrust } from './tallship/v1/NodeTrust.ts';
 import type { ObjectInput as _tallship_v1_ObjectInput, Object as _tallship_v1_Object } from './tallship/v1/Object.ts';
 import type { OutageImpactInput as _tallship_v1_OutageImpactInput, OutageImpact as _tallship_v1_OutageImpact } from './tallship/v1/OutageImpact.ts';
 import type { OutageListInput as _tallship_v1_OutageListInput, OutageList as _tallship_v1_OutageList } from './tallship/v1/OutageList.ts';
@@ -51,6 +53,7 @@ import type { PlatformInput as _tallship_v1_PlatformInput, Platform as _tallship
 import type { ProjectSourceInput as _tallship_v1_ProjectSourceInput, ProjectSource as _tallship_v1_ProjectSource } from './tallship/v1/ProjectSource.ts';
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from './tallship/v1/PublishedPort.ts';
 import type { ReadReportsRequestInput as _tallship_v1_ReadReportsRequestInput, ReadReportsRequest as _tallship_v1_ReadReportsRequest } from './tallship/v1/ReadReportsRequest.ts';
+import type { ReloadStatusInput as _tallship_v1_ReloadStatusInput, ReloadStatus as _tallship_v1_ReloadStatus } from './tallship/v1/ReloadStatus.ts';
 import type { ReportBatchInput as _tallship_v1_ReportBatchInput, ReportBatch as _tallship_v1_ReportBatch } from './tallship/v1/ReportBatch.ts';
 import type { ResendRequestInput as _tallship_v1_ResendRequestInput, ResendRequest as _tallship_v1_ResendRequest } from './tallship/v1/ResendRequest.ts';
 import type { ResourcesInput as _tallship_v1_ResourcesInput, Resources as _tallship_v1_Resources } from './tallship/v1/Resources.ts';
@@ -63,6 +66,7 @@ import type { StorageInventoryInput as _tallship_v1_StorageInventoryInput, Stora
 import type { StorageRequestInput as _tallship_v1_StorageRequestInput, StorageRequest as _tallship_v1_StorageRequest } from './tallship/v1/StorageRequest.ts';
 import type { SubnetInput as _tallship_v1_SubnetInput, Subnet as _tallship_v1_Subnet } from './tallship/v1/Subnet.ts';
 import type { TaskInput as _tallship_v1_TaskInput, Task as _tallship_v1_Task } from './tallship/v1/Task.ts';
+import type { TaskReloadInput as _tallship_v1_TaskReloadInput, TaskReload as _tallship_v1_TaskReload } from './tallship/v1/TaskReload.ts';
 import type { TaskSpecInput as _tallship_v1_TaskSpecInput, TaskSpec as _tallship_v1_TaskSpec } from './tallship/v1/TaskSpec.ts';
 import type { TaskStatusInput as _tallship_v1_TaskStatusInput, TaskStatus as _tallship_v1_TaskStatus } from './tallship/v1/TaskStatus.ts';
 import type { TaskStorageInput as _tallship_v1_TaskStorageInput, TaskStorage as _tallship_v1_TaskStorage } from './tallship/v1/TaskStorage.ts';
@@ -94,6 +98,7 @@ export interface ProtoGrpcType {
       Config: MessageTypeDefinition<_tallship_v1_ConfigInput, _tallship_v1_Config>
       ContainerSpec: MessageTypeDefinition<_tallship_v1_ContainerSpecInput, _tallship_v1_ContainerSpec>
       ContainerStats: MessageTypeDefinition<_tallship_v1_ContainerStatsInput, _tallship_v1_ContainerStats>
+      DataRotation: MessageTypeDefinition<_tallship_v1_DataRotationInput, _tallship_v1_DataRotation>
       DataSpec: MessageTypeDefinition<_tallship_v1_DataSpecInput, _tallship_v1_DataSpec>
       DeviceRate: MessageTypeDefinition<_tallship_v1_DeviceRateInput, _tallship_v1_DeviceRate>
       DeviceWeight: MessageTypeDefinition<_tallship_v1_DeviceWeightInput, _tallship_v1_DeviceWeight>
@@ -130,6 +135,7 @@ export interface ProtoGrpcType {
       NodeState: EnumTypeDefinition
       NodeStats: MessageTypeDefinition<_tallship_v1_NodeStatsInput, _tallship_v1_NodeStats>
       NodeStatus: MessageTypeDefinition<_tallship_v1_NodeStatusInput, _tallship_v1_NodeStatus>
+      NodeTrust: MessageTypeDefinition<_tallship_v1_NodeTrustInput, _tallship_v1_NodeTrust>
       Object: MessageTypeDefinition<_tallship_v1_ObjectInput, _tallship_v1_Object>
       OutageImpact: MessageTypeDefinition<_tallship_v1_OutageImpactInput, _tallship_v1_OutageImpact>
       OutageList: MessageTypeDefinition<_tallship_v1_OutageListInput, _tallship_v1_OutageList>
@@ -145,6 +151,7 @@ export interface ProtoGrpcType {
       PublishedPort: MessageTypeDefinition<_tallship_v1_PublishedPortInput, _tallship_v1_PublishedPort>
       Reachability: EnumTypeDefinition
       ReadReportsRequest: MessageTypeDefinition<_tallship_v1_ReadReportsRequestInput, _tallship_v1_ReadReportsRequest>
+      ReloadStatus: MessageTypeDefinition<_tallship_v1_ReloadStatusInput, _tallship_v1_ReloadStatus>
       ReportBatch: MessageTypeDefinition<_tallship_v1_ReportBatchInput, _tallship_v1_ReportBatch>
       ResendRequest: MessageTypeDefinition<_tallship_v1_ResendRequestInput, _tallship_v1_ResendRequest>
       Resources: MessageTypeDefinition<_tallship_v1_ResourcesInput, _tallship_v1_Resources>
@@ -160,6 +167,7 @@ export interface ProtoGrpcType {
       StorageState: EnumTypeDefinition
       Subnet: MessageTypeDefinition<_tallship_v1_SubnetInput, _tallship_v1_Subnet>
       Task: MessageTypeDefinition<_tallship_v1_TaskInput, _tallship_v1_Task>
+      TaskReload: MessageTypeDefinition<_tallship_v1_TaskReloadInput, _tallship_v1_TaskReload>
       TaskSpec: MessageTypeDefinition<_tallship_v1_TaskSpecInput, _tallship_v1_TaskSpec>
       TaskState: EnumTypeDefinition
       TaskStatus: MessageTypeDefinition<_tallship_v1_TaskStatusInput, _tallship_v1_TaskStatus>

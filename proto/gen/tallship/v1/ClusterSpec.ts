@@ -55,6 +55,14 @@ export interface ClusterSpecInput {
    */
   'fenceLeaseMs'?: (number | string | Long);
   /**
+   * Encrypts all overlay networks and the routing mesh. An update without it keeps the stored value.
+   */
+  'dataPathEncryption'?: (boolean);
+  /**
+   * Nodes replace their WireGuard keys when this changes. An update without it keeps the stored value.
+   */
+  'dataPathKeyGeneration'?: (number);
+  /**
    * Changing this number rotates the root CA.
    */
   'forceRotate'?: (number | string | Long);
@@ -110,6 +118,14 @@ export interface ClusterSpec {
    * How long a fenced task runs without contact to the leader; 30000 when absent.
    */
   'fenceLeaseMs'?: (number);
+  /**
+   * Encrypts all overlay networks and the routing mesh. An update without it keeps the stored value.
+   */
+  'dataPathEncryption'?: (boolean);
+  /**
+   * Nodes replace their WireGuard keys when this changes. An update without it keeps the stored value.
+   */
+  'dataPathKeyGeneration'?: (number);
   /**
    * Changing this number rotates the root CA.
    */
