@@ -119,6 +119,39 @@ step_upgrade() {
 
 spare_worker() { if [ "$(nodes_of shop_db)" = vm2 ]; then echo vm3; else echo vm2; fi; }
 
+step_privileges() {
+  local vm image nnp boot label=/proc/self/attr/current
+  prints '^tallship-manager$' on vm1 'ps -o user:32= -C tsmanager,nats-server | sort -u'
+  on vm1 'sudo -u tallship-manager test ! -w /run/tallship/agent.sock'
+  for vm in vm1 vm2; do
+    image=$(tsctl container inspect --node $vm -f '{{.Image}}' "$(tsctl ps --node $vm -q --filter name=shop_app | sed -n 1p)")
+    local run=(tsctl run --node $vm --entrypoint sh --user 0 --no-healthcheck --network none)
+    prints apparmor tsctl info --node $vm
+    for nnp in false true; do
+      "${run[@]}" -d --name confined --security-opt no-new-privileges=$nnp "$image" -c 'trap "exit 7" TERM; while :; do sleep 1; done'
+      prints '^tallship-default$' tsctl container inspect --node $vm -f '{{.AppArmorProfile}}' confined
+      prints 'tallship-default.*tallship-default' tsctl exec --node $vm confined cat $label /proc/1/attr/current
+      tsctl exec --node $vm confined sh -ec 'readlink /proc/1/exe; echo log >/proc/1/fd/1; sleep 60 & kill $!'
+      tsctl kill --node $vm -s TERM confined
+      eventually prints '^7$' tsctl container inspect --node $vm -f '{{.State.ExitCode}}' confined
+      tsctl rm --node $vm confined
+    done
+    prints 'Permission denied' refused "${run[@]}" --rm --security-opt systempaths=unconfined "$image" -c 'echo h >/proc/sysrq-trigger'
+    prints unconfined "${run[@]}" --rm --privileged "$image" -c "cat $label"
+    prints unconfined "${run[@]}" --rm --security-opt apparmor=unconfined "$image" -c "cat $label"
+    prints 'not loaded' refused "${run[@]}" --rm --security-opt apparmor=absent "$image" -c true
+    on $vm 'echo "profile own flags=(attach_disconnected) { file, signal, }" | sudo apparmor_parser -rK'
+    prints 'own .enforce' "${run[@]}" --rm --security-opt apparmor=own "$image" -c "cat $label"
+  done
+  "${run[@]}" -d --name confined --init --restart always "$image" -c 'sleep 9999'
+  boot=$(on vm2 cat /proc/sys/kernel/random/boot_id)
+  on vm2 sudo systemctl reboot || [ $? = 255 ]
+  eventually on vm2 "! grep $boot /proc/sys/kernel/random/boot_id"
+  eventually prints tallship-default tsctl exec --node vm2 confined cat /proc/1/attr/current
+  tsctl rm -f --node vm2 confined
+  eventually has_rows vm2
+}
+
 step_faults() {
   local vm
   vm=$(spare_worker)
