@@ -1,7 +1,7 @@
 import { createLog, createRandom, systemClock, type Running } from '../proto/base/index.ts';
 import type { RunMoveSteps } from '../proto/model/volume-move.ts';
 import { startAllocator } from './allocator/index.ts';
-import { startEvents, startSweeper } from './api/index.ts';
+import { startEvents, startSweeper, startVersionCollector } from './api/index.ts';
 import type { Bus } from './bus/index.ts';
 import { startDispatcher, type Dispatcher } from './dispatcher/index.ts';
 import { relayMoveSteps } from './dispatcher/move-relay.ts';
@@ -55,6 +55,7 @@ export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions)
     startOrchestrator(common('orchestrator')),
     startScheduler(common('scheduler')),
     startSweeper(common('sweeper')),
+    startVersionCollector(common('sweeper')),
     startMembers({ ...common('members'), raft }),
     startRejoinCleanup({ ...common('members'), raft }),
     startEvents({ ...common('events'), raft, publish }),

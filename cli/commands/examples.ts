@@ -46,6 +46,8 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   'task exec': ['-it shop_web.1 sh'],
   'task port-forward': ['shop_db 15432:5432'],
   'secret create': ['db-password ./password.txt'],
+  'secret rotate': ['db-password ./new-password.txt', '--rollback db-password'],
+  'config rotate': ['--signal HUP site ./nginx.conf'],
   'config create': ['site ./nginx.conf'],
   'network create': ['--attachable --subnet 10.20.0.0/24 backend', '--local --driver bridge scratch'],
   'network trace': ['shop_web api:8080'],

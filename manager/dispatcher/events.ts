@@ -102,6 +102,7 @@ function concernsAgent(task: Task, previous: Task | undefined): boolean {
     !wasAssigned ||
     previous.desiredState !== task.desiredState ||
     previous.evictedAtMs !== task.evictedAtMs ||
+    previous.reload?.sequence !== task.reload?.sequence ||
     isFinal(previous.status.state) !== isFinal(task.status.state) ||
     task.status.state === 'ORPHANED'
   );

@@ -39,8 +39,9 @@ export function newTaskFeatures(task: TaskSpecInput | null | undefined): string[
   ];
 }
 
-export function newFeatures({ object }: ChangeInput): string[] {
+export function newFeatures({ action, object }: ChangeInput): string[] {
   return [
+    ...(action === 'ROTATE' ? ['rotation'] : []),
     ...newTaskFeatures(object?.service?.spec?.task),
     ...addedFields((object?.secret ?? object?.config)?.spec, version1.data),
     ...addedFields(object?.cluster?.spec, version1.cluster),
@@ -50,6 +51,7 @@ export function newFeatures({ object }: ChangeInput): string[] {
 const featureNames: Readonly<Record<string, string>> = {
   imageContent: 'built images',
   project: 'project files',
+  forceRotate: 'root CA rotation',
   generic: 'generic resources',
 };
 
