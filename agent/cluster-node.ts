@@ -137,6 +137,7 @@ export class ClusterNode {
     this.#storage.start();
     await this.#disk.start();
     this.#session.start();
+    this.#options.membership().onRenewed(() => this.#session.reportDescription());
     this.#options.network.onUplinksChange(() => {
       this.#session.reportDescription();
       this.#options.membership().recheck();
@@ -171,6 +172,7 @@ export class ClusterNode {
       ...describeNode(this.#options, this.#options.network.uplinks),
       storage: this.#storage.inventory(),
       ...this.#disk.describe(),
+      trust: this.#options.membership().trust(),
     };
     return { description, address: advertiseAddress, vtepAddress };
   }

@@ -134,7 +134,7 @@ async function join(exchange: Exchange, membership: Parts['membership']): Promis
   const managers = request.RemoteAddrs ?? [];
   const token = request.JoinToken ?? '';
   const availability = availabilityOf(request.Availability ?? '');
-  if (await membership.isCutOffFrom(token)) {
+  if (await membership.isCutOffFrom(token, managers)) {
     if (availability !== 'ACTIVE') {
       throw new AppError('invalid', 'a node that reconnects keeps its availability; set it with `tsctl node update`');
     }

@@ -3,6 +3,7 @@ import type { RunMoveSteps } from '../proto/model/volume-move.ts';
 import { startAllocator } from './allocator/index.ts';
 import { startEvents, startSweeper, startVersionCollector } from './api/index.ts';
 import type { Bus } from './bus/index.ts';
+import { startRootRotation } from './ca/index.ts';
 import { startDispatcher, type Dispatcher } from './dispatcher/index.ts';
 import { relayMoveSteps } from './dispatcher/move-relay.ts';
 import { startMembers } from './members.ts';
@@ -56,6 +57,7 @@ export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions)
     startScheduler(common('scheduler')),
     startSweeper(common('sweeper')),
     startVersionCollector(common('sweeper')),
+    startRootRotation(common('ca')),
     startMembers({ ...common('members'), raft }),
     startRejoinCleanup({ ...common('members'), raft }),
     startEvents({ ...common('events'), raft, publish }),

@@ -5,6 +5,7 @@ import { X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLog, systemClock, type Log } from '../proto/base/index.ts';
 import { AppError, identityOf, serve, TlsListener, type Implementations, type RpcServer } from '../proto/rpc/index.ts';
+import { hasRetiredRoot } from '../proto/rpc/trust.ts';
 import { startAnnouncing } from './announce.ts';
 import type { AdmitClient } from '../proto/rpc/server.ts';
 import { admitClients, LeaderClient } from './api/index.ts';
@@ -68,9 +69,11 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
 
   const manager: Manager = {
     async reload() {
+      const { root } = credentials;
       credentials = await readCredentials(config);
       listener.renew(credentials);
-      bus.reload();
+      if (hasRetiredRoot(root, credentials.root)) bus.disconnectPeers();
+      else bus.reload();
     },
     async stop() {
       const ended = terms.stop();

@@ -4,6 +4,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { newId, type Log } from '../../proto/base/index.ts';
 import type { Availability } from '../../proto/gen/tallship/v1/Availability.ts';
 import type { ClusterSpecInput } from '../../proto/gen/tallship/v1/ClusterSpec.ts';
+import type { NodeTrust } from '../../proto/gen/tallship/v1/NodeTrust.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
 import { AppError, type Credentials } from '../../proto/rpc/index.ts';
@@ -12,6 +13,7 @@ import { readHostAddresses, trackAddresses, type TrackedAddresses } from './addr
 import { defaultJoinAddress, formatHostPort, parseHostPort } from './address.ts';
 import {
   findManagerOfCluster,
+  findNewerRoots,
   isRenewalDue,
   isTokenOfCluster,
   reachableManagers,
@@ -23,6 +25,7 @@ import { IdentityStore, type MembershipRecord, type StoredIdentity } from './ide
 import { hasRetiredState, ManagerProcess, type ClusterSeed, type ManagerConfig } from './manager-process.ts';
 import { PeriodicCheck } from './periodic-check.ts';
 import { movedRecord, otherManagers, ownAddress, recordOf, type Addresses } from './record.ts';
+import { TrustMonitor } from './trust-monitor.ts';
 
 export interface MembershipOptions {
   /** `/var/lib/tallship`; the agent's part and the manager's lie below. */
@@ -65,6 +68,8 @@ export class Membership {
   #identity: StoredIdentity | undefined;
   #node: Node | undefined;
   readonly #checks: readonly PeriodicCheck[];
+  readonly #trust = new TrustMonitor();
+  #onRenewed: (() => void) | undefined;
   #retry: NodeJS.Timeout | undefined;
   /** Joining, leaving and changes of role follow one another. */
   #queue: Promise<unknown> = Promise.resolve();
@@ -107,6 +112,16 @@ export class Membership {
   credentials(): Credentials {
     if (this.#identity === undefined) throw new AppError('failedPrecondition', 'this node is not part of a cluster');
     return this.#identity.credentials;
+  }
+
+  /** For the node's description. Throws outside of a cluster. */
+  trust(): NodeTrust {
+    return this.#trust.describe(this.credentials());
+  }
+
+  /** Replaces the previous listener. */
+  onRenewed(listener: () => void): void {
+    this.#onRenewed = listener;
   }
 
   /**
@@ -205,9 +220,13 @@ export class Membership {
   }
 
   /** Whether a join command is meant to reconnect this node: it names the node's cluster, and no known manager answers. */
-  async isCutOffFrom(token: string): Promise<boolean> {
+  async isCutOffFrom(token: string, addresses: readonly string[]): Promise<boolean> {
     const root = this.#identity?.credentials.root;
-    if (root === undefined || !isTokenOfCluster(token, root)) return false;
+    if (root === undefined) return false;
+    if (!isTokenOfCluster(token, root)) {
+      const managers = addresses.map((address) => formatHostPort(parseHostPort(address)));
+      if (!isTokenOfCluster(token, (await findNewerRoots(managers, root))?.roots ?? '')) return false;
+    }
     return findManagerOfCluster(this.managerAddresses, root).then(
       () => false,
       () => true,
@@ -266,6 +285,7 @@ export class Membership {
   /** The node as the leader has it: its role may have changed. */
   observe(node: Node): void {
     this.#node = node;
+    if (this.#hasOutdatedRoots()) this.recheck();
     this.#reconcile();
   }
 
@@ -428,17 +448,32 @@ export class Membership {
     await this.#store.forget();
   }
 
+  #hasOutdatedRoots(): boolean {
+    return this.#identity !== undefined && this.#trust.isOutdated(this.credentials(), this.#node);
+  }
+
+  /** A manager that is further into a root rotation than this node. */
+  async #findRotatedManager(): Promise<string | undefined> {
+    if (this.member === undefined || !this.#trust.shouldPoll(this.credentials(), this.#node)) return undefined;
+    const local = this.#manager.running ? [`unix:${this.managerSocket}`] : [];
+    return (await findNewerRoots([...local, ...otherManagers(this.member)], this.credentials().root))?.address;
+  }
+
   async #checkCertificate(): Promise<boolean> {
     const isDue = (): boolean =>
-      this.#identity !== undefined && isRenewalDue(this.#identity.credentials.certificate, Date.now());
-    if (!isDue()) return true;
+      this.#identity !== undefined &&
+      (isRenewalDue(this.credentials().certificate, Date.now()) || this.trust().digest === '');
+    const rotated = isDue() ? undefined : await this.#findRotatedManager();
+    if (rotated === undefined && !isDue()) return !this.#hasOutdatedRoots();
     // Waits for a manager that is starting. The request itself must not hold up commands while managers are unreachable.
     const identity = await this.#next(async () => this.#identity);
-    const renewed = await this.#requestRenewal();
+    const renewed = await (rotated === undefined
+      ? this.#requestRenewal()
+      : renewCertificate(rotated, this.credentials()));
     await this.#next(async () => {
       if (this.#identity === identity) await this.#saveCredentials(renewed);
     });
-    return !isDue();
+    return !isDue() && !this.#hasOutdatedRoots();
   }
 
   /**
@@ -457,6 +492,7 @@ export class Membership {
   async #saveCredentials(renewed: Credentials): Promise<void> {
     this.#identity = await this.#store.saveCredentials(renewed);
     this.#manager.reload();
+    this.#onRenewed?.();
   }
 
   #managerConfig(request: Pick<ManagerConfig, 'mode' | 'join'> & { init?: ClusterSeed }): ManagerConfig {

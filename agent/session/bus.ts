@@ -49,7 +49,9 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
       get key() {
         return credentials().key;
       },
-      ca: credentials().root,
+      get ca() {
+        return credentials().root;
+      },
       servername: serverName,
     };
     const opened = await connect({

@@ -13,8 +13,7 @@ type SwarmSpec = Partial<Record<'Orchestration' | 'Dispatcher' | 'CAConfig' | 'R
 };
 
 export const noAutolock = 'managers cannot be locked; keep their state directory on an encrypted disk';
-const noExternalCa = 'the managers sign node certificates themselves';
-const noRotation = 'the root CA cannot be rotated; it lasts as long as the cluster';
+export const noExternalCa = 'the managers sign node certificates themselves';
 
 function setting(
   flags: string,
@@ -99,21 +98,4 @@ export function updateCommand(context: Context): Command {
     await engine.json('POST', '/swarm/update', { query: { version: swarm.Version.Index }, body });
     print(context.io, 'Cluster updated.');
   });
-}
-
-export function caCommand(context: Context): Command {
-  return withUnsupported(
-    new Command('ca').description('Print the root CA certificate'),
-    ['--rotate', noRotation],
-    ['--ca-cert <file>', noRotation],
-    ['--ca-key <file>', noRotation],
-    ['-d, --detach', noRotation],
-    ['--cert-expiry <duration>', 'use `tsctl cluster update --cert-expiry`'],
-    ['--external-ca <spec>', noExternalCa],
-  )
-    .option('-q, --quiet', 'print only the certificate (the default)')
-    .action(async () => {
-      const clusters = await (await context.control()).list('CLUSTER');
-      for (const { rootCertificate } of clusters) print(context.io, rootCertificate.trimEnd());
-    });
 }

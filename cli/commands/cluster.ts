@@ -8,7 +8,8 @@ import { dockerObject, inspectObjectCommand } from './inspect-object.ts';
 import { repeated } from './repeated.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { parseCount } from '../compose/values/quantity.ts';
-import { applySettings, caCommand, noAutolock, updateCommand, withSettingFlags } from './cluster-settings.ts';
+import { caCommand } from './cluster-ca.ts';
+import { applySettings, noAutolock, updateCommand, withSettingFlags } from './cluster-settings.ts';
 import { take } from './flags.ts';
 import { unsupportedCommand } from './unsupported.ts';
 

@@ -1,4 +1,5 @@
 import { isEqual, problemsOfCluster, problemsOfNode, type Cluster, type Node } from '../../proto/model/index.ts';
+import { problemsOfRootRotation } from '../../proto/model/root-rotation.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftMemberStatus, RaftStatus } from '../raft/index.ts';
 import type { Transaction } from '../store/index.ts';
@@ -98,5 +99,9 @@ export function updateCluster(tx: Transaction, cluster: Cluster, { object }: Obj
   const meshSubnet = object.spec.meshSubnet || cluster.spec.meshSubnet;
   if (meshSubnet !== cluster.spec.meshSubnet) refuse(meshSubnetConflicts(tx.view, meshSubnet));
   const spec = { ...object.spec, dataPathPort, meshSubnet };
+  const { forceRotate = 0 } = cluster.spec;
+  // Clients that do not know the counter send none.
+  if (forceRotate > 0) spec.forceRotate ||= forceRotate;
+  if ((spec.forceRotate ?? 0) !== forceRotate) refuse(problemsOfRootRotation(tx.view.list('NODE')));
   if (!isEqual(spec, cluster.spec)) tx.patch('CLUSTER', cluster.id, { spec });
 }

@@ -30,7 +30,16 @@ function requireDryRun<Request extends { readonly dryRun: boolean }>(request: Re
   throw new AppError('forbidden', 'permission denied: a read-only credential can only do this with --dry-run');
 }
 
-const publicClusterFields = ['id', 'version', 'createdAtMs', 'updatedAtMs', 'spec', 'rootCertificate', 'epoch'];
+const publicClusterFields = [
+  'id',
+  'version',
+  'createdAtMs',
+  'updatedAtMs',
+  'spec',
+  'rootCertificate',
+  'epoch',
+  'completedForceRotate',
+];
 
 /** `present` has already removed what no client gets: secret data, registry logins and the root key. */
 function redact(object: ObjectInput): ObjectInput {

@@ -99,6 +99,11 @@ export class Bus {
     return readLogs(this.#history, request, nodeOfTask, signal);
   }
 
+  /** Restarts the server that other nodes connect to, because a reload does not verify open connections again. */
+  disconnectPeers(): void {
+    this.#servers[0]?.restart();
+  }
+
   /** The certificates were renewed. */
   reload(): void {
     for (const server of this.#servers) server.reload();

@@ -1,0 +1,90 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { test, type TestContext } from 'node:test';
+import { connect } from 'node:tls';
+import type { RootCertificateInput } from '../../proto/gen/tallship/v1/RootCertificate.ts';
+import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
+import type { KeyAndCertificate } from '../../proto/rpc/certificates.ts';
+import { secureContextOf } from '../../proto/rpc/identity.ts';
+import { serve, serverName, TlsListener, type Credentials, type Implementation } from '../../proto/rpc/index.ts';
+import { signTrustUpdate, trustDigest } from '../../proto/rpc/trust.ts';
+import { findManagerOfCluster, findNewerRoots, renewCertificate, requestCertificate } from './certificate.ts';
+
+const nowMs = Date.now();
+const [old, next] = await Promise.all([createRoot('c', nowMs), createRoot('c', nowMs, 'next')]);
+const both = `${old.certificate}\n${next.certificate}`;
+const token = `TSTKN-1-${trustDigest(old.certificate)}-secret`;
+const leaf = { nodeId: 'n', role: 'manager', clusterId: 'c', nowMs, lifetimeMs: 3600_000 } as const;
+
+async function credentialsOf(root: KeyAndCertificate): Promise<Credentials> {
+  const { key, signingRequest } = await createSigningRequest();
+  return { key, certificate: await issueCertificate({ ...leaf, root, signingRequest }), root: root.certificate };
+}
+
+/** A manager that has a certificate from the next root, and signs with it. */
+async function startManager(t: TestContext, served: RootCertificateInput): Promise<string> {
+  const CertificateAuthority: Implementation<'CertificateAuthority'> = {
+    GetRoot: async () => served,
+    Issue: async ({ signingRequest }) => ({
+      certificate: await issueCertificate({ ...leaf, root: next, signingRequest }),
+    }),
+  };
+  const listener = new TlsListener(await credentialsOf(next));
+  const server = await serve({
+    address: '127.0.0.1:0',
+    listener,
+    services: { CertificateAuthority },
+    onError: assert.fail,
+  });
+  t.after(() => server.stop());
+  return `127.0.0.1:${server.port}`;
+}
+
+test('after a rotation a renewal adopts the new root, and the old token is refused', async (t) => {
+  const updates = [signTrustUpdate(old.certificate, next.certificate, old.key)];
+  const address = await startManager(t, { certificate: next.certificate, updates });
+  const before = await credentialsOf(old);
+  const { root, earlierKeys } = await renewCertificate(address, before);
+  assert.deepEqual([root, earlierKeys], [next.certificate, [before.key]]);
+  assert.equal(await findManagerOfCluster([address], old.certificate), address);
+  await assert.rejects(requestCertificate(address, token, 'ACTIVE'), /predates a root CA rotation/);
+});
+
+test('a node joins in the middle of a rotation', async (t) => {
+  const updates = [signTrustUpdate(old.certificate, both, old.key)];
+  const address = await startManager(t, { certificate: old.certificate, updates });
+  assert.equal((await requestCertificate(address, token, 'ACTIVE')).root, both);
+});
+
+test('an update that the trusted root has not signed is ignored', async (t) => {
+  const updates = [signTrustUpdate(old.certificate, next.certificate, next.key)];
+  const address = await startManager(t, { certificate: next.certificate, updates });
+  assert.equal(await findNewerRoots([address], old.certificate), undefined);
+  await assert.rejects(renewCertificate(address, await credentialsOf(old)), /not trusted/);
+});
+
+test('a join trusts only the root that its token names, not one appended to it', async (t) => {
+  const address = await startManager(t, { certificate: both });
+  await assert.rejects(requestCertificate(address, token, 'ACTIVE'), /not trusted/);
+});
+
+test('retiring a root closes its connections and no others', async (t) => {
+  const own = await credentialsOf(next);
+  const listener = new TlsListener({ ...own, root: both });
+  const port = await listener.listen('127.0.0.1:0', (socket) => socket.on('error', () => undefined).pipe(socket));
+  t.after(() => {
+    listener.cutOff();
+    return listener.close();
+  });
+  const [retired, current] = [await credentialsOf(old), own].map((credentials) =>
+    connect({ host: '127.0.0.1', port, servername: serverName, ...secureContextOf({ ...credentials, root: both }) }),
+  );
+  assert.ok(retired && current);
+  for (const socket of [retired, current]) {
+    socket.write('x');
+    await once(socket, 'data');
+  }
+  listener.renew(own);
+  await once(retired, 'close');
+  assert.equal(String(await once(current.end('open'), 'data')), 'open');
+});
