@@ -47,6 +47,10 @@ step_init() {
 }
 
 step_add() {
+  # The first attempt is killed, with its ssh processes, during the installation.
+  setsid tsctl machine add admin@vm2 admin@vm3 &
+  on vm2 "timeout 1200 sh -c 'until [ -e /var/log/tallship-install.log ]; do sleep 2; done'"
+  kill -9 -- -$!
   tsctl machine add admin@vm2 admin@vm3
   prints "$all_ready" nodes
   # sudo logs every command line.
@@ -115,6 +119,19 @@ step_upgrade() {
   done
   has_rows vm1
   prints 'Nothing to upgrade' tsctl machine upgrade
+}
+
+step_deb() {
+  local before pid
+  before=$(containers)
+  pid=$(agent_pid vm1)
+  on vm1 'cat >/tmp/tallship.deb && sudo apt-get -qy install /tmp/tallship.deb' <"$VM_DIR/tallship.deb"
+  prints /lib/systemd/ on vm1 systemctl show -p FragmentPath tsagent
+  [ "$(agent_pid vm1)" != "$pid" ] || fail 'the package did not restart the agent'
+  eventually prints "$all_ready" nodes
+  eventually containers
+  [ "$(containers)" = "$before" ] || fail 'the package restarted a container'
+  eventually has_rows vm1
 }
 
 spare_worker() { if [ "$(nodes_of shop_db)" = vm2 ]; then echo vm3; else echo vm2; fi; }
@@ -187,7 +204,7 @@ step_cloud_init() {
 }
 
 [ "$(id -u)" != 0 ] || fail 'the steps must not run as root'
-for step in ${*:-create init add deploy scale topology reboot upgrade faults remove cloud_init}; do
+for step in ${*:-create init add deploy scale topology reboot privileges upgrade deb faults remove cloud_init}; do
   [ $# != 0 ] || [ ! -e ~/passed/"$step" ] || continue
   echo "=== $step"
   start=$SECONDS
