@@ -2,6 +2,7 @@ import type { NameServers, NameServerOptions } from '../network/index.ts';
 import { NameServer, stopSocketHolder } from './server.ts';
 
 export { lookUp } from './look-up.ts';
+export { testUpstream } from './test-upstream.ts';
 
 /** Name servers for containers, each in its container's network namespace, all answered by this process. */
 export function createNameServers(): NameServers {

@@ -34,8 +34,8 @@ import { bridgeCallsIptables, tuneGatewayBridge } from './sysctl.ts';
 import { Underlay } from './underlay.ts';
 import { watchUplinks } from './uplinks.ts';
 import type { Uplinks } from './uplinks.ts';
-import { PacketCapture } from './packet-capture.ts';
-import type { CaptureRequest } from './packet-capture.ts';
+import type { Diagnostics } from './diagnostics/index.ts';
+import type { PathHealth } from '../../proto/model/path-health.ts';
 import type { AttachmentRequest, ContainerNetwork, Endpoint, NameServers, Sandbox, SandboxRequest } from './types.ts';
 
 /** The part of a logger that the network uses; pino's fit. */
@@ -355,9 +355,14 @@ export class HostNetwork implements ContainerNetwork {
     return observeHost(this.#context);
   }
 
-  /** Sees the packets of one flow pass this host, until it is disposed of. */
-  watch(requested: CaptureRequest): PacketCapture {
-    return new PacketCapture(this.#context, requested);
+  /** The latest measurements of the data path to other nodes. */
+  pathHealth(): readonly PathHealth[] {
+    return this.#context.paths.health();
+  }
+
+  async diagnostics(): Promise<Diagnostics> {
+    const module = await import('./diagnostics/index.ts');
+    return new module.Diagnostics(this.#context, (sandbox) => this.#sandboxes.forwardTo(sandbox));
   }
 
   #info(record: NetworkRecord): NetworkInfo {

@@ -35,7 +35,7 @@ export interface HostModel {
 
 export const ingressDevice = 'ts-ingress';
 /** The highest VXLAN id: the allocator counts from below. */
-const ingressVni = 0xffffff;
+export const ingressVni = 0xffffff;
 export const vxlanPortOf = (self: NodeAddress | undefined): number => self?.network.vtepPort || defaultDataPathPort;
 export const localVtepOf = ({ self, localVtep }: Cluster): string =>
   self === undefined ? '' : localVtep || self.network.vtepAddress;

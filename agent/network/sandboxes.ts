@@ -303,7 +303,7 @@ export class Sandboxes {
       containerId,
       namespace: record.path,
       names: this.#names.sourceFor(containerId),
-      forwardTo: this.#forwardTo(record),
+      forwardTo: this.forwardTo(record),
       ...(record.nameServer === undefined ? {} : { place: record.nameServer }),
     });
     const named = { ...record, nameServer };
@@ -327,7 +327,7 @@ export class Sandboxes {
   }
 
   /** A container that has only internal networks must not reach the world by way of names either. */
-  #forwardTo({ request, endpoints }: SandboxRecord): ForwardServer[] {
+  forwardTo({ request, endpoints }: SandboxRecord): ForwardServer[] {
     const isOpen = ({ endpoint }: EndpointRecord): boolean => {
       const network = this.#context.model.networks.get(endpoint.networkId);
       return network !== undefined && !network.internal;

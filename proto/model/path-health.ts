@@ -9,7 +9,7 @@ export interface PathHealth {
   readonly state: 'up' | 'lossy' | 'down' | 'unknown';
   /** When the state began, in Unix time. For `down`, this is when the first unanswered probe was sent. */
   readonly sinceMs: number;
-  /** The number of recent probes behind `loss` and `rttMs`. */
+  /** The number of recent probes behind `loss`. */
   readonly sent: number;
   /** The share of them that got no reply, from 0 to 1. */
   readonly loss: number;
@@ -17,4 +17,11 @@ export interface PathHealth {
   readonly rttMs?: number;
   /** The largest IP packet that passes between the tunnel endpoints. Absent until it is measured. */
   readonly mtu?: number;
+  /** Present if larger packets were dropped without an ICMP error. `repaired`: the kernel now uses `mtu`. */
+  readonly blackHole?: 'repaired' | 'unrepaired';
+}
+
+/** Whether measured loss counts as a fault. A single lost probe never does. */
+export function isLossy({ sent, loss }: Pick<PathHealth, 'sent' | 'loss'>): boolean {
+  return Math.round(sent * loss) >= 2;
 }

@@ -34,6 +34,10 @@ export async function deleteConntrackEntries(
   await netlink.applyAll(chosen.map(removal), ['ENOENT']);
 }
 
+export async function readUdpEntries(netlink: Netlink): Promise<ConntrackEntry[]> {
+  return (await netlink.dump(getEntries, Buffer.alloc(4))).flatMap((entry) => parseConntrackEntry(entry) ?? []);
+}
+
 /** Undefined for other protocols. */
 function parseConntrackEntry({ body }: Message): ConntrackEntry | undefined {
   const entry = decodeAttributes(body.subarray(4));
