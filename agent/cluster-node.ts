@@ -75,7 +75,6 @@ export class ClusterNode {
           throw new AppError('unavailable', 'cannot fetch the network state: not connected to the leader');
         return this.#client.getNetworkState({ networkId }, { timeoutMs: networkStateTimeoutMs });
       },
-      subscribe: (networkId, listener) => this.#bus.subscribe(`ts.net.${networkId}`, listener),
       onApplied: () => this.#session.acknowledge(),
       log,
     });
@@ -174,7 +173,7 @@ export class ClusterNode {
       ...this.#disk.describe(),
       trust: this.#options.membership().trust(),
     };
-    return { description, address: advertiseAddress, vtepAddress };
+    return { description, address: advertiseAddress, vtepAddress, feeds: { digests: this.#networks.digests() } };
   }
 
   #hear(message: ManagerMessage, client: DispatcherClient): void {

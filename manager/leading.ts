@@ -36,7 +36,6 @@ export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions)
   const { term } = raft.status();
   const dispatcher = startDispatcher({
     ...common('dispatcher'),
-    publish,
     busAddresses: () => bus.addresses(),
     async confirmTerm() {
       await raft.linearizableRead();

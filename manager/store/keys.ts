@@ -23,7 +23,10 @@ const lookupKeys: KeysOfKind = {
     joinKey('node', endpoint.nodeId),
   ],
   SERVICE: (service) => (service.removing ? [] : referencesOf(service).map((id) => joinKey('uses', id))),
-  NODE: (node) => [joinKey('hostname', node.description.hostname)],
+  NODE: (node) => [
+    joinKey('hostname', node.description.hostname),
+    ...(node.manager === undefined ? [] : [joinKey('manager')]),
+  ],
 };
 
 const uniqueKeys: KeysOfKind = {

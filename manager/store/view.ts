@@ -97,6 +97,11 @@ export class View {
     return this.#lookup('NODE', joinKey('hostname', hostname));
   }
 
+  /** The nodes that are Raft members. */
+  managers(): ObjectOfKind['NODE'][] {
+    return this.#lookup('NODE', joinKey('manager'));
+  }
+
   #lookup<K extends KnownKind>(kind: K, prefix: string): ObjectOfKind[K][] {
     const found: ObjectOfKind[K][] = [];
     for (const id of this.tables[kind].lookup.startingWith(prefix)) {

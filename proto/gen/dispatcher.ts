@@ -19,6 +19,9 @@ import type { DeviceWeightInput as _tallship_v1_DeviceWeightInput, DeviceWeight 
 import type { DispatcherClient as _tallship_v1_DispatcherClient, DispatcherDefinition as _tallship_v1_DispatcherDefinition } from './tallship/v1/Dispatcher.ts';
 import type { DnsConfigInput as _tallship_v1_DnsConfigInput, DnsConfig as _tallship_v1_DnsConfig } from './tallship/v1/DnsConfig.ts';
 import type { EndpointInput as _tallship_v1_EndpointInput, Endpoint as _tallship_v1_Endpoint } from './tallship/v1/Endpoint.ts';
+import type { FeedDigestsInput as _tallship_v1_FeedDigestsInput, FeedDigests as _tallship_v1_FeedDigests } from './tallship/v1/FeedDigests.ts';
+import type { FeedPageInput as _tallship_v1_FeedPageInput, FeedPage as _tallship_v1_FeedPage } from './tallship/v1/FeedPage.ts';
+import type { FeedUpdateInput as _tallship_v1_FeedUpdateInput, FeedUpdate as _tallship_v1_FeedUpdate } from './tallship/v1/FeedUpdate.ts';
 import type { FetchContentRequestInput as _tallship_v1_FetchContentRequestInput, FetchContentRequest as _tallship_v1_FetchContentRequest } from './tallship/v1/FetchContentRequest.ts';
 import type { FileReferenceInput as _tallship_v1_FileReferenceInput, FileReference as _tallship_v1_FileReference } from './tallship/v1/FileReference.ts';
 import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from './tallship/v1/GenericResource.ts';
@@ -128,6 +131,9 @@ export interface ProtoGrpcType {
       Endpoint: MessageTypeDefinition<_tallship_v1_EndpointInput, _tallship_v1_Endpoint>
       EndpointMode: EnumTypeDefinition
       FailureAction: EnumTypeDefinition
+      FeedDigests: MessageTypeDefinition<_tallship_v1_FeedDigestsInput, _tallship_v1_FeedDigests>
+      FeedPage: MessageTypeDefinition<_tallship_v1_FeedPageInput, _tallship_v1_FeedPage>
+      FeedUpdate: MessageTypeDefinition<_tallship_v1_FeedUpdateInput, _tallship_v1_FeedUpdate>
       FetchContentRequest: MessageTypeDefinition<_tallship_v1_FetchContentRequestInput, _tallship_v1_FetchContentRequest>
       FileReference: MessageTypeDefinition<_tallship_v1_FileReferenceInput, _tallship_v1_FileReference>
       GenericResource: MessageTypeDefinition<_tallship_v1_GenericResourceInput, _tallship_v1_GenericResource>

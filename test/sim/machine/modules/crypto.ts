@@ -3,6 +3,8 @@ import { currentProcess } from '../process.ts';
 
 /** Chance that the seed decides. Nothing in a simulated world is secret. */
 
+export const { hash } = real;
+
 export function randomBytes(count: number): Buffer {
   const random = currentProcess()?.machine.world.random;
   if (random === undefined) return real.randomBytes(count);
