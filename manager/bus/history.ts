@@ -1,6 +1,7 @@
 import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
+  AckPolicy,
   connect,
   DeliverPolicy,
   DiscardPolicy,
@@ -35,6 +36,7 @@ type StreamName = 'LOGS' | 'CURSORS';
 const messagesPerPull = 200;
 const ageMax = nanos(30 * 24 * 3600_000);
 const reconnectWaitMs = 250;
+const readerPauseMsMax = 3600_000;
 const openTimeoutMs = 5000;
 const storeDelayMsMax = 3000;
 const checkPeriodMs = 2000;
@@ -60,9 +62,9 @@ export class History {
 
   constructor(options: HistoryOptions) {
     this.#options = options;
-    this.#open().catch((error: unknown) =>
-      options.log.warn({ err: error }, 'the event bus is unreachable; continuing without it'),
-    );
+    this.#open().catch((error: unknown) => {
+      if (!this.#closed) options.log.warn({ err: error }, 'the event bus is unreachable; continuing without it');
+    });
   }
 
   /** Drops the message while there is no connection, or if it is too large. */
@@ -103,10 +105,9 @@ export class History {
   async *read(stream: StreamName, subject: string, options: ReadOptions): AsyncGenerator<JsMsg | undefined> {
     const signal = AbortSignal.any([this.#connected.signal, ...(options.signal === undefined ? [] : [options.signal])]);
     const opened = this.#consume(stream, subject, options.sinceMs ?? 0);
-    // The client would go on trying for minutes.
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(openTimeoutMs)]);
-    const { messages, pending } = await untilAborted(opened, deadline).catch((error: unknown) => {
-      opened.then((late) => late.messages.stop()).catch(() => undefined);
+    const { messages, pending, close } = await untilAborted(opened, deadline).catch((error: unknown) => {
+      opened.then((late) => late.close()).catch(() => undefined);
       throw unavailable(error);
     });
     const stop = (): void => messages.stop();
@@ -117,9 +118,11 @@ export class History {
         if (message === undefined && options.follow !== true) return;
       }
       if (options.signal?.aborted !== true) throw unavailable();
+    } catch (error) {
+      throw unavailable(error);
     } finally {
       signal.removeEventListener('abort', stop);
-      messages.stop();
+      close();
     }
   }
 
@@ -135,18 +138,29 @@ export class History {
     return this.#manager;
   }
 
+  /** Not the client's ordered consumer, which retries for 15 minutes on a closed connection and reads ahead without a limit. */
   async #consume(
     stream: StreamName,
     subject: string,
     sinceMs: number,
-  ): Promise<{ messages: ConsumerMessages; pending: number }> {
-    const consumer = await this.#ready.jetstream().consumers.get(stream, {
-      filterSubjects: subject,
+  ): Promise<{ messages: ConsumerMessages; pending: number; close: () => void }> {
+    const manager = this.#ready;
+    const info = await manager.consumers.add(stream, {
+      name: newId(),
+      filter_subject: subject,
       deliver_policy: DeliverPolicy.StartTime,
       opt_start_time: new Date(sinceMs).toISOString(),
+      ack_policy: AckPolicy.None,
+      mem_storage: true,
+      inactive_threshold: nanos(readerPauseMsMax),
     });
-    const { num_pending: pending } = await consumer.info();
-    return { messages: await consumer.consume({ max_messages: messagesPerPull }), pending };
+    const consumer = manager.jetstream().consumers.getPullConsumerFor(info);
+    const messages = await consumer.consume({ max_messages: messagesPerPull, abort_on_missing_resource: true });
+    const close = (): void => {
+      messages.stop();
+      consumer.delete().catch(() => undefined);
+    };
+    return { messages, pending: info.num_pending, close };
   }
 
   async #open(): Promise<void> {
@@ -155,7 +169,11 @@ export class History {
       user: historyUser,
       pass: this.#options.password,
       maxReconnectAttempts: -1,
-      reconnectTimeWait: reconnectWaitMs,
+      reconnectDelayHandler: () => {
+        // Nothing else ends a client that waits for its first connection.
+        if (this.#closed) throw unavailable();
+        return reconnectWaitMs;
+      },
       waitOnFirstConnect: true,
       ignoreClusterUpdates: true,
       // The previous manager process's server may answer for a moment.
