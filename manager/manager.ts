@@ -88,7 +88,12 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
   };
   try {
     servers.push(
-      ...(await listen(config, listener, services, admitClients({ control: services.Control, store, raft }))),
+      ...(await listen(
+        config,
+        listener,
+        services,
+        admitClients({ control: services.Control, telemetry: services.Telemetry, store, raft }),
+      )),
     );
     if (config.mode !== 'restart') await untilKnown(store);
     // Whoever made the cluster asks it something next, and on a slow host leading takes a while.

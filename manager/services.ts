@@ -2,7 +2,7 @@ import type { Registry } from 'prom-client';
 import type { Log } from '../proto/base/index.ts';
 import { createLog } from '../proto/base/index.ts';
 import { AppError, NotLeaderError, type Implementation, type Implementations } from '../proto/rpc/index.ts';
-import { Control, forwardToLeader, type LeaderClient } from './api/index.ts';
+import { Control, forwardToLeader, telemetryService, type LeaderClient } from './api/index.ts';
 import type { Bus } from './bus/index.ts';
 import { createAuthority } from './ca/index.ts';
 import { dispatcherService, type Dispatcher } from './dispatcher/index.ts';
@@ -30,7 +30,7 @@ export function createServices({
   bus,
   leader,
   dispatcher,
-}: ServicesOptions): Implementations & { Control: Implementation<'Control'> } {
+}: ServicesOptions): Implementations & Required<Pick<Implementations, 'Control' | 'Telemetry'>> {
   const control = new Control({
     store,
     raft,
@@ -44,6 +44,7 @@ export function createServices({
   });
   return {
     Control: forwardToLeader(control, leader, store),
+    Telemetry: telemetryService(store, bus),
     Dispatcher: dispatcherService({ dispatcher, leader: () => raft.status().leader?.address }),
     CertificateAuthority: createAuthority({
       store,

@@ -12,6 +12,7 @@ import { LogWriter } from './log-writer.ts';
 import { readLogs } from './logs.ts';
 import { hostOf, renderHistory, renderServer, type BusFiles, type BusPorts, type ServerPlan } from './server-config.ts';
 import { ServerProcess } from './server-process.ts';
+import { Telemetry } from './telemetry/telemetry.ts';
 
 const defaultPorts: BusPorts = { client: 4222, route: 6222, leaf: 4223, history: 4224 };
 
@@ -33,6 +34,7 @@ export interface BusOptions {
  * but reading logs.
  */
 export class Bus {
+  readonly telemetry: Telemetry;
   readonly #options: BusOptions;
   readonly #plan: ServerPlan;
   readonly #history: History;
@@ -53,6 +55,7 @@ export class Bus {
       log,
     });
     this.#writer = new LogWriter(this.#history);
+    this.telemetry = new Telemetry(this.#history, options);
     let isDue = true;
     this.#reconciler = follow({
       source: store.watch(),
@@ -111,6 +114,7 @@ export class Bus {
 
   async stop(): Promise<void> {
     await this.#reconciler.stop();
+    await this.telemetry.stop();
     await this.#history.close();
     await Promise.all(this.#servers.map((server) => server.stop()));
   }

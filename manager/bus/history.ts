@@ -15,7 +15,8 @@ import {
 } from 'nats';
 import { newId, untilAborted, type Log } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { historyBytesMax, historyUser } from './server-config.ts';
+import { historyUser } from './server-config.ts';
+import { streams, type StreamName } from './streams.ts';
 
 export interface HistoryOptions {
   readonly directory: string;
@@ -31,10 +32,7 @@ export interface ReadOptions {
   readonly signal?: AbortSignal;
 }
 
-type StreamName = 'LOGS' | 'CURSORS';
-
 const messagesPerPull = 200;
-const ageMax = nanos(30 * 24 * 3600_000);
 const reconnectWaitMs = 250;
 const readerPauseMsMax = 3600_000;
 const openTimeoutMs = 5000;
@@ -52,6 +50,7 @@ export class History {
   /** Changes whenever the server may have lost its latest writes. */
   epoch = newId();
   readonly #options: HistoryOptions;
+  readonly #opened = Promise.withResolvers<NatsConnection>();
   #connection: NatsConnection | undefined;
   /** Set while the server is connected and has its streams. */
   #manager: JetStreamManager | undefined;
@@ -71,6 +70,13 @@ export class History {
   publish(subject: string, data: Uint8Array): void {
     if (this.#connection?.isClosed() === false && data.length <= publishBytesMax)
       this.#connection.publish(subject, data);
+  }
+
+  /** Lasts across reconnects. Messages published while there is no connection are lost. */
+  subscribe(subject: string, listener: (subject: string, data: Uint8Array) => void): void {
+    void this.#opened.promise.then((connection) =>
+      connection.subscribe(subject, { callback: (error, message) => error ?? listener(message.subject, message.data) }),
+    );
   }
 
   /**
@@ -181,6 +187,7 @@ export class History {
     });
     if (this.#closed) return connection.close();
     this.#connection = connection;
+    this.#opened.resolve(connection);
     void this.#check(connection);
     for await (const { type } of connection.status()) {
       if (type === Events.Disconnect) {
@@ -214,12 +221,6 @@ export class History {
   /** Runs at every connection, because the disk may have been replaced or written by an earlier release. */
   async #createStreams(connection: NatsConnection): Promise<JetStreamManager> {
     const manager = await connection.jetstreamManager();
-    const { logs, events, cursors } = historyBytesMax;
-    const streams = {
-      LOGS: { subjects: ['ts.log.>'], max_bytes: logs, max_age: ageMax },
-      EVENTS: { subjects: ['ts.event.>'], max_bytes: events, max_age: ageMax },
-      CURSORS: { subjects: ['ts.cursor.>'], max_bytes: cursors, max_msgs_per_subject: 1 },
-    };
     for (const [name, limits] of Object.entries(streams)) {
       const config = { ...limits, discard: DiscardPolicy.Old, no_ack: true };
       await manager.streams.add({ name, ...config }).catch(() => manager.streams.update(name, config));

@@ -11,6 +11,8 @@ export type { DnsFailure, Flow, FlowPeer };
 
 export const reportPeriodMs = 5000;
 export const historyMs = 24 * 3600_000;
+/** An agent answers a resend request with at most this many reports. */
+export const reportsPerResend = 24;
 export const flowsPerReportMax = 2000;
 export const dnsFailuresPerReportMax = 200;
 

@@ -25,6 +25,10 @@ export interface PathSampleInput {
    * When the path entered this state; 0 if unknown.
    */
   'sinceMs'?: (number | string | Long);
+  /**
+   * The path through WireGuard. A peer can have both a clear and an encrypted path.
+   */
+  'encrypted'?: (boolean);
 }
 
 /**
@@ -49,4 +53,8 @@ export interface PathSample {
    * When the path entered this state; 0 if unknown.
    */
   'sinceMs': (number);
+  /**
+   * The path through WireGuard. A peer can have both a clear and an encrypted path.
+   */
+  'encrypted': (boolean);
 }
