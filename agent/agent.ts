@@ -7,7 +7,7 @@ import { openBuilder, type Builder } from './build/index.ts';
 import { ClusterNode } from './cluster-node.ts';
 import type { AgentConfig } from './config.ts';
 import { Content } from './content/index.ts';
-import { createNameServers } from './dns/index.ts';
+import { createNameServers, LookupCounter } from './dns/index.ts';
 import { openImageStore, TarReader, type ImageStore, type RegistrySettings } from './image/index.ts';
 import { subordinateIds } from './host/index.ts';
 import { openLogs } from './logs/index.ts';
@@ -56,7 +56,8 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
     return users.flatMap(({ id, mounts }) => (mounts.some(({ name }) => name === volume) ? [id] : []));
   };
   const volumes = await openVolumeStore({ root: join(stateDirectory, 'volumes'), log, usersOf });
-  const network = await openHostNetwork(config, log);
+  const lookups = new LookupCounter();
+  const network = await openHostNetwork(config, log, lookups);
   const userNamespace = config.remapUsers === undefined ? {} : { userNamespace: subordinateIds(config.remapUsers) };
   const runtime = await openRuntime({
     root: join(stateDirectory, 'containers'),
@@ -87,7 +88,12 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
 
   const containerGid = userNamespace.userNamespace?.gids[0]?.hostId;
   const content = await Content.open({ stateDirectory, images, containerGid, log });
-  const place = await openMembership(config, socket, { builder, content, images, network, runtime, volumes }, log);
+  const place = await openMembership(
+    config,
+    socket,
+    { builder, content, images, lookups, network, runtime, volumes },
+    log,
+  );
   return {
     images,
     volumes,
@@ -110,9 +116,11 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
 
 /** Takes the host into clusters and out of them; while it is in one, a `ClusterNode` does what that asks for. */
 async function openMembership(
-  { stateDirectory, runDirectory, labels, genericResources, disk }: AgentConfig,
+  { stateDirectory, runDirectory, labels, flows, genericResources, disk }: AgentConfig,
   socket: string,
-  parts: Pick<AgentParts, 'builder' | 'content' | 'images' | 'network' | 'runtime' | 'volumes'>,
+  parts: Pick<AgentParts, 'builder' | 'content' | 'images' | 'network' | 'runtime' | 'volumes'> & {
+    lookups: LookupCounter;
+  },
   log: Log,
 ): Promise<{ readonly membership: Membership; readonly stop: () => Promise<void> }> {
   let node: ClusterNode | undefined;
@@ -124,7 +132,7 @@ async function openMembership(
     await (member?.nodeId === before?.nodeId ? before?.stop() : before?.leave());
     if (member === undefined) return;
     const options = { ...parts, membership: () => membership, stateDirectory, socket, labels, capabilities, log };
-    node = new ClusterNode(member, { ...options, genericResources, disk, runDirectory });
+    node = new ClusterNode(member, { ...options, flows, genericResources, disk, runDirectory });
     await node.start();
   };
   const membership = new Membership({
@@ -164,11 +172,11 @@ function registrySettings(config: AgentConfig): RegistrySettings {
   };
 }
 
-export function openHostNetwork(config: AgentConfig, log: Log): Promise<HostNetwork> {
+export function openHostNetwork(config: AgentConfig, log: Log, lookups?: LookupCounter): Promise<HostNetwork> {
   return openNetwork({
     stateDirectory: join(config.stateDirectory, 'agent/network'),
     runDirectory: join(config.runDirectory, 'network'),
-    nameServers: createNameServers(),
+    nameServers: createNameServers(lookups),
     addressPools: config.addressPools,
     dns: { servers: config.dns, search: config.dnsSearch, options: config.dnsOptions },
     log,

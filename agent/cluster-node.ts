@@ -22,11 +22,12 @@ import {
   type Bus,
   type DispatcherClient,
 } from './session/index.ts';
+import { NodeTelemetry, type TelemetryOptions } from './telemetry/index.ts';
 import type { VolumeStore } from './volume/index.ts';
 import { DiskMonitor, ImageCollector, retainedImages, type DiskOptions } from './worker/disk/index.ts';
 import { dialTask, MoveSteps, NetworkSync, NodeStorage, Worker } from './worker/index.ts';
 
-export interface ClusterNodeOptions extends DiskOptions {
+export interface ClusterNodeOptions extends DiskOptions, TelemetryOptions {
   readonly stateDirectory: string;
   readonly runDirectory: string;
   /** The agent's own API, at which tunnels end. */
@@ -53,6 +54,7 @@ export class ClusterNode {
   readonly #member: Member;
   readonly #session: Session;
   readonly #bus: Bus;
+  readonly #telemetry: NodeTelemetry;
   readonly #networks: NetworkSync;
   readonly #storage: NodeStorage;
   readonly #moves: MoveSteps;
@@ -106,6 +108,7 @@ export class ClusterNode {
     });
     const collector = new ImageCollector({ ...options, retained: retainedImages(managers, credentials) });
     this.#disk = new DiskMonitor({ ...options, collector, onChange: () => this.#session.reportDescription() });
+    this.#telemetry = new NodeTelemetry(member.nodeId, this.#bus, options);
     this.#moves = new MoveSteps({ ...options, storage: this.#storage });
     this.#worker = new Worker({
       ...options,
@@ -132,6 +135,7 @@ export class ClusterNode {
 
   async start(): Promise<void> {
     await this.#options.network.joinCluster(this.#member.nodeId);
+    this.#telemetry.start();
     await this.#worker.start();
     this.#storage.start();
     await this.#disk.start();
@@ -149,6 +153,7 @@ export class ClusterNode {
     await this.#disk.stop();
     await this.#worker.stop();
     await this.#storage.stop();
+    await this.#telemetry.stop();
     await this.#networks.stop();
     await this.#bus.close();
   }
@@ -161,6 +166,7 @@ export class ClusterNode {
     await this.#disk.stop();
     await this.#worker.clear();
     await this.#storage.stop();
+    await this.#telemetry.leave();
     await this.#networks.clear();
     await this.#bus.close();
   }

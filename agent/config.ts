@@ -147,6 +147,7 @@ export const schema = z.strictObject({
     )
     .default([])
     .describe("Pools for the subnets of bridge networks. Docker's default pools apply if empty."),
+  flows: z.boolean().default(true).describe("Record the connections and failed DNS lookups of this node's containers."),
   dns: list("Default DNS servers for containers. The host's apply if empty."),
   dnsSearch: list('Default DNS search domains for containers.'),
   dnsOptions: list('Default resolv.conf(5) options for containers.'),

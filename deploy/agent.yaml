@@ -53,6 +53,9 @@
 #dnsSearch: [example.org]
 #dnsOptions: ['timeout:1']
 
+# Record the connections and failed DNS lookups of this node's containers, for tsctl network flows.
+#flows: true
+
 # Labels for placement constraints, such as --constraint engine.labels.disk==ssd
 #labels: { disk: ssd }
 

@@ -66,6 +66,8 @@ export interface NetworkInfo extends NetworkRecord {
 
 /** All networks of this host: those of its own, and its share of the cluster's. */
 export class HostNetwork implements ContainerNetwork {
+  /** Awaited after a container's networks were set up, changed or torn down. It must not reject. */
+  onSandboxChange: ((containerId: string) => Promise<void>) | undefined;
   readonly #context: Context;
   readonly #sandboxes: Sandboxes;
   readonly #underlay: Underlay;
@@ -176,6 +178,10 @@ export class HostNetwork implements ContainerNetwork {
     if (model.nodes.length > 0) paths.measure();
   }
 
+  get model(): Readonly<NetworkModel> {
+    return this.#context.model;
+  }
+
   get uplinks(): Uplinks {
     return this.#context.model.uplinks;
   }
@@ -254,7 +260,7 @@ export class HostNetwork implements ContainerNetwork {
 
   async #withFallback<T>(containerId: string, change: Promise<T>): Promise<T> {
     const result = await change;
-    await this.#fallback.sync(containerId);
+    await Promise.all([this.#fallback.sync(containerId), this.onSandboxChange?.(containerId)]);
     return result;
   }
 

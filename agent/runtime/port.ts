@@ -4,6 +4,7 @@ import type { LogQuery, LogRecord, LogSource } from '../logs/types.ts';
 import type { AttachmentRequest } from '../network/types.ts';
 import type { ContainerConfig, FileSpec, Limits, RestartPolicy } from './config.ts';
 import type { Container } from './container.ts';
+import type { UsageSample } from './sample.ts';
 
 /** A piece of what a process wrote, in the order in which it was read. On a terminal all is `stdout`. */
 export interface OutputChunk {
@@ -136,6 +137,7 @@ export interface Runtime {
   /** `psArgs` as for ps(1); default `-ef`. */
   top(ref: string, psArgs?: string): Promise<{ titles: string[]; processes: string[][] }>;
   stats(ref: string): Promise<Usage>;
+  sample(ref: string): UsageSample;
 
   createExec(ref: string, config: ExecConfig): Exec;
   /** Starts it; the streams are attached from the first byte on. */

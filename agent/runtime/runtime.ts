@@ -31,6 +31,8 @@ import type {
 } from './port.ts';
 import { saveUnit } from './records.ts';
 import { rewriteFiles } from './rewrite-files.ts';
+import { sampleUsage, type UsageSample } from './sample.ts';
+import { cgroupPathOf } from './spec-context.ts';
 import { logTarget } from './start.ts';
 import { processIds, readUsage } from './stats.ts';
 import { stepRunner } from './step.ts';
@@ -171,6 +173,10 @@ export class ContainerRuntime implements Runtime {
 
   async top(ref: string, psArgs = '-ef'): Promise<{ titles: string[]; processes: string[][] }> {
     return listProcesses(await processIds(this.#context, this.#running(ref)), psArgs);
+  }
+
+  sample(ref: string): UsageSample {
+    return sampleUsage(this.#context.facts.cgroupMode, cgroupPathOf(this.#context, this.#running(ref)));
   }
 
   stats(ref: string): Promise<Usage> {

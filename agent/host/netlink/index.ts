@@ -36,4 +36,5 @@ export type { Message } from './wire.ts';
 export { addressBytes, readAddress } from './wire.ts';
 export { listenToTraces, type TraceEvent } from './nftrace.ts';
 export * from './nftables.ts';
-export { deleteConntrackEntries, readUdpEntries } from './conntrack.ts';
+export { deleteConntrackEntries, listUnansweredConnections, readUdpEntries } from './conntrack.ts';
+export * from './nft-counters.ts';

@@ -34,7 +34,7 @@ const message = {
   deleteElements: 14,
 } as const;
 const families = { ipv4: 2, ipv6: 10 } as const;
-const localOutput = 3;
+const hookNumbers = { input: 1, output: 3 } as const;
 const setFlag = { anonymous: 1, constant: 2, map: 8 };
 /** Kinds of values as the `nft` program shows them; the kernel looks at verdicts only. */
 const valueType = { number: 4, ipv4: 7, ipv6: 8, verdict: 0xffffff00 } as const;
@@ -49,7 +49,7 @@ function u32be(value: number): Buffer {
   return buffer;
 }
 
-function change(
+export function change(
   kind: keyof typeof message,
   { family, name }: NftTable,
   what: string,
@@ -74,9 +74,11 @@ export const deleteTable = (table: NftTable): KernelRequest =>
 export interface NftHook {
   readonly type: 'nat' | 'filter';
   readonly priority: number;
+  /** `output` by default. */
+  readonly at?: keyof typeof hookNumbers;
 }
 
-/** With a hook it sees all packets that programs of the namespace send. */
+/** With a hook it sees all packets that programs in the namespace send, or receive. */
 export function newChain({ table, name }: NftChain, hook?: NftHook): KernelRequest {
   const hooked: Attribute[] =
     hook === undefined
@@ -85,7 +87,7 @@ export function newChain({ table, name }: NftChain, hook?: NftHook): KernelReque
           {
             type: 4,
             value: [
-              { type: 1, value: u32be(localOutput) },
+              { type: 1, value: u32be(hookNumbers[hook.at ?? 'output']) },
               { type: 2, value: u32be(hook.priority) },
             ],
           },
@@ -231,14 +233,14 @@ export function addJump(map: NftSet, address: Uint8Array, chain: string): Kernel
   return elements('newElements', map, [{ key: address, data: verdict }]);
 }
 
-function expression(name: string, attributes: readonly Attribute[]): Attribute[] {
+export function expression(name: string, attributes: readonly Attribute[]): Attribute[] {
   return [
     { type: 1, value: text(name) },
     { type: 2, value: attributes },
   ];
 }
 
-const numbered = (...values: readonly (readonly [type: number, value: number])[]): Attribute[] =>
+export const numbered = (...values: readonly (readonly [type: number, value: number])[]): Attribute[] =>
   values.map(([type, value]) => ({ type, value: u32be(value) }));
 
 /** Loads the packet's destination address. */
