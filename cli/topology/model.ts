@@ -11,6 +11,8 @@ export interface Host {
 }
 
 export interface Topology {
+  /** Set for a past moment, which comes from the managers' history instead of kernel state. */
+  readonly atMs?: number;
   readonly hosts: readonly Host[];
   /** Names of services by their virtual addresses. */
   readonly services: Readonly<Record<string, string>>;

@@ -25,7 +25,9 @@ export function drawTopology(topology: Topology, columns: number, paint: Paint):
     ...networks.flatMap((network) => drawNetwork(network, topology, paint)),
     ...(networks.length === 0 ? [] : ['']),
     ...reducedMtuPathsOf(topology).map((path) => `reduced path MTU  ${path}; reported to containers`),
-    ...drawProblems(problems, paint),
+    ...(topology.atMs !== undefined && problems.length === 0
+      ? ['no outage was recorded for this time']
+      : drawProblems(problems, paint)),
   ];
 }
 

@@ -15,6 +15,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   compose: () => import('./compose.ts'),
   cluster: () => import('./cluster.ts'),
   failover: () => import('./failover.ts'),
+  flows: () => import('./flows.ts'),
   network: () => import('./network.ts'),
   runtime: () => import('./runtime.ts'),
   'volume-move': () => import('./volume-move.ts'),
