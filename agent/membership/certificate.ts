@@ -13,6 +13,8 @@ interface NodeCredentials extends Credentials {
 
 const earlierKeysMax = 3;
 const timeoutMs = 10_000;
+/** A join that gives up on a slow manager leaves a node that never connects. */
+const joinTimeoutMs = { root: 20_000, issue: 60_000 };
 const probeTimeoutMs = 4000;
 
 /**
@@ -26,7 +28,7 @@ export async function requestCertificate(
 ): Promise<Credentials> {
   const root = await rootsOfToken(address, token);
   const { key, signingRequest } = await createSigningRequest();
-  const certificate = await issue(address, root, { signingRequest, token, availability });
+  const certificate = await issue(address, root, { signingRequest, token, availability }, joinTimeoutMs.issue);
   return { key, certificate, root };
 }
 
@@ -102,7 +104,7 @@ function digestOfToken(token: string): string {
 
 async function rootsOfToken(address: string, token: string): Promise<string> {
   const digest = digestOfToken(token);
-  const { certificate, updates } = await fetchRoot(address, digest, { timeoutMs });
+  const { certificate, updates } = await fetchRoot(address, digest, { timeoutMs: joinTimeoutMs.root });
   // Only what the digest covers may be trusted: TLS would also accept other kinds of PEM blocks.
   const root = new X509Certificate(certificate).toString().trimEnd();
   if (trustDigest(root) === digest) return applyTrustUpdates(root, updates);
@@ -124,10 +126,10 @@ async function probeRoots(
   return { served: certificate, roots: applyTrustUpdates(trusted, updates) };
 }
 
-async function issue(address: string, root: string, request: IssueRequestInput): Promise<string> {
+async function issue(address: string, root: string, request: IssueRequestInput, limitMs = timeoutMs): Promise<string> {
   const client = connect('CertificateAuthority', address.startsWith('unix:/') ? { address } : { address, root });
   try {
-    const answer = await client.issue(request, { timeoutMs });
+    const answer = await client.issue(request, { timeoutMs: limitMs });
     return answer.certificate;
   } finally {
     client.close();
