@@ -88,7 +88,6 @@ function playFrame(replay: Replay, payload: Buffer, place: FrameLocation): numbe
   // A copy: entries live on, and would keep the whole file in memory.
   const records = decodeRecords(Buffer.from(payload));
   if (records === undefined) throw damaged(path, offset, 'unsupported format version');
-  replay.logIndex.note(place, records);
   let lastIndex = 0;
   for (const record of records) {
     const result = applyRecord(replay.contents, record);
@@ -96,6 +95,7 @@ function playFrame(replay: Replay, payload: Buffer, place: FrameLocation): numbe
     replay.contents = result;
     lastIndex = Math.max(lastIndex, record.entries.at(-1)?.index ?? 0);
   }
+  replay.logIndex.note(place, records);
   return lastIndex;
 }
 
