@@ -12,13 +12,18 @@ const snapshotTimeoutMs = 300_000;
 
 /** Backs up the cluster state while this node is a manager. The files survive `cluster leave`, which a restore on this host needs first. */
 export function scheduleSnapshots({ stateDirectory, snapshots }: AgentConfig, membership: Membership, log: Log): void {
+  let savedRoot: string | undefined;
   const check = async (): Promise<void> => {
     const { member, managerSocket } = membership;
     if (member === undefined) return;
     const directory = join(stateDirectory, 'snapshots', member.clusterId);
+    const { root } = membership.credentials();
+    // After a CA rotation, nodes no longer trust the root in earlier snapshots.
+    const schedule = root === (savedRoot ?? root) ? snapshots : { ...snapshots, intervalHours: 0 };
     // A demoted node must not keep the CA key and the secrets.
     if (member.role !== 'manager') await rm(directory, { recursive: true, force: true });
-    else if (snapshots.keep > 0) await saveIfDue(directory, snapshots, () => snapshotOf(managerSocket));
+    else if (snapshots.keep > 0) await saveIfDue(directory, schedule, () => snapshotOf(managerSocket));
+    savedRoot = root;
   };
   const periodMs = Math.min(checkPeriodMsMax, snapshots.intervalHours * hourMs);
   const timer = setTimeout(() => {
