@@ -39,7 +39,7 @@ describe('the recovery of a cluster', () => {
   };
   /** What tsmanager was started with. */
   const config = async (): Promise<Config> =>
-    JSON.parse(await readFile(join(folder, 'manager.json'), 'utf8')) as Config;
+    JSON.parse(await readFile(join(folder, 'manager.json.read'), 'utf8')) as Config;
 
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'ts-membership-'));
@@ -47,7 +47,7 @@ describe('the recovery of a cluster', () => {
     membership = new Membership({
       stateDirectory: folder,
       runDirectory: folder,
-      managerCommand: ['/bin/sh', '-c', 'echo ready; exec sleep 600'],
+      managerCommand: ['/bin/sh', '-c', 'cp "$1" "$1.read"; echo ready; exec sleep 600'],
       log: createLog({ component: 'test', level: 'silent' }),
       onChange: async () => undefined,
     });
