@@ -139,6 +139,7 @@ export class ClusterNode {
     await this.#worker.start();
     this.#storage.start();
     await this.#disk.start();
+    this.#options.network.onKeyChange(() => this.#session.reportDescription());
     this.#session.start();
     this.#options.membership().onRenewed(() => this.#session.reportDescription());
     this.#options.network.onUplinksChange(() => {
@@ -175,6 +176,7 @@ export class ClusterNode {
     const { advertiseAddress, vtepAddress } = this.#member;
     const description = {
       ...describeNode(this.#options, this.#options.network.uplinks),
+      wireguardKey: this.#options.network.publicKey(),
       storage: this.#storage.inventory(),
       ...this.#disk.describe(),
       trust: this.#options.membership().trust(),

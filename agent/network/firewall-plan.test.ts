@@ -33,6 +33,8 @@ const state: FirewallState = {
   ],
   ingress: {
     device: 'ts-ingress',
+    encryptedMtu: 1370,
+    addresses: ['10.255.0.1', 'fd01::1'],
     tunnelPort: 4789,
     tunnelSources: [],
     peers: [

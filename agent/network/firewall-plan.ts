@@ -59,6 +59,10 @@ export interface FirewallState {
   /** The device that joins all nodes for published ports, and the UDP port of all tunnels; absent outside of a cluster. */
   readonly ingress?: {
     readonly device: string;
+    /** This node's addresses on the device, both families. */
+    readonly addresses: readonly string[];
+    /** The device's MTU with encryption, whether or not it is on. */
+    readonly encryptedMtu: number;
     readonly tunnelPort: number;
     /** The only addresses from which VXLAN is accepted. */
     readonly tunnelSources: readonly string[];
@@ -133,7 +137,7 @@ export function firewallTables(family: Family, state: FirewallState): Table[] {
       chains: {
         'TS-ARRIVE': [...strayRules(family, state), ...arrivalRules(state)],
         'TS-RETURN': returnRules(family, state),
-        'TS-TUNNEL': [...tunnelRules(state), ...clampRules(family, state)],
+        'TS-TUNNEL': [...tunnelRules(family, state), ...clampRules(family, state)],
         'TS-VXLAN': memberRules(family, state),
       },
     },
@@ -239,18 +243,30 @@ const isAny = (address: string): boolean => addressValue(address) === 0n;
  */
 function leaveRules(family: Family, { bridges, ingress }: FirewallState): string[] {
   const own = bridges.flatMap((bridge) => ofFamily(family, bridge.subnets).map((subnet) => ({ ...bridge, subnet })));
+  const masqueraded = own.filter(({ masquerade, internal }) => masquerade && !internal);
   return [
+    ...meshSourceRules(
+      family,
+      ingress,
+      masqueraded.map(({ subnet }) => subnet),
+    ),
     ...(family === 'ipv4' ? ['-s 127.0.0.0/8 -m conntrack --ctstate DNAT -j MASQUERADE'] : []),
     ...own.map(({ subnet, device }) => `-s ${subnet} -o ${device} -m conntrack --ctstate DNAT -j MASQUERADE`),
-    ...own
-      .filter(({ masquerade, internal }) => masquerade && !internal)
-      .map(({ subnet, device }) => `-s ${subnet} ! -o ${device} -j MASQUERADE`),
-    ...(ingress?.peers ?? []).flatMap(({ hostAddresses, ingressAddresses }) =>
-      ofFamily(family, ingressAddresses).flatMap((way) =>
-        ofFamily(family, hostAddresses).map((own) => `-s ${own} -d ${way} -o ${ingress?.device} -j MASQUERADE`),
-      ),
-    ),
+    ...masqueraded.map(({ subnet, device }) => `-s ${subnet} ! -o ${device} -j MASQUERADE`),
   ];
+}
+
+/** Not MASQUERADE, whose connections the kernel drops when the interface is re-created, as it is to turn encryption on or off. */
+function meshSourceRules(family: Family, ingress: FirewallState['ingress'], subnets: readonly string[]): string[] {
+  const [source] = ofFamily(family, ingress?.addresses ?? []);
+  if (ingress === undefined || source === undefined) return [];
+  const returning = ingress.peers.flatMap(({ hostAddresses, ingressAddresses }) =>
+    ofFamily(family, ingressAddresses).flatMap((to) =>
+      ofFamily(family, hostAddresses).map((from) => `-s ${from} -d ${to}`),
+    ),
+  );
+  const local = ofFamily(family, ['127.0.0.0/8', ...subnets]).map((subnet) => `-s ${subnet}`);
+  return [...local, ...returning].map((match) => `${match} -o ${ingress.device} -j SNAT --to-source ${source}`);
 }
 
 /**
@@ -296,10 +312,12 @@ function returnRules(family: Family, { ingress }: FirewallState): string[] {
  * Both ends must know that the tunnel between the nodes carries less: not every network lets the message "too big" through. The mark has
  * done its work: the tunnel's own packets inherit it, and would be led into the tunnel again.
  */
-function tunnelRules({ ingress }: FirewallState): string[] {
+function tunnelRules(family: Family, { ingress }: FirewallState): string[] {
   if (ingress === undefined) return [];
   return [
     `-o ${ingress.device} -p tcp --tcp-flags SYN,RST SYN -j TCPMSS --clamp-mss-to-pmtu`,
+    // Leaves room to turn encryption on under open connections. TCPMSS never raises the value.
+    `-o ${ingress.device} -p tcp --tcp-flags SYN,RST SYN -j TCPMSS --set-mss ${ingress.encryptedMtu - (family === 'ipv4' ? 40 : 60)}`,
     `-o ${ingress.device} -j MARK --set-xmark 0x0/${hex(ingressMask)}`,
   ];
 }

@@ -6,6 +6,7 @@ import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import { hasInactiveEncryption, inactiveEncryptionMessage } from '../../proto/model/encryption.ts';
 import type { Observation } from '../../proto/model/index.ts';
 import { Netlink, changeLink, deleteNamespace, hasIpv6, removeLink } from '../host/index.ts';
 import type { Context } from './context.ts';
@@ -37,6 +38,7 @@ import type { Uplinks } from './uplinks.ts';
 import type { Diagnostics } from './diagnostics/index.ts';
 import type { PathHealth } from '../../proto/model/path-health.ts';
 import type { AttachmentRequest, ContainerNetwork, Endpoint, NameServers, Sandbox, SandboxRequest } from './types.ts';
+import { WireguardReconciler, wireguardNamespace } from './wireguard/reconciler.ts';
 
 /** The part of a logger that the network uses; pino's fit. */
 export interface NetworkLog {
@@ -56,6 +58,8 @@ export interface NetworkOptions {
   readonly addressPools?: readonly AddressPool[];
   /** For containers that set nothing else; what is empty here too is the host's. */
   readonly dns?: ResolverSettings;
+  /** `ts-wg` when absent. Hosts that share /run need different names, because wireguard-go names its socket after it. */
+  readonly wireguardDevice?: string;
   readonly log: NetworkLog;
 }
 
@@ -92,15 +96,15 @@ export class HostNetwork implements ContainerNetwork {
     const restorePort = (port: string): void => {
       this.#sandboxes.restorePort(port).catch((error: unknown) => report('failed to reattach a container', { error }));
     };
+    const wireguard = new WireguardReconciler({ ...options, model, report });
+    const shared = { home, restorePort, report, wireguardNamespace: (): string => wireguard.openNamespace() };
     const host = new NamespaceReconciler({
       name: 'host',
       path: '',
-      home,
+      ...shared,
       scope: { ownsLink: (name) => model.ownsLink(name), ownsTable },
       desired: () => hostState(model.host()),
-      restorePort,
       settings: () => this.#tuneHost(),
-      report,
     });
     this.#log = options.log;
     this.#context = {
@@ -109,10 +113,11 @@ export class HostNetwork implements ContainerNetwork {
       host,
       namespaces,
       report,
+      wireguard,
       networks: new Networks(model, home, options.addressPools),
       places: new EndpointAllocator(model),
       paths: new PathMonitor(model),
-      overlays: new Overlays({ model, home, namespaces, restorePort, report }),
+      overlays: new Overlays({ ...shared, model, namespaces }),
       hostPorts: new HostPorts(),
       firewall: new Firewall({
         desired: () => ({ ...firewallState(model.host()), restricted: this.#forwarding.restricted() }),
@@ -168,6 +173,8 @@ export class HostNetwork implements ContainerNetwork {
 
   async #reconcile(): Promise<void> {
     const { networks, model, host, overlays, firewall, paths, report } = this.#context;
+    // First, so that nothing delays the removal of a peer.
+    await this.#context.wireguard.ensure();
     await networks
       .relocatePredefined()
       .catch((error: unknown) => report('a built-in bridge overlaps a host network', { error }));
@@ -191,6 +198,16 @@ export class HostNetwork implements ContainerNetwork {
     this.#underlay.onChange = listener;
   }
 
+  /** The WireGuard key to publish in the node's description. */
+  publicKey(): string {
+    return this.#context.wireguard.keys.publicKey;
+  }
+
+  /** Replaces the previous listener. */
+  onKeyChange(listener: () => void): void {
+    this.#context.wireguard.keys.onChange = listener;
+  }
+
   /** Leaves containers, devices and rules as they are: the next agent takes them over. */
   stop(): void {
     this.#uplinkWatch?.[Symbol.dispose]();
@@ -199,6 +216,7 @@ export class HostNetwork implements ContainerNetwork {
     this.#sandboxes.close();
     for (const containerId of this.#context.model.sandboxes.keys()) this.#context.hostPorts.release(containerId);
     this.#context.overlays.close();
+    this.#context.wireguard[Symbol.dispose]();
     this.#context.paths[Symbol.dispose]();
     this.#context.host[Symbol.dispose]();
     this.#context.firewall[Symbol.dispose]();
@@ -222,7 +240,10 @@ export class HostNetwork implements ContainerNetwork {
   }
 
   setUp(request: SandboxRequest): Promise<Sandbox> {
-    return this.#withFallback(request.containerId, this.#sandboxes.setUp(request));
+    return this.#withFallback(
+      request.containerId,
+      this.#underlay.whileAttaching(request.containerId, () => this.#sandboxes.setUp(request)),
+    );
   }
 
   async tearDown(containerId: string): Promise<void> {
@@ -231,7 +252,10 @@ export class HostNetwork implements ContainerNetwork {
   }
 
   connect(containerId: string, attachment: AttachmentRequest): Promise<Endpoint> {
-    return this.#withFallback(containerId, this.#sandboxes.connect(containerId, attachment));
+    return this.#withFallback(
+      containerId,
+      this.#underlay.whileAttaching(containerId, () => this.#sandboxes.connect(containerId, attachment)),
+    );
   }
 
   async disconnect(containerId: string, network: string): Promise<void> {
@@ -313,6 +337,8 @@ export class HostNetwork implements ContainerNetwork {
     const { model } = this.#context;
     await this.#followUplinks();
     if (model.nodeId === nodeId) return;
+    // A host that rejoins must not use the key of its former entry.
+    this.#context.wireguard.keys.discard();
     model.nodeId = nodeId;
     if (model.nodes.length > 0) await this.applyNodes(model.nodes);
   }
@@ -320,7 +346,7 @@ export class HostNetwork implements ContainerNetwork {
   /** All nodes of the cluster with their places in the underlay; none when this host has left it. */
   async applyNodes(nodes: readonly NodeAddress[]): Promise<void> {
     const { model } = this.#context;
-    model.nodes = hasIpv6() ? nodes : nodes.map(withoutIpv6);
+    model.setNodes(hasIpv6() ? nodes : nodes.map(withoutIpv6));
     await this.#underlay.refresh();
     await model.saveCluster();
     await this.#reconcile();
@@ -334,13 +360,18 @@ export class HostNetwork implements ContainerNetwork {
 
   async #applyNow(network: Network, state: NetworkState): Promise<void> {
     const { model, networks, overlays, host, firewall } = this.#context;
+    const known = model.networks.get(network.id);
     const record = await networks.adopt(network);
+    if (known === undefined && hasInactiveEncryption(network))
+      this.#log.warn({}, inactiveEncryptionMessage(record.name));
+    if (known !== undefined && known.encrypted !== record.encrypted) await this.#followUplinks();
     this.#doomed.delete(record.id);
     const moved = this.#movedAddresses(network.id, [
       ...(model.states.get(network.id)?.endpoints ?? []),
       ...state.endpoints,
     ]);
     await model.saveState(state);
+    if (record.encrypted) await this.#context.wireguard.ensure();
     await (isOverlay(record) ? overlays.ensure(record) : host.ensure());
     await this.#forgetMoved(record, moved);
     await this.#sandboxes.balance(record.id);
@@ -397,6 +428,7 @@ export class HostNetwork implements ContainerNetwork {
       await host.alone((netlink) => netlink.applyAll([removeLink(network.device)], ['ENODEV']));
     await model.forgetNetwork(network);
     this.#owners.delete(network.id);
+    await this.#context.wireguard.ensure();
   }
 
   async #removeDoomed(): Promise<void> {
@@ -438,6 +470,7 @@ export class HostNetwork implements ContainerNetwork {
   #removeStrayNamespaces(): void {
     const { model, namespaces } = this.#context;
     const known = new Set([
+      wireguardNamespace,
       ...model.sandboxes.keys(),
       ...[...model.networks.values()].filter(isOverlay).map(({ id }) => `overlay-${id}`),
     ]);

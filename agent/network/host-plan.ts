@@ -10,6 +10,7 @@ import { emptyNamespace } from './plan.ts';
 import type { LinkState, NamespaceState } from './plan.ts';
 import { withoutPrefixLength, gatewayNetworkName, providesGateway, isBridge, isIccEnabled } from './records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts';
+import { tunnelAddressOf, wireguardMtu } from './wireguard/addressing.ts';
 
 /** PURE. What the host's own namespace must hold: bridges, the ingress device, routes back to other nodes, and iptables rules. */
 
@@ -37,7 +38,7 @@ export const ingressDevice = 'ts-ingress';
 /** The highest VXLAN id: the allocator counts from below. */
 export const ingressVni = 0xffffff;
 export const vxlanPortOf = (self: NodeAddress | undefined): number => self?.network.vtepPort || defaultDataPathPort;
-export const localVtepOf = ({ self, localVtep }: Cluster): string =>
+const localVtepOf = ({ self, localVtep }: Cluster): string =>
   self === undefined ? '' : localVtep || self.network.vtepAddress;
 export const defaultMtu = 1500;
 
@@ -57,8 +58,31 @@ export const ownsHostLink = (name: string): boolean =>
   name === ingressDevice || name === gatewayNetworkName || /^ts(0$|-[0-9a-f]{11}$|v[0-9a-f]{11}$)/.test(name);
 
 /** Outer headers of a VXLAN frame: Ethernet, IP, UDP, VXLAN. */
-export function tunnelMtu(underlayMtu: number, vtep: string): number {
+function tunnelMtu(underlayMtu: number, vtep: string): number {
   return underlayMtu - (vtep.includes(':') ? 70 : 50);
+}
+
+export const encryptsAll = ({ self }: Cluster): boolean => self?.encryption?.all === true;
+
+export const isEncrypted = (network: NetworkRecord, cluster: Cluster): boolean =>
+  network.driver === 'overlay' && (network.encrypted === true || encryptsAll(cluster));
+
+/** What carries VXLAN packets: the host's network or the WireGuard tunnel. */
+export interface Transport {
+  /** The source address; empty outside of a cluster. */
+  readonly local: string;
+  /** Of the VXLAN interface. */
+  readonly mtu: number;
+  readonly vtepOf: (node: NodeNetwork) => string;
+}
+
+export function transportOf(cluster: Cluster, encrypted: boolean): Transport {
+  const { self, underlayMtu } = cluster;
+  const vtep = self?.network.vtepAddress ?? '';
+  if (!encrypted)
+    return { local: localVtepOf(cluster), mtu: tunnelMtu(underlayMtu, vtep), vtepOf: (node) => node.vtepAddress };
+  const local = self === undefined ? '' : tunnelAddressOf(self.network);
+  return { local, mtu: tunnelMtu(wireguardMtu(underlayMtu, vtep), local), vtepOf: tunnelAddressOf };
 }
 
 export function hostState(model: HostModel): NamespaceState {
@@ -116,7 +140,7 @@ function bridgeAddresses({ device, subnets }: NetworkRecord): { readonly device:
  * passed on are led back there by their mark.
  */
 function ingressState(cluster: Cluster): NamespaceState {
-  const { self, peers, underlayMtu } = cluster;
+  const { self, peers } = cluster;
   const own = self?.network;
   if (own === undefined || own.vtepAddress === '') return emptyNamespace;
   const device = ingressDevice;
@@ -131,13 +155,13 @@ function ingressState(cluster: Cluster): NamespaceState {
   );
   const owned = ingressAddresses(own);
   const inFamilies = owned.map((address) => familyParts(address).family);
-  const vxlan = { vni: ingressVni, local: localVtepOf(cluster), port: vxlanPortOf(self), proxy: false };
-  const mtu = tunnelMtu(underlayMtu, own.vtepAddress);
+  const { local, mtu, vtepOf } = transportOf(cluster, encryptsAll(cluster));
+  const vxlan = { vni: ingressVni, local, port: vxlanPortOf(self), proxy: false };
   return {
     links: [{ name: device, kind: 'vxlan', mtu, up: true, master: '', mac: own.ingressMac, vxlan }],
     addresses: owned.map((address) => ({ device, address: `${address}${familyParts(address).host}` })),
     neighbours: ways.map(({ address, mac }) => ({ device, address, mac })),
-    tunnels: known.map(({ ingressMac, vtepAddress }) => ({ device, mac: ingressMac, vtep: vtepAddress })),
+    tunnels: known.map((node) => ({ device, mac: node.ingressMac, vtep: vtepOf(node) })),
     routes: ways.flatMap(({ number, address, host, all }) => [
       { device, destination: `${address}${host}`, gateway: '', table: firstTable },
       { device, destination: all, gateway: address, table: firstTable + number },
@@ -155,7 +179,7 @@ function ingressState(cluster: Cluster): NamespaceState {
   };
 }
 
-function ingressAddresses({ ingressIpv4, ingressIpv6 }: NodeNetwork): string[] {
+export function ingressAddresses({ ingressIpv4, ingressIpv6 }: NodeNetwork): string[] {
   return [ingressIpv4, ingressIpv6].filter((address) => address !== '');
 }
 
@@ -178,8 +202,10 @@ export function firewallState(model: HostModel): FirewallState {
       : {
           ingress: {
             device: ingressDevice,
+            encryptedMtu: transportOf(model.cluster, true).mtu,
             tunnelPort: vxlanPortOf(self),
-            tunnelSources: [...new Set(peers.flatMap(tunnelSources))],
+            addresses: ingressAddresses(self.network),
+            tunnelSources: encryptsAll(model.cluster) ? [] : [...new Set(peers.flatMap(tunnelSources))],
             peers: peers.map(({ network, addresses }) => ({
               number: network.number,
               mac: network.ingressMac,

@@ -133,6 +133,15 @@ export class NetworkModel {
     await this.#stateStore.write(state.networkId, state);
   }
 
+  /** A leader of an earlier version knows nothing of encryption, which must not turn it off. */
+  setNodes(nodes: readonly NodeAddress[]): void {
+    const known = new Map(this.nodes.map(({ nodeId, encryption }) => [nodeId, encryption]));
+    this.nodes = nodes.map((node) => {
+      const encryption = node.encryption ?? known.get(node.nodeId);
+      return encryption === undefined ? node : { ...node, encryption };
+    });
+  }
+
   async saveCluster(): Promise<void> {
     await this.#clusterStore.write('cluster', { nodeId: this.nodeId, nodes: this.nodes, published: this.published });
   }

@@ -13,6 +13,7 @@ export interface ReconcilerOptions {
   /** Path of the namespace; empty for the host's own. */
   readonly path: string;
   readonly home: Netlink;
+  readonly wireguardNamespace: () => string;
   readonly scope: Scope;
   /** What the namespace must hold now; asked anew for every plan. */
   readonly desired: () => NamespaceState;
@@ -56,7 +57,7 @@ export class NamespaceReconciler implements Disposable {
       groups: options.scope.ownsTable === undefined ? tables : [...tables, ...routing, ...settings],
       hear: (messages) => this.#hear(messages),
     });
-    this.#place = { netlink: Netlink.open(path), home: options.home, path: options.path };
+    this.#place = { ...options, netlink: Netlink.open(path) };
   }
 
   get netlink(): Netlink {

@@ -146,6 +146,8 @@ export class Networks {
       device: known?.device ?? (await this.#device(driver, network.id, spec.driverOptions)),
       vni: network.vni,
       mtu: mtuOption(spec.driverOptions),
+      // A leader of an earlier version would omit the field.
+      ...(network.encrypted === true || known?.encrypted ? { encrypted: true } : {}),
     };
     if (JSON.stringify(known) !== JSON.stringify(record)) await this.#model.saveNetwork(record);
     return record;

@@ -1,6 +1,6 @@
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
-import { endpointsOf, localVtepOf, tunnelMtu, vxlanPortOf } from './host-plan.ts';
-import type { Cluster } from './host-plan.ts';
+import { endpointsOf, isEncrypted, transportOf, vxlanPortOf } from './host-plan.ts';
+import type { Cluster, Transport } from './host-plan.ts';
 import { emptyNamespace } from './plan.ts';
 import type { NamespaceState } from './plan.ts';
 import type { NetworkRecord, SandboxRecord } from './records.ts';
@@ -13,8 +13,11 @@ import type { NetworkRecord, SandboxRecord } from './records.ts';
 export const overlayBridge = 'br0';
 const tunnelDevice = 'vx0';
 
-export function overlayMtu(network: NetworkRecord, { self, underlayMtu }: Cluster): number {
-  return network.mtu === 0 ? tunnelMtu(underlayMtu, self?.network.vtepAddress ?? '') : network.mtu;
+export function overlayMtu(network: NetworkRecord, cluster: Cluster): number {
+  const encrypted = isEncrypted(network, cluster);
+  const { mtu } = transportOf(cluster, encrypted);
+  // An explicit MTU may predate encryption.
+  return encrypted ? Math.min(mtu, network.mtu || mtu) : network.mtu || mtu;
 }
 
 export function overlayState(
@@ -23,7 +26,7 @@ export function overlayState(
   cluster: Cluster,
   sandboxes: readonly SandboxRecord[],
 ): NamespaceState {
-  const local = localVtepOf(cluster);
+  const { local, vtepOf } = transportOf(cluster, isEncrypted(network, cluster));
   const common = { mtu: overlayMtu(network, cluster), up: true, mac: '' };
   const ports = endpointsOf(network.id, sandboxes).map(
     ({ port }) => ({ ...common, name: port, kind: 'port', master: overlayBridge }) as const,
@@ -32,7 +35,7 @@ export function overlayState(
   const tunnel = { ...common, name: tunnelDevice, kind: 'vxlan', master: overlayBridge, vxlan } as const;
   return {
     ...emptyNamespace,
-    ...remoteEntries(state, cluster),
+    ...remoteEntries(state, cluster, vtepOf),
     links: [
       { ...common, name: overlayBridge, kind: 'bridge', master: '' },
       ...(local === '' ? [] : [tunnel]),
@@ -44,9 +47,10 @@ export function overlayState(
 function remoteEntries(
   state: NetworkState | undefined,
   { self, peers }: Cluster,
+  vtepOf: Transport['vtepOf'],
 ): Pick<NamespaceState, 'neighbours' | 'tunnels'> {
   if (state === undefined || self === undefined) return { neighbours: [], tunnels: [] };
-  const vteps = new Map(peers.map(({ nodeId, network }) => [nodeId, network.vtepAddress]));
+  const vteps = new Map(peers.map(({ nodeId, network }) => [nodeId, vtepOf(network)]));
   const device = tunnelDevice;
   const remote = state.endpoints.flatMap((endpoint) => {
     const vtep = vteps.get(endpoint.nodeId) ?? '';

@@ -36,6 +36,10 @@ export interface NodeDescriptionInput {
    * Says which file system is nearly full. While it is set, the node gets no new tasks.
    */
   'diskPressure'?: (string);
+  /**
+   * WireGuard public key, in base64.
+   */
+  'wireguardKey'?: (string);
   'trust'?: (_tallship_v1_NodeTrustInput);
 }
 
@@ -69,5 +73,9 @@ export interface NodeDescription {
    * Says which file system is nearly full. While it is set, the node gets no new tasks.
    */
   'diskPressure'?: (string);
+  /**
+   * WireGuard public key, in base64.
+   */
+  'wireguardKey'?: (string);
   'trust'?: (_tallship_v1_NodeTrust);
 }

@@ -11,10 +11,6 @@ export interface NodeTrustInput {
    * Base64 SPKI of the node's TLS key. It identifies a node whose certificate is from a retired root.
    */
   'publicKey'?: (string);
-  /**
-   * WireGuard public key, in base64.
-   */
-  'wireguardKey'?: (string);
 }
 
 export interface NodeTrust {
@@ -26,8 +22,4 @@ export interface NodeTrust {
    * Base64 SPKI of the node's TLS key. It identifies a node whose certificate is from a retired root.
    */
   'publicKey': (string);
-  /**
-   * WireGuard public key, in base64.
-   */
-  'wireguardKey'?: (string);
 }
