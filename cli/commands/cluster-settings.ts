@@ -4,13 +4,15 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { parseCount, parseDuration } from '../compose/values/quantity.ts';
 import type { Context } from '../context.ts';
 import { print } from '../io.ts';
+import { confirmEncryption, encryptionFlag, keyRotationFlag, type DataPathSpec } from './cluster-encryption.ts';
 import { addFlags, applyFlags, longName, take, type Flag } from './flags.ts';
 import { withUnsupported } from './unsupported.ts';
 
 /** The sections of Docker's swarm spec that flags can set. */
-type SwarmSpec = Partial<Record<'Orchestration' | 'Dispatcher' | 'CAConfig' | 'Raft', Record<string, number>>> & {
-  MeshSubnet?: string;
-};
+type SwarmSpec = DataPathSpec &
+  Partial<Record<'Orchestration' | 'Dispatcher' | 'CAConfig' | 'Raft', Record<string, number>>> & {
+    MeshSubnet?: string;
+  };
 
 export const noAutolock = 'managers cannot be locked; keep their state directory on an encrypted disk';
 export const noExternalCa = 'the managers sign node certificates themselves';
@@ -18,7 +20,7 @@ export const noExternalCa = 'the managers sign node certificates themselves';
 function setting(
   flags: string,
   description: string,
-  section: Exclude<keyof SwarmSpec, 'MeshSubnet'>,
+  section: Exclude<keyof SwarmSpec, 'DataPath' | 'MeshSubnet'>,
   key: string,
   min = 1,
 ): Flag<SwarmSpec> {
@@ -35,6 +37,7 @@ function setting(
 }
 
 const settings: readonly Flag<SwarmSpec>[] = [
+  encryptionFlag,
   setting(
     '--task-history-limit <count>',
     'finished tasks to keep per replica',
@@ -84,18 +87,19 @@ export function withSettingFlags(command: Command): Command {
 
 /** Applies the command's flags to a spec and returns it. */
 export function applySettings(command: Command, spec: SwarmSpec = {}): SwarmSpec {
-  applyFlags(spec, settings, command);
+  applyFlags(spec, [...settings, keyRotationFlag], command);
   return spec;
 }
 
 export function updateCommand(context: Context): Command {
   const command = withSettingFlags(new Command('update').description('Change cluster settings'));
-  return command.action(async () => {
+  return addFlags(command, [keyRotationFlag]).action(async () => {
     if (Object.keys(command.opts()).length === 0) command.error('error: specify at least one setting');
     const engine = await context.managerEngine();
     const swarm = await engine.json<{ Version: { Index: number }; Spec: SwarmSpec }>('GET', '/swarm');
     const body = applySettings(command, swarm.Spec);
     await engine.json('POST', '/swarm/update', { query: { version: swarm.Version.Index }, body });
+    await confirmEncryption(context, command);
     print(context.io, 'Cluster updated.');
   });
 }

@@ -3,6 +3,7 @@ import { problemsOfRootRotation } from '../../proto/model/root-rotation.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftMemberStatus, RaftStatus } from '../raft/index.ts';
 import type { Transaction } from '../store/index.ts';
+import { updateEncryption } from './data-path-encryption.ts';
 import { meshSubnetConflicts } from './mesh-subnet.ts';
 import { refuse, type ObjectChange } from './object-change.ts';
 
@@ -98,7 +99,7 @@ export function updateCluster(tx: Transaction, cluster: Cluster, { object }: Obj
     refuse(['the data path port is fixed when the cluster is created']);
   const meshSubnet = object.spec.meshSubnet || cluster.spec.meshSubnet;
   if (meshSubnet !== cluster.spec.meshSubnet) refuse(meshSubnetConflicts(tx.view, meshSubnet));
-  const spec = { ...object.spec, dataPathPort, meshSubnet };
+  const spec = { ...object.spec, ...updateEncryption(tx, cluster.spec, object.spec), dataPathPort, meshSubnet };
   const { forceRotate = 0 } = cluster.spec;
   // Clients that do not know the counter send none.
   if (forceRotate > 0) spec.forceRotate ||= forceRotate;

@@ -14,6 +14,7 @@ import { Leases, type LeaseOptions } from './leases.ts';
 import { Liveness } from './liveness.ts';
 import { NetworkStateCache } from './network-state-cache.ts';
 import { IngressState } from './ingress-state.ts';
+import { refuseUnencryptedAgent } from './node-encryption.ts';
 import { isHostAlive } from './reachable.ts';
 import { SessionIndex } from './session-index.ts';
 import { AgentSession, type AgentStream, type Sources } from './session.ts';
@@ -253,6 +254,7 @@ export class Dispatcher implements Running {
     await this.#options.store.update((tx) => {
       const node = tx.get('NODE', nodeId);
       if (node === undefined) throw removedError(nodeId);
+      refuseUnencryptedAgent({ ...node, description }, tx.view.cluster());
       const next: Partial<Node> = {
         description,
         status: { state: 'READY', message: '', address },

@@ -42,6 +42,8 @@ export class AffectedObjects {
         this.dependencies.add(object.id);
         return;
       case 'CLUSTER':
+        // Node addresses carry the encryption settings.
+        for (const { id } of view.list('NODE')) this.places.add(id);
         this.heartbeats ||= event.previous?.spec.heartbeatPeriodMs !== event.object.spec.heartbeatPeriodMs;
         return;
     }

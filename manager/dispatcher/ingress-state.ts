@@ -4,6 +4,7 @@ import { meshNetworkId, type Node } from '../../proto/model/index.ts';
 import { nodesFeed } from '../../proto/rpc/feed-page.ts';
 import type { View } from '../store/index.ts';
 import { Feed } from './feed.ts';
+import { nodeEncryption } from './node-encryption.ts';
 import { isServing } from './readiness.ts';
 
 interface Place {
@@ -51,7 +52,7 @@ export class IngressState {
 
   /** Returns whether the feed changed. */
   lookAtNodes(ids: Iterable<string>, view: View): boolean {
-    return [...ids].filter((id) => this.nodes.set('nodes', id, describeNode(view.get('NODE', id)))).length > 0;
+    return [...ids].filter((id) => this.nodes.set('nodes', id, describeNode(view.get('NODE', id), view))).length > 0;
   }
 
   /** Whether the node began or ceased to serve. */
@@ -74,9 +75,15 @@ export class IngressState {
   }
 }
 
-function describeNode(node: Node | undefined): NodeAddress | undefined {
+function describeNode(node: Node | undefined, view: View): NodeAddress | undefined {
   // A node without a VTEP is unreachable.
   if (node === undefined || node.network.vtepAddress === '' || node.network.number === 0) return undefined;
   const { hostname, addresses } = node.description;
-  return { nodeId: node.id, hostname, addresses, network: node.network };
+  return {
+    nodeId: node.id,
+    hostname,
+    addresses,
+    network: node.network,
+    encryption: nodeEncryption(node, view.cluster()),
+  };
 }

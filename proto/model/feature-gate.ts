@@ -1,5 +1,6 @@
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
 import type { TaskSpecInput } from '../gen/tallship/v1/TaskSpec.ts';
+import { parseEncryptedOption } from './encryption.ts';
 import { needsUpgrade } from './format.ts';
 import type { Node } from './objects.ts';
 
@@ -40,7 +41,9 @@ export function newTaskFeatures(task: TaskSpecInput | null | undefined): string[
 }
 
 export function newFeatures({ action, object }: ChangeInput): string[] {
+  const isCreated = action !== 'UPDATE' && action !== 'DELETE';
   return [
+    ...(isCreated && parseEncryptedOption(object?.network?.spec?.driverOptions) === true ? ['encrypted networks'] : []),
     ...(action === 'ROTATE' ? ['rotation'] : []),
     ...newTaskFeatures(object?.service?.spec?.task),
     ...addedFields((object?.secret ?? object?.config)?.spec, version1.data),

@@ -25,6 +25,7 @@ interface InitFlags extends SetupFlags {
   readonly defaultAddrPool?: string[];
   readonly meshSubnet?: string;
   readonly dataPathPort?: string;
+  readonly dataPathEncryption?: string;
 }
 
 export function initCommand(context: Context): Command {
@@ -44,6 +45,7 @@ export function initCommand(context: Context): Command {
         command,
         command.options.filter((option) => !own.includes(option)),
       );
+      if (flags.dataPathEncryption === undefined) settings.push('--data-path-encryption=on');
       return initialize(context, parseLogin(context.io, destination, flags.identity), flags, settings);
     });
 }
@@ -112,7 +114,7 @@ function refuseSecondCluster({ facts }: Candidate, { name, endpoints }: SavedCon
   }
 }
 
-function plannedLayout({ defaultAddrPool = [], meshSubnet, dataPathPort }: InitFlags): Layout {
+function plannedLayout({ defaultAddrPool = [], meshSubnet, dataPathPort, dataPathEncryption }: InitFlags): Layout {
   const ranges = defaultAddrPool
     .flatMap((list) => list.split(','))
     .map((cidr) => ({ name: '--default-addr-pool', cidr, allocated: false }));
@@ -120,5 +122,6 @@ function plannedLayout({ defaultAddrPool = [], meshSubnet, dataPathPort }: InitF
   const invalid = ranges.find(({ cidr }) => parseCidr(cidr) === undefined);
   if (invalid !== undefined) throw new AppError('invalid', `${invalid.name}: "${invalid.cidr}" is not a subnet`);
   const port = take('--data-path-port', parseCount(dataPathPort ?? '0', { max: 65_535 }));
-  return { nodes: [], ranges, dataPathPort: port || emptyLayout.dataPathPort };
+  const encryption = dataPathEncryption === 'off' ? 'none' : 'all';
+  return { nodes: [], ranges, dataPathPort: port || emptyLayout.dataPathPort, encryption };
 }
