@@ -73,7 +73,7 @@ export async function listOutages(control: Control, range: TimeRange = {}): Prom
   return (await list.catch(explainUnsupported)).outages;
 }
 
-function explainUnsupported(error: unknown): never {
+export function explainUnsupported(error: unknown): never {
   if (!(error instanceof AppError && error.code === 'unsupported')) throw error;
   throw new AppError('unsupported', 'this manager is too old to record flows and history; upgrade it', error);
 }

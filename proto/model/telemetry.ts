@@ -29,7 +29,11 @@ export function resendSubject(nodeId: string): string {
 const counters = ['connections', 'bytesSent', 'bytesReceived', 'refused', 'unanswered', 'stalled'] as const;
 export type FlowCounts = Pick<Flow, (typeof counters)[number]>;
 
-export function failureCount({ refused, unanswered, stalled }: FlowCounts): number {
+export function failureCount({
+  refused,
+  unanswered,
+  stalled,
+}: Pick<Flow, 'refused' | 'unanswered' | 'stalled'>): number {
   return refused + unanswered + stalled;
 }
 

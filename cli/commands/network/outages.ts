@@ -2,6 +2,7 @@ import { Command } from 'commander';
 import { historyMs, type NetworkOutage } from '../../../proto/model/telemetry.ts';
 import type { Context } from '../../context.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
+import type { Column } from '../../output/table.ts';
 import { findNode } from '../find-node.ts';
 import { localTime, parseHistoryRange } from './history-time.ts';
 
@@ -38,16 +39,11 @@ export const outageListing: Listing<NetworkOutage> = {
           full,
         ),
     },
-    {
-      title: 'UNANSWERED',
+    ...(['refused', 'unanswered', 'stalled'] as const).map((kind): Column<NetworkOutage> => ({
+      title: kind.toUpperCase(),
       wide: true,
-      value: ({ impacts }) => String(impacts.reduce((sum, one) => sum + one.unanswered, 0)),
-    },
-    {
-      title: 'STALLED',
-      wide: true,
-      value: ({ impacts }) => String(impacts.reduce((sum, one) => sum + one.stalled, 0)),
-    },
+      value: ({ impacts }) => String(impacts.reduce((sum, impact) => sum + impact[kind], 0)),
+    })),
   ],
 };
 

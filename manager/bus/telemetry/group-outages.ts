@@ -1,5 +1,5 @@
 import type { OutageImpact } from '../../../proto/gen/tallship/v1/OutageImpact.ts';
-import type { NetworkOutage } from '../../../proto/model/telemetry.ts';
+import { failureCount, type NetworkOutage } from '../../../proto/model/telemetry.ts';
 
 const impactsMax = 200;
 
@@ -54,13 +54,18 @@ function summarize({ parts, endMs }: Group): NetworkOutage[] {
 /** One entry for each source and destination, the worst first. */
 export function sumImpacts(impacts: readonly OutageImpact[]): OutageImpact[] {
   const totals = new Map<string, OutageImpact>();
-  for (const { source, destination, unanswered, stalled } of impacts) {
-    const total = totals.get(`${source} ${destination}`) ?? { source, destination, unanswered: 0, stalled: 0 };
+  for (const { source, destination, refused, unanswered, stalled } of impacts) {
+    const total = totals.get(`${source} ${destination}`) ?? {
+      source,
+      destination,
+      refused: 0,
+      unanswered: 0,
+      stalled: 0,
+    };
+    total.refused += refused;
     total.unanswered += unanswered;
     total.stalled += stalled;
     totals.set(`${source} ${destination}`, total);
   }
-  return [...totals.values()]
-    .toSorted((a, b) => b.unanswered + b.stalled - a.unanswered - a.stalled)
-    .slice(0, impactsMax);
+  return [...totals.values()].toSorted((a, b) => failureCount(b) - failureCount(a)).slice(0, impactsMax);
 }

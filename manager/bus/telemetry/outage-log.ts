@@ -8,6 +8,7 @@ export interface OutageLogOptions {
   readonly archive: Pick<Archive, 'write' | 'read'>;
   readonly now: () => number;
   readonly hostnameOf: (nodeId: string) => string | undefined;
+  readonly hasTaskOn: (service: string, nodeId: string) => boolean;
 }
 
 interface Reporter {
@@ -36,8 +37,15 @@ export class OutageLog {
     const paths = worstPaths(report);
     for (const path of paths.values()) if (path.state !== 'up') this.#noteFailure(failures, report, path);
     const failed = report.flows.filter(({ unanswered, stalled }) => unanswered + stalled > 0);
+    // Once a node is marked down, its tasks leave their virtual IPs, which refuse connections if they have no others.
+    const refused = report.flows.filter(
+      (flow) => flow.refused > 0 && flow.destination.nodeId === '' && flow.via === 'vip',
+    );
     for (const [peerId, failure] of failures) {
-      const impacts = failed.filter(({ destination }) => destination.nodeId === peerId).map(impactOf);
+      const impacts = [
+        ...failed.filter(({ destination }) => destination.nodeId === peerId).map((flow) => ({ ...flow, refused: 0 })),
+        ...refused.filter(({ destination }) => this.#options.hasTaskOn(destination.service, peerId)),
+      ].map(impactOf);
       failure.impacts = sumImpacts([...failure.impacts, ...impacts]);
       const path = paths.get(peerId);
       if (failure.endMs !== 0) {
@@ -99,7 +107,7 @@ function worstPaths({ paths }: NodeReport): Map<string, PathSample> {
   );
 }
 
-function impactOf({ source, destination, unanswered, stalled }: Flow): OutageImpact {
+function impactOf({ source, destination, refused, unanswered, stalled }: Flow): OutageImpact {
   const nameOf = ({ service, name, kind }: FlowPeer): string => service || name || kind;
-  return { source: nameOf(source), destination: nameOf(destination), unanswered, stalled };
+  return { source: nameOf(source), destination: nameOf(destination), refused, unanswered, stalled };
 }

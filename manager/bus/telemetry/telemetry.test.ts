@@ -142,7 +142,12 @@ test('a follower gets the latest report and then new ones, until it leaves', asy
 });
 
 test('outages join both directions, name what failed, and stay apart from a dead node', async () => {
-  const outages = new OutageLog({ archive, now: Date.now, hostnameOf: (id) => id });
+  const outages = new OutageLog({
+    archive,
+    hasTaskOn: (service, id) => service === `on-${id}`,
+    now: Date.now,
+    hostnameOf: (id) => id,
+  });
   const observe = (
     nodeId: string,
     peerNodeId: string,
@@ -155,11 +160,11 @@ test('outages join both directions, name what failed, and stay apart from a dead
       { peerNodeId, state, sinceMs: at(since) },
       { peerNodeId: 'dead', state: 'down', sinceMs: at(0) },
     ];
-    const flows = [peerNodeId, 'other'].map((id) => ({
-      source: { service: 'web' },
-      destination: { service: `on-${id}`, nodeId: id },
-      unanswered,
-    }));
+    const source = { service: 'web' };
+    const flows = [peerNodeId, 'other'].flatMap((id) => [
+      { source, destination: { service: `on-${id}`, nodeId: id }, unanswered },
+      { source, destination: { service: `on-${id}` }, via: 'vip', refused: 2 * unanswered },
+    ]);
     outages.observe(
       decode('NodeReport', encode('NodeReport', { nodeId, startMs: at(end - 5), endMs: at(end), paths, flows })),
     );
@@ -174,7 +179,7 @@ test('outages join both directions, name what failed, and stay apart from a dead
   const [dead, cut, ...others] = await outages.list({ startMs: 0, endMs: Infinity }, signal);
   assert.deepEqual([dead?.endMs, dead?.paths.length, others], [0, 2, []]);
   assert.deepEqual([cut?.startMs, cut?.endMs, cut?.paths.length], [at(100), at(131), 1]);
-  assert.deepEqual(cut?.impacts, [{ source: 'web', destination: 'on-b', unanswered: 6, stalled: 0 }]);
+  assert.deepEqual(cut?.impacts, [{ source: 'web', destination: 'on-b', refused: 12, unanswered: 6, stalled: 0 }]);
   assert.deepEqual(await outages.list({ startMs: at(132), endMs: Infinity }, signal), [dead]);
 });
 

@@ -27,7 +27,14 @@ export class Telemetry {
       hostnameOf: (nodeId: string): string | undefined => store.view().get('NODE', nodeId)?.description.hostname,
     };
     this.#archive = archive;
-    this.outages = new OutageLog(ports);
+    this.outages = new OutageLog({
+      ...ports,
+      hasTaskOn: (service, nodeId) =>
+        store
+          .view()
+          .tasksOfNode(nodeId)
+          .some(({ serviceName, status }) => serviceName === service && status.state === 'RUNNING'),
+    });
     this.flow = new ReportLog({ ...ports, kind: 'flow', onReport: (report) => this.outages.observe(report) });
     this.stat = new ReportLog({ ...ports, kind: 'stat' });
     this.topology = new TopologyLog({ archive, store, clock, log });

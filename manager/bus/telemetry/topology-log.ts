@@ -130,6 +130,7 @@ async function replay(changes: Iterable<Buffer>): Promise<Omit<TopologySnapshot,
   }
   const all = [...byId.values()];
   return {
+    ...all.find(({ cluster }) => cluster !== undefined),
     nodes: all.flatMap(({ node }) => node ?? []),
     services: all.flatMap(({ service }) => service ?? []),
     tasks: all.flatMap(({ task }) => task ?? []),

@@ -2,11 +2,12 @@ import type { ObjectInput } from '../../../proto/gen/tallship/v1/Object.ts';
 import { isFinal, type ObjectOfKind } from '../../../proto/model/index.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
 
-export const topologyKinds = ['NODE', 'SERVICE', 'TASK', 'NETWORK', 'ENDPOINT'] as const;
+export const topologyKinds = ['CLUSTER', 'NODE', 'SERVICE', 'TASK', 'NETWORK', 'ENDPOINT'] as const;
 export type TopologyKind = (typeof topologyKinds)[number];
 
 /** Fields are listed, not omitted: the history is not encrypted, and must never get environment variables, logins or keys. */
 const projections: { readonly [K in TopologyKind]: (object: ObjectOfKind[K]) => ObjectInput | undefined } = {
+  CLUSTER: ({ id, spec }) => ({ cluster: { id, spec: pick(spec, 'dataPathEncryption') } }),
   NODE: (node) => ({
     node: {
       ...pick(node, 'id', 'status', 'manager'),

@@ -14,6 +14,10 @@ export interface OutageImpactInput {
   'destination'?: (string);
   'unanswered'?: (number | string | Long);
   'stalled'?: (number | string | Long);
+  /**
+   * By a virtual IP whose tasks were on the unreachable node.
+   */
+  'refused'?: (number | string | Long);
 }
 
 /**
@@ -27,4 +31,8 @@ export interface OutageImpact {
   'destination': (string);
   'unanswered': (number);
   'stalled': (number);
+  /**
+   * By a virtual IP whose tasks were on the unreachable node.
+   */
+  'refused': (number);
 }

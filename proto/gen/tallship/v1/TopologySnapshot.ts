@@ -6,6 +6,7 @@ import type { ServiceInput as _tallship_v1_ServiceInput, Service as _tallship_v1
 import type { TaskInput as _tallship_v1_TaskInput, Task as _tallship_v1_Task } from '../../tallship/v1/Task.ts';
 import type { NetworkInput as _tallship_v1_NetworkInput, Network as _tallship_v1_Network } from '../../tallship/v1/Network.ts';
 import type { EndpointInput as _tallship_v1_EndpointInput, Endpoint as _tallship_v1_Endpoint } from '../../tallship/v1/Endpoint.ts';
+import type { ClusterInput as _tallship_v1_ClusterInput, Cluster as _tallship_v1_Cluster } from '../../tallship/v1/Cluster.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -22,6 +23,7 @@ export interface TopologySnapshotInput {
    * The earliest time for which this manager has a topology.
    */
   'oldestMs'?: (number | string | Long);
+  'cluster'?: (_tallship_v1_ClusterInput);
 }
 
 /**
@@ -38,4 +40,5 @@ export interface TopologySnapshot {
    * The earliest time for which this manager has a topology.
    */
   'oldestMs': (number);
+  'cluster'?: (_tallship_v1_Cluster);
 }
