@@ -103,6 +103,61 @@ containers() {
 }
 agent_pid() { on "$1" systemctl show -p MainPID --value tsagent; }
 
+in_tunnel() { on "$1" sudo nsenter --net=/run/tallship/network/namespaces/wireguard "${@:2}"; }
+vxlan_sockets() { for vm in vm1 vm2 vm3; do on $vm 'ss -Huln sport = :4789'; done | wc -l; }
+
+# Prints the paths on which a marker from vm1 to vm2 can be read on the wire.
+readable_paths() {
+  on vm1 'sudo systemctl stop capture 2>/dev/null; sudo rm -f /run/capture.pcap
+    sudo systemd-run -q --collect -u capture tcpdump -i cluster0 --immediate-mode -U -Z root -w /run/capture.pcap udp'
+  eventually on vm1 "echo capture-begins >/dev/udp/$1/9; sudo grep -q capture-begins /run/capture.pcap"
+  eventually tsctl task exec wire_sender curl -sS -m 60 -A marker-overlay http://receiver/
+  eventually prints HTTP/ on vm1 "exec 3<>/dev/tcp/127.0.0.1/8099 && printf 'GET /marker-mesh HTTP/1.0\r\n\r\n' >&3 && timeout 60 cat <&3"
+  eventually on vm1 "echo capture-ends >/dev/udp/$1/9; sudo grep -q capture-ends /run/capture.pcap"
+  on vm1 "sudo systemctl stop capture; sudo grep -aoE 'marker-(overlay|mesh)' /run/capture.pcap | sort -u | xargs"
+}
+
+step_encryption() {
+  local address key
+  address=$(tsctl node inspect -f '{{.Status.Addr}}' vm2)
+  tsctl stack deploy -c - wire <<'END'
+services:
+  sender:
+    build: .
+    entrypoint: [sleep, "86400"]
+    init: true
+    deploy: { placement: { constraints: [node.hostname == vm1] } }
+  receiver:
+    build: .
+    entrypoint: [httpd, -f, -p, "80"]
+    init: true
+    ports: ["8099:80"]
+    deploy: { placement: { constraints: [node.hostname == vm2] } }
+END
+  # machine init has turned encryption on.
+  for vm in vm1 vm2; do
+    prints ts-wg in_tunnel $vm ip link show type wireguard
+    prints 'flags owner.*drop' on $vm sudo nft list table inet tallship-mesh
+  done
+  prints '^$' readable_paths "$address"
+
+  tsctl cluster update --data-path-encryption off
+  eventually prints '^3$' vxlan_sockets
+  prints '^marker-mesh marker-overlay$' readable_paths "$address"
+
+  tsctl cluster update --data-path-encryption on
+  eventually prints '^0$' vxlan_sockets
+  key=$(in_tunnel vm2 wg show ts-wg public-key)
+  tsctl cluster update --rotate-data-path-keys
+  eventually in_tunnel vm2 "wg show ts-wg public-key | grep -vF $key"
+  prints tallship-mesh on vm2 'sudo systemctl stop tsagent; sudo nft flush ruleset; sudo nft list tables; sudo systemctl start tsagent'
+  eventually tsctl info --node vm2
+  prints '^$' readable_paths "$address"
+  eventually tsctl network check
+  tsctl stack rm wire
+  eventually prints '^4$' eval 'containers | wc -l'
+}
+
 step_upgrade() {
   local before pids=() task
   eventually prints 'shop_app .* 3/3' tsctl service ls
@@ -204,7 +259,7 @@ step_cloud_init() {
 }
 
 [ "$(id -u)" != 0 ] || fail 'the steps must not run as root'
-for step in ${*:-create init add deploy scale topology reboot privileges upgrade deb faults remove cloud_init}; do
+for step in ${*:-create init add deploy scale topology encryption reboot privileges upgrade deb faults remove cloud_init}; do
   [ $# != 0 ] || [ ! -e ~/passed/"$step" ] || continue
   echo "=== $step"
   start=$SECONDS
