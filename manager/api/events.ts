@@ -13,7 +13,7 @@ export interface EventsOptions {
   readonly publish: (subject: string, data: Uint8Array) => void;
 }
 
-/** Tells the bus of every change, as `ts.event.<kind>.<id>`: a history for people. Runs on the leader, for one term. */
+/** Tells the bus of changes, as `ts.event.<kind>.<id>`. Runs on the leader, for one term. */
 export function startEvents({ store, raft, clock, log, publish }: EventsOptions): Running {
   let waiting: Batch['events'][] = [];
   return follow({
@@ -28,6 +28,8 @@ export function startEvents({ store, raft, clock, log, publish }: EventsOptions)
         const status = raft.status();
         for (const event of events) logChange(log, event);
         for (const event of events.filter(isVisible)) {
+          // It holds the join tokens, and managers of format version 1 store events unencrypted.
+          if (event.kind === 'CLUSTER') continue;
           const subject = `ts.event.${event.kind.toLowerCase()}.${event.object.id}`;
           publish(subject, encode('WatchEvent', toWatchEvent(event, status)));
         }

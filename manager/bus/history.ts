@@ -45,7 +45,7 @@ const freeBytesMin = 4 * 1024 * 1024;
 const publishBytesMax = 1024 * 1024;
 const noMessageFound = 10037;
 
-/** This manager's connection to its history server, which stores logs and events and passes on what the manager publishes. */
+/** This manager's connection to its history server, which stores logs and passes on what the manager publishes. */
 export class History {
   /** Changes whenever the server may have lost its latest writes. */
   epoch = newId();
@@ -221,6 +221,8 @@ export class History {
   /** Runs at every connection, because the disk may have been replaced or written by an earlier release. */
   async #createStreams(connection: NatsConnection): Promise<JetStreamManager> {
     const manager = await connection.jetstreamManager();
+    // Format version 1 stored events, which nothing reads, with unencrypted join tokens and specs.
+    if ((await manager.streams.names().next()).includes('EVENTS')) await manager.streams.delete('EVENTS');
     for (const [name, limits] of Object.entries(streams)) {
       const config = { ...limits, discard: DiscardPolicy.Old, no_ack: true };
       await manager.streams.add({ name, ...config }).catch(() => manager.streams.update(name, config));

@@ -81,7 +81,7 @@ export function renderServer(plan: ServerPlan, nodes: readonly Node[]): string {
 }
 
 /**
- * The server that keeps logs and events for this manager. Each manager has all of them, so any one suffices, and no
+ * The server that keeps logs for this manager. Each manager has all of them, so any one suffices, and no
  * quorum of servers has to agree, which JetStream in a cluster would ask for.
  */
 export function renderHistory({

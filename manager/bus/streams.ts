@@ -9,7 +9,6 @@ const day = nanos(historyMs);
 /** The JetStream streams of each manager. Limits apply to the whole cluster's data, and the oldest messages go first. */
 export const streams = {
   LOGS: { subjects: ['ts.log.>'], max_bytes: 512 * mebibyte, max_age: month },
-  EVENTS: { subjects: ['ts.event.>'], max_bytes: 32 * mebibyte, max_age: month },
   CURSORS: { subjects: ['ts.cursor.>'], max_bytes: 16 * mebibyte, max_msgs_per_subject: 1 },
   TELEMETRY_FLOW: { subjects: ['ts.history.flow.>'], max_bytes: 256 * mebibyte, max_age: day },
   TELEMETRY_STAT: { subjects: ['ts.history.stat.>'], max_bytes: 64 * mebibyte, max_age: day },
