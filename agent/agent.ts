@@ -3,11 +3,13 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Log } from '../proto/base/index.ts';
+import { connect } from '../proto/rpc/index.ts';
 import { openBuilder, type Builder } from './build/index.ts';
 import { ClusterNode } from './cluster-node.ts';
 import type { AgentConfig } from './config.ts';
 import { Content } from './content/index.ts';
 import { createNameServers, LookupCounter } from './dns/index.ts';
+import { Keyring, StateEncryption } from './encryption/index.ts';
 import { openImageStore, TarReader, type ImageStore, type RegistrySettings } from './image/index.ts';
 import { subordinateIds } from './host/index.ts';
 import { openLogs } from './logs/index.ts';
@@ -27,6 +29,8 @@ export interface AgentParts {
   readonly builder: Builder;
   readonly content: Content;
   readonly hasDefaultRegistry: boolean;
+  readonly keyring: Keyring;
+  readonly encryption: StateEncryption;
   readonly membership: Membership;
 }
 
@@ -102,8 +106,8 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
     builder,
     content,
     hasDefaultRegistry: config.defaultRegistry !== undefined,
-    membership: place.membership,
-    resume: () => place.membership.resume(),
+    ...place,
+    resume: () => place.encryption.resume(),
     async stop() {
       await place.stop();
       content.close();
@@ -122,7 +126,7 @@ async function openMembership(
     lookups: LookupCounter;
   },
   log: Log,
-): Promise<{ readonly membership: Membership; readonly stop: () => Promise<void> }> {
+): Promise<Pick<Agent, 'membership' | 'keyring' | 'encryption' | 'stop'>> {
   let node: ClusterNode | undefined;
   const capabilities = await probeCapabilities();
   const follow = async (member: Member | undefined): Promise<void> => {
@@ -135,16 +139,29 @@ async function openMembership(
     node = new ClusterNode(member, { ...options, flows, genericResources, disk, runDirectory });
     await node.start();
   };
+  const keyring = new Keyring({ stateDirectory, runDirectory });
   const membership = new Membership({
+    keyring,
     stateDirectory,
     runDirectory,
     managerCommand: [managerProgram()],
     log,
     onChange: follow,
   });
+  const encryption = await StateEncryption.open({
+    stateDirectory,
+    runDirectory,
+    keyring,
+    membership,
+    connect: () => connect('StateEncryption', { address: `unix:${membership.managerSocket}` }),
+    log,
+  });
   return {
     membership,
+    keyring,
+    encryption,
     async stop() {
+      encryption.stop();
       await node?.stop();
       await membership.close();
     },

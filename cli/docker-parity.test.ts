@@ -11,7 +11,6 @@ const groups = ['service', 'stack', 'node', 'swarm', 'secret', 'config', 'networ
 
 /** Everything in docker's help that tsctl deliberately refuses, by the reason that its error gives. */
 const exceptions: Readonly<Record<string, readonly string[]>> = {
-  'managers cannot be locked': ['swarm unlock', 'swarm unlock-key', 'swarm init --autolock', 'swarm update --autolock'],
   'the managers generate the root CA themselves': ['swarm ca --ca-cert', 'swarm ca --ca-key'],
   'the managers sign node certificates themselves': [
     'swarm init --external-ca',

@@ -20,6 +20,8 @@ const schema = z.object({
   membershipFile: z.string().optional(),
   /** `recover`: this manager's state goes on without the others, which are lost for good. */
   mode: z.enum(['init', 'join', 'restart', 'recover']),
+  /** Keys of the Raft log and snapshots, newest first. Only an agent of format version 1 sends none. */
+  dataKeys: z.array(z.string()).optional(),
   join: z.array(z.string()).optional(),
   init: z
     .object({

@@ -3,6 +3,7 @@ import type { Log } from '../proto/base/index.ts';
 import { createLog } from '../proto/base/index.ts';
 import { AppError, NotLeaderError, type Implementation, type Implementations } from '../proto/rpc/index.ts';
 import { Control, forwardToLeader, telemetryService, type LeaderClient } from './api/index.ts';
+import { stateEncryption } from './api/state-encryption.ts';
 import type { Bus } from './bus/index.ts';
 import { createAuthority } from './ca/index.ts';
 import { dispatcherService, type Dispatcher } from './dispatcher/index.ts';
@@ -53,6 +54,7 @@ export function createServices({
       forward: (request, context) =>
         leader.isLeading ? undefined : leader.to('CertificateAuthority', context).issue(request),
     }),
+    StateEncryption: stateEncryption(store, raft, leader),
     RaftTransport: { ...raft.service, Join: admitManagers(store, raft) },
     ...nodeServices({ store, raft, bus }),
   };

@@ -8,6 +8,7 @@ import type { NodeTrust } from '../../proto/gen/tallship/v1/NodeTrust.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
 import { AppError, type Credentials } from '../../proto/rpc/index.ts';
+import type { Keyring } from '../encryption/keyring.ts';
 import { findAnsweringManager, firstThatAnswers } from './answering-manager.ts';
 import { readHostAddresses, trackAddresses, type TrackedAddresses } from './address-tracking.ts';
 import { defaultJoinAddress, formatHostPort, parseHostPort } from './address.ts';
@@ -32,6 +33,8 @@ export interface MembershipOptions {
   readonly stateDirectory: string;
   /** `/run/tallship` */
   readonly runDirectory: string;
+  /** Without it, the manager's state is not encrypted. */
+  readonly keyring?: Keyring;
   readonly managerCommand: readonly [string, ...string[]];
   readonly log: Log;
   /** The node belongs to a cluster now, or (undefined) to none any more: the session begins or ends. */
@@ -76,9 +79,15 @@ export class Membership {
 
   constructor(options: MembershipOptions) {
     this.#options = options;
-    this.#store = new IdentityStore(join(options.stateDirectory, 'agent'));
+    this.#store = new IdentityStore(join(options.stateDirectory, 'agent'), options.keyring);
     const configFile = join(options.runDirectory, 'manager.json');
-    this.#manager = new ManagerProcess({ command: options.managerCommand, configFile, log: options.log });
+    this.#manager = new ManagerProcess({
+      command: options.managerCommand,
+      configFile,
+      dataKeys: async () => options.keyring?.dataKeys() ?? [],
+      nodeKey: () => this.credentials().key,
+      log: options.log,
+    });
     this.#checks = [
       new PeriodicCheck({
         check: () => this.#next(() => this.#checkAddresses()),
@@ -282,6 +291,16 @@ export class Membership {
     });
   }
 
+  /** Forgets the cluster on a node that is locked, and so was never resumed. */
+  discard(): Promise<void> {
+    return this.#next(() => this.#forget());
+  }
+
+  /** Saves the credentials again, under the keyring's current key. */
+  rewriteCredentials(): Promise<unknown> {
+    return this.#next(async () => this.#identity && this.#store.saveCredentials(this.#identity.credentials));
+  }
+
   /** The node as the leader has it: its role may have changed. */
   observe(node: Node): void {
     this.#node = node;
@@ -402,7 +421,7 @@ export class Membership {
     if (this.#identity.role !== wanted) await this.#saveCredentials(await this.#requestRenewal());
     if (this.#identity.role !== wanted)
       throw new AppError('unavailable', `the certificate does not have the ${wanted} role yet`);
-    if (wanted === 'worker') return;
+    if (wanted === 'worker') return this.#options.keyring?.forget();
     // Whoever has its place on disk just goes on. That Raft knows it does not say so: it may have been killed before.
     await this.#manager.start(this.#managerConfig({ mode: 'join', join: otherManagers(this.#record) }));
   }
@@ -441,7 +460,7 @@ export class Membership {
     clearTimeout(this.#retry);
     // First: the leader, which may be the manager of this host, is told.
     await this.#options.onChange(undefined);
-    await this.#manager.forget(this.#managerConfig({ mode: 'restart' }));
+    await this.#manager.forget(this.#managerPaths());
     this.#record = undefined;
     this.#identity = undefined;
     this.#node = undefined;
@@ -495,8 +514,12 @@ export class Membership {
     this.#onRenewed?.();
   }
 
+  #managerPaths(): Pick<ManagerConfig, 'socket' | 'stateDirectory' | 'busDirectory'> {
+    const root = this.#options.stateDirectory;
+    return { socket: this.managerSocket, stateDirectory: join(root, 'manager'), busDirectory: join(root, 'bus') };
+  }
+
   #managerConfig(request: Pick<ManagerConfig, 'mode' | 'join'> & { init?: ClusterSeed }): ManagerConfig {
-    const { stateDirectory } = this.#options;
     const record = this.#record;
     if (record === undefined || this.#identity === undefined)
       throw new AppError('failedPrecondition', 'this node is not part of a cluster');
@@ -506,9 +529,7 @@ export class Membership {
       hostname: hostname(),
       advertiseAddress: ownAddress(record),
       listenAddress: record.listenAddress,
-      socket: this.managerSocket,
-      stateDirectory: join(stateDirectory, 'manager'),
-      busDirectory: join(stateDirectory, 'bus'),
+      ...this.#managerPaths(),
       certificateFile: this.#store.path('certificate'),
       keyFile: this.#store.path('key'),
       rootFile: this.#store.path('root'),

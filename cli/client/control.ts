@@ -1,5 +1,6 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { lockedFileName } from '../../proto/model/autolock.ts';
 import { newFeatures, upgradeRefusal } from '../../proto/model/feature-gate.ts';
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { ListRequestInput } from '../../proto/gen/tallship/v1/ListRequest.ts';
@@ -125,6 +126,8 @@ function destinationOf(settings: Settings): ConnectOptions {
   if (settings.manager !== undefined) {
     return { address: settings.manager, credentials: readCredentials(settings.certificates) };
   }
+  const locked = join(dirname(settings.managerSocket), lockedFileName);
+  if (existsSync(locked)) throw new AppError('failedPrecondition', readFileSync(locked, 'utf8'));
   if (!hasManager(settings)) {
     throw new AppError(
       'failedPrecondition',

@@ -5,6 +5,7 @@ import { parseCount, parseDuration } from '../compose/values/quantity.ts';
 import type { Context } from '../context.ts';
 import { print } from '../io.ts';
 import { confirmEncryption, encryptionFlag, keyRotationFlag, type DataPathSpec } from './cluster-encryption.ts';
+import { fetchUnlockKey, unlockInstructions } from './cluster-lock.ts';
 import { addFlags, applyFlags, longName, take, type Flag } from './flags.ts';
 import { withUnsupported } from './unsupported.ts';
 
@@ -12,15 +13,15 @@ import { withUnsupported } from './unsupported.ts';
 type SwarmSpec = DataPathSpec &
   Partial<Record<'Orchestration' | 'Dispatcher' | 'CAConfig' | 'Raft', Record<string, number>>> & {
     MeshSubnet?: string;
+    EncryptionConfig?: { AutoLockManagers: boolean };
   };
 
-export const noAutolock = 'managers cannot be locked; keep their state directory on an encrypted disk';
 export const noExternalCa = 'the managers sign node certificates themselves';
 
 function setting(
   flags: string,
   description: string,
-  section: Exclude<keyof SwarmSpec, 'DataPath' | 'MeshSubnet'>,
+  section: Exclude<keyof SwarmSpec, 'DataPath' | 'EncryptionConfig' | 'MeshSubnet'>,
   key: string,
   min = 1,
 ): Flag<SwarmSpec> {
@@ -79,8 +80,10 @@ const settings: readonly Flag<SwarmSpec>[] = [
 /** The flags that `cluster init` and `cluster update` share. */
 export function withSettingFlags(command: Command): Command {
   return withUnsupported(
-    addFlags(command, settings),
-    ['--autolock', noAutolock],
+    addFlags(command, settings).option(
+      '--autolock',
+      'require an unlock key after a manager reboots; --autolock=false turns it off',
+    ),
     ['--external-ca <spec>', noExternalCa],
   );
 }
@@ -88,6 +91,8 @@ export function withSettingFlags(command: Command): Command {
 /** Applies the command's flags to a spec and returns it. */
 export function applySettings(command: Command, spec: SwarmSpec = {}): SwarmSpec {
   applyFlags(spec, [...settings, keyRotationFlag], command);
+  const { autolock } = command.opts<{ autolock?: boolean }>();
+  if (autolock !== undefined) spec.EncryptionConfig = { AutoLockManagers: autolock };
   return spec;
 }
 
@@ -97,8 +102,11 @@ export function updateCommand(context: Context): Command {
     if (Object.keys(command.opts()).length === 0) command.error('error: specify at least one setting');
     const engine = await context.managerEngine();
     const swarm = await engine.json<{ Version: { Index: number }; Spec: SwarmSpec }>('GET', '/swarm');
+    const hadAutolock = swarm.Spec.EncryptionConfig?.AutoLockManagers;
     const body = applySettings(command, swarm.Spec);
     await engine.json('POST', '/swarm/update', { query: { version: swarm.Version.Index }, body });
+    if (body.EncryptionConfig?.AutoLockManagers && !hadAutolock)
+      print(context.io, unlockInstructions(await fetchUnlockKey(engine)));
     await confirmEncryption(context, command);
     print(context.io, 'Cluster updated.');
   });

@@ -4,6 +4,7 @@ import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftMemberStatus, RaftStatus } from '../raft/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { updateEncryption } from './data-path-encryption.ts';
+import { setAutolock } from './key-settings.ts';
 import { meshSubnetConflicts } from './mesh-subnet.ts';
 import { refuse, type ObjectChange } from './object-change.ts';
 
@@ -100,6 +101,8 @@ export function updateCluster(tx: Transaction, cluster: Cluster, { object }: Obj
   const meshSubnet = object.spec.meshSubnet || cluster.spec.meshSubnet;
   if (meshSubnet !== cluster.spec.meshSubnet) refuse(meshSubnetConflicts(tx.view, meshSubnet));
   const spec = { ...object.spec, ...updateEncryption(tx, cluster.spec, object.spec), dataPathPort, meshSubnet };
+  if (cluster.spec.autolock !== undefined) spec.autolock ??= cluster.spec.autolock;
+  setAutolock(tx, spec.autolock === true);
   const { forceRotate = 0 } = cluster.spec;
   // Clients that do not know the counter send none.
   if (forceRotate > 0) spec.forceRotate ||= forceRotate;

@@ -23,6 +23,7 @@ export type ServiceName =
   | 'CertificateAuthority'
   | 'RaftTransport'
   | 'Telemetry'
+  | 'StateEncryption'
   | 'LogStore'
   | 'ImageRetention';
 

@@ -5,6 +5,7 @@ import { protocolKey, protocolVersion } from '../model/format.ts';
 import type { CertificateAuthorityHandlers } from '../gen/tallship/v1/CertificateAuthority.ts';
 import type { ControlHandlers } from '../gen/tallship/v1/Control.ts';
 import type { DispatcherHandlers } from '../gen/tallship/v1/Dispatcher.ts';
+import type { StateEncryptionHandlers } from '../gen/tallship/v1/StateEncryption.ts';
 import type { ImageRetentionHandlers } from '../gen/tallship/v1/ImageRetention.ts';
 import type { LogStoreHandlers } from '../gen/tallship/v1/LogStore.ts';
 import type { RaftTransportHandlers } from '../gen/tallship/v1/RaftTransport.ts';
@@ -57,6 +58,7 @@ interface HandlersByService {
   RaftTransport: RaftTransportHandlers;
   Telemetry: TelemetryHandlers;
   LogStore: LogStoreHandlers;
+  StateEncryption: StateEncryptionHandlers;
   ImageRetention: ImageRetentionHandlers;
 }
 
@@ -112,6 +114,7 @@ const callers: Readonly<Record<ServiceName, readonly Identity['role'][] | undefi
   RaftTransport: ['manager'],
   Telemetry: ['manager', 'operator'],
   LogStore: ['manager', 'worker'],
+  StateEncryption: ['manager', 'operator'],
   ImageRetention: ['manager', 'worker'],
 };
 

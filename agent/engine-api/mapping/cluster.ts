@@ -50,6 +50,7 @@ export const clusterSpec = fields<ClusterSpec>({
   heartbeatPeriodMs: key('Dispatcher.HeartbeatPeriod', period, 1e9),
   certificateLifetimeMs: key('CAConfig.NodeCertExpiry', period, 90 * 24 * 3600e9),
   forceRotate: key('CAConfig.ForceRotate', count),
+  autolock: key('EncryptionConfig.AutoLockManagers', flag, false),
   // Tallship extensions, shown once they are set.
   dataPathEncryption: key('DataPath.Encryption', flag),
   dataPathKeyGeneration: key('DataPath.KeyGeneration', uint32),

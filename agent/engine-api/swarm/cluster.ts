@@ -18,6 +18,8 @@ export interface SwarmMember {
 export interface ClusterOptions {
   /** Undefined outside of a cluster. */
   readonly member: () => SwarmMember | undefined;
+  /** Undefined unless the node is locked. */
+  readonly lockReason?: () => string | undefined;
   /** Path of the socket on which this host's manager answers. */
   readonly managerSocket: string;
 }
@@ -65,8 +67,12 @@ export class Cluster {
     return this.#options.member();
   }
 
+  get lockReason(): string | undefined {
+    return this.#options.lockReason?.();
+  }
+
   get control(): Client<'Control'> {
-    if (this.member === undefined) throw new AppError('unavailable', refusals.outside);
+    if (this.member === undefined) throw new AppError('unavailable', this.lockReason ?? refusals.outside);
     if (this.member.role !== 'manager') throw new AppError('unavailable', refusals.worker);
     this.#client ??= connect('Control', {
       address: `unix:${this.#options.managerSocket}`,

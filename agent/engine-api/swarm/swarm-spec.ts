@@ -13,7 +13,6 @@ import type { TlsInfo } from './trust.ts';
 
 export const refusedSwarmKeys: Readonly<Record<string, string>> = {
   Labels: '',
-  'EncryptionConfig.AutoLockManagers': 'store manager state on an encrypted disk',
   'CAConfig.ExternalCAs': 'certificates are issued by the built-in CA',
   'CAConfig.SigningCACert': 'the managers generate the root CA themselves',
   'CAConfig.SigningCAKey': 'the managers generate the root CA themselves',
@@ -25,7 +24,6 @@ const fixed = {
   Labels: {},
   Raft: { ElectionTick: 10, HeartbeatTick: 1 },
   TaskDefaults: {},
-  EncryptionConfig: { AutoLockManagers: false },
 } as const;
 
 /** Settings that the request omits or repeats keep their stored value. */

@@ -55,6 +55,10 @@ export interface ClusterSpecInput {
    */
   'fenceLeaseMs'?: (number | string | Long);
   /**
+   * Managers need the unlock key after a reboot. An update without this field keeps the setting.
+   */
+  'autolock'?: (boolean);
+  /**
    * Encrypts all overlay networks and the routing mesh. An update without it keeps the stored value.
    */
   'dataPathEncryption'?: (boolean);
@@ -118,6 +122,10 @@ export interface ClusterSpec {
    * How long a fenced task runs without contact to the leader; 30000 when absent.
    */
   'fenceLeaseMs'?: (number);
+  /**
+   * Managers need the unlock key after a reboot. An update without this field keeps the setting.
+   */
+  'autolock'?: (boolean);
   /**
    * Encrypts all overlay networks and the routing mesh. An update without it keeps the stored value.
    */
