@@ -11,7 +11,7 @@ export interface BurstOptions {
 export interface BurstResult {
   readonly sent: number;
   readonly received: number;
-  /** From the first probe to the first reply. */
+  /** The shortest round trip, which is the least distorted by neighbour discovery and by a busy event loop. */
   readonly rttMs?: number;
 }
 
@@ -23,7 +23,7 @@ export class Burst {
   readonly #options: BurstOptions;
   readonly #complete = Promise.withResolvers<void>();
   #received = 0;
-  #startedAt = 0;
+  readonly #sentAt: number[] = [];
   #rttMs: number | undefined;
 
   constructor(options: BurstOptions) {
@@ -31,16 +31,19 @@ export class Burst {
   }
 
   countReply(): void {
-    this.#rttMs ??= performance.now() - this.#startedAt;
+    // After a loss this pairs the reply with an earlier probe, which can only overestimate.
+    const sentAt = this.#sentAt[this.#received];
+    if (sentAt === undefined) return;
+    this.#rttMs = Math.min(this.#rttMs ?? Infinity, performance.now() - sentAt);
     if (++this.#received >= this.#options.count) this.#complete.resolve();
   }
 
   /** `drain` must call `countReply` for the replies that have arrived but are unread. */
   async run(send: (sequence: number) => void, drain: () => void): Promise<BurstResult> {
     const { count, waitMs } = this.#options;
-    this.#startedAt = performance.now();
     for (let sequence = 0; sequence < count; sequence++) {
       if (sequence > 0 && sequence % pacing.probes === 0) await sleep(pacing.pauseMs);
+      this.#sentAt.push(performance.now());
       send(sequence);
       drain();
     }
@@ -49,6 +52,6 @@ export class Burst {
     clearTimeout(timer);
     drain();
     const rttMs = this.#rttMs;
-    return { sent: count, received: Math.min(this.#received, count), ...(rttMs === undefined ? {} : { rttMs }) };
+    return { sent: count, received: this.#received, ...(rttMs === undefined ? {} : { rttMs }) };
   }
 }

@@ -63,8 +63,18 @@ export class VxlanProbe implements Disposable {
     await this.#run(new Burst(options), target, this.#frame(unusedMac, ipv4EtherType, packet));
   }
 
-  #run(burst: Burst, { vtep }: VxlanTarget, data: Buffer): Promise<BurstResult> {
-    const name = socketAddress(vtep, this.#source.port);
+  /** Sends empty datagrams to another port of a peer. */
+  async sendEmpty(vtep: string, port: number, options: BurstOptions): Promise<void> {
+    await this.#run(new Burst(options), { vtep }, Buffer.alloc(0), port);
+  }
+
+  #run(
+    burst: Burst,
+    { vtep }: Pick<VxlanTarget, 'vtep'>,
+    data: Buffer,
+    port = this.#source.port,
+  ): Promise<BurstResult> {
+    const name = socketAddress(vtep, port);
     return burst.run(
       () => sendTo(this.#open(), data, data.length, doNotWait, name, name.length),
       () => this.#replies.drain(),

@@ -116,7 +116,7 @@ export class HostNetwork implements ContainerNetwork {
       wireguard,
       networks: new Networks(model, home, options.addressPools),
       places: new EndpointAllocator(model),
-      paths: new PathMonitor(model),
+      paths: new PathMonitor(model, wireguard),
       overlays: new Overlays({ ...shared, model, namespaces }),
       hostPorts: new HostPorts(),
       firewall: new Firewall({

@@ -26,7 +26,13 @@ export async function observeHost(context: Context): Promise<Observation> {
     const again = await readKernel(context);
     observation = { ...again, differences: again.differences.filter((difference) => before.has(difference)) };
   }
-  return { ...observation, paths, poorPaths: context.paths.degraded() };
+  const encryption = await context.wireguard.observe();
+  return {
+    ...observation,
+    ...(encryption === undefined ? {} : { encryption }),
+    paths,
+    poorPaths: context.paths.degraded(),
+  };
 }
 
 async function readKernel(context: Context): Promise<Observation> {
@@ -74,7 +80,7 @@ interface NetworkView {
 }
 
 async function observeNetwork(
-  { model, overlays }: Context,
+  { model, overlays, wireguard }: Context,
   network: NetworkRecord,
   host: NamespaceState,
   containers: readonly ContainerView[],
@@ -88,7 +94,9 @@ async function observeNetwork(
     return { network: observed, differences: [] };
   }
   const kernel = await reconciler.observe();
-  const vteps = new Map(kernel.tunnels.map(({ mac, vtep }) => [mac, vtep]));
+  // The FDB of an encrypted network holds addresses inside WireGuard.
+  const outer = new Map(wireguard.tunnel?.peers.map(({ tunnelAddress, vtep }) => [tunnelAddress, vtep]));
+  const vteps = new Map(kernel.tunnels.map(({ mac, vtep }) => [mac, outer.get(vtep) ?? vtep]));
   const remote = kernel.neighbours.map(({ address, mac }) => ({ address, mac, vtep: vteps.get(mac) ?? '' }));
   const desired = overlayState(network, model.states.get(id), model.cluster(), [...model.sandboxes.values()]);
   return {

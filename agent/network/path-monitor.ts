@@ -4,7 +4,7 @@ import type { NetworkModel } from './model.ts';
 import { PathMeter, lossSamples } from './path-meter.ts';
 import { PathSchedule } from './path-schedule.ts';
 import { PeerPaths } from './peer-paths.ts';
-import type { EncryptedTunnel } from './peer-paths.ts';
+import type { WireguardReconciler } from './wireguard/reconciler.ts';
 
 const periodMs = 1000;
 /** Tasks move without a change of nodes, which changes the peers that matter most. */
@@ -16,17 +16,20 @@ const concurrentPathsMax = 64;
 export class PathMonitor implements Disposable {
   readonly peers: PeerPaths;
   readonly #model: NetworkModel;
+  readonly #wireguard: WireguardReconciler;
   readonly #schedule = new PathSchedule<PathMeter>();
   readonly #timer = new DebounceTimer(() => this.#round());
   #meters: ReadonlyMap<string, PathMeter> = new Map();
   #roundsUntilUpdate = 0;
+  #tunnel: WireguardReconciler['tunnel'];
 
-  constructor(model: NetworkModel, tunnel: () => EncryptedTunnel | undefined = () => undefined) {
+  constructor(model: NetworkModel, wireguard: WireguardReconciler) {
     this.#model = model;
-    this.peers = new PeerPaths(model, tunnel);
+    this.peers = new PeerPaths(model, wireguard);
+    this.#wireguard = wireguard;
   }
 
-  /** Call when nodes, encryption or the host's interfaces have changed. */
+  /** Call when nodes or the host's interfaces have changed. */
   measure(): void {
     this.#roundsUntilUpdate = 0;
     this.#timer.within(periodMs);
@@ -72,7 +75,8 @@ export class PathMonitor implements Disposable {
   }
 
   #update(): void {
-    if (this.#roundsUntilUpdate > 0 && this.#model.nodes.length > 1) return;
+    if (this.#roundsUntilUpdate > 0 && this.#model.nodes.length > 1 && this.#tunnel === this.#wireguard.tunnel) return;
+    this.#tunnel = this.#wireguard.tunnel;
     this.#roundsUntilUpdate = roundsPerUpdate;
     const before = this.#meters;
     this.#meters = new Map(this.peers.list().map((path) => [path.key, before.get(path.key) ?? new PathMeter(path)]));

@@ -1,38 +1,28 @@
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
+import type { TracerRequest } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { VxlanProbe, echoPacket, notePathMtu, pathMtu, sendEchoes } from '../host/index.ts';
 import type { VxlanSource, VxlanTarget } from '../host/index.ts';
-import { ingressVni, vxlanPortOf } from './host-plan.ts';
+import { encryptsAll, ingressVni, vxlanPortOf } from './host-plan.ts';
 import type { NetworkModel } from './model.ts';
 import type { PeerPath } from './path-meter.ts';
+import type { TunnelState } from './wireguard/plan.ts';
+import type { WireguardReconciler } from './wireguard/reconciler.ts';
 
-/** This node's WireGuard interface. */
-export interface EncryptedTunnel {
+interface EncryptedTunnel extends TunnelState {
   readonly namespace: string;
-  readonly tunnelAddress: string;
-  readonly mtu: number;
-  /** Whether the cluster sends no clear VXLAN at all. */
-  readonly all: boolean;
-  readonly peers: readonly { readonly nodeId: string; readonly tunnelAddress: string }[];
-}
-
-export interface TracerRequest {
-  readonly nodeId: string;
-  readonly encrypted: boolean;
-  readonly token: number;
-  readonly count: number;
 }
 
 /** Sends probes to other nodes: ARP over clear VXLAN, and ICMP inside WireGuard, where no host firewall applies. */
 export class PeerPaths implements Disposable {
-  readonly tunnel: () => EncryptedTunnel | undefined;
+  readonly #wireguard: WireguardReconciler;
   readonly #model: NetworkModel;
   #source: VxlanSource | undefined;
   #probe: VxlanProbe | undefined;
 
-  constructor(model: NetworkModel, tunnel: () => EncryptedTunnel | undefined) {
+  constructor(model: NetworkModel, wireguard: WireguardReconciler) {
     this.#model = model;
-    this.tunnel = tunnel;
+    this.#wireguard = wireguard;
   }
 
   /** All paths, ordered by node number and starting after this node. */
@@ -48,7 +38,7 @@ export class PeerPaths implements Disposable {
     if (JSON.stringify(source) !== JSON.stringify(this.#source)) this[Symbol.dispose]();
     this.#source = source;
     if (self === undefined || source === undefined) return [];
-    const tunnel = this.tunnel();
+    const tunnel = this.#tunnel();
     const inside = new Map(tunnel?.peers.map(({ nodeId, tunnelAddress }) => [nodeId, tunnelAddress]));
     const distance = ({ network }: NodeAddress): number => (network.number - self.network.number) & 0xffff;
     return peers
@@ -57,7 +47,7 @@ export class PeerPaths implements Disposable {
       .flatMap((peer) => {
         const address = inside.get(peer.nodeId);
         return [
-          ...(tunnel?.all === true ? [] : [this.#clearPath(peer, source, underlayMtu)]),
+          ...(encryptsAll(cluster) ? [] : [this.#clearPath(peer, source, underlayMtu)]),
           ...(tunnel === undefined || address === undefined ? [] : [encryptedPath(peer, tunnel, address)]),
         ];
       });
@@ -67,12 +57,14 @@ export class PeerPaths implements Disposable {
   async sendTracers({ nodeId, encrypted, token, count }: TracerRequest): Promise<void> {
     const { self, peers } = this.#model.cluster();
     const peer = peers.find((each) => each.nodeId === nodeId);
-    const tunnel = this.tunnel();
+    const tunnel = this.#tunnel();
     const address = tunnel?.peers.find((each) => each.nodeId === nodeId)?.tunnelAddress;
     const burst = { count, waitMs: 500 };
-    if (encrypted && address !== undefined) {
-      await sendEchoes(address, { ...burst, id: token, namespace: tunnel?.namespace });
-    } else if (!encrypted && tunnel?.all !== true && self !== undefined && peer !== undefined) {
+    if (encrypted && tunnel !== undefined && peer !== undefined && address !== undefined) {
+      const { received } = await sendEchoes(address, { ...burst, id: token, namespace: tunnel.namespace });
+      // Without a session, WireGuard sends only every five seconds. These datagrams, which it ignores, test its port meanwhile.
+      if (received === 0) await this.#open().sendEmpty(peer.network.vtepAddress, tunnel.port, { ...burst, count: 5 });
+    } else if (!encrypted && !encryptsAll(this.#model.cluster()) && self !== undefined && peer !== undefined) {
       const packet = echoPacket(self.network.ingressIpv4, peer.network.ingressIpv4, token);
       await this.#open().sendOneWay(targetOf(peer), packet, burst);
     } else {
@@ -94,6 +86,11 @@ export class PeerPaths implements Disposable {
       kernelMtu: () => pathMtu(vtep),
       lowerKernelMtu: (mtu) => notePathMtu(source.vtep, vtep, mtu),
     };
+  }
+
+  #tunnel(): EncryptedTunnel | undefined {
+    const { tunnel, namespace } = this.#wireguard;
+    return tunnel === undefined || namespace === undefined ? undefined : { ...tunnel, namespace };
   }
 
   #open(): VxlanProbe {

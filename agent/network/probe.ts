@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Listener, PathQuality, ProbeResult, ProbeTarget } from '../../proto/model/index.ts';
 import { inNamespace, openSocket, pathMtu, sendEchoes } from '../host/index.ts';
 import { familyOf } from './ip.ts';
@@ -24,10 +25,11 @@ const outcomes: Readonly<Record<string, ProbeResult['outcome']>> = {
 };
 
 export async function probe(request: ProbeRequest): Promise<ProbeResult> {
-  const [result, quality] = await Promise.all([
-    request.port === 0 ? echo(request) : connect(request),
-    request.samples === undefined ? undefined : measure(request, request.samples),
-  ]);
+  const attempt = request.port === 0 ? echo(request) : connect(request);
+  if (request.samples === undefined) return attempt;
+  // The measurement must not delay a prompt reply, nor wait for a timeout.
+  await Promise.race([attempt, sleep(100)]);
+  const [result, quality] = await Promise.all([attempt, measure(request, request.samples)]);
   return quality === undefined ? result : { ...result, quality };
 }
 

@@ -1,7 +1,11 @@
 import type { Node, Observation } from '../../proto/model/index.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
+import { mapLimited } from './map-limited.ts';
 import type { Host, Topology } from './model.ts';
+import type { Workloads } from './workloads.ts';
+
+const concurrentHosts = 128;
 
 /** What all hosts see of the network in their kernels; this host alone outside of a cluster. */
 export async function collectTopology(context: Context): Promise<Topology> {
@@ -15,9 +19,23 @@ export async function collectTopology(context: Context): Promise<Topology> {
     ),
   );
   return {
-    hosts: await Promise.all(hosts.map((node) => observeNode(context, node))),
+    hosts: await mapLimited(hosts, concurrentHosts, async (node) => ({
+      ...(await observeNode(context, node)),
+      nodeId: node.id,
+    })),
     services: Object.fromEntries(names) as Record<string, string>,
   };
+}
+
+export async function collectWorkloads(context: Context): Promise<Workloads> {
+  if (!context.hasManager) return { services: [], tasks: [], networks: [] };
+  const control = await context.control();
+  const [services, tasks, networks] = await Promise.all([
+    control.list('SERVICE'),
+    control.list('TASK'),
+    control.list('NETWORK'),
+  ]);
+  return { services, tasks, networks };
 }
 
 /** A host that has left and joined again counts as it is now: its name must not lead to what it was. */

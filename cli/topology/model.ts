@@ -5,6 +5,8 @@ import type { Observation, ObservedNetwork } from '../../proto/model/index.ts';
 
 export interface Host {
   readonly name: string;
+  /** Absent outside of a cluster. */
+  readonly nodeId?: string;
   readonly address: string;
   /** `error` says why the agent did not answer. */
   readonly seen: Observation | { readonly error: string };
@@ -18,7 +20,7 @@ export interface Topology {
   readonly services: Readonly<Record<string, string>>;
 }
 
-interface SourcePosition {
+interface Attachment {
   readonly host: string;
   readonly container: string;
   readonly addresses: readonly string[];
@@ -31,12 +33,38 @@ export interface ClusterNetwork {
   readonly driver: string;
   readonly vni: number;
   readonly subnets: readonly string[];
-  readonly places: readonly SourcePosition[];
+  readonly places: readonly Attachment[];
   readonly virtualAddresses: readonly { readonly address: string; readonly backends: readonly string[] }[];
 }
 
 export function observationOf({ seen }: Host): Observation | undefined {
   return 'error' in seen ? undefined : seen;
+}
+
+export function hostNamed({ hosts }: Topology, name: string): Observation | undefined {
+  const host = hosts.find((each) => each.name === name);
+  return host && observationOf(host);
+}
+
+/** False for an agent that did not answer, or that predates path measurements, tokens and audits. */
+export function supportsDiagnosis(topology: Topology, host: string): boolean {
+  return hostNamed(topology, host)?.paths !== undefined;
+}
+
+export function isEncrypted({ hosts }: Topology, networkId: string): boolean {
+  return hosts.some((host) => observationOf(host)?.encryption?.networkIds.includes(networkId));
+}
+
+/** A container's networks, except the gateway bridge, on which containers cannot reach each other. */
+export function attachedNetworks(
+  topology: Topology,
+  { host, containerId }: { readonly host: string; readonly containerId: string },
+): ObservedNetwork[] {
+  const { containers = [], networks = [] } = hostNamed(topology, host) ?? {};
+  const devices = containers.find(({ id }) => id === containerId)?.devices ?? [];
+  return networks.filter(
+    ({ id, name }) => name !== gatewayNetworkName && devices.some(({ networkId }) => networkId === id),
+  );
 }
 
 export function dataPathPortOf(hosts: readonly Host[]): number {
@@ -60,7 +88,7 @@ export function networksOf({ hosts }: Topology): ClusterNetwork[] {
 /** The bridge by which containers of overlay networks leave their host. It tells something only of those that have no other network. */
 const gatewayNetworkName = 'ts_gwbridge';
 
-function placesIn({ id, name: networkName }: ObservedNetwork, hosts: readonly Host[]): SourcePosition[] {
+function placesIn({ id, name: networkName }: ObservedNetwork, hosts: readonly Host[]): Attachment[] {
   return hosts.flatMap((host) =>
     (observationOf(host)?.containers ?? []).flatMap(({ name, devices }) =>
       devices

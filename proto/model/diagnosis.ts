@@ -15,10 +15,20 @@ export interface ProbeTarget {
   readonly samples?: number | undefined;
 }
 
+/** `…/tracers`: marked packets through the tunnel to another node. */
+export interface TracerRequest {
+  readonly nodeId: string;
+  readonly encrypted: boolean;
+  readonly token: number;
+  readonly count: number;
+}
+
 /** `…/watch` with a token. */
 export interface CaptureResult {
   readonly hops: readonly HopObservation[];
   readonly drops: readonly PacketDrop[];
+  /** Source addresses of the traced packets that reached the host's firewall, including WireGuard's. */
+  readonly sources?: readonly string[];
 }
 
 /** Evidence of why a host or container dropped a probe. */

@@ -59,7 +59,7 @@ function conntrackDrops(text: string): number {
 }
 
 /** The DROP and REJECT rules and policies in the output of `iptables-save --counters`. */
-export function droppingRules(saved: string): DropCounters {
+function droppingRules(saved: string): DropCounters {
   const rules = new Map<string, number>();
   let table = '';
   for (const line of saved.split('\n')) {

@@ -63,6 +63,11 @@ export class FirewallTrace implements AsyncDisposable {
       this.#drops.set([family, table, chain, handle].join(), { ...event, source });
   }
 
+  /** The source addresses of the packets that matched. */
+  sources(): string[] {
+    return [...new Set(this.#packets.values())];
+  }
+
   drops(): Promise<Omit<PacketDrop, 'containerId'>[]> {
     this.#events.drain();
     return Promise.all(

@@ -1,6 +1,5 @@
-import type { PathHealth } from '../../../proto/model/index.ts';
+import type { PathHealth, TracerRequest } from '../../../proto/model/index.ts';
 import type { Context } from '../context.ts';
-import type { TracerRequest } from '../peer-paths.ts';
 import type { SandboxRecord } from '../records.ts';
 import type { ForwardServer } from '../types.ts';
 import { auditHost } from './audit.ts';

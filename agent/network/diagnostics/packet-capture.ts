@@ -34,6 +34,7 @@ export class PacketCapture implements AsyncDisposable {
   readonly #resources = new AsyncDisposableStack();
   readonly #taps = new Map<CapturePoint, PacketTap>();
   readonly #dropReaders: (() => Promise<PacketDrop[]>)[] = [];
+  #hostTrace: FirewallTrace | undefined;
 
   private constructor(patterns: readonly FlowPattern[]) {
     this.#patterns = patterns;
@@ -55,14 +56,14 @@ export class PacketCapture implements AsyncDisposable {
 
   async #start(context: Context, { containers, network, findDrops, encryptedPeers }: CaptureRequest): Promise<void> {
     const overlay = context.overlays.reconciler(network);
-    const tunnel = context.paths.peers.tunnel();
+    const tunnel = context.wireguard.namespace;
     const filtered: CapturePoint[] = [
       ...containers.map((container) => ({ place: 'container', ...container }) as const),
       { place: 'host', id: '', namespace: '' },
     ];
     const points = [...filtered];
     if (overlay !== undefined) points.push({ place: 'network', id: network, namespace: overlay.path });
-    if (tunnel !== undefined) points.push({ place: 'host', id: '', namespace: tunnel.namespace });
+    if (tunnel !== undefined) points.push({ place: 'host', id: '', namespace: tunnel });
     const conditions = this.#patterns.map((pattern) => pattern.conditions);
     for (const point of points) this.#taps.set(point, this.#resources.use(new PacketTap(point.namespace, conditions)));
     if (!findDrops) return;
@@ -75,6 +76,7 @@ export class PacketCapture implements AsyncDisposable {
     const path = namespace || undefined;
     const trace = this.#resources.use(new FirewallTrace(path));
     await trace.start(matches).catch((error: unknown) => report('failed to trace firewall rules', { error }));
+    if (path === undefined) this.#hostTrace = trace;
     const before = await readDropCounters(path);
     this.#dropReaders.push(async () => {
       if (path !== undefined && !isNamespace(path)) return [];
@@ -87,7 +89,7 @@ export class PacketCapture implements AsyncDisposable {
   async read(port: number): Promise<CaptureResult> {
     const hops = await Promise.all([...this.#taps].map(([point, tap]) => this.#readTap(point, tap, port)));
     const drops = await Promise.all(this.#dropReaders.map((read) => read()));
-    return { hops: hops.flat(), drops: drops.flat() };
+    return { hops: hops.flat(), drops: drops.flat(), sources: this.#hostTrace?.sources() ?? [] };
   }
 
   async #readTap({ place, id, namespace }: CapturePoint, tap: PacketTap, port: number): Promise<HopObservation[]> {
@@ -115,5 +117,5 @@ async function interfaceNames(namespace: string): Promise<ReadonlyMap<number, st
 
 function wireguardMatches(peer: string, port: number): string[] {
   const ip = familyOf(peer) === 'ipv6' ? 'ip6' : 'ip';
-  return [`${ip} saddr ${peer} udp dport ${port}`, `${ip} daddr ${peer} udp sport ${port}`];
+  return [`${ip} saddr ${peer} udp dport ${port}`, `${ip} daddr ${peer} udp dport ${port}`];
 }
