@@ -1,14 +1,26 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { mkdir, mkdtempDisposable } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { connect } from 'node:tls';
+import { createLog } from '../../proto/base/index.ts';
 import type { RootCertificateInput } from '../../proto/gen/tallship/v1/RootCertificate.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
 import type { KeyAndCertificate } from '../../proto/rpc/certificates.ts';
 import { secureContextOf } from '../../proto/rpc/identity.ts';
-import { serve, serverName, TlsListener, type Credentials, type Implementation } from '../../proto/rpc/index.ts';
+import {
+  AppError,
+  serve,
+  serverName,
+  TlsListener,
+  type Credentials,
+  type Implementation,
+} from '../../proto/rpc/index.ts';
 import { signTrustUpdate, trustDigest } from '../../proto/rpc/trust.ts';
 import { findManagerOfCluster, findNewerRoots, renewCertificate, requestCertificate } from './certificate.ts';
+import { Membership } from './membership.ts';
 
 const nowMs = Date.now();
 const [old, next] = await Promise.all([createRoot('c', nowMs), createRoot('c', nowMs, 'next')]);
@@ -22,12 +34,17 @@ async function credentialsOf(root: KeyAndCertificate): Promise<Credentials> {
 }
 
 /** A manager that has a certificate from the next root, and signs with it. */
-async function startManager(t: TestContext, served: RootCertificateInput): Promise<string> {
+async function startManager(
+  t: TestContext,
+  served: RootCertificateInput,
+  onIssue?: (request: string) => void,
+): Promise<string> {
   const CertificateAuthority: Implementation<'CertificateAuthority'> = {
     GetRoot: async () => served,
-    Issue: async ({ signingRequest }) => ({
-      certificate: await issueCertificate({ ...leaf, root: next, signingRequest }),
-    }),
+    async Issue({ signingRequest }) {
+      onIssue?.(signingRequest);
+      return { certificate: await issueCertificate({ ...leaf, role: 'worker', root: next, signingRequest }) };
+    },
   };
   const listener = new TlsListener(await credentialsOf(next));
   const server = await serve({
@@ -66,6 +83,43 @@ test('an update that the trusted root has not signed is ignored', async (t) => {
 test('a join trusts only the root that its token names, not one appended to it', async (t) => {
   const address = await startManager(t, { certificate: both });
   await assert.rejects(requestCertificate(address, token, 'ACTIVE'), /not trusted/);
+});
+
+test('a failed join is repeated with the same request after a restart, and a completed one never', async (t) => {
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'ts-join-'));
+  await mkdir(join(directory.path, 'agent'));
+  const requests: string[] = [];
+  const address = await startManager(t, { certificate: next.certificate }, (request) => {
+    if (requests.push(request) <= 2) throw new AppError('timeout', 'too slow');
+  });
+  const joinAndLeave = async (secret: string): Promise<void> => {
+    const membership = new Membership({
+      stateDirectory: directory.path,
+      runDirectory: directory.path,
+      managerCommand: ['/bin/false'],
+      log: createLog({ component: 'test', level: 'silent' }),
+      onChange: async () => undefined,
+    });
+    t.after(() => membership.close());
+    await membership.resume();
+    await membership.join({
+      managers: [address],
+      token: `TSTKN-1-${trustDigest(next.certificate)}-${secret}`,
+      availability: 'ACTIVE',
+      advertiseAddress: '127.0.0.1',
+      listenAddress: '',
+      dataPathAddress: '',
+    });
+    await membership.leave(false);
+  };
+  await assert.rejects(joinAndLeave('manager'), /too slow/);
+  await assert.rejects(joinAndLeave('worker'), /too slow/);
+  await joinAndLeave('worker');
+  await joinAndLeave('worker');
+  assert.deepEqual(
+    requests.map((request) => requests.indexOf(request)),
+    [0, 1, 1, 3],
+  );
 });
 
 test('retiring a root closes its connections and no others', async (t) => {

@@ -5,6 +5,7 @@ import { createSigningRequest, renewAtMs } from '../../proto/rpc/certificates.ts
 import { fetchRoot } from '../../proto/rpc/fetch-root.ts';
 import { AppError, connect, toAppError, type Credentials } from '../../proto/rpc/index.ts';
 import { applyTrustUpdates, isIssuedBy, splitRoots, trustDigest } from '../../proto/rpc/trust.ts';
+import type { JoinRequest } from './pending-join.ts';
 
 interface NodeCredentials extends Credentials {
   /** Newest first. A node that misses a root rotation needs the key that it last reported, which may not be its current one. */
@@ -13,7 +14,7 @@ interface NodeCredentials extends Credentials {
 
 const earlierKeysMax = 3;
 const timeoutMs = 10_000;
-/** A join that gives up on a slow manager leaves a node that never connects. */
+/** A slow manager may be admitting several nodes at once. */
 const joinTimeoutMs = { root: 20_000, issue: 60_000 };
 const probeTimeoutMs = 4000;
 
@@ -25,9 +26,10 @@ export async function requestCertificate(
   address: string,
   token: string,
   availability: Availability,
+  prepare: () => Promise<JoinRequest> = createSigningRequest,
 ): Promise<Credentials> {
   const root = await rootsOfToken(address, token);
-  const { key, signingRequest } = await createSigningRequest();
+  const { key, signingRequest } = await prepare();
   const certificate = await issue(address, root, { signingRequest, token, availability }, joinTimeoutMs.issue);
   return { key, certificate, root };
 }

@@ -24,6 +24,7 @@ import {
 import { clusterOfSnapshot, type ClusterRoot } from './cluster-root.ts';
 import { IdentityStore, type MembershipRecord, type StoredIdentity } from './identity-store.ts';
 import { hasRetiredState, ManagerProcess, type ClusterSeed, type ManagerConfig } from './manager-process.ts';
+import { PendingJoin } from './pending-join.ts';
 import { PeriodicCheck } from './periodic-check.ts';
 import { movedRecord, otherManagers, ownAddress, recordOf, type Addresses } from './record.ts';
 import { TrustMonitor } from './trust-monitor.ts';
@@ -66,6 +67,7 @@ const retryMs = 1000;
 export class Membership {
   readonly #options: MembershipOptions;
   readonly #store: IdentityStore;
+  readonly #pendingJoin: PendingJoin;
   readonly #manager: ManagerProcess;
   #record: MembershipRecord | undefined;
   #identity: StoredIdentity | undefined;
@@ -80,6 +82,7 @@ export class Membership {
   constructor(options: MembershipOptions) {
     this.#options = options;
     this.#store = new IdentityStore(join(options.stateDirectory, 'agent'), options.keyring);
+    this.#pendingJoin = new PendingJoin(join(options.stateDirectory, 'agent'));
     const configFile = join(options.runDirectory, 'manager.json');
     this.#manager = new ManagerProcess({
       command: options.managerCommand,
@@ -141,6 +144,7 @@ export class Membership {
     return this.#next(async () => {
       const stored = await this.#store.load();
       if (stored === undefined) return;
+      await this.#pendingJoin.clear();
       this.#record = stored.record;
       this.#identity = stored.identity;
       if (stored.record.isBeginning === true) {
@@ -219,8 +223,9 @@ export class Membership {
       const managers = options.managers.map((address) => formatHostPort(parseHostPort(address)));
       const advertiseAddress = options.advertiseAddress || (await defaultJoinAddress(managers[0] ?? ''));
       const record = recordOf({ ...options, advertiseAddress }, managers);
+      const settings = [options.token, options.availability, record.advertiseAddress];
       const credentials = await firstThatAnswers(managers, (address) =>
-        requestCertificate(address, options.token, options.availability),
+        requestCertificate(address, options.token, options.availability, () => this.#pendingJoin.request(settings)),
       );
       await this.#adopt(record, credentials);
       if (this.#identity?.role === 'manager') await this.#startManagerOrForget({ mode: 'join', join: managers });
@@ -443,6 +448,7 @@ export class Membership {
     this.#identity = await this.#store.saveCredentials(credentials);
     await this.#store.saveRecord(record);
     this.#record = record;
+    await this.#pendingJoin.clear();
     await this.#trackAddresses();
     this.recheck();
   }
