@@ -15,6 +15,7 @@ import type { Login } from '../../machine/host.ts';
 import { Installer } from '../../machine/installer.ts';
 import { LoginStore, parseLogin } from '../../machine/logins.ts';
 import { addressArguments, preflight, prepareHost, tsctlLine, type Candidate } from '../../machine/provision.ts';
+import { fetchUnlockKey, unlockInstructions } from '../cluster-lock.ts';
 import { applySettings, withSettingFlags } from '../cluster-settings.ts';
 import { take } from '../flags.ts';
 import { repeated } from '../repeated.ts';
@@ -22,6 +23,7 @@ import { givenArguments, withSetupFlags, type SetupFlags } from './options.ts';
 
 interface InitFlags extends SetupFlags {
   readonly name?: string;
+  readonly autolock?: boolean;
   readonly defaultAddrPool?: string[];
   readonly meshSubnet?: string;
   readonly dataPathPort?: string;
@@ -74,8 +76,10 @@ async function initialize(
     refuseSecondCluster(candidate, saved);
     await prepareHost(candidate, installer, report);
     if (nodeIdOf(facts) === undefined) report('creating the cluster');
-    const nodeId =
+    const output =
       nodeIdOf(facts) ?? (await host.run(tsctlLine('cluster', 'init', ...addressArguments(candidate), ...settings)));
+    // With autolock, the unlock key follows.
+    const [nodeId = ''] = output.split('\n');
     contexts.save(saved);
     new LoginStore(io).save({ ...login, nodeId, hostname: facts.hostname, context: name });
     report('connecting');
@@ -88,8 +92,15 @@ async function initialize(
   contexts.use(name);
   print(io, name);
   note(io, `The current context is now "${name}". Add hosts with \`tsctl machine add USER@HOST\`.`);
+  if (flags.autolock) await printUnlockKey(context, name);
   using next = reopen(context);
   if (next.target.name !== name) note(io, 'warning: a TALLSHIP_ environment variable overrides the current context');
+}
+
+async function printUnlockKey(context: Context, name: string): Promise<void> {
+  using created = reopen(context, { context: name });
+  const key = await fetchUnlockKey(await created.engine());
+  if (key !== '') print(context.io, `\n${unlockInstructions(key)}`);
 }
 
 function contextFor(contexts: ContextStore, name: string, login: Login): SavedContext {
