@@ -9,7 +9,7 @@ import { quantile } from './samples.ts';
 /**
  * Compares the Raft library over a plain map with Debian's etcd. One client alternates between them, so both see the same machine load.
  * Prints medians of throughput, latency, the write gap after `kill -9` of the leader, and memory. Takes about two minutes.
- * The part `encryption` compares the library with itself on an unencrypted log.
+ * The part `at-rest` compares the library with itself on an unencrypted log.
  */
 
 interface Load {
@@ -140,7 +140,7 @@ async function measureWrites(systems: readonly System[]): Promise<readonly Measu
   return pairs.map(({ figures }) => figures);
 }
 
-export const parts: readonly string[] = ['etcd', 'encryption'];
+export const parts: readonly string[] = ['etcd', 'at-rest'];
 
 export async function run(selected: readonly string[]): Promise<void> {
   const wanted = selected.length === 0 ? parts : selected;
@@ -149,7 +149,7 @@ export async function run(selected: readonly string[]): Promise<void> {
     console.log("This does not measure the managers' store or API. etcd also maintains its on-disk MVCC database.");
     print(['Raft+map', 'etcd'], await compareWith(startEtcd, measure));
   }
-  if (wanted.includes('encryption')) {
+  if (wanted.includes('at-rest')) {
     console.log("Tallship's Raft library with and without encryption at rest; 3 members each.");
     print(['encrypted', 'clear'], await compareWith((directory) => startOurs(directory, 'clear'), measureWrites));
   }
