@@ -86,6 +86,8 @@ const steps: readonly Step[] = [
   ['version', /^tsagent \d/m],
   ['machine cloud-init', /^#cloud-config/],
   ['doctor', /^h1 +reachability +ok/m],
+  // dashboard.test.ts runs it from the bundle.
+  ['dashboard --help', /--port/],
   ['quickstart --help', /sample cluster/],
   ['completion bash', /complete -F/],
 ];
