@@ -6,6 +6,7 @@ import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { ListRequestInput } from '../../proto/gen/tallship/v1/ListRequest.ts';
 import { fieldOfKind, type KnownKind, type ObjectOfKind, type StoredObject } from '../../proto/model/index.ts';
 import { AppError, connect, type Client, type ConnectOptions, type Credentials } from '../../proto/rpc/index.ts';
+import { listAll } from '../../proto/rpc/list.ts';
 import { note, type Io } from '../io.ts';
 import type { Relay } from './remote/relay.ts';
 import { isTransient, withRetries } from './retry.ts';
@@ -55,7 +56,7 @@ export class Control {
   }
 
   async list<K extends KnownKind>(kind: K, narrow: Omit<ListRequestInput, 'kind'> = {}): Promise<ObjectOfKind[K][]> {
-    const { objects } = await this.#withRetries(() => this.api.list({ ...narrow, kind }, { signal: this.signal }));
+    const objects = await this.call((api, options) => listAll((page) => api.list(page, options), { ...narrow, kind }));
     return objects.map((stored) => objectOfKind(kind, stored));
   }
 

@@ -230,6 +230,6 @@ function tasksCommand(context: Context): Command {
     const control = await context.control();
     const nodes = await Promise.all(references.map((reference) => findNode(context, reference)));
     const nodeIds = nodes.map(({ id }) => id);
-    await showTasks(context, () => control.list('TASK', { nodeIds }), flags);
+    await showTasks(context, (narrow) => control.list('TASK', { ...narrow, nodeIds }), flags);
   });
 }

@@ -16,6 +16,9 @@ import { Telemetry } from './telemetry/telemetry.ts';
 
 const defaultPorts: BusPorts = { client: 4222, route: 6222, leaf: 4223, history: 4224 };
 
+/** A reload costs time for every node, so joins share one: at most one in 5 s at 1,000 nodes. */
+const reloadPauseMsPerNode = 5;
+
 export interface BusOptions {
   readonly store: Store;
   readonly clock: Clock;
@@ -57,6 +60,7 @@ export class Bus {
     this.#writer = new LogWriter(this.#history);
     this.telemetry = new Telemetry(this.#history, options);
     let isDue = true;
+    let reloadedAtMs = -Infinity;
     this.#reconciler = follow({
       source: store.watch(),
       clock,
@@ -66,7 +70,11 @@ export class Bus {
           isDue ||= concernsServers(batch);
         },
         work: async () => {
-          if (isDue) await this.#setUp();
+          if (!isDue) return undefined;
+          const pauseMs = store.view().count('NODE') * reloadPauseMsPerNode;
+          if (Math.abs(clock.now() - reloadedAtMs) < pauseMs) return reloadedAtMs + pauseMs;
+          await this.#setUp();
+          reloadedAtMs = clock.now();
           isDue = false;
           return undefined;
         },
@@ -80,7 +88,7 @@ export class Bus {
     const { client } = this.#plan.ports;
     const managers = store
       .view()
-      .list('NODE')
+      .managers()
       .flatMap(({ manager }) => (manager === undefined ? [] : [manager.address]));
     return managers.map((address) => `${hostOf(address)}:${client}`);
   }

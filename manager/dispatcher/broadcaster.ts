@@ -2,58 +2,97 @@ import type { Clock } from '../../proto/base/index.ts';
 import type { Feed } from './feed.ts';
 import type { AgentSession } from './session.ts';
 
-/** At most 2,000 messages a second, in slices that are short enough not to delay other work. */
+/** At most 1,000 messages a second per queue, in slices that are short enough not to delay other work. */
 const sliceSessionsMax = 16;
-const slicePauseMs = 8;
+const slicePauseMs = 16;
+/** A busy event loop ends pauses late, and the next slice makes up for that. */
+const lateSliceSessionsMax = 128;
 
 /**
- * Sends changed feeds to their subscribers in paced rounds. Changes made during a round form a single increment of the
- * next, so the number of messages is bounded however fast the cluster changes.
+ * Paces the messages to agents. Changes accumulate while a session waits for its turn, so the number of messages is
+ * bounded however fast the cluster changes. Feeds go out in rounds, with one increment a round.
  */
 export class Broadcaster {
-  readonly #clock: Clock;
   readonly #subscribersOf: (feed: Feed) => Iterable<AgentSession>;
   readonly #changed = new Set<Feed>();
-  readonly #round = new Set<AgentSession>();
-  #sent = 0;
-  #cancelPause: (() => void) | undefined;
+  readonly #round: PacedQueue;
+  /** Separate, so that a new task never waits for a round. */
+  readonly #assignments: PacedQueue;
 
   constructor(clock: Clock, subscribersOf: (feed: Feed) => Iterable<AgentSession>) {
-    this.#clock = clock;
     this.#subscribersOf = subscribersOf;
+    this.#round = new PacedQueue(clock, () => this.#startRound());
+    this.#assignments = new PacedQueue(clock, () => undefined);
   }
 
-  add(feeds: Iterable<Feed>): void {
+  /** `sessions` are those whose own assignments have changed. */
+  add(feeds: Iterable<Feed>, sessions: Iterable<AgentSession>): void {
     for (const feed of feeds) this.#changed.add(feed);
-    this.#send();
+    for (const session of sessions) {
+      session.invalidate();
+      this.#assignments.sessions.add(session);
+    }
+    if (this.#round.sessions.size === 0) this.#startRound();
+    this.#assignments.send();
+    this.#round.send();
   }
 
   stop(): void {
-    this.#cancelPause?.();
-  }
-
-  #send(): void {
-    while (this.#sent < sliceSessionsMax) {
-      if (this.#round.size === 0) this.#startRound();
-      const [session] = this.#round;
-      if (session === undefined) return;
-      this.#round.delete(session);
-      this.#sent += 1;
-      session.refresh(false);
-    }
-    this.#cancelPause ??= this.#clock.after(slicePauseMs, () => {
-      this.#cancelPause = undefined;
-      this.#sent = 0;
-      this.#send();
-    });
+    this.#assignments.stop();
+    this.#round.stop();
   }
 
   #startRound(): void {
     for (const feed of this.#changed) {
       feed.trim();
       feed.seal();
-      for (const session of this.#subscribersOf(feed)) this.#round.add(session);
+      for (const session of this.#subscribersOf(feed)) this.#round.sessions.add(session);
     }
     this.#changed.clear();
+  }
+}
+
+class PacedQueue {
+  readonly sessions = new Set<AgentSession>();
+  readonly #clock: Clock;
+  readonly #refill: () => void;
+  #allowance = sliceSessionsMax;
+  #sliceStartMs = 0;
+  #cancelPause: (() => void) | undefined;
+
+  constructor(clock: Clock, refill: () => void) {
+    this.#clock = clock;
+    this.#refill = refill;
+  }
+
+  send(): void {
+    if (this.#cancelPause !== undefined) return;
+    const nowMs = this.#clock.now();
+    if (Math.abs(nowMs - this.#sliceStartMs) >= slicePauseMs) {
+      this.#sliceStartMs = nowMs;
+      this.#allowance = sliceSessionsMax;
+    }
+    for (const session of this.sessions) {
+      if (this.#allowance < 1) return this.#pause();
+      this.sessions.delete(session);
+      this.#allowance -= 1;
+      session.flush();
+      if (this.sessions.size === 0) this.#refill();
+    }
+  }
+
+  stop(): void {
+    this.#cancelPause?.();
+  }
+
+  #pause(): void {
+    this.#cancelPause = this.#clock.after(slicePauseMs, () => {
+      this.#cancelPause = undefined;
+      const nowMs = this.#clock.now();
+      const slices = Math.max(1, (nowMs - this.#sliceStartMs) / slicePauseMs);
+      this.#allowance = Math.min(slices * sliceSessionsMax, lateSliceSessionsMax);
+      this.#sliceStartMs = nowMs;
+      this.send();
+    });
   }
 }

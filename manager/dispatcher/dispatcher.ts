@@ -1,4 +1,5 @@
 import { follow, newId, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import { runInSlices } from '../../proto/base/steps.ts';
 import type { AgentMessage } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { Hello } from '../../proto/gen/tallship/v1/Hello.ts';
 import type { Node } from '../../proto/model/index.ts';
@@ -71,10 +72,13 @@ export class Dispatcher implements Running {
   readonly #liveness: Liveness;
   readonly #leases: Leases;
   readonly #running: Running;
-  #cache: NetworkStateCache;
-  #common: IngressState;
+  #cache = new NetworkStateCache();
+  #common = new IngressState();
+  #needsRebuild = true;
+  /** Sessions wait for the first build of the feeds. */
+  readonly #built = Promise.withResolvers<void>();
   /** The version of the last change that the feeds reflect. */
-  #version: number;
+  #version = 0;
   #events: ChangeEvent[] = [];
   readonly #drains: Drains;
   readonly #silence: HeartbeatMonitor;
@@ -95,9 +99,6 @@ export class Dispatcher implements Running {
       ready.map((node) => node.id),
       clock.now(),
     );
-    this.#cache = NetworkStateCache.of(view);
-    this.#common = IngressState.of(view);
-    this.#version = view.version;
     this.#statuses = new StatusWriter(options);
     this.#leases = new Leases(options);
     this.#tunnels = new Tunnels(clock, options.newId ?? newId);
@@ -160,22 +161,25 @@ export class Dispatcher implements Running {
   }
 
   #note(batch: Batch): void {
-    if (!batch.overflow) {
-      for (const event of batch.events) this.#events.push(event);
-      return;
-    }
-    this.#events = [];
-    this.#cache = NetworkStateCache.of(batch.view);
-    this.#common = IngressState.of(batch.view);
-    this.#version = batch.version;
-    for (const { id } of batch.view.list('NODE')) this.#sessions.noteNode(id);
-    for (const session of this.#sessions.values()) {
-      session.refresh();
-      this.#endIfGone(session.nodeId);
-    }
+    this.#needsRebuild ||= batch.overflow;
+    for (const event of batch.events) this.#events.push(event);
   }
 
-  #passOn(): undefined {
+  async #rebuild(): Promise<void> {
+    const view = this.#options.store.view();
+    const cache = await runInSlices(NetworkStateCache.build(view));
+    this.#common = await runInSlices(IngressState.build(view));
+    this.#cache = cache;
+    this.#version = view.version;
+    this.#needsRebuild = false;
+    this.#built.resolve();
+    for (const { id } of view.list('NODE')) this.#sessions.noteNode(id);
+    for (const { nodeId } of this.#sessions.values()) this.#endIfGone(nodeId);
+    this.#broadcaster.add([], this.#sessions.values());
+  }
+
+  async #passOn(): Promise<undefined> {
+    if (this.#needsRebuild) await this.#rebuild();
     const view = this.#options.store.view();
     const events = this.#events.filter((event) => event.version > this.#version);
     this.#events = [];
@@ -185,8 +189,7 @@ export class Dispatcher implements Running {
     // The view may be newer than the events, and its version would promise changes that the feeds lack.
     this.#version = events.at(-1)?.version ?? this.#version;
     for (const feed of feeds) feed.version = this.#version;
-    for (const session of this.#sessionsAffectedBy(touched)) session.refresh();
-    this.#broadcaster.add(feeds);
+    this.#broadcaster.add(feeds, this.#sessionsAffectedBy(touched));
     for (const nodeId of touched.places) {
       this.#sessions.noteNode(nodeId);
       this.#endIfGone(nodeId);
@@ -221,6 +224,7 @@ export class Dispatcher implements Running {
     const first = await messages.next();
     const hello = first.done === true ? undefined : first.value.hello;
     if (hello === undefined) throw new AppError('invalid', 'the first message of a session must be hello');
+    await this.#built.promise;
     await this.#welcome(nodeId, hello);
     // Also where the lead was lost while the node's state was on its way: nobody would end this session any more.
     if (this.#isStopped) throw new NotLeaderError('this manager is no longer the leader');
@@ -240,7 +244,7 @@ export class Dispatcher implements Running {
       const busAddresses = [...this.#options.busAddresses()];
       const clusterId = view().cluster()?.id ?? '';
       await session.write({ welcome: { heartbeatPeriodMs: this.#periodMs, clusterId, busAddresses } });
-      session.refresh();
+      session.flush();
       await Promise.race([this.#listen(messages, session), session.ended, untilAborted(context.signal)]);
     } finally {
       session.end(new AppError('cancelled', 'the session has ended'));
@@ -321,7 +325,10 @@ export class Dispatcher implements Running {
     this.#cancelReview = this.#options.clock.after(drainReviewMs, () => {
       const mesh = { version: this.#common.published.version, upTo: this.#version };
       const nodeIds = this.#drains.review(this.#options.store.view(), (id) => this.acknowledgedVersion(id), mesh);
-      for (const nodeId of nodeIds) this.#sessions.get(nodeId)?.refresh();
+      this.#broadcaster.add(
+        [],
+        [...nodeIds].flatMap((id) => this.#sessions.get(id) ?? []),
+      );
       if (!this.#drains.isEmpty) this.#reviewDrains();
     });
   }

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { runAtOnce, type Steps } from '../../proto/base/steps.ts';
 import type { FeedPage } from '../../proto/gen/tallship/v1/FeedPage.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { encodeFeedPage } from '../../proto/rpc/feed-page.ts';
@@ -24,7 +25,9 @@ interface Increment {
 }
 
 const pageItemsMax = 500;
-const logIncrementsMax = 256;
+const logIncrementsMax = 4096;
+/** A new subscriber gets the cached full state and the increments since, unless there are more than this. */
+const snapshotIncrementsMax = 64;
 /** The log may hold as many changes as the feed has items, and at least this many. */
 const logChangesMin = 1000;
 /** The sum of two digests is still an exact number. */
@@ -72,6 +75,11 @@ export class Feed {
 
   /** Turns the changes since the last call into one increment. */
   seal(): void {
+    runAtOnce(this.sealInSteps());
+  }
+
+  /** The feed must not be used until the last step. */
+  *sealInSteps(): Steps {
     const baseDigest = this.sealed.digest;
     let digest = baseDigest;
     const changes: Change[] = [];
@@ -80,6 +88,7 @@ export class Feed {
       digest = (digest + digestModulus - hashOf(previous)) % digestModulus;
       digest = (digest + hashOf(entry)) % digestModulus;
       changes.push([id, entry]);
+      yield;
     }
     this.#previous.clear();
     this.sealed = { version: this.version, digest };
@@ -91,7 +100,8 @@ export class Feed {
     const changesMax = Math.max(logChangesMin, this.#entries.size);
     let changes = this.#log.reduce((sum, { ids }) => sum + ids.length, 0);
     while (changes > changesMax || this.#log.length > logIncrementsMax) changes -= this.#log.shift()?.ids.length ?? 0;
-    if (this.#incrementsSince(this.#snapshot?.digest) === undefined) this.#snapshot = undefined;
+    const age = this.#incrementsSince(this.#snapshot?.digest)?.length ?? Infinity;
+    if (age > snapshotIncrementsMax) this.#snapshot = undefined;
   }
 
   /** The pages that lead from a state to `sealed`; with `reset`, they start from nothing. May seal. */

@@ -1,6 +1,7 @@
+import type { Steps } from '../../proto/base/steps.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
-import { meshNetworkId, type Node } from '../../proto/model/index.ts';
+import { meshNetworkId, type Node, type Task } from '../../proto/model/index.ts';
 import { nodesFeed } from '../../proto/rpc/feed-page.ts';
 import type { View } from '../store/index.ts';
 import { Feed } from './feed.ts';
@@ -20,10 +21,14 @@ export class IngressState {
   readonly #serving = new Map<string, Place>();
   readonly #counts = new Map<string, Map<string, number>>();
 
-  static of(view: View): IngressState {
+  static *build(view: View): Steps<IngressState> {
     const common = new IngressState();
-    const idsOf = (kind: 'SERVICE' | 'TASK' | 'NODE'): string[] => view.list(kind).map((object) => object.id);
-    common.lookAtPublished(idsOf('SERVICE'), idsOf('TASK'), view);
+    const idsOf = (kind: 'SERVICE' | 'NODE'): string[] => view.list(kind).map((object) => object.id);
+    for (const task of view.list('TASK')) {
+      common.#lookAtTask(task.id, task, view);
+      yield;
+    }
+    common.lookAtPublished(idsOf('SERVICE'), [], view);
     common.lookAtNodes(idsOf('NODE'), view);
     for (const feed of [common.published, common.nodes]) {
       feed.version = view.version;
@@ -36,14 +41,8 @@ export class IngressState {
   lookAtPublished(serviceIds: Iterable<string>, taskIds: Iterable<string>, view: View): boolean {
     const changed = new Set(serviceIds);
     for (const id of taskIds) {
-      const task = view.get('TASK', id);
-      const before = this.#serving.get(id);
-      const isNow = task !== undefined && isServing(task, view.get('NODE', task.nodeId));
-      if (isNow === (before !== undefined)) continue;
-      const place = before ?? { serviceId: task?.serviceId ?? '', nodeId: task?.nodeId ?? '' };
-      if (isNow) this.#serving.set(id, place);
-      else this.#serving.delete(id);
-      if (this.#count(place, isNow ? 1 : -1)) changed.add(place.serviceId);
+      const serviceId = this.#lookAtTask(id, view.get('TASK', id), view);
+      if (serviceId !== undefined) changed.add(serviceId);
     }
     return (
       [...changed].filter((id) => this.published.set('published', id, this.#describePublished(id, view))).length > 0
@@ -53,6 +52,17 @@ export class IngressState {
   /** Returns whether the feed changed. */
   lookAtNodes(ids: Iterable<string>, view: View): boolean {
     return [...ids].filter((id) => this.nodes.set('nodes', id, describeNode(view.get('NODE', id), view))).length > 0;
+  }
+
+  /** Returns the task's service if its set of serving nodes has changed. */
+  #lookAtTask(id: string, task: Task | undefined, view: View): string | undefined {
+    const before = this.#serving.get(id);
+    const isNow = task !== undefined && isServing(task, view.get('NODE', task.nodeId));
+    if (isNow === (before !== undefined)) return undefined;
+    const place = before ?? { serviceId: task?.serviceId ?? '', nodeId: task?.nodeId ?? '' };
+    if (isNow) this.#serving.set(id, place);
+    else this.#serving.delete(id);
+    return this.#count(place, isNow ? 1 : -1) ? place.serviceId : undefined;
   }
 
   /** Whether the node began or ceased to serve. */

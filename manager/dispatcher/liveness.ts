@@ -2,6 +2,8 @@
 const missedMax = 3;
 /** Heartbeats that a new leader waits for in addition: agents have to find it first. */
 const graceBeats = 3;
+/** All agents reconnect at once then, and each TLS handshake takes the leader's time. */
+const graceMsPerNode = 15;
 /** An agent that ended on a host that lives may take so long to start again before its tasks go elsewhere. */
 const restartMsMax = 15_000;
 
@@ -17,8 +19,9 @@ export class Liveness {
 
   constructor(periodMs: () => number, nodeIds: readonly string[], nowMs: number) {
     this.#periodMs = periodMs;
-    for (const id of nodeIds)
-      this.#nodes.set(id, { heardMs: nowMs, deadlineMs: nowMs + (missedMax + graceBeats) * periodMs() });
+    const deadlineMs =
+      nowMs + missedMax * periodMs() + Math.max(graceBeats * periodMs(), nodeIds.length * graceMsPerNode);
+    for (const id of nodeIds) this.#nodes.set(id, { heardMs: nowMs, deadlineMs });
   }
 
   heard(nodeId: string, nowMs: number): void {

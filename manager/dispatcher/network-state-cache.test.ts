@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
+import { runAtOnce } from '../../proto/base/steps.ts';
 import { decodeFeedPage } from '../../proto/rpc/feed-page.ts';
 import { createMemoryStore, type Transaction } from '../store/index.ts';
 import { AffectedObjects } from './events.ts';
@@ -64,7 +65,7 @@ describe('NetworkStateCache', () => {
           tx.create('SERVICE', { id: 's', spec: { name: 'web', task: { networks: [{ network: 'net' }] } } });
         });
         const watcher = store.watch();
-        const cache = NetworkStateCache.of(store.view());
+        const cache = runAtOnce(NetworkStateCache.build(store.view()));
         const feed = cache.feed('net');
         assert.ok(feed);
         const known: Known = new Map(feed.list('services').map((service) => [service.id, service]));
@@ -79,7 +80,7 @@ describe('NetworkStateCache', () => {
           const { digest } = feed.sealed;
           for (const one of changed) one.seal();
           for (const page of feed.pagesSince(digest).pages) follow(known, page);
-          const rebuilt = NetworkStateCache.of(store.view()).feed('net');
+          const rebuilt = runAtOnce(NetworkStateCache.build(store.view())).feed('net');
           assert.ok(rebuilt);
           assert.deepEqual(
             [...known.values()].toSorted(byId),

@@ -1,3 +1,4 @@
+import type { Steps } from '../../proto/base/steps.ts';
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
 import type { Endpoint, Service, Task } from '../../proto/model/index.ts';
@@ -18,13 +19,13 @@ export class NetworkStateCache {
   /** The networks that list each service. */
   readonly #serviceNetworks = new Map<string, readonly string[]>();
 
-  static of(view: View): NetworkStateCache {
+  static *build(view: View): Steps<NetworkStateCache> {
     const cache = new NetworkStateCache();
     for (const network of view.list('NETWORK')) cache.addNetwork(network.id, view.version);
     for (const service of view.list('SERVICE')) cache.lookAtService(service.id, view);
-    for (const endpoint of view.list('ENDPOINT')) cache.lookAtEndpoint(endpoint.id, view);
+    for (const endpoint of view.list('ENDPOINT')) yield cache.lookAtEndpoint(endpoint.id, view);
     cache.#changed.clear();
-    for (const feed of cache.#networks.values()) feed.seal();
+    for (const feed of cache.#networks.values()) yield* feed.sealInSteps();
     return cache;
   }
 

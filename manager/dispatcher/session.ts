@@ -79,12 +79,14 @@ export class AgentSession {
     this.write(message).catch((error: Error) => this.end(error));
   }
 
-  /**
-   * Sends what has changed; changes are coalesced while the agent reads slowly. Without `hasOwnNews`, only the feeds are checked.
-   */
-  refresh(hasOwnNews = true): void {
+  /** The node's own assignments may have changed. */
+  invalidate(): void {
+    this.#hasOwnNews = true;
+  }
+
+  /** Sends what has changed. Changes are coalesced while the agent reads slowly. */
+  flush(): void {
     this.#isStale = true;
-    this.#hasOwnNews ||= hasOwnNews;
     if (this.#isTelling) return;
     this.#isTelling = true;
     this.#tell().catch((error: unknown) => this.end(error instanceof Error ? error : new Error(String(error))));
@@ -104,7 +106,7 @@ export class AgentSession {
   answerHeartbeat(): void {
     this.#isAnswerDue ||= !this.#hasSentSinceHeartbeat;
     this.#hasSentSinceHeartbeat = false;
-    if (this.#isAnswerDue) this.refresh(false);
+    if (this.#isAnswerDue) this.flush();
   }
 
   async #tell(): Promise<void> {

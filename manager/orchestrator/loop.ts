@@ -1,5 +1,5 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
-import { isEqual, isFinal, isGlobal, type Node, type Task } from '../../proto/model/index.ts';
+import { isEqual, isFinal, type Node, type Task } from '../../proto/model/index.ts';
 import { claimedSlots, type Batch, type ChangeEvent, type Store, type View } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { applyAction } from './apply.ts';
@@ -10,6 +10,8 @@ import { isGood } from './slot.ts';
 const taskHistoryDefault = 5;
 /** A large service is planned less often, so that thousands of tasks that report one by one cost no more than they must. */
 const tasksPlannedPerMs = 100;
+/** Further services wait for the next pass: a longer one would block the event loop and overflow the watch. */
+const passTasksMax = 5000;
 
 export interface OrchestratorOptions {
   readonly store: Store;
@@ -59,7 +61,12 @@ function planAll(ids: readonly string[], view: View, nowMs: number, services: Di
   const historyMax = view.cluster()?.spec.taskHistory ?? taskHistoryDefault;
   const findNode = (id: string): Node | undefined => view.get('NODE', id);
   const outage = new OutageFacts(view);
+  let planned = 0;
   return ids.flatMap((id) => {
+    if (planned >= passTasksMax) {
+      services.wakeAt(id, nowMs);
+      return [];
+    }
     const service = serviceOf(view, id);
     if (service === undefined) return [];
     const tasks = view.tasksOfService(id);
@@ -69,6 +76,7 @@ function planAll(ids: readonly string[], view: View, nowMs: number, services: Di
       { service, tasks, findNode, nodes: () => view.list('NODE'), historyMax, claimed, outage },
       nowMs,
     );
+    planned += tasks.length + plan.actions.length;
     if (plan.wakeAtMs !== undefined) services.wakeAt(id, plan.wakeAtMs);
     return plan.actions.map((action) => ({ service, action }));
   });
@@ -111,9 +119,10 @@ class DirtyServices {
       this.#resting.clear();
     }
     this.#lastMs = nowMs;
-    for (const [id, atMs] of this.#later) if (atMs <= nowMs) this.#now.add(id);
+    // These come first, so that busy services cannot starve those that an earlier pass left out.
+    const woken = [...this.#later].filter(([, atMs]) => atMs <= nowMs).map(([id]) => id);
     const due: string[] = [];
-    for (const id of this.#now) {
+    for (const id of new Set([...woken, ...this.#now])) {
       const untilMs = this.#resting.get(id) ?? 0;
       if (untilMs > nowMs) {
         this.#later.set(id, untilMs);
@@ -138,7 +147,7 @@ class DirtyServices {
     if (event.kind === 'CLUSTER') this.addAll(view);
     if (event.kind === 'NODE' && (event.action !== 'updated' || nodeChanged(event.previous, event.object))) {
       for (const task of view.tasksOfNode(event.object.id)) this.#now.add(task.serviceId);
-      for (const service of view.list('SERVICE')) if (isGlobal(service.spec.mode)) this.#now.add(service.id);
+      for (const service of view.globalServices()) this.#now.add(service.id);
     }
   }
 }

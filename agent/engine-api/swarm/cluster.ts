@@ -4,6 +4,7 @@ import type { ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
 import type { ListRequestInput } from '../../../proto/gen/tallship/v1/ListRequest.ts';
 import { fieldOfKind, type KnownKind, type ObjectOfKind } from '../../../proto/model/index.ts';
 import { AppError, connect, type Client } from '../../../proto/rpc/index.ts';
+import { listAll, listCountedServices, type CountedService } from '../../../proto/rpc/list.ts';
 import { currentActor } from '../actor.ts';
 
 /** This host's place in a cluster. */
@@ -112,8 +113,16 @@ export class Cluster {
     narrow: Omit<ListRequestInput, 'kind'> = {},
     { timeoutMs = answerTimeoutMs }: TimeoutOptions = {},
   ): Promise<ObjectOfKind[K][]> {
-    const { objects } = await this.#ask((control) => control.list({ ...narrow, kind }, { timeoutMs }), timeoutMs);
+    const objects = await this.#ask(
+      (control) => listAll((page) => control.list(page, { timeoutMs }), { ...narrow, kind }),
+      timeoutMs,
+    );
     return objects.flatMap((object) => object[fieldOfKind[kind]] ?? []) as ObjectOfKind[K][];
+  }
+
+  listCountedServices(narrow: ListRequestInput): Promise<CountedService[]> {
+    const timeoutMs = answerTimeoutMs;
+    return this.#ask((control) => listCountedServices((page) => control.list(page, { timeoutMs }), narrow), timeoutMs);
   }
 
   /** By id, name or start of an id. */
