@@ -1,0 +1,50 @@
+import { createServer } from 'node:net';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { SimulatedAgent, type AgentIdentity } from './agent.ts';
+
+/** The load generator: `generator.ts SOCKET MANAGER…`. A client sends a JSON list of agents to add, and gets a `LoadStatus`. */
+
+export type LoadStatus = Readonly<Record<keyof SimulatedAgent['counts'] | 'connected' | 'behind' | 'cpuMs', number>>;
+
+const joiningMax = 32;
+const [path = '', ...managers] = process.argv.slice(2);
+const agents: SimulatedAgent[] = [];
+
+function sum(count: (agent: SimulatedAgent) => number | boolean): number {
+  return agents.reduce((total, agent) => total + Number(count(agent)), 0);
+}
+
+function status(): LoadStatus {
+  const newest = new Map<string, number>();
+  for (const { networks } of agents) {
+    for (const [id, version] of networks.versions) newest.set(id, Math.max(version, newest.get(id) ?? 0));
+  }
+  const { user, system } = process.cpuUsage();
+  return {
+    connected: sum(({ session }) => session.connected),
+    behind: sum(({ networks }) => networks.versions.entries().some(([id, version]) => version !== newest.get(id))),
+    sessions: sum(({ counts }) => counts.sessions),
+    assigned: sum(({ counts }) => counts.assigned),
+    running: sum(({ counts }) => counts.running),
+    stopped: sum(({ counts }) => counts.stopped),
+    cpuMs: (user + system) / 1000,
+  };
+}
+
+async function add(identities: readonly AgentIdentity[]): Promise<void> {
+  for (const identity of identities) {
+    while (sum(({ session }) => !session.connected) >= joiningMax) await sleep(20);
+    const agent = new SimulatedAgent(identity, managers);
+    agents.push(agent);
+    agent.session.start();
+  }
+}
+
+createServer({ allowHalfOpen: true }, (socket) => {
+  let request = '';
+  socket.on('data', (data) => (request += data.toString()));
+  socket.on('end', () => {
+    socket.end(JSON.stringify(status()));
+    void add(JSON.parse(request));
+  });
+}).listen(path);
