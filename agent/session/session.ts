@@ -38,6 +38,9 @@ const retryDelayMs = { first: 50, max: 1000 };
 /** The leader is taken for gone after as many heartbeat periods without any message. */
 const silentPeriodsMax = 4;
 const welcomeTimeoutMs = 5000;
+/** Each reported state is a Raft write. These are sent only if the task is still in one of them after the delay. */
+const transientStates: ReadonlySet<unknown> = new Set(['ACCEPTED', 'PREPARING', 'TASK_READY']);
+const transientDelayMs = 50;
 
 /**
  * The agent's standing conversation with the leader. It looks for the leader by itself, through any manager, for as long as it runs;
@@ -50,6 +53,7 @@ export class Session {
   readonly #reports = new Map<string, TaskStatusInput>();
   #stream: ClientDuplex<AgentMessageInput, ManagerMessage> | undefined;
   #flushing = false;
+  #delayedFlush: NodeJS.Timeout | undefined;
   #isDescriptionStale = false;
   #done: Promise<void> | undefined;
 
@@ -73,7 +77,8 @@ export class Session {
   /** Sends the status with the next batch. While there is no leader it is kept: the newest per task. */
   report(taskId: string, status: TaskStatusInput): void {
     this.#reports.set(taskId, status);
-    void this.#flush();
+    if (!transientStates.has(status.state)) void this.#flush();
+    else this.#delayedFlush ??= setTimeout(() => void this.#flush(), transientDelayMs).unref();
   }
 
   /** Sends a message if connected. For state that `onConnected` reports in full. */
@@ -164,6 +169,8 @@ export class Session {
 
   /** One batch at a time: what changes while it is written goes with the next. */
   async #flush(): Promise<void> {
+    clearTimeout(this.#delayedFlush);
+    this.#delayedFlush = undefined;
     const stream = this.#stream;
     if (this.#flushing || stream === undefined) return;
     this.#flushing = true;

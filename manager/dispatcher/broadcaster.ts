@@ -2,11 +2,9 @@ import type { Clock } from '../../proto/base/index.ts';
 import type { Feed } from './feed.ts';
 import type { AgentSession } from './session.ts';
 
-/** At most 1,000 messages a second per queue, in slices that are short enough not to delay other work. */
+/** At most 1,000 messages a second per queue, and fewer while the event loop is busy. */
 const sliceSessionsMax = 16;
 const slicePauseMs = 16;
-/** A busy event loop ends pauses late, and the next slice makes up for that. */
-const lateSliceSessionsMax = 128;
 
 /**
  * Paces the messages to agents. Changes accumulate while a session waits for its turn, so the number of messages is
@@ -21,17 +19,17 @@ export class Broadcaster {
 
   constructor(clock: Clock, subscribersOf: (feed: Feed) => Iterable<AgentSession>) {
     this.#subscribersOf = subscribersOf;
-    this.#round = new PacedQueue(clock, () => this.#startRound());
-    this.#assignments = new PacedQueue(clock, () => undefined);
+    this.#round = new PacedQueue(clock, (session) => {
+      session.flush();
+      if (this.#round.sessions.size === 0) this.#startRound();
+    });
+    this.#assignments = new PacedQueue(clock, (session) => session.refresh());
   }
 
   /** `sessions` are those whose own assignments have changed. */
   add(feeds: Iterable<Feed>, sessions: Iterable<AgentSession>): void {
     for (const feed of feeds) this.#changed.add(feed);
-    for (const session of sessions) {
-      session.invalidate();
-      this.#assignments.sessions.add(session);
-    }
+    for (const session of sessions) this.#assignments.sessions.add(session);
     if (this.#round.sessions.size === 0) this.#startRound();
     this.#assignments.send();
     this.#round.send();
@@ -55,14 +53,14 @@ export class Broadcaster {
 class PacedQueue {
   readonly sessions = new Set<AgentSession>();
   readonly #clock: Clock;
-  readonly #refill: () => void;
+  readonly #serve: (session: AgentSession) => void;
   #allowance = sliceSessionsMax;
   #sliceStartMs = 0;
   #cancelPause: (() => void) | undefined;
 
-  constructor(clock: Clock, refill: () => void) {
+  constructor(clock: Clock, serve: (session: AgentSession) => void) {
     this.#clock = clock;
-    this.#refill = refill;
+    this.#serve = serve;
   }
 
   send(): void {
@@ -76,8 +74,7 @@ class PacedQueue {
       if (this.#allowance < 1) return this.#pause();
       this.sessions.delete(session);
       this.#allowance -= 1;
-      session.flush();
-      if (this.sessions.size === 0) this.#refill();
+      this.#serve(session);
     }
   }
 
@@ -88,10 +85,7 @@ class PacedQueue {
   #pause(): void {
     this.#cancelPause = this.#clock.after(slicePauseMs, () => {
       this.#cancelPause = undefined;
-      const nowMs = this.#clock.now();
-      const slices = Math.max(1, (nowMs - this.#sliceStartMs) / slicePauseMs);
-      this.#allowance = Math.min(slices * sliceSessionsMax, lateSliceSessionsMax);
-      this.#sliceStartMs = nowMs;
+      this.#sliceStartMs = -Infinity;
       this.send();
     });
   }

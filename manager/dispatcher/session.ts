@@ -79,9 +79,10 @@ export class AgentSession {
     this.write(message).catch((error: Error) => this.end(error));
   }
 
-  /** The node's own assignments may have changed. */
-  invalidate(): void {
+  /** Like `flush`, after a change to the node's own assignments. */
+  refresh(): void {
     this.#hasOwnNews = true;
+    this.flush();
   }
 
   /** Sends what has changed. Changes are coalesced while the agent reads slowly. */

@@ -5,6 +5,7 @@ import protobuf from 'protobufjs';
 import { Decoders } from './decoder.ts';
 import { encoderOf } from './encoder.ts';
 import { decode, decodeFrozen, encode, schema } from './protocol.ts';
+import { Writer } from './writer.ts';
 
 type Message = Record<string, unknown>;
 
@@ -15,7 +16,7 @@ const scalars: Readonly<Record<string, fc.Arbitrary<unknown>>> = {
   int32: fc.constantFrom(0, -1, 2 ** 31 - 1),
   uint32: fc.constantFrom(0, 1.5, 2 ** 32 - 1),
   int64: fc.constantFrom(0, -1, 1.5, '12', Number.MIN_SAFE_INTEGER, Number.MAX_SAFE_INTEGER),
-  uint64: fc.constantFrom(0, 1, 2 ** 32, Number.MAX_SAFE_INTEGER),
+  uint64: fc.constantFrom(0, 1, -1, 2 ** 32, 2 ** 63, Infinity, Number.MAX_SAFE_INTEGER),
 };
 
 function valueOf({ type, resolvedType }: protobuf.Field): fc.Arbitrary<unknown> {
@@ -53,7 +54,7 @@ it('every message type is encoded and decoded as protobufjs does it, down to the
   for (const type of schema.nestedArray.filter((one) => one instanceof protobuf.Type)) {
     for (const message of fc.sample(messageOf(type), { numRuns: 8, seed: 1 })) {
       const theirs = type.encode(type.fromObject(message)).finish();
-      const ours = encoderOf(type)(message, protobuf.Writer.create()).finish();
+      const ours = encoderOf(type)(message, new Writer()).finish();
       const expected = reference(type, theirs);
       assert.deepEqual(reference(type, ours), expected);
       for (const decoded of decoders.flatMap((one) =>
@@ -63,6 +64,16 @@ it('every message type is encoded and decoded as protobufjs does it, down to the
         assert.equal(JSON.stringify(decoded), JSON.stringify(expected));
       }
     }
+  }
+});
+
+it('nested lengths are right around every varint and buffer boundary', () => {
+  for (const length of [2 ** 7, 2 ** 14, 2 ** 16].flatMap((edge) =>
+    Array.from({ length: 40 }, (_, at) => edge - 35 + at),
+  )) {
+    const image = 'x'.repeat(length);
+    const { spec, specVersion } = decode('Task', encode('Task', { spec: { container: { image } }, specVersion: 3 }));
+    assert.deepEqual([spec.container.image, specVersion], [image, 3]);
   }
 });
 

@@ -1,17 +1,15 @@
 import protobuf from 'protobufjs';
-import { compile, fieldsOf, isLong, isPackable, scalarOf, wireTypeOf } from './codegen.ts';
+import { compile, fieldsOf, isPackable, scalarOf, wireTypeOf } from './codegen.ts';
 import { sharedBytesOf, sharedType } from './shared-specs.ts';
+import { Writer } from './writer.ts';
 
-type Encoder = (message: object, writer: protobuf.Writer) => protobuf.Writer;
+type Encoder = (message: object, writer: Writer) => Writer;
 
 const lengthDelimited = 2;
 const compiled = new Map<protobuf.Type, Encoder>();
 
 const helpers = {
   sharedBytesOf,
-  /** Numbers beyond 64 bits saturate instead of wrapping around. */
-  toLong: (value: unknown): unknown =>
-    typeof value === 'number' ? Math.max(-(2 ** 63), Math.min(value, 2 ** 63 - 1024)) : value,
   expect(isValid: boolean, problem: string): void {
     if (!isValid) throw new TypeError(problem);
   },
@@ -34,14 +32,16 @@ export function encoderOf(type: protobuf.Type): Encoder {
 }
 
 function writeField(field: protobuf.Field): string {
-  const open = `${writeTag(field.id, lengthDelimited)}.fork()`;
+  const isSupported = field.resolvedType !== null || field.type in Writer.prototype;
+  if (!isSupported) throw new Error(`${field.fullName}: Writer has no method for ${field.type}`);
+  const open = `const start = ${writeTag(field.id, lengthDelimited)}.open()`;
   if (field.map) {
     return `expect(typeof value === 'object', '${field.fullName}: object expected');
       for (const key of Object.keys(value)) {
         ${open};
         ${writeTag(1, lengthDelimited)}.string(key);
         ${writeValue(field, 2, coerce(field, 'value[key]'))};
-        writer.ldelim();
+        writer.close(start);
       }`;
   }
   if (!field.repeated) {
@@ -54,14 +54,14 @@ function writeField(field: protobuf.Field): string {
   return `${check} if (value.length > 0) {
     ${open};
     for (const item of value) writer.${scalarOf(field)}(${item} ?? 0);
-    writer.ldelim();
+    writer.close(start);
   }`;
 }
 
 function writeValue(field: protobuf.Field, id: number, value: string): string {
   const tagged = writeTag(id, wireTypeOf(field));
   if (!(field.resolvedType instanceof protobuf.Type)) return `${tagged}.${scalarOf(field)}(${value})`;
-  const nested = `message${field.id}(${value}, ${tagged}.fork()).ldelim()`;
+  const nested = `{ const start = ${tagged}.open(); message${field.id}(${value}, writer).close(start); }`;
   if (field.resolvedType.name !== sharedType) return nested;
   return `const bytes = sharedBytesOf(${value}, message${field.id}); if (bytes) ${tagged}.bytes(bytes); else ${nested}`;
 }
@@ -73,6 +73,5 @@ function writeTag(id: number, wireType: number): string {
 function coerce(field: protobuf.Field, value: string): string {
   if (field.resolvedType instanceof protobuf.Enum) return `enum${field.id}.numberOf(${value})`;
   if (field.resolvedType !== null || field.type === 'bytes' || field.type === 'bool') return value;
-  if (isLong(field)) return `toLong(${value})`;
   return field.type === 'string' ? `String(${value})` : `Number(${value})`;
 }

@@ -10,6 +10,7 @@ import type { ProtoGrpcType as TelemetryTypes } from '../gen/telemetry.ts';
 import { Decoders } from './decoder.ts';
 import { encoderOf } from './encoder.ts';
 import { decodeMessages, encodeMessages } from './raft-batch.ts';
+import { Writer } from './writer.ts';
 
 type V1 = (CaTypes & ControlTypes & DispatcherTypes & RaftTypes & StoreTypes & TelemetryTypes)['tallship']['v1'];
 
@@ -43,7 +44,7 @@ function typeOf(name: string): protobuf.Type {
 }
 
 function write(name: string, value: object): Buffer {
-  return asBuffer(encoderOf(typeOf(name))(value, protobuf.Writer.create()).finish());
+  return encoderOf(typeOf(name))(value, new Writer()).finish();
 }
 
 function read(decoders: Decoders, name: string, bytes: Uint8Array): object {

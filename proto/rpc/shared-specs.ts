@@ -1,4 +1,5 @@
-import protobuf from 'protobufjs';
+import type protobuf from 'protobufjs';
+import { Writer } from './writer.ts';
 
 /** Every write of a task repeats its spec. Frozen specs with equal bytes are one object, which is decoded and encoded once. */
 export const sharedType = 'TaskSpec';
@@ -28,11 +29,8 @@ export function withSharing(decode: (reader: protobuf.Reader, end: number) => ob
 }
 
 /** Undefined for a spec that is not shared, and so may change. */
-export function sharedBytesOf(
-  spec: object,
-  encode: (spec: object, writer: protobuf.Writer) => protobuf.Writer,
-): Uint8Array | undefined {
+export function sharedBytesOf(spec: object, encode: (spec: object, writer: Writer) => Writer): Uint8Array | undefined {
   const encoding = encodings.get(spec);
   // Copied out of Node's buffer pool, which it would otherwise keep alive.
-  return encoding && (encoding.bytes ??= new Uint8Array(encode(spec, protobuf.Writer.create()).finish()));
+  return encoding && (encoding.bytes ??= new Uint8Array(encode(spec, new Writer()).finish()));
 }

@@ -24,7 +24,7 @@ interface SimulatedTask {
   step: number;
 }
 
-/** The agent's real session and bus connection, without containers. A task waits for its networks and reports every state. */
+/** The agent's real session and bus connection, without containers. A task waits for its networks and passes through every state. */
 export class SimulatedAgent {
   readonly counts = { sessions: 0, assigned: 0, running: 0, stopped: 0 };
   readonly session: Session;
