@@ -72,7 +72,7 @@ export function describeQuality(quality: PathQuality | undefined, paint: Paint):
     droppedBytes === undefined
       ? ''
       : paint('yellow', `; echo requests of ${droppedBytes} bytes do not, which may be an MTU black hole`);
-  return `${Math.round(sent * (1 - loss))} of ${sent} probes answered, round trip ${rttMs.toFixed(1)} ms, ${size}${warning}`;
+  return `${Math.round(sent * (1 - loss))} of ${sent} probes answered, round trip ${rttMs.toFixed(2)} ms, ${size}${warning}`;
 }
 
 export function hopLabel({ kind, host, name }: Hop, { from, to, encrypted }: TracePath): string {

@@ -16,6 +16,8 @@ export interface HostPath extends PathHealth, Tunnel {}
 /** The paths between hosts whose agents answered. */
 export function pathsOf({ hosts }: Topology): HostPath[] {
   const reachable = hosts.flatMap(({ name, seen }) => ('error' in seen ? [] : [{ name, ...seen }]));
+  // A worker knows its peers only by address.
+  const isLocalView = hosts.length === 1 && hosts[0]?.nodeId === undefined;
   const byId = new Map(reachable.map((host) => [host.nodeId, host]));
   const byVtep = new Map(reachable.map((host) => [host.vtep, host]));
   return reachable.flatMap(({ name: from, nodeId, paths, poorPaths = [] }) => {
@@ -31,7 +33,7 @@ export function pathsOf({ hosts }: Topology): HostPath[] {
       return [{ nodeId: peer.nodeId, vtep, encrypted: false, state: 'down', sinceMs: 0, sent: 1, loss: 1 }];
     });
     return (paths ?? failures).flatMap((path) => {
-      const to = byId.get(path.nodeId)?.name;
+      const to = byId.get(path.nodeId)?.name ?? (isLocalView ? path.vtep : undefined);
       return to === undefined ? [] : [{ from, to, ...path }];
     });
   });

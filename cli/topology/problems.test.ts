@@ -72,3 +72,8 @@ test('a node that has the address of another is named', () => {
     { host: 'a', problem: 'duplicate address 10.0.0.2: it belongs to node b, but a has it too' },
   ]);
 });
+
+test('a worker names a broken path by the address of its peer', () => {
+  const hosts = [host('a', '10.0.0.1', [], { paths: [path('b', { vtep: '10.0.0.2', state: 'down' })] })];
+  assert.deepEqual(problemsOf({ hosts, services: {} }), [{ host: 'a', problem: 'no reply from 10.0.0.2 over VXLAN' }]);
+});

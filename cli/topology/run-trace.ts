@@ -19,7 +19,7 @@ import {
   sharedAddresses,
   type TraceEndpoint,
 } from './trace-path.ts';
-import { noHealthyTask, retirementTest, type Workloads } from './workloads.ts';
+import { isServing, noHealthyTask, retirementTest, type Workloads } from './workloads.ts';
 
 const attemptsMax = 3;
 const concurrentTraces = 8;
@@ -70,13 +70,13 @@ export async function runNodeTrace(
   return paths.length > 0 ? report : { ...report, reason: `${from.name} has no tunnel to ${to.name}` };
 }
 
-/** Appends the names of the containers that it traces to `involved`, or '' for an address that belongs to none. */
+/** Appends the names of the containers that it traces to `involved`. */
 async function traceOnce(agents: Agents, lookup: FailedLookup, port: number, involved: string[]): Promise<TraceReport> {
   const { topology, workloads, from, name } = lookup;
   const addresses = await addressesOf(agents, lookup);
   const targets = [...new Set(addresses.flatMap((address) => backendsOf(topology, from, address)))];
   const ways = targets.map((address) => pathTo(topology, from, address));
-  involved.push(...ways.map(({ to }) => to?.container ?? ''));
+  involved.push(...ways.flatMap(({ to }) => to?.container ?? []));
   const [traces, audit] = await Promise.all([
     mapLimited(ways, concurrentTraces, (way) => follow(agents, way, port)),
     agents.audit(from),
@@ -116,13 +116,15 @@ async function testVirtualAddresses(
 async function hasChanged(context: Context, before: Workloads, involved: readonly string[]): Promise<boolean> {
   const now = await collectWorkloads(context);
   const isRollingOut = [before, now].some(({ services }) => services.some(({ update }) => update.state === 'UPDATING'));
-  return involved.some(retirementTest(now)) || (isRollingOut && involved.includes(''));
+  return involved.some(retirementTest(now)) || isRollingOut;
 }
 
 function findSource(topology: Topology, workloads: Workloads, reference: string): TraceEndpoint {
   const containers = findContainers(topology, reference);
-  const isRetiring = retirementTest(workloads);
-  const found = containers.find(({ container }) => !isRetiring(container)) ?? containers[0];
+  const serving = new Map(workloads.tasks.filter(isServing).map((task) => [task.status.containerId, task.specVersion]));
+  // During a rollout, a task with the newest spec is the one that will stay.
+  const rank = ({ containerId }: TraceEndpoint): number => serving.get(containerId) ?? -1;
+  const [found] = containers.toSorted((a, b) => rank(b) - rank(a));
   if (found !== undefined) return found;
   const host = findHost(topology, reference);
   if (host !== undefined) return hostEndpoint(host.name);

@@ -27,6 +27,13 @@ export function retirementTest({ tasks }: Workloads): (container: string) => boo
   };
 }
 
+/** The IDs of new tasks whose network may not be set up yet. */
+export function startingTaskIds({ tasks }: Workloads, nowMs: number): string[] {
+  return tasks
+    .filter(({ status }) => status.state !== 'RUNNING' && nowMs - status.atMs < startupMs)
+    .map(({ id }) => id);
+}
+
 /** Whether the service's tasks are being started, replaced or removed, so that a refused connection is expected. */
 export function isChanging({ tasks }: Workloads, { id, update, removing }: Service, nowMs: number): boolean {
   if (removing || update.state === 'UPDATING' || update.state === 'ROLLING_BACK') return true;

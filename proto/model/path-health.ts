@@ -13,7 +13,7 @@ export interface PathHealth {
   readonly sent: number;
   /** The share of them that got no reply, from 0 to 1. */
   readonly loss: number;
-  /** Median round-trip time. Absent without a reply. */
+  /** Round-trip time: the median over recent rounds. Absent without a reply. */
   readonly rttMs?: number;
   /** The largest IP packet that passes between the tunnel endpoints. Absent until it is measured. */
   readonly mtu?: number;

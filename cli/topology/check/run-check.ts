@@ -3,7 +3,7 @@ import { Agents } from '../agents.ts';
 import { collectTopology, collectWorkloads } from '../collect.ts';
 import { hostNamed, observationOf, type Topology } from '../model.ts';
 import type { HostPath } from '../paths.ts';
-import { isChanging, retirementTest, type Workloads } from '../workloads.ts';
+import { isChanging, retirementTest, startingTaskIds, type Workloads } from '../workloads.ts';
 import { checkContainers, symptomOf, type PairResult } from './containers.ts';
 import { checkHosts, checkServices } from './hosts.ts';
 import { checkNodePaths } from './node-paths.ts';
@@ -36,9 +36,12 @@ export async function runCheck(context: Context, outbound: string | undefined): 
   const isFaulty = (pair: PairResult): boolean => symptomOf(pair) !== undefined;
   const remaining = containers.pairs.some(isFaulty) ? await collectTopology(context) : topology;
   const after = await collectWorkloads(context);
-  const isGone = departureTest(topology, remaining, after);
+  const hasLeft = departureTest(topology, remaining, after);
+  const starting = startingTaskIds(workloads, startedAtMs);
+  const isTransient = (container: string): boolean =>
+    hasLeft(container) || starting.some((id) => container.endsWith(id));
   const pairs = containers.pairs.filter(
-    (pair) => !isFaulty(pair) || ![pair.from.container, pair.to.container].some(isGone),
+    (pair) => !isFaulty(pair) || ![pair.from.container, pair.to.container].some(isTransient),
   );
   const discount = ({ level, message, containers: involved = [], serviceId }: Finding): Finding[] => {
     const [changing] = [workloads, after].flatMap((each) =>
@@ -46,8 +49,8 @@ export async function runCheck(context: Context, outbound: string | undefined): 
     );
     if (changing !== undefined)
       return [{ level: 'untested', message: `service ${changing.spec.name}, which is starting or being updated` }];
-    return involved.some(isGone)
-      ? [{ level: 'untested', message: 'containers that stopped during the check' }]
+    return involved.some(isTransient)
+      ? [{ level: 'untested', message: 'containers that started or stopped during the check' }]
       : [{ level, message }];
   };
   const faulty = pairs.filter(isFaulty).length;
