@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
+import { execFile } from 'node:child_process';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 import { createLog, systemClock } from '../../../proto/base/index.ts';
 import { VirtualClock } from '../../../proto/base/virtual-clock.ts';
 import type { NodeReportInput } from '../../../proto/gen/tallship/v1/NodeReport.ts';
@@ -28,10 +30,12 @@ let directory: string;
 let server: ServerProcess;
 let history: History;
 let archive: Archive;
+let ports: number[];
 
 before(async () => {
   directory = await mkdtemp(join(tmpdir(), 'ts-telemetry-'));
-  const [port = 0, leaf = 0] = await findFreePorts(2);
+  ports = await findFreePorts(2);
+  const [port = 0, leaf = 0] = ports;
   const configFile = join(directory, 'history.conf');
   const plan = { nodeId: 'm1', directory, password: 'secret', ports: { client: 0, route: 0, leaf, history: port } };
   await writeFile(configFile, renderHistory(plan));
@@ -201,4 +205,17 @@ test('the topology of a past moment has the objects of that moment, without thei
   );
   assert.doesNotMatch(JSON.stringify(snapshots), /hunter2/);
   await assert.rejects(topology.at(at(-1), signal), { code: 'notFound', message: /history begins at/ });
+});
+
+test('a process exits after closing a history that never connected, or failed to open a reader', async () => {
+  const script = `
+    const { History } = await import('${import.meta.resolve('../history.ts')}');
+    const [reading, connecting] = [${ports.join()}].map((port) => new History({ port, password: 'secret', log: console }));
+    while (await reading.last('LOGS', 'ts.log.x').catch(() => true)) await new Promise((resolve) => setTimeout(resolve, 20));
+    console.log(await reading.read('LOGS', 'ts.log..invalid', {}).next().catch((error) => error.code));
+    await Promise.all([reading.close(), connecting.close()]);`;
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', script], {
+    timeout: 60_000,
+  });
+  assert.equal(stdout, 'unavailable\n');
 });
