@@ -23,9 +23,9 @@ export class FlowGaps {
   take(): string[] {
     const lines = [...this.#warnings].slice(this.#warningsTaken);
     for (const [hostname, { records, reports }] of this.#dropped) {
-      if (records > 0)
-        lines.push(`${hostname}: ${records} records were dropped because a flow table was full or flushed`);
-      if (reports > 0) lines.push(`${hostname}: ${reports} reports were dropped before this manager could store them`);
+      if (records > 0) lines.push(`${hostname}: dropped records: ${records} (a flow table was full or flushed)`);
+      if (reports > 0)
+        lines.push(`${hostname}: dropped reports: ${reports} (this manager could not receive or store them in time)`);
     }
     this.#warningsTaken = this.#warnings.size;
     this.#dropped.clear();

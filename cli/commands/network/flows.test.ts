@@ -49,9 +49,9 @@ test('filters match whole values, and bad ones are errors', async () => {
 test('warns about every drop, and once about a node that records nothing', () => {
   const gaps = new FlowGaps();
   gaps.add({ ...report, droppedRecords: 7, flowWarning: 'off' });
-  assert.match(gaps.take().join('\n'), /^h1: off\nh1: 7 records/);
+  assert.match(gaps.take().join('\n'), /^h1: off\nh1: dropped records: 7 /);
   gaps.add({ ...report, droppedReports: 2, flowWarning: 'off' });
-  assert.match(gaps.take().join('\n'), /^h1: 2 reports[^\n]*$/);
+  assert.match(gaps.take().join('\n'), /^h1: dropped reports: 2 [^\n]*$/);
 });
 
 test('a time of day is the last such local time', () => {
