@@ -147,7 +147,10 @@ function concernsServers(batch: Batch): boolean {
   if (batch.overflow) return true;
   return batch.events.some(
     ({ kind, action, object, previous }) =>
-      kind === 'NODE' && (action !== 'updated' || object.manager?.address !== previous?.manager?.address),
+      kind === 'NODE' &&
+      (action !== 'updated' ||
+        object.spec.role !== previous?.spec.role ||
+        object.manager?.address !== previous?.manager?.address),
   );
 }
 

@@ -122,17 +122,23 @@ function logTo(path: string): object {
   return { log_file: path, logfile_size_limit: logFileBytesMax };
 }
 
-/** Certificates name their owners: managers by their common host name, each worker by its subject. */
+/** Each user is a certificate subject. A manager's certificate outlives its role, so it counts only while the node has that role. */
 function usersOf(clusterId: string, nodes: readonly Node[]): object[] {
   const workers = nodes.map(({ id }) => ({
     user: `CN=${id},OU=worker,O=${clusterId}`,
     permissions: {
       publish: [`ts.log.${id}.>`, `ts.stat.${id}`, `ts.flow.${id}.>`],
       // Not _INBOX.>: by it managers get the container logs that they read.
-      subscribe: ['ts.net.>', resendSubject(id)],
+      subscribe: [resendSubject(id)],
     },
   }));
-  return [{ user: serverName }, ...workers];
+  const managers = nodes.filter(({ spec, manager }) => spec.role === 'MANAGER' || manager !== undefined);
+  // With no user at all, as before a new manager has the node list, the server would not map certificates.
+  return [
+    { user: 'nobody' },
+    ...managers.map(({ id }) => ({ user: `CN=${id},OU=manager,O=${clusterId}` })),
+    ...workers,
+  ];
 }
 
 function render(config: object): string {
