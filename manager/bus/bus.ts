@@ -117,7 +117,8 @@ export class Bus {
 
   /** The certificates were renewed. */
   reload(): void {
-    for (const server of this.#servers) server.reload();
+    // The history server has neither certificates nor nodes, and a reload would interrupt its readers.
+    this.#servers[0]?.reload();
   }
 
   async stop(): Promise<void> {
