@@ -49,15 +49,6 @@ export async function sendEchoes(address: string, options: EchoOptions): Promise
   return await burst.run(send, () => reader.drain());
 }
 
-/** Whether the address answers one ICMP echo request. */
-export async function answersEcho(
-  address: string,
-  waitMs: number,
-  options: Omit<EchoOptions, 'count' | 'waitMs'> = {},
-): Promise<boolean> {
-  return (await sendEchoes(address, { ...options, count: 1, waitMs })).received > 0;
-}
-
 function openRaw({ domain, protocol }: Family, namespace: string | undefined): number {
   const open = (): number => checked(socketCall(domain, rawNonBlockingCloseOnExec, protocol), 'open an ICMP socket');
   return namespace === undefined ? open() : inNamespace(namespace, open);

@@ -35,7 +35,7 @@ export { findInside, openFlags, openInside, readInside } from './inside-root.ts'
 export { endHolder, holdDescriptors, takeHeld } from './holder.ts';
 export { ArpSocket } from './arp.ts';
 export type { BurstOptions, BurstResult } from './burst.ts';
-export { answersEcho, echoPacket, notePathMtu, sendEchoes } from './echo.ts';
+export { echoPacket, notePathMtu, sendEchoes } from './echo.ts';
 export { VxlanProbe, type VxlanSource, type VxlanTarget } from './vxlan-probe.ts';
 export { processEnd } from './process-end.ts';
 export { pathMtu } from './path-mtu.ts';
