@@ -5,14 +5,8 @@ import type { HelloInput } from '../../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
 import type { NetworkVersionInput } from '../../proto/gen/tallship/v1/NetworkVersion.ts';
 import type { TaskStatusInput } from '../../proto/gen/tallship/v1/TaskStatus.ts';
-import {
-  AppError,
-  connect,
-  NotLeaderError,
-  type Client,
-  type ClientDuplex,
-  type Credentials,
-} from '../../proto/rpc/index.ts';
+import { AppError, connect, type Client, type ClientDuplex, type Credentials } from '../../proto/rpc/index.ts';
+import { ReconnectPolicy } from './reconnect-policy.ts';
 
 export type DispatcherClient = Client<'Dispatcher'>;
 
@@ -34,7 +28,6 @@ export interface SessionPorts {
   readonly log: Log;
 }
 
-const retryDelayMs = { first: 50, max: 1000 };
 /** The leader is taken for gone after as many heartbeat periods without any message. */
 const silentPeriodsMax = 4;
 const welcomeTimeoutMs = 5000;
@@ -48,6 +41,7 @@ const transientDelayMs = 50;
  */
 export class Session {
   readonly #ports: SessionPorts;
+  readonly #reconnect = new ReconnectPolicy(Math.random);
   readonly #stopped = new AbortController();
   /** Latest status per task that the leader has not been sent yet. */
   readonly #reports = new Map<string, TaskStatusInput>();
@@ -100,24 +94,17 @@ export class Session {
   async #run(): Promise<void> {
     const { signal } = this.#stopped;
     let leader: string | undefined;
-    let delayMs = retryDelayMs.first;
     for (let attempt = 0; !signal.aborted; attempt++) {
       const managers = this.#ports.managers();
       const address = leader ?? managers[attempt % Math.max(managers.length, 1)];
-      leader = undefined;
-      if (address !== undefined) {
-        const began = Date.now();
-        const error = await this.#converse(address).catch((reason: unknown) => reason);
-        if (signal.aborted) return;
-        if (error instanceof NotLeaderError && error.leader !== address) leader = error.leader;
-        if (error instanceof AppError && error.code === 'forbidden') this.#ports.onRefused(error);
-        this.#ports.log.debug({ address, err: error }, 'session ended');
-        if (Date.now() - began > welcomeTimeoutMs) delayMs = retryDelayMs.first;
-      }
-      // A known new leader is tried at once; otherwise all agents of a cluster must not knock in step.
-      if (leader === undefined)
-        await sleep(delayMs * (0.5 + Math.random()), undefined, { signal }).catch(() => undefined);
-      delayMs = Math.min(delayMs * 2, retryDelayMs.max);
+      const began = Date.now();
+      const error = address && (await this.#converse(address).catch((reason: unknown) => reason));
+      if (signal.aborted) return;
+      if (error instanceof AppError && error.code === 'forbidden') this.#ports.onRefused(error);
+      this.#ports.log.debug({ address, err: error }, 'session ended');
+      const next = this.#reconnect.next({ address, error, lastedMs: Date.now() - began });
+      leader = next.address;
+      await sleep(next.delayMs, undefined, { signal }).catch(() => undefined);
     }
   }
 
@@ -137,6 +124,7 @@ export class Session {
           silence.restart(periodMs * silentPeriodsMax);
           heartbeat = setInterval(() => void this.#beat(stream), periodMs);
           this.#stream = stream;
+          this.#reconnect.connected();
           this.#ports.onConnected(client);
           void this.#flush();
         }
@@ -149,6 +137,7 @@ export class Session {
           }
           sequence = message.assignments.sequence;
         }
+        this.#reconnect.spreadMs = message.reconnectSpreadMs ?? this.#reconnect.spreadMs;
         this.#ports.onMessage(message, client);
       }
       throw new AppError('unavailable', `manager ${address} ended the session`);

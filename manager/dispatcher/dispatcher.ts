@@ -17,6 +17,7 @@ import { NetworkStateCache } from './network-state-cache.ts';
 import { IngressState } from './ingress-state.ts';
 import { refuseUnencryptedAgent } from './node-encryption.ts';
 import { isHostAlive } from './reachable.ts';
+import { reconnectSpreadMs } from './reconnect-spread.ts';
 import { SessionIndex } from './session-index.ts';
 import { AgentSession, type AgentStream, type Sources } from './session.ts';
 import { HeartbeatMonitor } from './heartbeat-monitor.ts';
@@ -98,6 +99,7 @@ export class Dispatcher implements Running {
       periodMs,
       ready.map((node) => node.id),
       clock.now(),
+      reconnectSpreadMs(view.count('NODE')),
     );
     this.#statuses = new StatusWriter(options);
     this.#leases = new Leases(options);

@@ -2,8 +2,8 @@
 const missedMax = 3;
 /** Heartbeats that a new leader waits for in addition: agents have to find it first. */
 const graceBeats = 3;
-/** All agents reconnect at once then, and each TLS handshake takes the leader's time. */
-const graceMsPerNode = 15;
+/** Likewise, in windows of `reconnectSpreadMs`: an agent may need several attempts. */
+const graceSpreads = 3;
 /** An agent that ended on a host that lives may take so long to start again before its tasks go elsewhere. */
 const restartMsMax = 15_000;
 
@@ -17,10 +17,9 @@ export class Liveness {
   readonly #nodes = new Map<string, Silence>();
   readonly #periodMs: () => number;
 
-  constructor(periodMs: () => number, nodeIds: readonly string[], nowMs: number) {
+  constructor(periodMs: () => number, nodeIds: readonly string[], nowMs: number, spreadMs = 0) {
     this.#periodMs = periodMs;
-    const deadlineMs =
-      nowMs + missedMax * periodMs() + Math.max(graceBeats * periodMs(), nodeIds.length * graceMsPerNode);
+    const deadlineMs = nowMs + (missedMax + graceBeats) * periodMs() + graceSpreads * spreadMs;
     for (const id of nodeIds) this.#nodes.set(id, { heardMs: nowMs, deadlineMs });
   }
 

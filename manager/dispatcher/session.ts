@@ -4,6 +4,7 @@ import type { FeedDigests } from '../../proto/gen/tallship/v1/FeedDigests.ts';
 import type { ManagerMessageInput } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
 import type { NetworkVersion } from '../../proto/gen/tallship/v1/NetworkVersion.ts';
 import { isEqual, type Task } from '../../proto/model/index.ts';
+import { isFenced } from '../../proto/model/outage.ts';
 import type { Duplex } from '../../proto/rpc/index.ts';
 import type { View } from '../store/index.ts';
 import { diffAssignmentSets, assignmentSetOf, emptyAssignmentSet, type AssignmentSet } from './assignment-set.ts';
@@ -11,6 +12,7 @@ import { FeedSender } from './feed-sender.ts';
 import type { Feed } from './feed.ts';
 import type { IngressState } from './ingress-state.ts';
 import { LegacySender } from './legacy-sender.ts';
+import { reconnectSpreadMs } from './reconnect-spread.ts';
 
 export type AgentStream = Duplex<AgentMessage, ManagerMessageInput>;
 
@@ -40,6 +42,8 @@ export class AgentSession {
   #managers: readonly string[] = [];
   #nodeVersion = 0;
   #sequence = 0;
+  #spreadMs = 0;
+  #hasFencedTasks = false;
   #isStale = false;
   #hasOwnNews = true;
   #isTelling = false;
@@ -139,7 +143,15 @@ export class AgentSession {
       message.heartbeat = { networks: networks.map(({ name, version }) => ({ networkId: name, version })) };
     }
     this.#isAnswerDue = false;
-    return message;
+    return { ...message, ...this.#spreadChange() };
+  }
+
+  #spreadChange(): ManagerMessageInput {
+    // A lease could expire during the wait.
+    const spreadMs = this.#hasFencedTasks ? 0 : reconnectSpreadMs(this.#sources.view().count('NODE'));
+    if (spreadMs === this.#spreadMs) return {};
+    this.#spreadMs = spreadMs;
+    return { reconnectSpreadMs: spreadMs };
   }
 
   #ownChanges(view: View): ManagerMessageInput {
@@ -169,6 +181,7 @@ export class AgentSession {
     for (const id of changes?.removedNetworkIds ?? []) this.#feeds.forget(id);
     this.usedIds = used;
     this.#needs = needs;
+    this.#hasFencedTasks = needs.tasks.values().some(isFenced);
     return changes;
   }
 }

@@ -10,6 +10,8 @@ import { isGood } from './slot.ts';
 const taskHistoryDefault = 5;
 /** A large service is planned less often, so that thousands of tasks that report one by one cost no more than they must. */
 const tasksPlannedPerMs = 100;
+/** On a slow or busy leader, a service also rests for a multiple of the time that planning it took. */
+const slowRest = { factor: 10, msMax: 2000 };
 /** Further services wait for the next pass: a longer one would block the event loop and overflow the watch. */
 const passTasksMax = 5000;
 
@@ -35,7 +37,7 @@ export function startOrchestrator({ store, clock, log }: OrchestratorOptions): R
         const nowMs = clock.now();
         const due = services.takeDue(nowMs);
         try {
-          await store.updateMany(planAll(due, view, nowMs, services), (tx, { service, action }) =>
+          await store.updateMany(planAll(due, view, clock, services), (tx, { service, action }) =>
             applyAction(tx, service, action, clock.now()),
           );
         } catch (error) {
@@ -57,12 +59,13 @@ function serviceOf(view: View, id: string): ReturnType<typeof view.get<'SERVICE'
   return view.get('SERVICE', id);
 }
 
-function planAll(ids: readonly string[], view: View, nowMs: number, services: DirtyServices): Step[] {
+function planAll(ids: readonly string[], view: View, clock: Clock, services: DirtyServices): Step[] {
   const historyMax = view.cluster()?.spec.taskHistory ?? taskHistoryDefault;
   const findNode = (id: string): Node | undefined => view.get('NODE', id);
   const outage = new OutageFacts(view);
   let planned = 0;
   return ids.flatMap((id) => {
+    const nowMs = clock.now();
     if (planned >= passTasksMax) {
       services.wakeAt(id, nowMs);
       return [];
@@ -70,12 +73,14 @@ function planAll(ids: readonly string[], view: View, nowMs: number, services: Di
     const service = serviceOf(view, id);
     if (service === undefined) return [];
     const tasks = view.tasksOfService(id);
-    services.rest(id, nowMs + Math.floor(tasks.length / tasksPlannedPerMs));
     const claimed = claimedSlots(view, service);
     const plan = planService(
       { service, tasks, findNode, nodes: () => view.list('NODE'), historyMax, claimed, outage },
       nowMs,
     );
+    const restMs = Math.floor(tasks.length / tasksPlannedPerMs);
+    const slowMs = Math.min(slowRest.factor * (clock.now() - nowMs), slowRest.msMax);
+    if (restMs > 0) services.rest(id, nowMs + Math.max(restMs, slowMs));
     planned += tasks.length + plan.actions.length;
     if (plan.wakeAtMs !== undefined) services.wakeAt(id, plan.wakeAtMs);
     return plan.actions.map((action) => ({ service, action }));

@@ -6,7 +6,7 @@ import { SimulatedAgent, type AgentIdentity } from './agent.ts';
 
 export type LoadStatus = Readonly<Record<keyof SimulatedAgent['counts'] | 'connected' | 'behind' | 'cpuMs', number>>;
 
-const joiningMax = 32;
+const joiningMax = 8;
 const [path = '', ...managers] = process.argv.slice(2);
 const agents: SimulatedAgent[] = [];
 

@@ -153,6 +153,34 @@ describe('feeds', () => {
     assert.deepEqual(host.networks.get('front'), ['f1', 'f2', 'f3']);
   });
 
+  it('a change reaches every node of a large cluster in slices, and a new leader waits longer for them', async () => {
+    const ids = randomIds(100);
+    await store.update((tx) => {
+      for (const nodeId of ids) {
+        tx.create('NODE', { id: nodeId });
+        tx.create('TASK', { nodeId, spec: { networks: [{ network: 'front' }] }, status: { state: 'RUNNING' } });
+      }
+    });
+    const hosts: Host[] = [];
+    for (const id of ids) hosts.push(await new Host(id).connect());
+    const reached = (): number => hosts.filter((host) => host.received().includes('f1')).length;
+    await addEndpoints('front', ['f1']);
+    assert.ok(reached() > 0 && reached() < 50);
+    await clock.advance(200);
+    assert.equal(reached(), 100);
+    await dispatcher.stop();
+    lead();
+    const down = (): number =>
+      store
+        .view()
+        .list('NODE')
+        .filter(({ status }) => status.state === 'DOWN').length;
+    await clock.advance(7000);
+    assert.equal(down(), 0);
+    await clock.advance(1000);
+    assert.equal(down(), 100);
+  });
+
   it('a large change is applied whole, also when the session ends halfway', async () => {
     const host = await new Host('a').connect();
     host.drained = new Promise(() => undefined);
