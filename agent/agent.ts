@@ -14,11 +14,13 @@ import { openImageStore, TarReader, type ImageStore, type RegistrySettings } fro
 import { subordinateIds } from './host/index.ts';
 import { openLogs } from './logs/index.ts';
 import { Membership, type Member } from './membership/index.ts';
+import type { MetricsSources } from './metrics/index.ts';
 import { openNetwork, type HostNetwork } from './network/index.ts';
 import { probeCapabilities } from './node-description.ts';
 import { openRuntime, type Runtime } from './runtime/index.ts';
 import { resolveBindSource } from './socket-mounts.ts';
 import { openVolumeStore, type VolumeStore } from './volume/index.ts';
+import { taskDirectories } from './worker/disk/index.ts';
 
 /** The parts of this host that its API shows. */
 export interface AgentParts {
@@ -92,12 +94,13 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
 
   const containerGid = userNamespace.userNamespace?.gids[0]?.hostId;
   const content = await Content.open({ stateDirectory, images, containerGid, log });
-  const place = await openMembership(
+  const { node, ...place } = await openMembership(
     config,
     socket,
     { builder, content, images, lookups, network, runtime, volumes },
     log,
   );
+  const metrics = await openMetrics(config, { ...place, node, runtime, network, lookups, log });
   return {
     images,
     volumes,
@@ -109,6 +112,7 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
     ...place,
     resume: () => place.encryption.resume(),
     async stop() {
+      metrics?.close();
       await place.stop();
       content.close();
       await runtime.close();
@@ -126,7 +130,7 @@ async function openMembership(
     lookups: LookupCounter;
   },
   log: Log,
-): Promise<Pick<Agent, 'membership' | 'keyring' | 'encryption' | 'stop'>> {
+): Promise<Pick<Agent, 'membership' | 'keyring' | 'encryption' | 'stop'> & Pick<MetricsSources, 'node'>> {
   let node: ClusterNode | undefined;
   const capabilities = await probeCapabilities();
   const follow = async (member: Member | undefined): Promise<void> => {
@@ -160,12 +164,23 @@ async function openMembership(
     membership,
     keyring,
     encryption,
+    node: () => node,
     async stop() {
       encryption.stop();
       await node?.stop();
       await membership.close();
     },
   };
+}
+
+async function openMetrics(
+  { metricsAddress, stateDirectory }: AgentConfig,
+  sources: Omit<MetricsSources, 'directories'>,
+): Promise<{ close(): void } | undefined> {
+  if (metricsAddress === undefined) return undefined;
+  const { serveMetrics } = await import('./metrics/index.ts');
+  const directories = [...taskDirectories, 'build', 'manager', 'bus'].map((name) => join(stateDirectory, name));
+  return serveMetrics(metricsAddress, { ...sources, directories });
 }
 
 /** Beside this program when bundled, in its own folder among the sources. */

@@ -129,6 +129,10 @@ export class ClusterNode {
     return this.#member.nodeId;
   }
 
+  get droppedFlowRecords(): number {
+    return this.#telemetry.droppedRecords;
+  }
+
   get connected(): boolean {
     return this.#session.connected;
   }

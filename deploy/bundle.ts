@@ -78,6 +78,7 @@ for (const name of [
   'docker-shim',
   'packages',
   'agent.yaml',
+  'prometheus/alerts.yaml',
   'systemd',
   'stacks',
 ]) {

@@ -6,6 +6,7 @@ import { Control, forwardToLeader, telemetryService, type LeaderClient } from '.
 import { stateEncryption } from './api/state-encryption.ts';
 import type { Bus } from './bus/index.ts';
 import { createAuthority } from './ca/index.ts';
+import { ClusterMetrics } from './cluster-metrics.ts';
 import { dispatcherService, type Dispatcher } from './dispatcher/index.ts';
 import { nodeServices } from './node-services.ts';
 import type { RaftNode } from './raft/index.ts';
@@ -32,6 +33,7 @@ export function createServices({
   leader,
   dispatcher,
 }: ServicesOptions): Implementations & Required<Pick<Implementations, 'Control' | 'Telemetry'>> {
+  const clusterMetrics = new ClusterMetrics(store, raft);
   const control = new Control({
     store,
     raft,
@@ -41,7 +43,7 @@ export function createServices({
       return current.openTunnel(nodeId, address);
     },
     readLogs: (request, signal) => bus.readLogs(request, signal),
-    readMetrics: () => metrics.metrics(),
+    readMetrics: async () => (await metrics.metrics()) + (await clusterMetrics.text()),
   });
   return {
     Control: forwardToLeader(control, leader, store),

@@ -18,6 +18,7 @@ import {
 } from './firewall-plan.ts';
 import type { FirewallState, SavedRules, Table } from './firewall-plan.ts';
 import { Firewalld } from './firewalld.ts';
+import { repairCounts } from './repairs.ts';
 
 const programs = { ipv4: 'iptables', ipv6: 'ip6tables' } as const;
 const applyTimeoutMs = 60_000;
@@ -165,6 +166,7 @@ export class Firewall implements Disposable {
     this.#round.within(reconcileDelayMs.unasked);
     if (intact.every(Boolean)) return this.#syncFirewalld();
     this.#options.report('iptables rules were changed externally; restoring them', {});
+    repairCounts.firewall++;
     await this.#apply();
   }
 

@@ -6,6 +6,7 @@ import { readNamespace, takeSteps } from './kernel.ts';
 import type { NetlinkSockets, Scope } from './kernel.ts';
 import { planNamespace } from './plan.ts';
 import type { NamespaceState, Step } from './plan.ts';
+import { repairCounts } from './repairs.ts';
 
 export interface ReconcilerOptions {
   /** For the log. */
@@ -43,6 +44,8 @@ export class NamespaceReconciler implements Disposable {
   readonly #notices: NetlinkNotifications;
   /** What the kernel holds as far as we know; undefined when it must be read. */
   #known: NamespaceState | undefined;
+  /** The last state that needed no step, unless the agent has changed the namespace since. */
+  #settled: NamespaceState | undefined;
   readonly #lock = new KeyedLock();
   #next: Promise<void> | undefined;
   #closed = false;
@@ -88,7 +91,7 @@ export class NamespaceReconciler implements Disposable {
    */
   alone<T>(work: (netlink: Netlink) => Promise<T>): Promise<T> {
     return this.#lock.run('', async () => {
-      this.#known = undefined;
+      this.#known = this.#settled = undefined;
       return work(this.#place.netlink);
     });
   }
@@ -135,11 +138,19 @@ export class NamespaceReconciler implements Disposable {
       for (const name of lostPorts(steps)) lost.add(name);
       const own = steps.filter((step) => step.do !== 'restore port');
       agreed = own.length === 0;
+      if (!agreed && this.#hasDrifted(desired, observed)) repairCounts[this.path === '' ? 'host' : 'overlay']++;
+      this.#settled = agreed ? observed : undefined;
       if (agreed) this.#known = observed;
       else await this.#take(own, desired);
     }
     if (!agreed) this.#alarm.within(retryMs);
     for (const name of lost) this.#options.restorePort(name);
+  }
+
+  /** Whether a difference is due to a change in the kernel, and not in the desired state. */
+  #hasDrifted(desired: NamespaceState, observed: NamespaceState): boolean {
+    const settled = this.#settled;
+    return settled !== undefined && settled !== observed && planNamespace(desired, settled).length === 0;
   }
 
   async #read(): Promise<NamespaceState> {

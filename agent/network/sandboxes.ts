@@ -10,6 +10,7 @@ import { ContainerReconciler } from './container-reconciler.ts';
 import type { Context } from './context.ts';
 import { repairEndpoints, attachEndpoint, setDefaultRoutes, detachEndpoint } from './endpoints.ts';
 import { gatewayEndpointOf } from './host-plan.ts';
+import { repairCounts } from './repairs.ts';
 import { NameTables } from './name-source.ts';
 import { setLoopbackUp } from './attach.ts';
 import { withoutPrefixLength, gatewayNetworkName, providesGateway } from './records.ts';
@@ -184,6 +185,7 @@ export class Sandboxes {
       if (record === undefined || !isAlive(record)) return;
       const lost = await repairEndpoints(this.#context, record);
       if (lost.length === 0) return;
+      repairCounts.container++;
       const container = record.request.containerName;
       this.#context.report('container network configuration has drifted; repairing it', { container, lost });
     });

@@ -39,6 +39,8 @@ const stepsMax = 3;
 
 /** Publishes this node's flows, path health and resource usage. */
 export class NodeTelemetry {
+  /** The total of all flow reports. */
+  droppedRecords = 0;
   readonly #nodeId: string;
   readonly #bus: Bus;
   readonly #options: TelemetryOptions;
@@ -116,7 +118,7 @@ export class NodeTelemetry {
     const flows = (await this.#collector?.collect(unreachable)) ?? {
       flowWarning: 'flows are turned off in agent.yaml',
     };
-    flow.publish({ ...header, ...flows, paths });
+    this.droppedRecords += flow.publish({ ...header, ...flows, paths });
     stat.publish({ ...header, ...this.#sampler.sample() });
   }
 

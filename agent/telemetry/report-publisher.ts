@@ -39,16 +39,23 @@ export class ReportPublisher {
     this.#bytes = this.backlog.reports.reduce((total, packed) => total + packed.length, 0);
   }
 
-  publish(report: Partial<NodeReport>): void {
+  /** Returns the report's number of dropped records, including those that did not fit into the message. */
+  publish(report: Partial<NodeReport>): number {
     const { subject, runId, reports } = this.backlog;
     for (; this.#bytes > this.#options.backlogBytesMax; this.backlog.oldestSequence += 1)
       this.#bytes -= reports.shift()?.length ?? 0;
     const { oldestSequence } = this.backlog;
-    const data = encodeToFit({ ...report, runId, oldestSequence, sequence: oldestSequence + reports.length });
+    const { data, dropped } = encodeToFit({
+      ...report,
+      runId,
+      oldestSequence,
+      sequence: oldestSequence + reports.length,
+    });
     const packed = pack(data);
     reports.push(packed);
     this.#bytes += packed.length;
     this.#options.publish(subject, data);
+    return dropped;
   }
 
   resend(request: ResendRequest): void {
@@ -59,10 +66,10 @@ export class ReportPublisher {
   }
 }
 
-function encodeToFit(report: Partial<NodeReport>): Buffer {
+function encodeToFit(report: Partial<NodeReport>): { data: Buffer; dropped: number } {
   const data = encode('NodeReport', report);
-  if (data.length <= messageBytesMax) return data;
   let { droppedRecords = 0 } = report;
+  if (data.length <= messageBytesMax) return { data, dropped: droppedRecords };
   const halve = <T>(list: readonly T[] = []): T[] => {
     droppedRecords += Math.ceil(list.length / 2);
     return list.slice(0, list.length >> 1);
