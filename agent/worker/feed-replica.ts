@@ -26,7 +26,7 @@ export class FeedReplica {
     const isChanged = update.digest !== this.digest;
     for (const { reset, pages } of this.#partial.splice(0)) {
       if (reset) this.merge({}, true);
-      for (const page of pages) this.merge(decodeFeedPage(page), false);
+      for (const page of pages) this.merge(decodeFeedPage(page, this.endpoints), false);
     }
     this.version = update.version;
     this.digest = update.digest;

@@ -35,6 +35,12 @@ export class Broadcaster {
     this.#round.send();
   }
 
+  /** The session has more pages to send. They extend the round, so the next increment waits and absorbs further changes. */
+  requeue(session: AgentSession): void {
+    this.#round.sessions.add(session);
+    this.#round.pause();
+  }
+
   stop(): void {
     this.#assignments.stop();
     this.#round.stop();
@@ -71,7 +77,7 @@ class PacedQueue {
       this.#allowance = sliceSessionsMax;
     }
     for (const session of this.sessions) {
-      if (this.#allowance < 1) return this.#pause();
+      if (this.#allowance < 1) return this.pause();
       this.sessions.delete(session);
       this.#allowance -= 1;
       this.#serve(session);
@@ -82,8 +88,9 @@ class PacedQueue {
     this.#cancelPause?.();
   }
 
-  #pause(): void {
-    this.#cancelPause = this.#clock.after(slicePauseMs, () => {
+  /** Continues with the next slice. */
+  pause(): void {
+    this.#cancelPause ??= this.#clock.after(slicePauseMs, () => {
       this.#cancelPause = undefined;
       this.#sliceStartMs = -Infinity;
       this.send();

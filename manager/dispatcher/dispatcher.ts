@@ -236,6 +236,7 @@ export class Dispatcher implements Running {
       common: () => this.#common,
       isHeld: (task) => this.#drains.isHeld(task, view()),
       network: (id) => this.#cache.feed(id),
+      onMore: () => this.#broadcaster.requeue(session),
       onUse: (id, isUsed) => this.#sessions.setUse(session, id, isUsed),
     };
     const session = new AgentSession(nodeId, stream, sources, hello.feeds);

@@ -2,9 +2,9 @@ import { hash } from 'node:crypto';
 import { runAtOnce, type Steps } from '../../proto/base/steps.ts';
 import type { FeedPage } from '../../proto/gen/tallship/v1/FeedPage.ts';
 import { isEqual } from '../../proto/model/index.ts';
-import { encodeFeedPage } from '../../proto/rpc/feed-page.ts';
+import { asReady, encodeFeedPage } from '../../proto/rpc/feed-page.ts';
 
-type List = Exclude<keyof FeedPage, 'removedIds'>;
+type List = Exclude<keyof FeedPage, 'removedIds' | 'readyIds'>;
 type Item<L extends List = List> = FeedPage[L][number];
 
 interface Entry {
@@ -13,7 +13,7 @@ interface Entry {
 }
 
 /** A changed item; no entry means that it was removed. */
-type Change = readonly [id: string, entry: Entry | undefined];
+type Change = readonly [id: string, entry: Entry | 'ready' | undefined];
 
 /** Returns an encoded `FeedPage`. It is encoded on first use, once for all agents. */
 export type Page = () => Buffer;
@@ -87,7 +87,9 @@ export class Feed {
       const entry = this.#entries.get(id);
       digest = (digest + digestModulus - hashOf(previous)) % digestModulus;
       digest = (digest + hashOf(entry)) % digestModulus;
-      changes.push([id, entry]);
+      const isOnlyReady =
+        previous !== undefined && 'ready' in previous.item && isEqual(asReady(previous.item), entry?.item);
+      changes.push([id, isOnlyReady ? 'ready' : entry]);
       yield;
     }
     this.#previous.clear();
@@ -141,10 +143,12 @@ function lazyPage(changes: Change[]): Page {
 
 function encodeChanges(changes: readonly Change[]): Buffer {
   const lists: Record<List, object[]> = { endpoints: [], services: [], nodes: [], published: [] };
+  const readyIds: string[] = [];
   const removedIds: string[] = [];
   for (const [id, entry] of changes) {
     if (entry === undefined) removedIds.push(id);
+    else if (entry === 'ready') readyIds.push(id);
     else lists[entry.list].push(entry.item);
   }
-  return encodeFeedPage({ ...lists, removedIds });
+  return encodeFeedPage({ ...lists, removedIds, readyIds });
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { runAtOnce } from '../../proto/base/steps.ts';
+import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import { decodeFeedPage } from '../../proto/rpc/feed-page.ts';
 import { createMemoryStore, type Transaction } from '../store/index.ts';
 import { AffectedObjects } from './events.ts';
@@ -13,7 +14,7 @@ type Known = Map<string, { id: string }>;
 
 /** What an agent has that follows the increments. */
 function follow(known: Known, page: Page): void {
-  const change = decodeFeedPage(page());
+  const change = decodeFeedPage(page(), known as Map<string, NetworkEndpoint>);
   for (const item of [...change.endpoints, ...change.services]) known.set(item.id, item);
   for (const id of change.removedIds) known.delete(id);
 }

@@ -23,6 +23,8 @@ export interface Sources {
   readonly network: (networkId: string) => Feed | undefined;
   /** The node has started or stopped using a network, secret or config. */
   readonly onUse: (id: string, isUsed: boolean) => void;
+  /** The last message was full; `flush` sends the next. */
+  readonly onMore: () => void;
   /** Whether the agent must not hear yet that the task is to stop. */
   readonly isHeld: (task: Task) => boolean;
 }
@@ -137,7 +139,7 @@ export class AgentSession {
       message.assignments = { ...changes, complete: this.#sequence === 1, sequence: this.#sequence };
     }
     if (this.#feeds instanceof FeedSender) {
-      this.#isStale ||= this.#feeds.hasMore;
+      if (this.#feeds.hasMore) this.#sources.onMore();
       if (this.#isAnswerDue) message.heartbeat = {};
     } else if (this.#isAnswerDue || this.#feeds.hasNewVersions) {
       message.heartbeat = { networks: networks.map(({ name, version }) => ({ networkId: name, version })) };

@@ -1,5 +1,5 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
-import { isEqual, isFinal, type Node, type Task } from '../../proto/model/index.ts';
+import { isEqual, isFinal, isJob, type Node, type Task } from '../../proto/model/index.ts';
 import { claimedSlots, type Batch, type ChangeEvent, type Store, type View } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { applyAction } from './apply.ts';
@@ -12,6 +12,8 @@ const taskHistoryDefault = 5;
 const tasksPlannedPerMs = 100;
 /** On a slow or busy leader, a service also rests for a multiple of the time that planning it took. */
 const slowRest = { factor: 10, msMax: 2000 };
+/** In a service this large, a task that merely starts leads to a plan only after the delay. */
+const routine = { replicasMin: 1000, delayMs: 10_000 };
 /** Further services wait for the next pass: a longer one would block the event loop and overflow the watch. */
 const passTasksMax = 5000;
 
@@ -90,6 +92,7 @@ function planAll(ids: readonly string[], view: View, clock: Clock, services: Dir
 /** Which services have to be planned, now or at a later time. */
 class DirtyServices {
   readonly #now = new Set<string>();
+  readonly #routine = new Set<string>();
   readonly #later = new Map<string, number>();
   readonly #resting = new Map<string, number>();
   #lastMs = 0;
@@ -124,6 +127,8 @@ class DirtyServices {
       this.#resting.clear();
     }
     this.#lastMs = nowMs;
+    for (const id of this.#routine) this.wakeAt(id, Math.min(this.#later.get(id) ?? Infinity, nowMs + routine.delayMs));
+    this.#routine.clear();
     // These come first, so that busy services cannot starve those that an earlier pass left out.
     const woken = [...this.#later].filter(([, atMs]) => atMs <= nowMs).map(([id]) => id);
     const due: string[] = [];
@@ -148,7 +153,11 @@ class DirtyServices {
 
   #observeOne(event: ChangeEvent, view: View): void {
     if (event.kind === 'SERVICE') this.#now.add(event.object.id);
-    if (event.kind === 'TASK' && matters(event.previous, event.object)) this.#now.add(event.object.serviceId);
+    if (event.kind === 'TASK' && matters(event.previous, event.object)) {
+      const { serviceId } = event.object;
+      if (event.action === 'removed' || !isRoutineStart(event.object, view)) this.#now.add(serviceId);
+      else this.#routine.add(serviceId);
+    }
     if (event.kind === 'CLUSTER') this.addAll(view);
     if (event.kind === 'NODE' && (event.action !== 'updated' || nodeChanged(event.previous, event.object))) {
       for (const task of view.tasksOfNode(event.object.id)) this.#now.add(task.serviceId);
@@ -170,6 +179,15 @@ function matters(previous: Task | undefined, task: Task): boolean {
     previous.leaving !== task.leaving ||
     previous.storage?.stopFirst !== task.storage?.stopFirst
   );
+}
+
+/** The first task of its slot is starting, and no update or job waits for it. */
+function isRoutineStart(task: Task, view: View): boolean {
+  const service = view.get('SERVICE', task.serviceId);
+  if (service === undefined || service.spec.replicas < routine.replicasMin || isJob(service.spec.mode)) return false;
+  if (service.update.state === 'UPDATING' || service.update.state === 'ROLLING_BACK') return false;
+  const isStarting = task.desiredState === 'RUNNING' && !isFinal(task.status.state) && !task.leaving;
+  return isStarting && task.specVersion === service.specVersion && view.tasksOfSlot(service.id, task).length === 1;
 }
 
 function nodeChanged(previous: Node | undefined, node: Node): boolean {

@@ -1,4 +1,5 @@
 const initialBytes = 64 * 1024;
+const spareBytesMax = 1024 * 1024;
 const varintBytesMax = 10;
 /** A length below this takes one byte. */
 const shortLength = 0x80;
@@ -80,7 +81,7 @@ export class Writer {
   finish(): Buffer {
     const bytes = Buffer.allocUnsafe(this.#end);
     this.#buffer.copy(bytes, 0, 0, this.#end);
-    if (this.#buffer.length === initialBytes) spare = this.#buffer;
+    if (this.#buffer.length <= spareBytesMax) spare = this.#buffer;
     return bytes;
   }
 

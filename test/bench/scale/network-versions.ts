@@ -32,7 +32,9 @@ export class NetworkVersions {
     }
   }
 
-  #assign({ feeds, published, networks }: Assignments, client: DispatcherClient): void {
+  #assign({ feeds, published, networks, removedNetworkIds, complete }: Assignments, client: DispatcherClient): void {
+    if (complete) this.versions.clear();
+    for (const id of removedNetworkIds) this.versions.delete(id);
     for (const { feed, version, digest } of feeds.filter(({ partial }) => !partial)) {
       this.digests[feed] = digest;
       if (feed !== nodesFeed) this.#set(feed, version);

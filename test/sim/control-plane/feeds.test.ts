@@ -191,6 +191,7 @@ describe('feeds', () => {
     await remove('ENDPOINT', ids.slice(0, 1));
     host.drained = Promise.resolve();
     await host.connect();
+    await clock.advance(100);
     assert.deepEqual(host.networks.get('front'), ids.slice(1));
   });
 

@@ -12,6 +12,10 @@ export interface FeedPageInput {
   'nodes'?: (_tallship_v1_NodeAddressInput)[];
   'published'?: (_tallship_v1_PublishedServiceInput)[];
   'removedIds'?: (string)[];
+  /**
+   * Known endpoints that are now `ready` and not `starting`, and otherwise unchanged.
+   */
+  'readyIds'?: (string)[];
 }
 
 export interface FeedPage {
@@ -20,4 +24,8 @@ export interface FeedPage {
   'nodes': (_tallship_v1_NodeAddress)[];
   'published': (_tallship_v1_PublishedService)[];
   'removedIds': (string)[];
+  /**
+   * Known endpoints that are now `ready` and not `starting`, and otherwise unchanged.
+   */
+  'readyIds': (string)[];
 }
