@@ -18,6 +18,6 @@ export function decodeFeedPage(bytes: Uint8Array, known: ReadonlyMap<string, Net
   return page;
 }
 
-export function asReady({ starting: _, ...endpoint }: NetworkEndpoint): NetworkEndpoint {
+export function asReady({ starting: _starting, ...endpoint }: NetworkEndpoint): NetworkEndpoint {
   return { ...endpoint, ready: true };
 }
