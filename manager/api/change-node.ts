@@ -4,7 +4,7 @@ import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftMemberStatus, RaftStatus } from '../raft/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { updateEncryption } from './data-path-encryption.ts';
-import { setAutolock } from './key-settings.ts';
+import { refuseOutdatedManager, setAutolock } from './key-settings.ts';
 import { meshSubnetConflicts } from './mesh-subnet.ts';
 import { refuse, type ObjectChange } from './object-change.ts';
 
@@ -17,6 +17,7 @@ export function updateNode(
   const { spec } = object;
   refuse(problemsOfNode(spec));
   if (node.spec.role === 'MANAGER' && spec.role === 'WORKER') refuseLostQuorum(tx, node, raft, force);
+  if (node.spec.role === 'WORKER' && spec.role === 'MANAGER') refuseOutdatedManager(tx.view, node);
   // Also said of a node that was demoted before: it may still be waiting for the others.
   const demotedByForce = spec.role === 'WORKER' && (force || node.demotedByForce);
   if (isEqual(spec, node.spec) && demotedByForce === node.demotedByForce) return;

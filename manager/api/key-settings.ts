@@ -1,6 +1,7 @@
 import { createKey } from '../../proto/base/cipher.ts';
 import type { KeySettings } from '../../proto/gen/tallship/v1/KeySettings.ts';
 import { needsUpgrade } from '../../proto/model/format.ts';
+import type { Node } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { RecordTable, type Transaction, type View } from '../store/index.ts';
 
@@ -21,6 +22,15 @@ function advance(tx: Transaction, unlockKey: string): void {
 
 export function setAutolock(tx: Transaction, isEnabled: boolean): void {
   if (isEnabled !== (keySettings(tx).unlockKey !== '')) advance(tx, isEnabled ? createUnlockKey() : '');
+}
+
+/** An earlier version would write the whole state to its disk unencrypted, including the unlock key. */
+export function refuseOutdatedManager(view: View, node: Node): void {
+  if (keySettings(view).unlockKey === '' || !needsUpgrade(node)) return;
+  throw new AppError(
+    'failedPrecondition',
+    `autolock is on, but ${node.description.hostname} would store the cluster state unencrypted; upgrade it first`,
+  );
 }
 
 export function rotateKeys(tx: Transaction, withUnlockKey: boolean): void {
