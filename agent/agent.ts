@@ -21,6 +21,7 @@ import { openRuntime, type Runtime } from './runtime/index.ts';
 import { resolveBindSource } from './socket-mounts.ts';
 import { openVolumeStore, type VolumeStore } from './volume/index.ts';
 import { taskDirectories } from './worker/disk/index.ts';
+import { discardAssignments } from './worker/index.ts';
 
 /** The parts of this host that its API shows. */
 export interface AgentParts {
@@ -157,6 +158,7 @@ async function openMembership(
     runDirectory,
     keyring,
     membership,
+    onDiscard: () => discardAssignments({ ...parts, directory: join(stateDirectory, 'agent'), log }),
     connect: () => connect('StateEncryption', { address: `unix:${membership.managerSocket}` }),
     log,
   });

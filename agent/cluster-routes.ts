@@ -153,7 +153,7 @@ async function init(exchange: Exchange, parts: MembershipParts): Promise<void> {
   const { SnapshotFile: file, SnapshotKey: key } = request;
   const nodeId = await (key ? encryption.withDecrypted(file ?? '', Buffer.from(key, 'base64'), start) : start(file));
   if (availability !== 'ACTIVE') await setAvailability(clusterOptions(parts), nodeId, availability);
-  if (spec.autolock || file !== undefined) await encryption.sync({ allowStale: true });
+  if (spec.autolock || file !== undefined) await encryption.applyChange({ allowStale: true });
   exchange.send(200, nodeId);
 }
 

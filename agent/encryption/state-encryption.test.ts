@@ -80,7 +80,10 @@ class Host {
           this.logKey = key;
           return {};
         },
-        rotateKeys: () => assert.fail('not used'),
+        rotateKeys: async () => {
+          this.settings = { generation: this.settings.generation + 1, unlockKey: 'rotated' };
+          return {};
+        },
         close: () => undefined,
       }),
     });
@@ -138,6 +141,16 @@ for (const [name, from, to] of [
     assert.ok(step > 5);
   });
 }
+
+test('a rotation that fails halfway tells the user to save the new unlock key', async () => {
+  const host = await Host.create('A');
+  mkdirSync(host.path('snapshots/c/partial'));
+  const running = await host.restart();
+  await assert.rejects(running.rotate({ unlockKey: true }), /took effect.*EISDIR.*`tsctl cluster unlock-key`/);
+  const booted = await host.reboot();
+  await assert.rejects(booted.unlock('A'), /invalid key/);
+  await booted.unlock('rotated');
+});
 
 test('settings from a log that is being replayed do not turn autolock off', async () => {
   const host = await Host.create('A');

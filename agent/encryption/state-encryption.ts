@@ -14,6 +14,8 @@ export interface StateEncryptionOptions extends KeyringOptions {
   readonly membership: Pick<Membership, 'member' | 'resume' | 'rewriteCredentials' | 'discard'>;
   /** Connects to this host's manager. */
   readonly connect: () => Client<'StateEncryption'>;
+  /** Removes what else a locked node has from its cluster. */
+  readonly onDiscard?: () => Promise<void>;
   readonly log: Log;
 }
 
@@ -71,10 +73,11 @@ export class StateEncryption {
     });
   }
 
-  /** Deletes a locked node's identity and manager state. */
+  /** Deletes a locked node's tasks, identity and manager state. */
   discard(): Promise<void> {
     return this.#queue.run('lock', async () => {
       if (this.#lockReason === undefined) throw new AppError('conflict', 'the node has just been unlocked; try again');
+      await this.#options.onDiscard?.();
       await this.#options.membership.discard();
       await this.#setLocked(undefined);
     });
@@ -87,7 +90,19 @@ export class StateEncryption {
 
   async rotate({ unlockKey }: { readonly unlockKey: boolean }): Promise<void> {
     await this.#manager.rotateKeys({ unlockKey }, callOptions);
-    await this.sync();
+    await this.applyChange();
+  }
+
+  /** `sync` after a committed change. Clients print a new unlock key only on success, so a failure must say that there is one. */
+  async applyChange({ allowStale = false } = {}): Promise<void> {
+    await this.sync({ allowStale }).catch((error: Error) => {
+      throw new AppError(
+        'failedPrecondition',
+        `the change took effect, but this manager has not re-encrypted its files yet and will retry: ${error.message}. ` +
+          'If autolock is on, save the output of `tsctl cluster unlock-key` before any manager reboots, and keep the previous key too',
+        error,
+      );
+    });
   }
 
   /** Resolves when this node's files match the cluster's settings. After a crash, all steps of a rotation are repeated. */

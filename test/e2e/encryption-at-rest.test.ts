@@ -105,9 +105,10 @@ describe('encryption at rest', () => {
 
   it('lets a locked manager leave, and restores its scheduled snapshot with the unlock key', async () => {
     await boot('h3');
+    assert.equal(await shell('h3', 'tsctl cluster leave --force; tsctl ps -aq; find agent -name "*.task"'), '');
     await shell(
       'h3',
-      `tsctl cluster leave --force; echo ${unlockKey} | tsctl cluster restore --passphrase $(ls snapshots/*/*.snapshot | tail -n 1)`,
+      `echo ${unlockKey} | tsctl cluster restore --passphrase $(ls snapshots/*/*.snapshot | tail -n 1)`,
     );
     assert.match(await shell('h3', 'tsctl secret ls'), /password/);
     assert.match(await shell('h3', 'tsctl cluster update --autolock=false; cat agent/keyring.json'), /dataKeys/);

@@ -47,6 +47,6 @@ async function update(cluster: Cluster, encryption: StateEncryption, exchange: E
   if (exchange.flag('rotateWorkerToken')) await cluster.control.rotateToken({ role: 'WORKER' });
   if (exchange.flag('rotateManagerToken')) await cluster.control.rotateToken({ role: 'MANAGER' });
   if (unlockKey) await encryption.rotate({ unlockKey });
-  else if (spec.autolock !== present.autolock) await encryption.sync();
+  else if (spec.autolock !== present.autolock) await encryption.applyChange();
   exchange.send(200);
 }
