@@ -4,6 +4,7 @@ import { AppError, NotLeaderError } from '../../proto/rpc/index.ts';
 import { ReconnectPolicy } from './reconnect-policy.ts';
 
 const broken = new AppError('unavailable', 'connection lost');
+const timeout = new AppError('cancelled', 'the leader is silent');
 const redirect = new NotLeaderError('not the leader', 'new');
 
 function attemptsAfter(spreadMs: number, errors: readonly Error[]): string[] {
@@ -27,5 +28,5 @@ it('a large cluster redials its leader once, and then spreads out', () => {
     'new 0',
   ]);
   assert.deepEqual(attemptsAfter(10_000, [redirect]), ['new 5000']);
-  assert.deepEqual(attemptsAfter(10_000, [new AppError('cancelled', 'the leader is silent')]), ['any 5050']);
+  assert.deepEqual(attemptsAfter(10_000, [timeout, timeout]), ['any 5050', 'any 5100']);
 });

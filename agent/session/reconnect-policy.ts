@@ -41,7 +41,8 @@ export class ReconnectPolicy {
       return { address, delayMs };
     }
     const leader = error instanceof NotLeaderError && error.leader !== address ? error.leader : undefined;
-    const share = this.#stage !== 'searching' ? 1 : leader === undefined ? retrySpreadShare : 0;
+    // A timeout may mean an overloaded leader, which quick retries would keep overloaded.
+    const share = this.#stage !== 'searching' || isSilence ? 1 : leader === undefined ? retrySpreadShare : 0;
     this.#stage = 'searching';
     return { address: leader, delayMs: (leader === undefined ? delayMs : 0) + share * this.spreadMs * this.#random() };
   }

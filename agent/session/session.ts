@@ -112,17 +112,22 @@ export class Session {
     const client = connect('Dispatcher', { address, credentials: this.#ports.credentials() });
     const ended = new AbortController();
     const stream = client.session({ signal: AbortSignal.any([ended.signal, this.#stopped.signal]) });
-    const silence = new Deadline(welcomeTimeoutMs, () => ended.abort());
+    const silence = new Deadline(Math.max(welcomeTimeoutMs, this.#reconnect.spreadMs / 2), () => ended.abort());
     let heartbeat: NodeJS.Timeout | undefined;
     let sequence = 0;
     try {
       await stream.write({ hello: this.#ports.hello() });
       for await (const message of stream) {
         silence.restart();
-        if (message.welcome !== undefined) {
-          const periodMs = message.welcome.heartbeatPeriodMs;
+        const periodMs = message.heartbeatPeriodMs ?? message.welcome?.heartbeatPeriodMs;
+        if (periodMs !== undefined) {
           silence.restart(periodMs * silentPeriodsMax);
+          // Restarting the interval must not skip a heartbeat.
+          this.acknowledge();
+          clearInterval(heartbeat);
           heartbeat = setInterval(() => void this.#beat(stream), periodMs);
+        }
+        if (message.welcome !== undefined) {
           this.#stream = stream;
           this.#reconnect.connected();
           this.#ports.onConnected(client);

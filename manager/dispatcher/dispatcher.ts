@@ -17,7 +17,7 @@ import { NetworkStateCache } from './network-state-cache.ts';
 import { IngressState } from './ingress-state.ts';
 import { refuseUnencryptedAgent } from './node-encryption.ts';
 import { isHostAlive } from './reachable.ts';
-import { reconnectSpreadMs } from './reconnect-spread.ts';
+import { sessionTiming } from './session-timing.ts';
 import { SessionIndex } from './session-index.ts';
 import { AgentSession, type AgentStream, type Sources } from './session.ts';
 import { HeartbeatMonitor } from './heartbeat-monitor.ts';
@@ -35,7 +35,6 @@ export interface DispatcherOptions extends Pick<LeaseOptions, 'confirmTerm'> {
   readonly isHostAlive?: (address: string) => Promise<boolean>;
 }
 
-const heartbeatPeriodMsDefault = 1000;
 const drainReviewMs = 100;
 
 /** Talks to the agents: tells them what to run, hears how it goes, notices when one falls silent. Runs on the leader, for one term. */
@@ -93,13 +92,13 @@ export class Dispatcher implements Running {
     this.#broadcaster = new Broadcaster(clock, (feed) => this.#sessions.usersOf(feed.name));
     const watcher = store.watch();
     const { view } = watcher;
-    const periodMs = (): number => this.#periodMs;
+    const periodMs = (): number => sessionTiming(store.view()).heartbeatPeriodMs;
     const ready = view.list('NODE').filter((node) => node.status.state === 'READY');
     this.#liveness = new Liveness(
       periodMs,
       ready.map((node) => node.id),
       clock.now(),
-      reconnectSpreadMs(view.count('NODE')),
+      sessionTiming(view).reconnectSpreadMs,
     );
     this.#statuses = new StatusWriter(options);
     this.#leases = new Leases(options);
@@ -127,10 +126,6 @@ export class Dispatcher implements Running {
       hasSession: (id) => this.#sessions.has(id),
       isHostAlive: options.isHostAlive ?? isHostAlive,
     });
-  }
-
-  get #periodMs(): number {
-    return this.#options.store.view().cluster()?.spec.heartbeatPeriodMs ?? heartbeatPeriodMsDefault;
   }
 
   /**
@@ -245,8 +240,9 @@ export class Dispatcher implements Running {
     this.#content.disconnect(nodeId);
     try {
       const busAddresses = [...this.#options.busAddresses()];
+      const { heartbeatPeriodMs } = sessionTiming(view(), 0);
       const clusterId = view().cluster()?.id ?? '';
-      await session.write({ welcome: { heartbeatPeriodMs: this.#periodMs, clusterId, busAddresses } });
+      await session.write({ welcome: { heartbeatPeriodMs, clusterId, busAddresses } });
       session.flush();
       await Promise.race([this.#listen(messages, session), session.ended, untilAborted(context.signal)]);
     } finally {

@@ -12,7 +12,7 @@ import { FeedSender } from './feed-sender.ts';
 import type { Feed } from './feed.ts';
 import type { IngressState } from './ingress-state.ts';
 import { LegacySender } from './legacy-sender.ts';
-import { reconnectSpreadMs } from './reconnect-spread.ts';
+import { sessionTiming } from './session-timing.ts';
 
 export type AgentStream = Duplex<AgentMessage, ManagerMessageInput>;
 
@@ -145,15 +145,15 @@ export class AgentSession {
       message.heartbeat = { networks: networks.map(({ name, version }) => ({ networkId: name, version })) };
     }
     this.#isAnswerDue = false;
-    return { ...message, ...this.#spreadChange() };
+    return { ...message, ...this.#timingChange() };
   }
 
-  #spreadChange(): ManagerMessageInput {
-    // A lease could expire during the wait.
-    const spreadMs = this.#hasFencedTasks ? 0 : reconnectSpreadMs(this.#sources.view().count('NODE'));
-    if (spreadMs === this.#spreadMs) return {};
-    this.#spreadMs = spreadMs;
-    return { reconnectSpreadMs: spreadMs };
+  #timingChange(): ManagerMessageInput {
+    // A lease could expire during a large cluster's longer waits.
+    const timing = sessionTiming(this.#sources.view(), this.#hasFencedTasks ? 0 : undefined);
+    if (timing.reconnectSpreadMs === this.#spreadMs) return {};
+    this.#spreadMs = timing.reconnectSpreadMs;
+    return timing;
   }
 
   #ownChanges(view: View): ManagerMessageInput {

@@ -34,7 +34,7 @@ export class SimulatedAgent {
   readonly #starting = new Set<SimulatedTask>();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor({ hostname, address, credentials }: AgentIdentity, managers: readonly string[]) {
+  constructor({ hostname, address, credentials }: AgentIdentity, managers: () => readonly string[]) {
     const description = {
       hostname,
       platform: { os: 'linux', architecture: 'amd64' },
@@ -48,7 +48,7 @@ export class SimulatedAgent {
       this.#schedule();
     });
     this.session = new Session({
-      managers: () => managers,
+      managers,
       credentials: () => credentials,
       hello: () => ({ description, address, vtepAddress: address, feeds: { digests: this.networks.digests } }),
       acknowledged: () => [...this.networks.versions].map(([networkId, version]) => ({ networkId, version })),

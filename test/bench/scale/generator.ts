@@ -10,6 +10,16 @@ const joiningMax = 8;
 const [path = '', ...managers] = process.argv.slice(2);
 const agents: SimulatedAgent[] = [];
 
+const turnDialsMax = 4;
+let turnDials = 0;
+
+/** One process does the TLS handshakes of all hosts, and too many at once would all time out. An agent that gets none tries later. */
+function managersToDial(): readonly string[] {
+  if (turnDials === 0) setImmediate(() => (turnDials = 0));
+  turnDials += 1;
+  return turnDials > turnDialsMax ? [] : managers;
+}
+
 function sum(count: (agent: SimulatedAgent) => number | boolean): number {
   return agents.reduce((total, agent) => total + Number(count(agent)), 0);
 }
@@ -34,7 +44,7 @@ function status(): LoadStatus {
 async function add(identities: readonly AgentIdentity[]): Promise<void> {
   for (const identity of identities) {
     while (sum(({ session }) => !session.connected) >= joiningMax) await sleep(20);
-    const agent = new SimulatedAgent(identity, managers);
+    const agent = new SimulatedAgent(identity, managersToDial);
     agents.push(agent);
     agent.session.start();
   }

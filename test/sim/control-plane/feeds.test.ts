@@ -175,7 +175,7 @@ describe('feeds', () => {
         .view()
         .list('NODE')
         .filter(({ status }) => status.state === 'DOWN').length;
-    await clock.advance(7000);
+    await clock.advance(8500);
     assert.equal(down(), 0);
     await clock.advance(1000);
     assert.equal(down(), 100);

@@ -25,6 +25,10 @@ export interface ManagerMessageInput {
    * When the leader is lost, the agent waits a random part of this before it dials the next. Sent when it changes; initially 0.
    */
   'reconnectSpreadMs'?: (number);
+  /**
+   * Replaces the period of the welcome.
+   */
+  'heartbeatPeriodMs'?: (number);
   'content'?: (_tallship_v1_ContentCommandInput);
 }
 
@@ -45,5 +49,9 @@ export interface ManagerMessage {
    * When the leader is lost, the agent waits a random part of this before it dials the next. Sent when it changes; initially 0.
    */
   'reconnectSpreadMs'?: (number);
+  /**
+   * Replaces the period of the welcome.
+   */
+  'heartbeatPeriodMs'?: (number);
   'content'?: (_tallship_v1_ContentCommand);
 }
