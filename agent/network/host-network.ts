@@ -6,6 +6,7 @@ import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import { AppError } from '../../proto/rpc/error.ts';
 import { hasInactiveEncryption, inactiveEncryptionMessage } from '../../proto/model/encryption.ts';
 import type { Observation } from '../../proto/model/index.ts';
 import { Netlink, changeLink, deleteNamespace, hasIpv6, removeLink } from '../host/index.ts';
@@ -15,10 +16,13 @@ import { Firewall } from './firewall.ts';
 import { Forwarding } from './forwarding.ts';
 import { firewallState, hostState, ingressDevice, ownsHostLink, ownsTable } from './host-plan.ts';
 import { HostPorts } from './host-ports.ts';
+import { applyIncrement, planHostPeers, planOverlayPeers, selectPeers } from './increments.ts';
+import type { PeerChange } from './increments.ts';
 import { Ipv6Fallback } from './ipv6-fallback.ts';
 import { NamespaceReconciler } from './namespace-reconciler.ts';
 import { readLinks } from './kernel.ts';
 import { NetworkModel } from './model.ts';
+import { NetworkIndex } from './network-index.ts';
 import { Networks } from './networks.ts';
 import type { NetworkRequest } from './networks.ts';
 import { observeHost } from './observe.ts';
@@ -85,6 +89,8 @@ export class HostNetwork implements ContainerNetwork {
   readonly #owners = new Map<string, Map<string, string>>();
   /** As the ports of containers are treated now. */
   #bridgeCallsIptables: boolean | undefined;
+  /** False until the kernel is known to match the node list, which increments build on. */
+  #hasAppliedNodes = false;
   /** By network id: a removal must not overtake a change that is still being made. */
   readonly #lock = new KeyedLock();
 
@@ -172,17 +178,22 @@ export class HostNetwork implements ContainerNetwork {
   }
 
   async #reconcile(): Promise<void> {
-    const { networks, model, host, overlays, firewall, paths, report } = this.#context;
+    const { model, host, overlays, firewall, paths } = this.#context;
     // First, so that nothing delays the removal of a peer.
     await this.#context.wireguard.ensure();
-    await networks
-      .relocatePredefined()
-      .catch((error: unknown) => report('a built-in bridge overlaps a host network', { error }));
+    await this.#avoidNodes(model.nodes);
     // The VXLAN source filter must be in place before the port opens.
     await firewall.ensure();
     await host.ensure();
     await Promise.all([...model.networks.values()].filter(isOverlay).map((network) => overlays.ensure(network)));
     if (model.nodes.length > 0) paths.measure();
+  }
+
+  async #avoidNodes(nodes: readonly NodeAddress[]): Promise<void> {
+    const { networks, report } = this.#context;
+    await networks
+      .relocatePredefined(nodes)
+      .catch((error: unknown) => report('a built-in bridge overlaps a host network', { error }));
   }
 
   get model(): Readonly<NetworkModel> {
@@ -346,14 +357,44 @@ export class HostNetwork implements ContainerNetwork {
   /** All nodes of the cluster with their places in the underlay; none when this host has left it. */
   async applyNodes(nodes: readonly NodeAddress[]): Promise<void> {
     const { model } = this.#context;
-    model.setNodes(hasIpv6() ? nodes : nodes.map(withoutIpv6));
+    const before = model.cluster();
+    const nodeIds = model.setNodes(hasIpv6() ? nodes : nodes.map(withoutIpv6));
+    const after = model.cluster();
+    // An unchanged list is a retry, or the first of a session.
+    const isIncrement =
+      this.#hasAppliedNodes && nodeIds.length > 0 && after.self !== undefined && after.self === before.self;
+    this.#hasAppliedNodes = false;
+    await (isIncrement ? this.#applyPeers({ before, after, nodeIds }) : this.#applyAllNodes());
+    this.#hasAppliedNodes = true;
+  }
+
+  async #applyPeers(change: PeerChange): Promise<void> {
+    const { model, host, overlays, firewall, wireguard, paths } = this.#context;
+    const nodes = selectPeers(change.after, change.nodeIds);
+    const networks = [...model.networks.values()];
+    await Promise.all([
+      wireguard.ensure(),
+      host.change(planHostPeers(change)),
+      ...networks.flatMap(
+        (network) => overlays.reconciler(network.id)?.change(planOverlayPeers(network, change)) ?? [],
+      ),
+      model.saveCluster({ nodeIds: change.nodeIds, nodes }),
+      this.#avoidNodes(nodes).then(() => firewall.ensure()),
+    ]);
+    // A bridge may have moved out of a new node's way.
+    if (networks.some((network) => model.networks.get(network.id) !== network)) await host.ensure();
+    paths.measure();
+  }
+
+  async #applyAllNodes(): Promise<void> {
+    const { model } = this.#context;
     await this.#underlay.refresh();
     await model.saveCluster();
     await this.#reconcile();
-    if (nodes.length === 0) await this.#dropGateway();
+    if (model.nodes.length === 0) await this.#dropGateway();
   }
 
-  /** One network of the cluster with all its endpoints and services. Settles when this host's kernel has it. */
+  /** One network of the cluster with its complete or incremental state. Settles when this host's kernel has it. */
   applyNetwork(network: Network, state: NetworkState): Promise<void> {
     return this.#lock.run(network.id, () => this.#applyNow(network, state));
   }
@@ -361,28 +402,34 @@ export class HostNetwork implements ContainerNetwork {
   async #applyNow(network: Network, state: NetworkState): Promise<void> {
     const { model, networks, overlays, host, firewall } = this.#context;
     const known = model.networks.get(network.id);
+    if (state.incremental && !model.states.has(network.id))
+      throw new AppError('failedPrecondition', `network ${network.spec.name} needs its complete state first`);
     const record = await networks.adopt(network);
     if (known === undefined && hasInactiveEncryption(network))
       this.#log.warn({}, inactiveEncryptionMessage(record.name));
     if (known !== undefined && known.encrypted !== record.encrypted) await this.#followUplinks();
     this.#doomed.delete(record.id);
+    const index = model.states.get(network.id) ?? new NetworkIndex(network.id);
     const moved = this.#movedAddresses(network.id, [
-      ...(model.states.get(network.id)?.endpoints ?? []),
+      ...(state.incremental ? [] : index.endpoints.values()),
       ...state.endpoints,
     ]);
-    await model.saveState(state);
+    const isIncrement = state.incremental && model.networks.get(network.id) === known;
+    if (!isIncrement) index.apply(state);
+    const steps = isIncrement ? applyIncrement(record, index, model.cluster(), state) : [];
+    await Promise.all([model.saveState(index, state), overlays.reconciler(record.id)?.change(steps)]);
     if (record.encrypted) await this.#context.wireguard.ensure();
-    await (isOverlay(record) ? overlays.ensure(record) : host.ensure());
+    if (!isIncrement) await (isOverlay(record) ? overlays.ensure(record) : host.ensure());
     await this.#forgetMoved(record, moved);
     await this.#sandboxes.balance(record.id);
-    await firewall.ensure();
+    if (!isIncrement) await firewall.ensure();
   }
 
   /** Services whose ports every node answers on: complete each time. */
   async applyPublished(services: readonly PublishedService[]): Promise<void> {
     const { model, firewall } = this.#context;
     model.published = services;
-    await model.saveCluster();
+    await model.saveCluster({ published: services });
     await this.#fallback.syncAll();
     await firewall.ensure();
   }

@@ -1,11 +1,12 @@
-import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { NodeNetwork } from '../../proto/gen/tallship/v1/NodeNetwork.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
 import { defaultDataPathPort } from '../../proto/model/address-plan.ts';
-import type { BridgeRules, FirewallState, PortRule, ServiceRule } from './firewall-plan.ts';
-import { ingressMark, ingressMask } from './firewall-plan.ts';
+import type { BridgeRules, FirewallState, IngressPeer, PortRule, ServiceRule } from './firewall-plan.ts';
+import { ingressMark, ingressMask } from './peer-rules.ts';
 import { isAddress, parseSubnet } from './ip.ts';
+import { memoize } from './memoize.ts';
+import type { NetworkIndex } from './network-index.ts';
 import { emptyNamespace } from './plan.ts';
 import type { LinkState, NamespaceState } from './plan.ts';
 import { withoutPrefixLength, gatewayNetworkName, providesGateway, isBridge, isIccEnabled } from './records.ts';
@@ -19,7 +20,7 @@ export interface Cluster {
   readonly self?: NodeAddress;
   readonly peers: readonly NodeAddress[];
   readonly published: readonly PublishedService[];
-  readonly states: ReadonlyMap<string, NetworkState>;
+  readonly states: ReadonlyMap<string, NetworkIndex>;
   /** What the underlay's device carries at once; tunnels take their headers off it. */
   readonly underlayMtu: number;
   /** Source address of VXLAN packets. Behind 1:1 NAT it differs from the advertised one. */
@@ -61,6 +62,8 @@ export const ownsHostLink = (name: string): boolean =>
 function tunnelMtu(underlayMtu: number, vtep: string): number {
   return underlayMtu - (vtep.includes(':') ? 70 : 50);
 }
+
+export const peersById = memoize((peers: Cluster['peers']) => new Map(peers.map((peer) => [peer.nodeId, peer])));
 
 export const encryptsAll = ({ self }: Cluster): boolean => self?.encryption?.all === true;
 
@@ -139,7 +142,7 @@ function bridgeAddresses({ device, subnets }: NetworkRecord): { readonly device:
  * One tunnel device joins all nodes. Its neighbours and tunnels are written down, one per node; answers to connections that another node
  * passed on are led back there by their mark.
  */
-function ingressState(cluster: Cluster): NamespaceState {
+export function ingressState(cluster: Cluster): NamespaceState {
   const { self, peers } = cluster;
   const own = self?.network;
   if (own === undefined || own.vtepAddress === '') return emptyNamespace;
@@ -205,23 +208,27 @@ export function firewallState(model: HostModel): FirewallState {
             encryptedMtu: transportOf(model.cluster, true).mtu,
             tunnelPort: vxlanPortOf(self),
             addresses: ingressAddresses(self.network),
-            tunnelSources: encryptsAll(model.cluster) ? [] : [...new Set(peers.flatMap(tunnelSources))],
-            peers: peers.map(({ network, addresses }) => ({
-              number: network.number,
-              mac: network.ingressMac,
-              // What another node says of itself goes into rules here.
-              hostAddresses: addresses.filter(isAddress),
-              ingressAddresses: ingressAddresses(network),
-            })),
+            tunnelSources: encryptsAll(model.cluster) ? [] : allTunnelSources(peers),
+            peers: ingressPeers(peers),
           },
         }),
   };
 }
 
 /** A node behind 1:1 NAT reaches peers in its own private network untranslated, from one of its interface addresses. */
-function tunnelSources({ network: { vtepAddress }, addresses }: NodeAddress): string[] {
-  return [vtepAddress, ...(addresses.includes(vtepAddress) ? [] : addresses)].filter(isAddress);
-}
+const tunnelSources = memoize(({ network: { vtepAddress }, addresses }: NodeAddress) =>
+  [vtepAddress, ...(addresses.includes(vtepAddress) ? [] : addresses)].filter(isAddress),
+);
+const allTunnelSources = memoize((peers: Cluster['peers']) => [...new Set(peers.flatMap(tunnelSources))]);
+
+const ingressPeer = memoize(({ network, addresses }: NodeAddress): IngressPeer => ({
+  number: network.number,
+  mac: network.ingressMac,
+  // Nodes report these themselves, and they go into rules.
+  hostAddresses: addresses.filter(isAddress),
+  ingressAddresses: ingressAddresses(network),
+}));
+const ingressPeers = memoize((peers: Cluster['peers']) => peers.map(ingressPeer));
 
 function bridgeRules(network: NetworkRecord): BridgeRules {
   const { device, subnets, internal, options } = network;
@@ -259,9 +266,8 @@ function serviceRules(
   const local = serving
     .flatMap((sandbox) => Object.values(gatewayEndpointOf(sandbox, gatewayNetworks)))
     .filter((each) => each !== '');
-  const nodes = new Set(service.nodeIds);
-  const remote = model.cluster.peers
-    .filter(({ nodeId }) => nodes.has(nodeId))
+  const remote = service.nodeIds
+    .flatMap((id) => peersById(model.cluster.peers).get(id) ?? [])
     .flatMap(({ network }) => ingressAddresses(network));
   return service.ports.map(({ protocol, publishedPort, targetPort, hostIp }) => ({
     protocol: protocol === 'UDP' ? 'udp' : 'tcp',

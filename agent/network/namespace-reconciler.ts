@@ -4,6 +4,7 @@ import type { Message } from '../host/index.ts';
 import { DebounceTimer, reconcileDelayMs } from './debounce-timer.ts';
 import { readNamespace, takeSteps } from './kernel.ts';
 import type { NetlinkSockets, Scope } from './kernel.ts';
+import { OwnChanges } from './own-changes.ts';
 import { planNamespace } from './plan.ts';
 import type { NamespaceState, Step } from './plan.ts';
 import { repairCounts } from './repairs.ts';
@@ -28,6 +29,8 @@ export interface ReconcilerOptions {
 const roundsMax = 4;
 /** After a refusal the kernel is asked again, not sooner than this, until it agrees. */
 const retryMs = 5000;
+/** A full comparison takes time in proportion to the entries, so large namespaces get fewer of them. */
+const delayPerEntryMs = { apart: 0.5, unasked: 5 };
 const linkMessages = { first: 16, last: 19 };
 const neighbourMessages = { first: 28, last: 29 };
 const tables = [noticeGroup.link, noticeGroup.neighbour, noticeGroup.address4, noticeGroup.address6];
@@ -36,7 +39,7 @@ const settings = [noticeGroup.settings4, noticeGroup.settings6];
 
 /**
  * Keeps one network namespace as it is desired: at each request it takes the steps from what it knows to be there; soon after the kernel
- * has reported a change, its own ones too, it reads everything again and repairs what differs.
+ * has reported a change that did not come from `change`, it reads everything again and repairs what differs.
  */
 export class NamespaceReconciler implements Disposable {
   readonly #options: ReconcilerOptions;
@@ -49,6 +52,8 @@ export class NamespaceReconciler implements Disposable {
   readonly #lock = new KeyedLock();
   #next: Promise<void> | undefined;
   #closed = false;
+  readonly #own = new OwnChanges();
+  #entries = 0;
   #lookedAt = -Infinity;
   readonly #alarm = new DebounceTimer(() => this.#look());
 
@@ -85,6 +90,22 @@ export class NamespaceReconciler implements Disposable {
     return this.#next;
   }
 
+  /** Takes the steps for one change of the desired state, without a comparison. Call it in the same tick as that change. */
+  async change(steps: readonly Step[]): Promise<void> {
+    if (steps.length === 0) return;
+    // A comparison that is requested from now on must run after these steps.
+    this.#next = undefined;
+    const isDone = await this.#lock.run('', () => {
+      this.#known = undefined;
+      this.#own.expect(steps);
+      return takeSteps(this.#place, steps).then(
+        (errors) => errors.length === 0,
+        () => false,
+      );
+    });
+    if (!isDone) await this.ensure();
+  }
+
   /**
    * Does work of one's own in this namespace, e.g. plugging in a container, with no plan being made meanwhile. The request for what it
    * creates must be in place when it ends.
@@ -109,8 +130,10 @@ export class NamespaceReconciler implements Disposable {
   }
 
   #hear(messages: readonly Message[] | undefined): void {
-    if (messages !== undefined && !messages.some((message) => this.#concerns(message))) return;
-    this.#alarm.within(Math.max(reconcileDelayMs.soon, this.#lookedAt + reconcileDelayMs.apart - performance.now()));
+    if (messages !== undefined && !messages.some((message) => this.#concerns(message) && !this.#own.includes(message)))
+      return;
+    const apartMs = reconcileDelayMs.apart + this.#entries * delayPerEntryMs.apart;
+    this.#alarm.within(Math.max(reconcileDelayMs.soon, this.#lookedAt + apartMs - performance.now()));
   }
 
   #look(): void {
@@ -129,7 +152,8 @@ export class NamespaceReconciler implements Disposable {
 
   async #settle(): Promise<void> {
     const lost = new Set<string>();
-    this.#alarm.within(reconcileDelayMs.unasked);
+    this.#alarm.within(reconcileDelayMs.unasked + this.#entries * delayPerEntryMs.unasked);
+    this.#own.clear();
     let agreed = false;
     for (let round = 0; round < roundsMax && !agreed && !this.#closed; round++) {
       const observed = this.#known ?? (await this.#read());
@@ -156,6 +180,7 @@ export class NamespaceReconciler implements Disposable {
   async #read(): Promise<NamespaceState> {
     this.#lookedAt = performance.now();
     const observed = await readNamespace(this.#place, this.#options.scope);
+    this.#entries = observed.neighbours.length + observed.tunnels.length;
     this.#options.settings?.();
     return observed;
   }

@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Observation, ObservedNetwork } from '../../proto/model/index.ts';
-import { balancesOf } from './balancer-plan.ts';
 import type { VirtualService } from './balancer-plan.ts';
 import type { Context } from './context.ts';
 import { describeStep } from './describe-step.ts';
@@ -70,7 +69,7 @@ async function readKernel(context: Context): Promise<Observation> {
 export function desiredBalances({ model }: Context, { endpoints }: SandboxRecord): VirtualService[] {
   return endpoints.flatMap(({ endpoint }) => {
     const state = model.states.get(endpoint.networkId);
-    return state === undefined ? [] : balancesOf(state);
+    return state === undefined ? [] : state.balances();
   });
 }
 
@@ -88,7 +87,7 @@ async function observeNetwork(
   const { id, name, driver, vni, internal, subnets } = network;
   const reconciler = overlays.reconciler(id);
   const common = { id, name, driver, vni, internal, subnets: subnets.map(({ cidr }) => cidr) };
-  const virtualAddresses = virtualAddressesOf(model.states.get(id)?.services ?? [], containers);
+  const virtualAddresses = virtualAddressesOf([...(model.states.get(id)?.services.values() ?? [])], containers);
   if (reconciler === undefined) {
     const observed = { ...common, ports: portsOf(host, network.device), remote: [], virtualAddresses };
     return { network: observed, differences: [] };

@@ -80,8 +80,8 @@ export class PathMonitor implements Disposable {
     this.#roundsUntilUpdate = roundsPerUpdate;
     const before = this.#meters;
     this.#meters = new Map(this.peers.list().map((path) => [path.key, before.get(path.key) ?? new PathMeter(path)]));
-    const endpoints = this.#model.states.values().flatMap((state) => state.endpoints);
-    this.#schedule.update([...this.#meters.values()], () => new Set(endpoints.map(({ nodeId }) => nodeId)));
+    const nodeIds = this.#model.states.values().flatMap((state) => state.byNode.keys());
+    this.#schedule.update([...this.#meters.values()], () => new Set(nodeIds));
   }
 
   [Symbol.dispose](): void {

@@ -1,10 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { createNamespace, createOwnedNamespace, deleteNamespace, isNamespace } from '../host/index.ts';
-import { balancesOf } from './balancer-plan.ts';
 import type { VirtualService } from './balancer-plan.ts';
 import { ContainerReconciler } from './container-reconciler.ts';
 import type { Context } from './context.ts';
@@ -35,7 +33,6 @@ export class Sandboxes {
   readonly #lock = new KeyedLock();
   readonly #names: NameTables;
   readonly #reconcilers = new Map<string, ContainerReconciler>();
-  readonly #balances = new WeakMap<NetworkState, readonly VirtualService[]>();
   #turn = 0;
 
   constructor(context: Context) {
@@ -339,20 +336,10 @@ export class Sandboxes {
     return this.#hostResolver().servers.map((address) => ({ address, inside: false }));
   }
 
-  /** Worked out once per state, not once per container. */
-  #balancesIn(state: NetworkState): readonly VirtualService[] {
-    const known = this.#balances.get(state);
-    if (known !== undefined) return known;
-    const balances = balancesOf(state);
-    this.#balances.set(state, balances);
-    return balances;
-  }
-
   async #balanceOne({ request, endpoints }: SandboxRecord): Promise<void> {
-    const balances: VirtualService[] = endpoints.flatMap(({ endpoint }) => {
-      const state = this.#context.model.states.get(endpoint.networkId);
-      return state === undefined ? [] : this.#balancesIn(state);
-    });
+    const lists = endpoints.map(({ endpoint }) => this.#context.model.states.get(endpoint.networkId)?.balances() ?? []);
+    // Much faster than flat() on long lists.
+    const balances = Array.of<VirtualService>().concat(...lists);
     await this.#reconcilers.get(request.containerId)?.balance(balances);
   }
 

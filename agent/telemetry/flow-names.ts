@@ -1,6 +1,6 @@
-import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import type { Flow, FlowCounts, FlowPeer } from '../../proto/model/telemetry.ts';
 import type { NetworkModel } from '../network/model.ts';
+import type { NetworkIndex } from '../network/network-index.ts';
 import { withoutPrefixLength, type SandboxRecord } from '../network/records.ts';
 import type { Endpoint } from '../network/types.ts';
 import type { FlowKey, Side } from './flow-rules.ts';
@@ -118,7 +118,7 @@ export class FlowNames {
       ),
     );
     const state = this.#view.states.get(networkId);
-    return (state && networkIndex(state).get(address)) ?? this.#local.get(`${networkId} ${address}`);
+    return (state && peerAt(state, address)) ?? this.#local.get(`${networkId} ${address}`);
   }
 }
 
@@ -126,7 +126,7 @@ function addressesOf({ ipv4, ipv6 }: { readonly ipv4: string; readonly ipv6: str
   return [ipv4, ipv6].filter((address) => address !== '').map(withoutPrefixLength);
 }
 
-/** The model replaces states and node lists instead of changing them. */
+/** The model replaces node lists instead of changing them. */
 const indexes = new WeakMap<object, PeerIndex>();
 
 function indexOf(source: object, peers: () => FlowPeer[]): PeerIndex {
@@ -135,25 +135,18 @@ function indexOf(source: object, peers: () => FlowPeer[]): PeerIndex {
   return index;
 }
 
-function networkIndex(state: NetworkState): PeerIndex {
-  return indexOf(state, () => {
-    const services = new Map(state.services.map(({ id, name }) => [id, name]));
-    return [
-      ...state.services.flatMap(({ name, ...vip }) =>
-        addressesOf(vip).map((address) => ({ kind: 'service', address, name, service: name, nodeId: '' })),
-      ),
-      ...state.endpoints.flatMap(({ names: [name = ''], serviceId, nodeId, ...own }) =>
-        addressesOf(own).map((address) => ({
-          kind: 'container',
-          address,
-          name,
-          // A removed service leaves the state before its tasks do.
-          service: serviceId && (services.get(serviceId) ?? name.split('.').slice(0, -2).join('.')),
-          nodeId,
-        })),
-      ),
-    ];
-  });
+function peerAt(state: NetworkIndex, address: string): FlowPeer | undefined {
+  const [vip] = state.servicesByAddress.get(address);
+  const endpoint = state.endpointAt(address);
+  if (endpoint === undefined) return vip && { kind: 'service', address, name: vip.name, service: vip.name, nodeId: '' };
+  const {
+    names: [name = ''],
+    serviceId,
+    nodeId,
+  } = endpoint;
+  // A removed service leaves the state before its tasks do.
+  const service = serviceId && (state.services.get(serviceId)?.name ?? name.split('.').slice(0, -2).join('.'));
+  return { kind: 'container', address, name, service, nodeId };
 }
 
 function nodeIndex(nodes: NetworkView['nodes']): PeerIndex {

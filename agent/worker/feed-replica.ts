@@ -18,6 +18,8 @@ export class FeedReplica {
   /** The leader's digest of this state; undefined if it came from a leader without feeds. */
   digest: number | undefined;
   #partial: FeedUpdate[] = [];
+  /** Endpoints and services that changed since `takeChanges`; undefined when all count as changed. */
+  #changedIds: Set<string> | undefined;
 
   /** Returns whether the content changed. Partial updates take effect together with the one that completes them. */
   receive(update: FeedUpdate): boolean {
@@ -40,6 +42,9 @@ export class FeedReplica {
 
   merge(page: Partial<FeedPage>, reset: boolean): void {
     this.digest = undefined;
+    if (reset) this.markAllChanged();
+    for (const { id } of [...(page.endpoints ?? []), ...(page.services ?? [])]) this.#changedIds?.add(id);
+    for (const id of page.removedIds ?? []) this.#changedIds?.add(id);
     for (const items of [this.endpoints, this.services, this.nodes, this.published]) {
       if (reset) items.clear();
       for (const id of page.removedIds ?? []) items.delete(id);
@@ -48,6 +53,28 @@ export class FeedReplica {
     for (const service of page.services ?? []) this.services.set(service.id, service);
     for (const node of page.nodes ?? []) this.nodes.set(node.nodeId, node);
     for (const service of page.published ?? []) this.published.set(service.serviceId, service);
+  }
+
+  markAllChanged(): void {
+    this.#changedIds = undefined;
+  }
+
+  /** The changes since the last call as an incremental state, or else the complete state. */
+  takeChanges(networkId: string): NetworkState {
+    const ids = this.#changedIds && [...this.#changedIds];
+    this.#changedIds = new Set();
+    if (ids === undefined) return this.toNetworkState(networkId);
+    const removed = ids.filter((id) => !this.endpoints.has(id) && !this.services.has(id));
+    return {
+      networkId,
+      version: this.version,
+      endpoints: ids.flatMap((id) => this.endpoints.get(id) ?? []),
+      services: ids.flatMap((id) => this.services.get(id) ?? []),
+      incremental: true,
+      baseVersion: 0,
+      removedEndpointIds: removed,
+      removedServiceIds: removed,
+    };
   }
 
   toNetworkState(networkId: string): NetworkState {

@@ -279,8 +279,9 @@ export class NetworkSync {
     if (!this.#isCurrent(followed) || version === 0) return;
     followed.stale = false;
     try {
-      if (stale) await this.#ports.network.applyNetwork(network, replica.toNetworkState(network.id));
+      if (stale) await this.#ports.network.applyNetwork(network, replica.takeChanges(network.id));
     } catch (error) {
+      replica.markAllChanged();
       followed.stale = true;
       throw error;
     }

@@ -19,6 +19,7 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   failover: () => import('./failover.ts'),
   flows: () => import('./flows.ts'),
   network: () => import('./network.ts'),
+  'network-scale': () => import('./network-scale.ts'),
   encryption: () => import('./encryption.ts'),
   runtime: () => import('./runtime.ts'),
   'volume-move': () => import('./volume-move.ts'),

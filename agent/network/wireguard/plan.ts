@@ -3,6 +3,7 @@ import { wireguardPortOf } from '../../../proto/model/encryption.ts';
 import { encryptsAll, isEncrypted } from '../host-plan.ts';
 import type { Cluster } from '../host-plan.ts';
 import { canonical, isAddress } from '../ip.ts';
+import { memoize } from '../memoize.ts';
 import type { NetworkRecord } from '../records.ts';
 import { tunnelAddressOf, wireguardMtu } from './addressing.ts';
 
@@ -61,25 +62,25 @@ export function tunnelState(cluster: Cluster, networks: Iterable<NetworkRecord>)
   if (self === undefined || (!all && networkIds.length === 0)) return undefined;
   const port = wireguardPortOf(self.network.vtepPort);
   // Other nodes may not run WireGuard at all.
-  const endpoints = all ? [] : networkIds.flatMap((id) => states.get(id)?.endpoints ?? []);
-  const sharing = new Set(endpoints.map(({ nodeId }) => nodeId));
+  const shares = ({ nodeId }: NodeAddress): boolean =>
+    all || networkIds.some((id) => states.get(id)?.byNode.has(nodeId) === true);
   return {
     port,
     tunnelAddress: tunnelAddressOf(self.network),
     mtu: wireguardMtu(underlayMtu, self.network.vtepAddress),
     networkIds,
-    peers: peers.filter(({ nodeId }) => all || sharing.has(nodeId)).flatMap((node) => tunnelPeer(node, port)),
+    peers: peers.filter(shares).flatMap(tunnelPeer),
   };
 }
 
 /** Nodes report these values themselves, and one malformed value would fail the configuration of all peers. */
-function tunnelPeer({ nodeId, network, encryption }: NodeAddress, port: number): TunnelPeer[] {
+const tunnelPeer = memoize(({ nodeId, network, encryption }: NodeAddress): TunnelPeer[] => {
   const vtep = network.vtepAddress;
   if (!isAddress(vtep)) return [];
   const publicKey = keyPattern.exec(encryption?.publicKey ?? '')?.[0] ?? '';
-  const endpoint = `${vtep.includes(':') ? `[${canonical(vtep)}]` : vtep}:${port}`;
+  const endpoint = `${vtep.includes(':') ? `[${canonical(vtep)}]` : vtep}:${wireguardPortOf(network.vtepPort)}`;
   return [{ nodeId, vtep, tunnelAddress: tunnelAddressOf(network), publicKey, endpoint }];
-}
+});
 
 export function planPeers(desired: readonly TunnelPeer[], observed: readonly PeerConfig[]): PeerChanges {
   const wanted = new Map<string, PeerConfig>();

@@ -61,7 +61,8 @@ async function announce(all: boolean | undefined, members: readonly TestHost[] =
 }
 
 async function startContainer(on: TestHost): Promise<string> {
-  const endpoint = (vni: number, number: number): { ipv4: string; mac: string; nodeId: string } => ({
+  const endpoint = (vni: number, number: number): Record<'id' | 'ipv4' | 'mac' | 'nodeId', string> => ({
+    id: `e${number}`,
     ipv4: `10.${vni}.0.1${number}`,
     mac: `02:42:00:00:0${vni}:0${number}`,
     nodeId: `node${number}`,
@@ -157,7 +158,11 @@ async function acceptsClear(from: string, vni: number): Promise<boolean> {
 async function withoutAgentAndFirewall(action: () => Promise<void>): Promise<void> {
   await host(2).kill();
   await shell(host(2).namespace, 'iptables -P FORWARD ACCEPT; iptables -t mangle -F; nft flush ruleset');
-  await action().finally(() => host(2).start());
+  try {
+    await action();
+  } finally {
+    await host(2).start();
+  }
 }
 
 describe('VXLAN over WireGuard', { skip }, () => {

@@ -31,8 +31,10 @@ class Host {
     network: {
       clusterNetworks: () => [],
       applyNodes: async (nodes) => void (this.nodeIds = nodes.map(({ nodeId }) => nodeId)),
-      applyNetwork: async ({ id }, { endpoints }) =>
-        void this.networks.set(id, endpoints.map((one) => one.id).toSorted()),
+      applyNetwork: async ({ id }, { endpoints, incremental, removedEndpointIds }) => {
+        const kept = new Set(incremental ? this.networks.get(id) : []).difference(new Set(removedEndpointIds));
+        this.networks.set(id, [...kept.union(new Set(endpoints.map((one) => one.id)))].toSorted());
+      },
       removeNetwork: async (id) => void this.networks.delete(id),
       applyPublished: async () => undefined,
     },
