@@ -2,6 +2,7 @@ import type { ObservedPort } from '../../proto/model/index.ts';
 import { addressValue, familyOf } from './ip.ts';
 import type { Family } from './ip.ts';
 import { arrivalRule, hex, ingressMask, memberChains, ofFamily, returningRules } from './peer-rules.ts';
+import type { IngressPeer } from './peer-rules.ts';
 
 /**
  * PURE. Everything that iptables does for this host, as one text per family for `iptables-restore --noflush`. Rules live in chains of
@@ -41,16 +42,6 @@ export interface ServiceRule {
   readonly local: readonly string[];
   /** Ingress addresses of other nodes that run ready tasks, both families. */
   readonly remote: readonly string[];
-}
-
-export interface IngressPeer {
-  /** The node's number in the cluster, 1 to 65534. */
-  readonly number: number;
-  readonly mac: string;
-  /** Under which its own connections come, both families. */
-  readonly hostAddresses: readonly string[];
-  /** Where it gets what others pass on, both families. */
-  readonly ingressAddresses: readonly string[];
 }
 
 export interface FirewallState {

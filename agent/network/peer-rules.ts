@@ -1,9 +1,18 @@
-import type { FirewallState, IngressPeer, Table } from './firewall-plan.ts';
 import { familyOf } from './ip.ts';
 import type { Family } from './ip.ts';
 import { memoize } from './memoize.ts';
 
 /** PURE. The iptables rules that exist once per node. They come last in their chains, so that a joining node only appends. */
+
+export interface IngressPeer {
+  /** The node's number in the cluster, 1 to 65534. */
+  readonly number: number;
+  readonly mac: string;
+  /** Under which its own connections come, both families. */
+  readonly hostAddresses: readonly string[];
+  /** Where it gets what others pass on, both families. */
+  readonly ingressAddresses: readonly string[];
+}
 
 /**
  * The upper half of the packet mark names the node by which a connection came in: its answers must leave by it too. Counted from above, for
@@ -40,7 +49,10 @@ function bucketOf(address: string): number {
 }
 
 /** Drops VXLAN from non-members. Every packet passes here, so a long list is split into chains by the low bits of the address. */
-export function memberChains(family: Family, ingress: FirewallState['ingress']): Table['chains'] {
+export function memberChains(
+  family: Family,
+  ingress: { readonly tunnelPort: number; readonly tunnelSources: readonly string[] } | undefined,
+): Record<string, string[]> {
   if (ingress === undefined) return { 'TS-VXLAN': [] };
   const otherPorts = `-p udp ! --dport ${ingress.tunnelPort} -j RETURN`;
   const only = (addresses: readonly string[]): string[] => [
