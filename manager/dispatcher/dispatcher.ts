@@ -98,7 +98,7 @@ export class Dispatcher implements Running {
       periodMs,
       ready.map((node) => node.id),
       clock.now(),
-      sessionTiming(view).reconnectSpreadMs,
+      () => sessionTiming(store.view()).reconnectSpreadMs,
     );
     this.#statuses = new StatusWriter(options);
     this.#leases = new Leases(options);

@@ -4,7 +4,9 @@ import { SimulatedAgent, type AgentIdentity } from './agent.ts';
 
 /** The load generator: `generator.ts SOCKET MANAGER…`. A client sends a JSON list of agents to add, and gets a `LoadStatus`. */
 
-export type LoadStatus = Readonly<Record<keyof SimulatedAgent['counts'] | 'connected' | 'behind' | 'cpuMs', number>>;
+export type LoadStatus = Readonly<
+  Record<keyof SimulatedAgent['counts'] | 'connected' | 'behind' | 'version' | 'cpuMs', number>
+>;
 
 const joiningMax = 8;
 const [path = '', ...managers] = process.argv.slice(2);
@@ -33,6 +35,7 @@ function status(): LoadStatus {
   return {
     connected: sum(({ session }) => session.connected),
     behind: sum(({ networks }) => networks.versions.entries().some(([id, version]) => version !== newest.get(id))),
+    version: Math.max(0, ...newest.values()),
     sessions: sum(({ counts }) => counts.sessions),
     assigned: sum(({ counts }) => counts.assigned),
     running: sum(({ counts }) => counts.running),

@@ -59,7 +59,13 @@ export class Scenario {
       await this.#setReplicas(services, (at) => Math.floor((tasks + at) / count));
       await this.#untilLoad('all tasks are running', (load) => load.running >= running + tasks);
       this.#report('scale: tasks per second', (1000 * tasks) / ((await this.#untilStored(nodes)) - startMs));
-      await this.#untilLoad('all agents have the endpoints', ({ behind }) => behind === 0);
+      await this.#until('all agents have the endpoints', async () => {
+        // Between two rounds no agent is behind either.
+        const { version } = await this.#cluster.load();
+        await sleep(1000);
+        const load = await this.#cluster.load();
+        return load.behind === 0 && load.version === version;
+      });
     });
     const { residentBytes } = await this.#cluster.usage(leaderOf(nodes), 'tsmanager');
     this.#report('scale: leader RSS, MB', residentBytes / 1e6);

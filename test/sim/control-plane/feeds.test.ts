@@ -179,6 +179,9 @@ describe('feeds', () => {
         .filter(({ status }) => status.state === 'DOWN').length;
     await clock.advance(8500);
     assert.equal(down(), 0);
+    await hosts[0]?.connect();
+    await clock.advance(2500);
+    assert.equal(down(), 0, 'agents are still arriving');
     await clock.advance(1000);
     assert.equal(down(), 100);
   });
