@@ -111,7 +111,7 @@ readable_paths() {
   on vm1 'sudo systemctl stop capture 2>/dev/null; sudo rm -f /run/capture.pcap
     sudo systemd-run -q --collect -u capture tcpdump -i cluster0 --immediate-mode -U -Z root -w /run/capture.pcap udp'
   eventually on vm1 "echo capture-begins >/dev/udp/$1/9; sudo grep -q capture-begins /run/capture.pcap"
-  eventually tsctl task exec wire_sender curl -sS -m 60 -A marker-overlay http://receiver/
+  eventually tsctl task exec wire_sender wget -qO- -U marker-overlay http://receiver/etc/hostname
   eventually prints HTTP/ on vm1 "exec 3<>/dev/tcp/127.0.0.1/8099 && printf 'GET /marker-mesh HTTP/1.0\r\n\r\n' >&3 && timeout 60 cat <&3"
   eventually on vm1 "echo capture-ends >/dev/udp/$1/9; sudo grep -q capture-ends /run/capture.pcap"
   on vm1 "sudo systemctl stop capture; sudo grep -aoE 'marker-(overlay|mesh)' /run/capture.pcap | sort -u | xargs"
@@ -158,8 +158,22 @@ END
   eventually prints '^4$' eval 'containers | wc -l'
 }
 
+# The image has no client for Unix sockets, so the host's Python enters the container's root.
+ping_mounted_socket() {
+  local pid
+  pid=$(tsctl container inspect --node "$1" -f '{{.State.Pid}}' "$(tsctl ps --node "$1" -q --filter name=shop_app)")
+  on "$1" sudo python3 - <<END
+import os, socket
+os.chroot('/proc/$pid/root')
+client = socket.socket(socket.AF_UNIX)
+client.connect('/var/run/docker.sock')
+client.send(b'GET /_ping HTTP/1.0\r\n\r\n')
+print(client.recv(100))
+END
+}
+
 step_upgrade() {
-  local before pids=() task
+  local before pids=()
   eventually prints 'shop_app .* 3/3' tsctl service ls
   before=$(containers)
   prints '^4$' wc -l <<<"$before"
@@ -168,12 +182,22 @@ step_upgrade() {
   prints snapshot find ~/.config/tallship/snapshots -type f -size +0 -perm 600
   for k in 1 2 3; do [ "$(agent_pid vm$k)" != "${pids[k]}" ] || fail "the agent on vm$k was not restarted"; done
   [ "$(containers)" = "$before" ] || fail 'the upgrade restarted a container'
-  before=$(tsctl service ps -q --filter desired-state=running shop_app)
-  for task in $before; do
-    prints '^OK$' tsctl task exec "$task" curl -sS --unix-socket /var/run/docker.sock http://localhost/_ping
-  done
+  for vm in vm1 vm2 vm3; do prints '200 OK' ping_mounted_socket $vm; done
   has_rows vm1
   prints 'Nothing to upgrade' tsctl machine upgrade
+}
+
+step_autolock() {
+  local key
+  tsctl cluster update --autolock
+  key=$(tsctl cluster unlock-key -q)
+  on vm1 sudo systemctl reboot || [ $? = 255 ]
+  eventually on vm1 sudo test -e /run/tallship/locked
+  eventually prints 'cluster unlock' refused tsctl node ls
+  tsctl cluster unlock <<<"$key"
+  eventually prints "$all_ready" nodes
+  eventually has_rows vm1
+  tsctl cluster update --autolock=false
 }
 
 step_deb() {
@@ -259,7 +283,7 @@ step_cloud_init() {
 }
 
 [ "$(id -u)" != 0 ] || fail 'the steps must not run as root'
-for step in ${*:-create init add deploy scale topology encryption reboot privileges upgrade deb faults remove cloud_init}; do
+for step in ${*:-create init add deploy scale topology encryption reboot privileges upgrade deb autolock faults remove cloud_init}; do
   [ $# != 0 ] || [ ! -e ~/passed/"$step" ] || continue
   echo "=== $step"
   start=$SECONDS
