@@ -31,7 +31,7 @@ export function droppingRule(topology: Topology, captures: Captures): Diagnosis 
   );
   if (drop === undefined) return undefined;
   const { host, chain, source, cause } = drop;
-  if (chain === 'TS-VXLAN') {
+  if (chain?.startsWith('TS-VXLAN') === true) {
     const sender = [...captures.keys()].filter((name) => name !== host).join(' or ');
     const reason = `${host} drops VXLAN from ${sender} because it arrives from ${source}, which is not that node's registered address; if its address changed, run \`tsctl cluster move ${source}\` on it`;
     return { cause: 'address', reason };

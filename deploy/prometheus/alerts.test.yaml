@@ -174,8 +174,14 @@ tests:
 
   - interval: 1m
     input_series:
-      - { series: 'tallship_service_update_state{service="a",state="updating",instance="old-leader"}', values: 1x10 stale }
-      - { series: 'tallship_service_update_state{service="a",state="updating",instance="new-leader"}', values: _x11 1x50 }
+      - {
+          series: 'tallship_service_update_state{service="a",state="updating",instance="old-leader"}',
+          values: 1x10 stale,
+        }
+      - {
+          series: 'tallship_service_update_state{service="a",state="updating",instance="new-leader"}',
+          values: _x11 1x50,
+        }
       - { series: 'tallship_service_update_state{service="b",state="updating"}', values: _x20 1x40 }
     alert_rule_test:
       - alertname: TallshipRolloutStuck
