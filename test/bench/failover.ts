@@ -32,22 +32,13 @@ const answerTimeoutMs = 500;
 /** Catches hangs only. */
 const timeoutMs = 60_000;
 
-/**
- * Medians of Docker Swarm 20.10 on three hosts of the same kind, in seconds, as they were recorded in November 2026.
- * Its hosts had it easier: they lost all processes at once, but their kernels still answered for them.
- */
-const recorded = { leaderOff: 13.3, workerDown: 11.1, tasksElsewhere: 17.2 };
-
 interface Row {
   readonly what: string;
   readonly 'Tallship, s': string;
-  readonly 'Swarm as recorded, s': string;
-  readonly ratio: string;
 }
 
-function row(what: string, ms: number, swarm?: number): Row {
-  const ratio = swarm === undefined ? '' : `${(ms / 1000 / swarm).toFixed(2)}x`;
-  return { what, 'Tallship, s': (ms / 1000).toFixed(2), 'Swarm as recorded, s': swarm?.toFixed(1) ?? '', ratio };
+function row(what: string, ms: number): Row {
+  return { what, 'Tallship, s': (ms / 1000).toFixed(2) };
 }
 
 /** The manager on a host, asked from outside of the lab. */
@@ -131,8 +122,8 @@ async function loseWorker(lab: Lab): Promise<readonly Row[]> {
   ]);
   control.close();
   return [
-    row('worker powered off: marked down', downMs, recorded.workerDown),
-    row('worker powered off: all tasks run elsewhere', elsewhereMs, recorded.tasksElsewhere),
+    row('worker powered off: marked down', downMs),
+    row('worker powered off: all tasks run elsewhere', elsewhereMs),
   ];
 }
 
@@ -149,7 +140,7 @@ async function measure(lab: Lab): Promise<readonly Row[]> {
   return [
     ...workerRows,
     row(`leading manager killed: a write is accepted (median of ${leaderKills})`, median),
-    row('leader powered off: a write is accepted', ms, recorded.leaderOff),
+    row('leader powered off: a write is accepted', ms),
   ];
 }
 
@@ -163,7 +154,6 @@ export async function run(): Promise<readonly Row[]> {
     console.log(
       'Default settings differ: Tallship sends a heartbeat every 1 s, Swarm every 5 s. The worker rows mostly reflect that.',
     );
-    console.log('The Swarm column was recorded earlier (Docker 20.10, 3 hosts); it is not measured in this run.');
     return await measure(lab);
   } finally {
     await down(lab);
