@@ -55,8 +55,11 @@ it('a list beyond the message limit arrives in pages of one store version', asyn
   const ids = Array.from({ length: 70 }, (_, at) => `t${100 + at}`);
   const spec = { container: { env: ['x'.repeat(500_000)] } };
   await store.updateMany(ids, (tx, id) => tx.create('TASK', { id, serviceId: 'large', spec }));
-  const listAndChange: typeof list = (request) =>
-    list(request).finally(() => store.update((tx) => tx.remove('TASK', 't169')));
+  const listAndChange: typeof list = async (request) => {
+    const page = await list(request);
+    await store.update((tx) => tx.remove('TASK', 't169'));
+    return page;
+  };
   const objects = await listAll(listAndChange, { kind: 'TASK', serviceIds: ['large'] });
   assert.deepEqual(
     objects.map(({ task }) => task?.id),

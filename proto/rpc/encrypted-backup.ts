@@ -87,7 +87,9 @@ async function* decryptBlocks(reader: ByteReader, secrets: readonly Buffer[]): A
 function readerOf(chunks: Chunks): ByteReader & AsyncDisposable {
   const iterator = chunks[Symbol.asyncIterator]();
   return Object.assign(new ByteReader({ [Symbol.asyncIterator]: () => iterator }), {
-    [Symbol.asyncDispose]: async () => void (await iterator.return?.()),
+    [Symbol.asyncDispose]: async () => {
+      await iterator.return?.();
+    },
   });
 }
 
