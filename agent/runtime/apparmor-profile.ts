@@ -26,6 +26,9 @@ profile ${defaultProfileName} flags=(attach_disconnected,mediate_deleted) {
   signal (send) peer=${defaultProfileName}//&*,
   ptrace (read, trace) peer=${defaultProfileName},
   ptrace (read, trace) peer=${defaultProfileName}//&*,
+  # The kernel also checks each profile of a stacked label separately.
+  signal (send) peer={crun,runc},
+  ptrace (read, trace) peer={crun,runc},
 
   deny mount,
   # 32-bit programs can open these sockets with socketcall, whose arguments seccomp cannot see.
