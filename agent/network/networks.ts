@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto';
 import type { Network } from '../../proto/gen/tallship/v1/Network.ts';
-import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Netlink } from '../host/index.ts';
@@ -70,9 +69,9 @@ export class Networks {
   }
 
   /** Moves unused built-in bridges away from host networks and nodes that appeared after their creation. Users cannot re-create them. */
-  relocatePredefined(nodes: readonly NodeAddress[]): Promise<void> {
+  relocatePredefined(): Promise<void> {
     return this.#lock.run('', async () => {
-      const taken = [...parseSubnets(this.#model.uplinks.connected), ...this.#nodeAddresses(nodes)];
+      const taken = [...parseSubnets(this.#model.uplinks.connected), ...this.#nodeAddresses()];
       for (const name of [defaultNetworkName, gatewayNetworkName]) {
         const network = this.#model.findNetwork(name);
         const own = parseSubnets(network?.subnets.map(({ cidr }) => cidr) ?? []);
@@ -147,8 +146,6 @@ export class Networks {
       device: known?.device ?? (await this.#device(driver, network.id, spec.driverOptions)),
       vni: network.vni,
       mtu: mtuOption(spec.driverOptions),
-      // A leader of an earlier version would omit the field.
-      ...(network.encrypted === true || known?.encrypted ? { encrypted: true } : {}),
     };
     if (JSON.stringify(known) !== JSON.stringify(record)) await this.#model.saveNetwork(record);
     return record;
@@ -233,8 +230,12 @@ export class Networks {
     );
   }
 
-  #nodeAddresses(nodes: readonly NodeAddress[] = this.#model.nodes): Subnet[] {
-    const all = nodes.flatMap(({ network, addresses }) => [network.vtepAddress, network.ingressIpv4, ...addresses]);
+  #nodeAddresses(): Subnet[] {
+    const all = this.#model.nodes.flatMap(({ network, addresses }) => [
+      network.vtepAddress,
+      network.ingressIpv4,
+      ...addresses,
+    ]);
     return parseSubnets(all.map(hostCidr));
   }
 

@@ -10,8 +10,7 @@ import { skipBridgeFirewall } from './sysctl.ts';
 export interface OverlaysOptions {
   readonly model: NetworkModel;
   readonly home: Netlink;
-  readonly wireguardNamespace: () => string;
-  /** Directory of namespace files. */
+  /** Folder of namespace files. */
   readonly namespaces: string;
   readonly restorePort: (device: string) => void;
   readonly report: (message: string, details: object) => void;
@@ -54,7 +53,7 @@ export class Overlays {
   }
 
   #open({ id, name }: NetworkRecord): NamespaceReconciler {
-    const { model, home, wireguardNamespace, restorePort, report } = this.#options;
+    const { model, home, restorePort, report } = this.#options;
     const path = this.#pathOf(id);
     if (!isNamespace(path)) {
       deleteNamespace(path);
@@ -64,7 +63,6 @@ export class Overlays {
       name: `overlay ${name}`,
       path,
       home,
-      wireguardNamespace,
       scope: { ownsLink: (link) => link !== 'lo' },
       desired: () => {
         const network = model.networks.get(id);

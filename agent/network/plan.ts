@@ -137,8 +137,7 @@ export function planNamespace(desired: NamespaceState, observed: NamespaceState)
 
 const same = (): boolean => true;
 
-export const ruleKey = (rule: RuleState): string =>
-  `${rule.family} ${rule.priority} ${rule.mark}/${rule.mask} ${rule.table}`;
+const ruleKey = (rule: RuleState): string => `${rule.family} ${rule.priority} ${rule.mark}/${rule.mask} ${rule.table}`;
 
 interface Difference<T> {
   /** Desired, and missing or different. */

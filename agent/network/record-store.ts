@@ -1,5 +1,5 @@
 import { mkdirSync, readFileSync, readdirSync, rmSync } from 'node:fs';
-import { appendFile, mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { writeFileAtomic } from '../host/index.ts';
@@ -10,13 +10,11 @@ export interface RecordStoreOptions {
   readonly durable: boolean;
 }
 
-/** One file per record, named by its id: a line of JSON, and one more for each appended change. An unreadable file is left out. */
+/** One JSON file per record, named by its id. A file is always whole; one that cannot be read is left out. */
 export class RecordStore<T> {
   readonly #options: RecordStoreOptions;
   /** Two writes of one record must not share a temporary file, and the later must win. */
   readonly #lock = new KeyedLock();
-  /** How many more characters may be appended to a file before it is rewritten. */
-  readonly #room = new Map<string, number>();
 
   constructor(options: RecordStoreOptions) {
     this.#options = options;
@@ -24,16 +22,15 @@ export class RecordStore<T> {
   }
 
   /** All records by id. `parse` gives undefined for what is not one. */
-  readAll<Parsed = T>(parse: (value: unknown, changes: readonly unknown[]) => Parsed | undefined): Map<string, Parsed> {
-    const records = new Map<string, Parsed>();
+  readAll(parse: (value: unknown) => T | undefined): Map<string, T> {
+    const records = new Map<string, T>();
     for (const name of readdirSync(this.#options.directory)) {
       if (!name.endsWith('.json')) {
         // A crash came before the file got its name.
         rmSync(join(this.#options.directory, name), { force: true });
         continue;
       }
-      const [first, ...changes] = readLines(join(this.#options.directory, name));
-      const record = parse(first, changes);
+      const record = parse(readJson(join(this.#options.directory, name)));
       if (record !== undefined) records.set(name.slice(0, -'.json'.length), record);
     }
     return records;
@@ -41,30 +38,10 @@ export class RecordStore<T> {
 
   write(id: string, record: T): Promise<void> {
     const text = JSON.stringify(record);
-    this.#room.set(id, text.length);
-    return this.#update(id, (path) => this.#writeNow(path, text));
-  }
-
-  /** Stores a change, without fsync. Once the changes outgrow the record, `whole` is written instead. */
-  append(id: string, change: object, whole: () => T): Promise<void> {
-    const line = `\n${JSON.stringify(change)}`;
-    const room = (this.#room.get(id) ?? 0) - line.length;
-    if (room < 0) return this.write(id, whole());
-    this.#room.set(id, room);
-    return this.#update(id, (path) => appendFile(path, line));
-  }
-
-  async #update(id: string, write: (path: string) => Promise<void>): Promise<void> {
-    try {
-      await this.#lock.run(id, () => write(this.#pathOf(id)));
-    } catch (error) {
-      this.#room.delete(id);
-      throw error;
-    }
+    return this.#lock.run(id, () => this.#writeNow(this.#pathOf(id), text));
   }
 
   remove(id: string): Promise<void> {
-    this.#room.delete(id);
     return this.#lock.run(id, () => rm(this.#pathOf(id), { force: true }));
   }
 
@@ -81,12 +58,10 @@ export class RecordStore<T> {
   }
 }
 
-function readLines(path: string): unknown[] {
-  const values: unknown[] = [];
+function readJson(path: string): unknown {
   try {
-    for (const line of readFileSync(path, 'utf8').split('\n')) values.push(JSON.parse(line));
+    return JSON.parse(readFileSync(path, 'utf8'));
   } catch {
-    // A crash may have cut the last change short. It was never acknowledged.
+    return undefined;
   }
-  return values;
 }

@@ -23,8 +23,6 @@ export interface BusOptions {
 }
 
 const reconnectWaitMs = 500;
-/** After two unanswered pings the client reconnects, which is much quicker after a cut than TCP's retransmission backoff. */
-const pingPeriodMs = 7000;
 
 interface SubscriptionRequest {
   readonly subject: string;
@@ -51,9 +49,7 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
       get key() {
         return credentials().key;
       },
-      get ca() {
-        return credentials().root;
-      },
+      ca: credentials().root,
       servername: serverName,
     };
     const opened = await connect({
@@ -61,7 +57,6 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
       name,
       tls,
       reconnect: true,
-      pingInterval: pingPeriodMs,
       maxReconnectAttempts: -1,
       reconnectDelayHandler: () => {
         // Nothing else ends a client that waits for its first connection.
@@ -87,10 +82,7 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
   const watch = async (opened: NatsConnection): Promise<void> => {
     for await (const { type } of opened.status()) {
       if (connection === opened && type === Events.Disconnect) isCutOff = true;
-      if (connection !== opened || type !== Events.Reconnect) continue;
-      isCutOff = false;
-      // The client gives up a subscription that a server denies, as those of older managers may.
-      for (const request of requests) if (request.live?.isClosed() === true) listen(opened, request);
+      if (connection === opened && type === Events.Reconnect) isCutOff = false;
     }
   };
 

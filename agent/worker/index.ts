@@ -1,5 +1,4 @@
 export { dialTask } from './dial-task.ts';
-export { discardAssignments } from './discard-assignments.ts';
 export { NetworkSync, type ClusterNetwork } from './network-sync.ts';
 export { Worker, type WorkerOptions } from './worker.ts';
 export { NodeStorage } from './storage/node-storage.ts';

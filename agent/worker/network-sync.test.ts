@@ -24,6 +24,7 @@ function begin(
       ...network,
     },
     fetch,
+    subscribe: () => () => undefined,
     onApplied: () => undefined,
     log: createLog({ component: 'test', level: 'silent' }),
   });

@@ -124,7 +124,6 @@ const infoLines: readonly (readonly [label: string, key: string])[] = [
   ['Logging Driver', 'LoggingDriver'],
   ['Cgroup Version', 'CgroupVersion'],
   ['Default Runtime', 'DefaultRuntime'],
-  ['Security Options', 'SecurityOptions'],
   ['Kernel Version', 'KernelVersion'],
   ['Operating System', 'OperatingSystem'],
   ['Architecture', 'Architecture'],
@@ -143,7 +142,7 @@ export function infoCommand(context: Context): Command {
       }
       for (const [label, key] of infoLines) {
         const value = info[key];
-        print(context.io, `${label}: ${key === 'MemTotal' ? binarySize(Number(value)) : [value].flat().join(' ')}`);
+        print(context.io, `${label}: ${key === 'MemTotal' ? binarySize(Number(value)) : String(value)}`);
       }
       const warnings = info['Warnings'];
       for (const warning of Array.isArray(warnings) ? (warnings as string[]) : [])

@@ -1,5 +1,4 @@
 import type { NetworkSpec } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
-import { parseEncryptedOption } from '../../proto/model/encryption.ts';
 import {
   containsAddress,
   isEqual,
@@ -14,7 +13,6 @@ import {
 } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, View } from '../store/index.ts';
-import { wireguardPortConflicts } from './data-path-port.ts';
 import { refuseUsed } from './users.ts';
 import { refuse, type ObjectChange } from './object-change.ts';
 
@@ -25,9 +23,7 @@ export function createNetwork(tx: Transaction, { object }: ObjectChange<'NETWORK
   const spec = { ...object.spec, driver: object.spec.driver === '' ? 'overlay' : object.spec.driver };
   refuse(problemsOfNetwork(spec));
   refuse(problemsWithOthers(tx.view, spec));
-  if (parseEncryptedOption(spec.driverOptions) !== true) return tx.create('NETWORK', { spec });
-  refuse(wireguardPortConflicts(tx.view));
-  return tx.create('NETWORK', { spec, encrypted: true });
+  return tx.create('NETWORK', { spec });
 }
 
 /** Overlay subnets must be unique in the cluster and keep clear of the nodes' own addresses: packets could not find their way. */

@@ -1,7 +1,5 @@
 import type { Node } from '../../proto/model/index.ts';
-import { resendSubject } from '../../proto/model/telemetry.ts';
 import { serverName } from '../../proto/rpc/index.ts';
-import { streamBytesMax } from './streams.ts';
 
 export interface BusPorts {
   /** Agents and managers, by mTLS. */
@@ -34,8 +32,12 @@ export interface ServerPlan {
 }
 
 export const historyUser = 'history';
-/** A log batch can hold a line of the maximum length from each stream. */
-export const historyPayloadBytesMax = 4 * 1024 * 1024;
+/** Bytes on disk for the container logs and events of the whole cluster; the oldest go first. */
+export const historyBytesMax = {
+  logs: 512 * 1024 * 1024,
+  events: 32 * 1024 * 1024,
+  cursors: 16 * 1024 * 1024,
+} as const;
 const logFileBytesMax = 4 * 1024 * 1024;
 
 /** `10.0.0.5:2377` -> `10.0.0.5`; `[fd00::5]:2377` -> `[fd00::5]`. */
@@ -59,8 +61,6 @@ export function renderServer(plan: ServerPlan, nodes: readonly Node[]): string {
     server_name: nodeId,
     listen: `${listenHost}:${ports.client}`,
     tls,
-    // After a network cut, a new connection is much quicker than TCP's retransmission backoff.
-    ping_interval: '10s',
     accounts: { cluster: { users: usersOf(plan.clusterId, nodes) } },
     cluster: {
       name: plan.clusterId,
@@ -81,32 +81,28 @@ export function renderServer(plan: ServerPlan, nodes: readonly Node[]): string {
 }
 
 /**
- * The server that keeps logs for this manager. Each manager has all of them, so any one suffices, and no
+ * The server that keeps logs and events for this manager. Each manager has all of them, so any one suffices, and no
  * quorum of servers has to agree, which JetStream in a cluster would ask for.
  */
-export function renderHistory({
-  ports,
-  nodeId,
-  directory,
-  password,
-}: Pick<ServerPlan, 'ports' | 'nodeId' | 'directory' | 'password'>): string {
+export function renderHistory({ ports, nodeId, directory, password }: ServerPlan): string {
   const login = { user: historyUser, password };
   return render({
     server_name: `${nodeId}-history`,
     listen: `127.0.0.1:${ports.history}`,
     authorization: login,
-    max_payload: historyPayloadBytesMax,
+    // A batch can hold a line of the maximum length from each stream.
+    max_payload: 4 * 1024 * 1024,
     jetstream: {
       store_dir: `${directory}/history`,
       max_memory_store: 16 * 1024 * 1024,
-      max_file_store: streamBytesMax + 32 * 1024 * 1024,
+      max_file_store: historyBytesMax.logs + historyBytesMax.events + historyBytesMax.cursors + 32 * 1024 * 1024,
     },
     leafnodes: {
       remotes: [
         {
           url: `nats-leaf://${historyUser}:${password}@127.0.0.1:${ports.leaf}`,
           // The other managers get their own copies from the agents.
-          deny_exports: ['ts.log.>', 'ts.cursor.>', 'ts.history.>'],
+          deny_exports: ['ts.log.>', 'ts.cursor.>'],
         },
       ],
     },
@@ -122,23 +118,17 @@ function logTo(path: string): object {
   return { log_file: path, logfile_size_limit: logFileBytesMax };
 }
 
-/** Each user is a certificate subject. A manager's certificate outlives its role, so it counts only while the node has that role. */
+/** Certificates name their owners: managers by their common host name, each worker by its subject. */
 function usersOf(clusterId: string, nodes: readonly Node[]): object[] {
   const workers = nodes.map(({ id }) => ({
     user: `CN=${id},OU=worker,O=${clusterId}`,
     permissions: {
       publish: [`ts.log.${id}.>`, `ts.stat.${id}`, `ts.flow.${id}.>`],
       // Not _INBOX.>: by it managers get the container logs that they read.
-      subscribe: [resendSubject(id)],
+      subscribe: ['ts.net.>'],
     },
   }));
-  const managers = nodes.filter(({ spec, manager }) => spec.role === 'MANAGER' || manager !== undefined);
-  // With no user at all, as before a new manager has the node list, the server would not map certificates.
-  return [
-    { user: 'nobody' },
-    ...managers.map(({ id }) => ({ user: `CN=${id},OU=manager,O=${clusterId}` })),
-    ...workers,
-  ];
+  return [{ user: serverName }, ...workers];
 }
 
 function render(config: object): string {

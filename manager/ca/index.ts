@@ -7,4 +7,3 @@ export {
   listCredentials,
   revokeCredential,
 } from './client-credentials.ts';
-export { startRootRotation } from './rotation.ts';

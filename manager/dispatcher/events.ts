@@ -1,6 +1,12 @@
-import { compareTaskStates, isFinal, type Endpoint, type Node, type Task } from '../../proto/model/index.ts';
+import {
+  compareTaskStates,
+  isFinal,
+  type Endpoint,
+  type Node,
+  type Service,
+  type Task,
+} from '../../proto/model/index.ts';
 import type { ChangeEvent, View } from '../store/index.ts';
-import type { Feed } from './feed.ts';
 import type { NetworkStateCache } from './network-state-cache.ts';
 import type { IngressState } from './ingress-state.ts';
 
@@ -14,8 +20,9 @@ export class AffectedObjects {
   readonly tasks = new Set<string>();
   /** Nodes that have to be told something of their own. */
   readonly nodes = new Set<string>();
-  /** Networks, secrets and configs. */
-  readonly dependencies = new Set<string>();
+  readonly networks = new Set<string>();
+  readonly secrets = new Set<string>();
+  readonly configs = new Set<string>();
   managers = false;
   /** How often agents are to be heard. */
   heartbeats = false;
@@ -28,35 +35,32 @@ export class AffectedObjects {
       case 'ENDPOINT':
         return this.#endpoint(event.object, action, cache);
       case 'SERVICE':
-        this.services.add(object.id);
-        return;
+        return this.#service(event.object, event.previous, cache);
       case 'NODE':
         return this.#node(event.object, event.previous, view);
       case 'NETWORK':
         if (action === 'removed') cache.forgetNetwork(object.id);
         else cache.addNetwork(object.id, event.version);
-        this.dependencies.add(object.id);
+        this.networks.add(object.id);
         return;
       case 'SECRET':
+        this.secrets.add(object.id);
+        return;
       case 'CONFIG':
-        this.dependencies.add(object.id);
+        this.configs.add(object.id);
         return;
       case 'CLUSTER':
-        // Node addresses carry the encryption settings.
-        for (const { id } of view.list('NODE')) this.places.add(id);
         this.heartbeats ||= event.previous?.spec.heartbeatPeriodMs !== event.object.spec.heartbeatPeriodMs;
         return;
     }
   }
 
-  /** Updates the feeds, and returns those that changed. */
-  update(view: View, cache: NetworkStateCache, common: IngressState): Feed[] {
+  /** Looks again at all that was touched. */
+  update(view: View, cache: NetworkStateCache, common: IngressState): void {
     for (const id of this.endpoints) cache.lookAtEndpoint(id, view);
     for (const id of this.services) cache.lookAtService(id, view);
-    const changed = cache.takeChanged();
-    if (common.lookAtNodes(this.places, view)) changed.push(common.nodes);
-    if (common.lookAtPublished(this.services, this.tasks, view)) changed.push(common.published);
-    return changed;
+    common.lookAtNodes(this.places, view);
+    common.lookAtPublished(this.services, this.tasks, view);
   }
 
   #task(task: Task, previous: Task | undefined): void {
@@ -69,7 +73,12 @@ export class AffectedObjects {
 
   #endpoint(endpoint: Endpoint, action: ChangeEvent['action'], cache: NetworkStateCache): void {
     this.endpoints.add(endpoint.id);
-    if (endpoint.released || action === 'removed') cache.removeEndpoint(endpoint);
+    if (endpoint.released || action === 'removed') cache.touch(endpoint.networkId, 'endpoints', endpoint.id);
+  }
+
+  #service(service: Service, previous: Service | undefined, cache: NetworkStateCache): void {
+    this.services.add(service.id);
+    for (const { networkId } of previous?.virtualAddresses ?? []) cache.touch(networkId, 'services', service.id);
   }
 
   #node(node: Node, previous: Node | undefined, view: View): void {
@@ -93,7 +102,6 @@ function concernsAgent(task: Task, previous: Task | undefined): boolean {
     !wasAssigned ||
     previous.desiredState !== task.desiredState ||
     previous.evictedAtMs !== task.evictedAtMs ||
-    previous.reload?.sequence !== task.reload?.sequence ||
     isFinal(previous.status.state) !== isFinal(task.status.state) ||
     task.status.state === 'ORPHANED'
   );

@@ -64,6 +64,7 @@ describe('a session with an agent', () => {
       clock,
       log,
       isHostAlive,
+      publish: () => undefined,
       busAddresses: () => [],
     });
   });

@@ -1,4 +1,3 @@
-import { runInSlices, type Steps } from '../../proto/base/steps.ts';
 import type { ChangeEvent } from './apply.ts';
 import type { Store } from './store.ts';
 import type { View } from './view.ts';
@@ -15,11 +14,11 @@ export interface Model {
  */
 export class Projection<M extends Model> {
   readonly #store: Store;
-  readonly #build: (view: View) => Steps<M>;
+  readonly #build: (view: View) => M;
   #waiting: ChangeEvent[] = [];
   #model: { readonly value: M; readonly version: number } | undefined;
 
-  constructor(store: Store, build: (view: View) => Steps<M>) {
+  constructor(store: Store, build: (view: View) => M) {
     this.#store = store;
     this.#build = build;
   }
@@ -31,12 +30,12 @@ export class Projection<M extends Model> {
   }
 
   /** The index after everything noted so far. */
-  async current(): Promise<M> {
+  current(): M {
     const events = this.#waiting;
     this.#waiting = [];
     if (this.#model === undefined) {
       const view = this.#store.view();
-      this.#model = { value: await runInSlices(this.#build(view)), version: view.version };
+      this.#model = { value: this.#build(view), version: view.version };
     }
     const { value, version } = this.#model;
     try {

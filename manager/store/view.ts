@@ -1,4 +1,3 @@
-import type { TaskCounts } from '../../proto/gen/tallship/v1/TaskCounts.ts';
 import {
   fieldOfKind,
   type Cluster,
@@ -8,7 +7,6 @@ import {
   type Service,
   type Task,
 } from '../../proto/model/index.ts';
-import { taskCountsOf } from '../../proto/model/task-counts.ts';
 import { joinKey, slotKey } from './keys.ts';
 import { emptyTable, type Table } from './table.ts';
 
@@ -60,8 +58,7 @@ export class View {
 
   /** The one cluster; undefined only before the first transaction of a new cluster. */
   cluster(): Cluster | undefined {
-    const [cluster] = this.tables.CLUSTER.byId.values();
-    return cluster;
+    return this.list('CLUSTER')[0];
   }
 
   /** All tasks of a service, also finished ones, ordered by slot. */
@@ -87,12 +84,8 @@ export class View {
     return this.#lookup('ENDPOINT', joinKey('task', taskId));
   }
 
-  taskCounts(service: Service): TaskCounts {
-    return taskCountsOf(service, (counter) => this.tables.TASK.counters.get(joinKey(service.id, counter)) ?? 0);
-  }
-
-  globalServices(): Service[] {
-    return this.#lookup('SERVICE', joinKey('global'));
+  endpointsOfNode(nodeId: string): Endpoint[] {
+    return this.#lookup('ENDPOINT', joinKey('node', nodeId));
   }
 
   /** Services whose present spec names this network, secret or config by id; not those that are being removed. */
@@ -102,11 +95,6 @@ export class View {
 
   nodesWithHostname(hostname: string): ObjectOfKind['NODE'][] {
     return this.#lookup('NODE', joinKey('hostname', hostname));
-  }
-
-  /** The nodes that are Raft members. */
-  managers(): ObjectOfKind['NODE'][] {
-    return this.#lookup('NODE', joinKey('manager'));
   }
 
   #lookup<K extends KnownKind>(kind: K, prefix: string): ObjectOfKind[K][] {

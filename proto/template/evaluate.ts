@@ -1,6 +1,5 @@
 import { AppError } from '../rpc/error.ts';
 import { functions, isTrue, textOf } from './functions.ts';
-import { Budget, stepCost } from './limits.ts';
 import type { Expression, Part } from './parse.ts';
 import { fieldAt, MissingFieldError } from './fields.ts';
 
@@ -12,7 +11,6 @@ export interface TemplateOptions {
 }
 
 interface Scope extends TemplateOptions {
-  readonly budget: Budget;
   /** What `.` stands for. */
   readonly dot: unknown;
   /** By name; `''` is `$`, the value that the template began with. */
@@ -21,26 +19,19 @@ interface Scope extends TemplateOptions {
 
 /** The text of a parsed template for one value. */
 export function evaluate(parts: readonly Part[], value: unknown, options: TemplateOptions = {}): string {
-  return textOfParts(parts, { dot: value, variables: new Map([['', value]]), budget: new Budget(), ...options });
+  return textOfParts(parts, { dot: value, variables: new Map([['', value]]), ...options });
 }
 
 function textOfParts(parts: readonly Part[], scope: Scope): string {
-  // Entering a block copies the variables.
-  scope.budget.step(scope.variables.size * stepCost);
-  return parts.reduce((text, part) => text + textOfPart(part, scope), '');
+  return parts.map((part) => textOfPart(part, scope)).join('');
 }
 
 function textOfPart(part: Part, scope: Scope): string {
   switch (part.kind) {
     case 'text':
-      scope.budget.step(part.text.length);
       return part.text;
-    case 'print': {
-      const value = valueOf(part.value, scope);
-      const text = textOf(value);
-      if (text !== value) scope.budget.step(text.length);
-      return text;
-    }
+    case 'print':
+      return textOf(valueOf(part.value, scope));
     case 'set':
       scope.variables.set(part.name, valueOf(part.value, scope));
       return '';
@@ -90,20 +81,6 @@ function entriesOf(value: unknown): (readonly [unknown, unknown])[] {
 }
 
 function valueOf(expression: Expression, scope: Scope): unknown {
-  const value = compute(expression, scope);
-  // A list in the data may be indexed once for each of its items.
-  const isDataList = Array.isArray(value) && expression.kind === 'field' && expression.path.length > 0;
-  scope.budget.step(isDataList ? 0 : sizeOf(value));
-  return value;
-}
-
-/** Strings and lists of them are all that a template can build. */
-function sizeOf(value: unknown): number {
-  if (Array.isArray(value)) return value.reduce((sum: number, item) => sum + 1 + sizeOf(item), 0);
-  return typeof value === 'string' ? value.length : 0;
-}
-
-function compute(expression: Expression, scope: Scope): unknown {
   switch (expression.kind) {
     case 'value':
       return expression.value;

@@ -1,5 +1,4 @@
 import { AppError } from '../rpc/error.ts';
-import { limits } from './limits.ts';
 import { tokensOf, type Token } from './tokens.ts';
 
 /** The part of Go's text/template that people use with `--format`. */
@@ -33,14 +32,12 @@ export function parseTemplate(source: string): readonly Part[] {
   return parts;
 }
 
-/** Sticky: a search would scan the rest of the text again for every unclosed `{{`. */
-const actionPattern = /\{\{(- )?((?:"(?:[^"\\]|\\.)*"|`[^`]*`|[^"`])*?)( -)?\}\}/y;
+const actionPattern = /\{\{(- )?((?:"(?:[^"\\]|\\.)*"|`[^`]*`|[^"`])*?)( -)?\}\}/g;
 
 class Parser {
   /** Texts and actions by turns, in order. */
   readonly #pieces: readonly ({ text: string } | { action: string })[];
   #next = 0;
-  #depth = 0;
   /** The `end` or `else …` at which the last run of parts stopped. */
   ended: string | undefined;
 
@@ -76,9 +73,6 @@ class Parser {
   }
 
   #block(kind: 'if' | 'with' | 'range', names: readonly string[], value: Expression): Part {
-    if (++this.#depth > limits.blockDepth) {
-      throw new AppError('invalid', `template: blocks are nested more than ${limits.blockDepth} deep`);
-    }
     const body = this.parts();
     let otherwise: Part[] = [];
     const stopped = this.#stopOf(kind);
@@ -90,7 +84,6 @@ class Parser {
       this.#stopOf(kind);
     }
     this.ended = undefined;
-    this.#depth -= 1;
     return { kind, names, value, body, otherwise };
   }
 
@@ -107,14 +100,10 @@ function piecesOf(source: string): ({ text: string } | { action: string })[] {
   const addText = (text: string, trimEnd: boolean): void => {
     const start = trim ? text.trimStart() : text;
     const trimmed = trimEnd ? start.trimEnd() : start;
+    if (trimmed.includes('{{')) throw new AppError('invalid', `template: '{{' is never closed in '${trimmed}'`);
     if (trimmed !== '') pieces.push({ text: trimmed });
   };
-  for (let start = source.indexOf('{{'); start >= 0; start = source.indexOf('{{', from)) {
-    actionPattern.lastIndex = start;
-    const match = actionPattern.exec(source);
-    if (match === null) {
-      throw new AppError('invalid', `template: '{{' is never closed in '${source.slice(start, start + 40)}'`);
-    }
+  for (const match of source.matchAll(actionPattern)) {
     const [whole, trimBefore, action = '', trimAfter] = match;
     addText(source.slice(from, match.index), trimBefore !== undefined);
     pieces.push({ action: action.trim() });

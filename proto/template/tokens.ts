@@ -1,5 +1,4 @@
 import { AppError } from '../rpc/error.ts';
-import { limits } from './limits.ts';
 
 export type Token =
   | {
@@ -28,9 +27,6 @@ export function tokensOf(source: string): Token[] {
     const token = tokenOf(groups, !blankBefore);
     blankBefore = token === undefined;
     if (token !== undefined) tokens.push(token);
-    if (tokens.length > limits.actionTokens) {
-      throw new AppError('invalid', `template: an action has more than ${limits.actionTokens} tokens`);
-    }
   }
   return tokens;
 }
@@ -43,7 +39,7 @@ function tokenOf(groups: Record<string, string | undefined>, attached: boolean):
   if (field !== undefined) return { kind: 'field', text: field, attached };
   if (mark !== undefined) return { kind: 'mark', text: mark };
   if (name === undefined) return undefined;
-  const word = Object.hasOwn(words, name) ? words[name] : undefined;
+  const word = words[name];
   return word === undefined ? { kind: 'name', text: name } : { kind: 'word', text: name, value: word };
 }
 

@@ -7,7 +7,6 @@ import {
   type RaftStart,
   type StateMachine,
 } from '../../manager/raft/index.ts';
-import { cipherOf } from '../../proto/base/cipher.ts';
 import { createLog } from '../../proto/base/index.ts';
 import { serve, TlsListener, type Credentials } from '../../proto/rpc/index.ts';
 import { decodePair, encodePair, serveKv } from './raft-kv.ts';
@@ -21,7 +20,6 @@ export interface MemberConfig {
   readonly directory: string;
   readonly address: string;
   readonly clientAddress: string;
-  readonly dataKeys?: readonly string[];
   readonly start: RaftStart;
   readonly credentials: Credentials;
 }
@@ -71,7 +69,6 @@ async function main(file: string): Promise<void> {
   const pairs = new Pairs();
   const raft = await openRaft({
     ...config,
-    cipher: cipherOf(config.dataKeys),
     clusterId: 'bench',
     stateMachine: pairs,
     credentials: () => config.credentials,

@@ -23,8 +23,7 @@ export function infoRoutes(cluster: Cluster, context: ApiContext): Route<Handler
   ];
 }
 
-function stateOf({ member, lockReason }: Cluster): string {
-  if (lockReason !== undefined) return 'locked';
+function stateOf({ member }: Cluster): string {
   if (member === undefined) return 'inactive';
   return `active/${member.role === 'manager' ? 'manager' : 'worker'}`;
 }
@@ -34,11 +33,7 @@ const waitLimitMs = 3000;
 
 /** The part `Swarm`; undefined outside of a cluster. */
 async function describe(cluster: Cluster): Promise<object | undefined> {
-  const { member, lockReason } = cluster;
-  if (lockReason !== undefined) {
-    const unknown = { NodeID: '', NodeAddr: '', ControlAvailable: false, RemoteManagers: null };
-    return { ...unknown, LocalNodeState: 'locked', Error: lockReason };
-  }
+  const { member } = cluster;
   if (member === undefined) return undefined;
   const base = {
     NodeID: member.nodeId,

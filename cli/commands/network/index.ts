@@ -10,8 +10,6 @@ import { inspectCommand } from './inspect.ts';
 import { pruneCommand } from '../prune.ts';
 import { checkCommand } from './check.ts';
 import { connectCommand, disconnectCommand } from './connect.ts';
-import { flowsCommand } from './flows.ts';
-import { outagesCommand } from './outages.ts';
 import { topologyCommand } from './topology.ts';
 import { traceCommand } from './trace.ts';
 import { forEachArgument } from '../for-each.ts';
@@ -29,8 +27,6 @@ export function networkCommand(context: Context): Command {
     .addCommand(disconnectCommand(context))
     .addCommand(pruneCommand(context, 'networks'))
     .addCommand(topologyCommand(context))
-    .addCommand(flowsCommand(context))
-    .addCommand(outagesCommand(context))
     .addCommand(traceCommand(context))
     .addCommand(checkCommand(context));
 }

@@ -24,10 +24,6 @@ export interface ClusterInput {
    * Raised by `cluster recover`: members of an older epoch are refused.
    */
   'epoch'?: (number);
-  /**
-   * The `spec.force_rotate` of the last completed root rotation.
-   */
-  'completedForceRotate'?: (number | string | Long);
 }
 
 export interface Cluster {
@@ -50,8 +46,4 @@ export interface Cluster {
    * Raised by `cluster recover`: members of an older epoch are refused.
    */
   'epoch': (number);
-  /**
-   * The `spec.force_rotate` of the last completed root rotation.
-   */
-  'completedForceRotate'?: (number);
 }

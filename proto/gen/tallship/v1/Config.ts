@@ -2,7 +2,6 @@
 // Original file: objects.proto
 
 import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from '../../tallship/v1/DataSpec.ts';
-import type { DataRotationInput as _tallship_v1_DataRotationInput, DataRotation as _tallship_v1_DataRotation } from '../../tallship/v1/DataRotation.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface ConfigInput {
@@ -11,7 +10,6 @@ export interface ConfigInput {
   'createdAtMs'?: (number | string | Long);
   'updatedAtMs'?: (number | string | Long);
   'spec'?: (_tallship_v1_DataSpecInput);
-  'rotation'?: (_tallship_v1_DataRotationInput);
 }
 
 export interface Config {
@@ -20,5 +18,4 @@ export interface Config {
   'createdAtMs': (number);
   'updatedAtMs': (number);
   'spec': (_tallship_v1_DataSpec);
-  'rotation'?: (_tallship_v1_DataRotation);
 }

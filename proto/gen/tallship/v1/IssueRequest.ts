@@ -21,10 +21,6 @@ export interface IssueRequestInput {
    */
   'previousCertificate'?: (string);
   'proof'?: (Buffer | Uint8Array | string);
-  /**
-   * The same signature by the node's last few keys, in case the managers have not recorded its current one.
-   */
-  'earlierProofs'?: (Buffer | Uint8Array | string)[];
 }
 
 export interface IssueRequest {
@@ -45,8 +41,4 @@ export interface IssueRequest {
    */
   'previousCertificate': (string);
   'proof': (Buffer);
-  /**
-   * The same signature by the node's last few keys, in case the managers have not recorded its current one.
-   */
-  'earlierProofs': (Buffer)[];
 }

@@ -2,7 +2,6 @@
 // Original file: dispatcher.proto
 
 import type { NodeNetworkInput as _tallship_v1_NodeNetworkInput, NodeNetwork as _tallship_v1_NodeNetwork } from '../../tallship/v1/NodeNetwork.ts';
-import type { NodeEncryptionInput as _tallship_v1_NodeEncryptionInput, NodeEncryption as _tallship_v1_NodeEncryption } from '../../tallship/v1/NodeEncryption.ts';
 
 export interface NodeAddressInput {
   'nodeId'?: (string);
@@ -12,10 +11,6 @@ export interface NodeAddressInput {
    * As in the node's description.
    */
   'addresses'?: (string)[];
-  /**
-   * Absent from managers of format version 1.
-   */
-  'encryption'?: (_tallship_v1_NodeEncryptionInput);
 }
 
 export interface NodeAddress {
@@ -26,8 +21,4 @@ export interface NodeAddress {
    * As in the node's description.
    */
   'addresses': (string)[];
-  /**
-   * Absent from managers of format version 1.
-   */
-  'encryption'?: (_tallship_v1_NodeEncryption);
 }

@@ -2,7 +2,6 @@
 // Original file: objects.proto
 
 import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from '../../tallship/v1/DataSpec.ts';
-import type { DataRotationInput as _tallship_v1_DataRotationInput, DataRotation as _tallship_v1_DataRotation } from '../../tallship/v1/DataRotation.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface SecretInput {
@@ -14,7 +13,6 @@ export interface SecretInput {
    * The API never gives `spec.data` back.
    */
   'spec'?: (_tallship_v1_DataSpecInput);
-  'rotation'?: (_tallship_v1_DataRotationInput);
 }
 
 export interface Secret {
@@ -26,5 +24,4 @@ export interface Secret {
    * The API never gives `spec.data` back.
    */
   'spec': (_tallship_v1_DataSpec);
-  'rotation'?: (_tallship_v1_DataRotation);
 }

@@ -10,10 +10,6 @@ export interface WatchRequestInput {
   'kinds'?: (_tallship_v1_KindInput)[];
   'serviceIds'?: (string)[];
   'nodeIds'?: (string)[];
-  /**
-   * Omits the objects that already exist.
-   */
-  'changesOnly'?: (boolean);
 }
 
 export interface WatchRequest {
@@ -23,8 +19,4 @@ export interface WatchRequest {
   'kinds': (_tallship_v1_Kind)[];
   'serviceIds': (string)[];
   'nodeIds': (string)[];
-  /**
-   * Omits the objects that already exist.
-   */
-  'changesOnly'?: (boolean);
 }

@@ -1,3 +1,0 @@
-export { Keyring } from './keyring.ts';
-export { StateEncryption } from './state-encryption.ts';
-export { SnapshotDirectory } from './snapshot-directory.ts';

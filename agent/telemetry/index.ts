@@ -1,1 +1,0 @@
-export { NodeTelemetry, type TelemetryOptions } from './node-telemetry.ts';

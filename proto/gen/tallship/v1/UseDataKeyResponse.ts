@@ -1,9 +1,0 @@
-// @ts-nocheck
-// Original file: encryption.proto
-
-
-export interface UseDataKeyResponseInput {
-}
-
-export interface UseDataKeyResponse {
-}
