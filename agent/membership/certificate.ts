@@ -78,7 +78,8 @@ function digestOfToken(token: string): string {
 }
 
 async function fetchRoot(address: string, digest: string): Promise<string> {
-  const root = await getRoot(address, timeoutMs);
+  // The digest covers only the first certificate, but TLS would trust any that follow it.
+  const root = new X509Certificate(await getRoot(address, timeoutMs)).toString().trimEnd();
   if (digestOfRoot(root) === digest) return root;
   throw new AppError('unauthenticated', `the join token does not match the cluster of the manager at ${address}`);
 }
