@@ -3,20 +3,25 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Log } from '../proto/base/index.ts';
+import { connect } from '../proto/rpc/index.ts';
 import { openBuilder, type Builder } from './build/index.ts';
 import { ClusterNode } from './cluster-node.ts';
 import type { AgentConfig } from './config.ts';
 import { Content } from './content/index.ts';
-import { createNameServers } from './dns/index.ts';
+import { createNameServers, LookupCounter } from './dns/index.ts';
+import { Keyring, StateEncryption } from './encryption/index.ts';
 import { openImageStore, TarReader, type ImageStore, type RegistrySettings } from './image/index.ts';
 import { subordinateIds } from './host/index.ts';
 import { openLogs } from './logs/index.ts';
 import { Membership, type Member } from './membership/index.ts';
+import type { MetricsSources } from './metrics/index.ts';
 import { openNetwork, type HostNetwork } from './network/index.ts';
 import { probeCapabilities } from './node-description.ts';
 import { openRuntime, type Runtime } from './runtime/index.ts';
 import { resolveBindSource } from './socket-mounts.ts';
 import { openVolumeStore, type VolumeStore } from './volume/index.ts';
+import { taskDirectories } from './worker/disk/index.ts';
+import { discardAssignments } from './worker/index.ts';
 
 /** The parts of this host that its API shows. */
 export interface AgentParts {
@@ -27,6 +32,8 @@ export interface AgentParts {
   readonly builder: Builder;
   readonly content: Content;
   readonly hasDefaultRegistry: boolean;
+  readonly keyring: Keyring;
+  readonly encryption: StateEncryption;
   readonly membership: Membership;
 }
 
@@ -56,7 +63,8 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
     return users.flatMap(({ id, mounts }) => (mounts.some(({ name }) => name === volume) ? [id] : []));
   };
   const volumes = await openVolumeStore({ root: join(stateDirectory, 'volumes'), log, usersOf });
-  const network = await openHostNetwork(config, log);
+  const lookups = new LookupCounter();
+  const network = await openHostNetwork(config, log, lookups);
   const userNamespace = config.remapUsers === undefined ? {} : { userNamespace: subordinateIds(config.remapUsers) };
   const runtime = await openRuntime({
     root: join(stateDirectory, 'containers'),
@@ -87,7 +95,13 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
 
   const containerGid = userNamespace.userNamespace?.gids[0]?.hostId;
   const content = await Content.open({ stateDirectory, images, containerGid, log });
-  const place = await openMembership(config, socket, { builder, content, images, network, runtime, volumes }, log);
+  const { node, ...place } = await openMembership(
+    config,
+    socket,
+    { builder, content, images, lookups, network, runtime, volumes },
+    log,
+  );
+  const metrics = await openMetrics(config, { ...place, node, runtime, network, lookups, log });
   return {
     images,
     volumes,
@@ -96,9 +110,10 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
     builder,
     content,
     hasDefaultRegistry: config.defaultRegistry !== undefined,
-    membership: place.membership,
-    resume: () => place.membership.resume(),
+    ...place,
+    resume: () => place.encryption.resume(),
     async stop() {
+      metrics?.close();
       await place.stop();
       content.close();
       await runtime.close();
@@ -110,11 +125,13 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
 
 /** Takes the host into clusters and out of them; while it is in one, a `ClusterNode` does what that asks for. */
 async function openMembership(
-  { stateDirectory, runDirectory, labels, genericResources, disk }: AgentConfig,
+  { stateDirectory, runDirectory, labels, flows, genericResources, disk }: AgentConfig,
   socket: string,
-  parts: Pick<AgentParts, 'builder' | 'content' | 'images' | 'network' | 'runtime' | 'volumes'>,
+  parts: Pick<AgentParts, 'builder' | 'content' | 'images' | 'network' | 'runtime' | 'volumes'> & {
+    lookups: LookupCounter;
+  },
   log: Log,
-): Promise<{ readonly membership: Membership; readonly stop: () => Promise<void> }> {
+): Promise<Pick<Agent, 'membership' | 'keyring' | 'encryption' | 'stop'> & Pick<MetricsSources, 'node'>> {
   let node: ClusterNode | undefined;
   const capabilities = await probeCapabilities();
   const follow = async (member: Member | undefined): Promise<void> => {
@@ -124,23 +141,48 @@ async function openMembership(
     await (member?.nodeId === before?.nodeId ? before?.stop() : before?.leave());
     if (member === undefined) return;
     const options = { ...parts, membership: () => membership, stateDirectory, socket, labels, capabilities, log };
-    node = new ClusterNode(member, { ...options, genericResources, disk, runDirectory });
+    node = new ClusterNode(member, { ...options, flows, genericResources, disk, runDirectory });
     await node.start();
   };
+  const keyring = new Keyring({ stateDirectory, runDirectory });
   const membership = new Membership({
+    keyring,
     stateDirectory,
     runDirectory,
     managerCommand: [managerProgram()],
     log,
     onChange: follow,
   });
+  const encryption = await StateEncryption.open({
+    stateDirectory,
+    runDirectory,
+    keyring,
+    membership,
+    onDiscard: () => discardAssignments({ ...parts, directory: join(stateDirectory, 'agent'), log }),
+    connect: () => connect('StateEncryption', { address: `unix:${membership.managerSocket}` }),
+    log,
+  });
   return {
     membership,
+    keyring,
+    encryption,
+    node: () => node,
     async stop() {
+      encryption.stop();
       await node?.stop();
       await membership.close();
     },
   };
+}
+
+async function openMetrics(
+  { metricsAddress, stateDirectory }: AgentConfig,
+  sources: Omit<MetricsSources, 'directories'>,
+): Promise<{ close(): void } | undefined> {
+  if (metricsAddress === undefined) return undefined;
+  const { serveMetrics } = await import('./metrics/index.ts');
+  const directories = [...taskDirectories, 'build', 'manager', 'bus'].map((name) => join(stateDirectory, name));
+  return serveMetrics(metricsAddress, { ...sources, directories });
 }
 
 /** Beside this program when bundled, in its own folder among the sources. */
@@ -164,11 +206,11 @@ function registrySettings(config: AgentConfig): RegistrySettings {
   };
 }
 
-export function openHostNetwork(config: AgentConfig, log: Log): Promise<HostNetwork> {
+export function openHostNetwork(config: AgentConfig, log: Log, lookups?: LookupCounter): Promise<HostNetwork> {
   return openNetwork({
     stateDirectory: join(config.stateDirectory, 'agent/network'),
     runDirectory: join(config.runDirectory, 'network'),
-    nameServers: createNameServers(),
+    nameServers: createNameServers(lookups),
     addressPools: config.addressPools,
     dns: { servers: config.dns, search: config.dnsSearch, options: config.dnsOptions },
     log,

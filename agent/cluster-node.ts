@@ -22,11 +22,12 @@ import {
   type Bus,
   type DispatcherClient,
 } from './session/index.ts';
+import { NodeTelemetry, type TelemetryOptions } from './telemetry/index.ts';
 import type { VolumeStore } from './volume/index.ts';
 import { DiskMonitor, ImageCollector, retainedImages, type DiskOptions } from './worker/disk/index.ts';
 import { dialTask, MoveSteps, NetworkSync, NodeStorage, Worker } from './worker/index.ts';
 
-export interface ClusterNodeOptions extends DiskOptions {
+export interface ClusterNodeOptions extends DiskOptions, TelemetryOptions {
   readonly stateDirectory: string;
   readonly runDirectory: string;
   /** The agent's own API, at which tunnels end. */
@@ -53,6 +54,7 @@ export class ClusterNode {
   readonly #member: Member;
   readonly #session: Session;
   readonly #bus: Bus;
+  readonly #telemetry: NodeTelemetry;
   readonly #networks: NetworkSync;
   readonly #storage: NodeStorage;
   readonly #moves: MoveSteps;
@@ -75,7 +77,6 @@ export class ClusterNode {
           throw new AppError('unavailable', 'cannot fetch the network state: not connected to the leader');
         return this.#client.getNetworkState({ networkId }, { timeoutMs: networkStateTimeoutMs });
       },
-      subscribe: (networkId, listener) => this.#bus.subscribe(`ts.net.${networkId}`, listener),
       onApplied: () => this.#session.acknowledge(),
       log,
     });
@@ -107,6 +108,7 @@ export class ClusterNode {
     });
     const collector = new ImageCollector({ ...options, retained: retainedImages(managers, credentials) });
     this.#disk = new DiskMonitor({ ...options, collector, onChange: () => this.#session.reportDescription() });
+    this.#telemetry = new NodeTelemetry(member.nodeId, this.#bus, options);
     this.#moves = new MoveSteps({ ...options, storage: this.#storage });
     this.#worker = new Worker({
       ...options,
@@ -127,16 +129,23 @@ export class ClusterNode {
     return this.#member.nodeId;
   }
 
+  get droppedFlowRecords(): number {
+    return this.#telemetry.droppedRecords;
+  }
+
   get connected(): boolean {
     return this.#session.connected;
   }
 
   async start(): Promise<void> {
     await this.#options.network.joinCluster(this.#member.nodeId);
+    this.#telemetry.start();
     await this.#worker.start();
     this.#storage.start();
     await this.#disk.start();
+    this.#options.network.onKeyChange(() => this.#session.reportDescription());
     this.#session.start();
+    this.#options.membership().onRenewed(() => this.#session.reportDescription());
     this.#options.network.onUplinksChange(() => {
       this.#session.reportDescription();
       this.#options.membership().recheck();
@@ -149,6 +158,7 @@ export class ClusterNode {
     await this.#disk.stop();
     await this.#worker.stop();
     await this.#storage.stop();
+    await this.#telemetry.stop();
     await this.#networks.stop();
     await this.#bus.close();
   }
@@ -161,6 +171,7 @@ export class ClusterNode {
     await this.#disk.stop();
     await this.#worker.clear();
     await this.#storage.stop();
+    await this.#telemetry.leave();
     await this.#networks.clear();
     await this.#bus.close();
   }
@@ -169,10 +180,12 @@ export class ClusterNode {
     const { advertiseAddress, vtepAddress } = this.#member;
     const description = {
       ...describeNode(this.#options, this.#options.network.uplinks),
+      wireguardKey: this.#options.network.publicKey(),
       storage: this.#storage.inventory(),
       ...this.#disk.describe(),
+      trust: this.#options.membership().trust(),
     };
-    return { description, address: advertiseAddress, vtepAddress };
+    return { description, address: advertiseAddress, vtepAddress, feeds: { digests: this.#networks.digests() } };
   }
 
   #hear(message: ManagerMessage, client: DispatcherClient): void {

@@ -10,6 +10,7 @@ import { createLog } from '../proto/base/index.ts';
 import { createSigningRequest, issueCertificate } from '../proto/rpc/certificates.ts';
 import { serve, TlsListener, type RpcServer } from '../proto/rpc/index.ts';
 import { membershipRoutes } from './cluster-routes.ts';
+import { Keyring, StateEncryption } from './encryption/index.ts';
 import { makeServer } from './engine-api/server.ts';
 import { Router } from './engine-api/router.ts';
 import { Membership } from './membership/index.ts';
@@ -39,7 +40,7 @@ describe('the recovery of a cluster', () => {
   };
   /** What tsmanager was started with. */
   const config = async (): Promise<Config> =>
-    JSON.parse(await readFile(join(folder, 'manager.json'), 'utf8')) as Config;
+    JSON.parse(await readFile(join(folder, 'manager.json.read'), 'utf8')) as Config;
 
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'ts-membership-'));
@@ -47,11 +48,19 @@ describe('the recovery of a cluster', () => {
     membership = new Membership({
       stateDirectory: folder,
       runDirectory: folder,
-      managerCommand: ['/bin/sh', '-c', 'echo ready; exec sleep 600'],
+      managerCommand: ['/bin/sh', '-c', 'cp "$1" "$1.read"; echo ready; exec sleep 600'],
       log: createLog({ component: 'test', level: 'silent' }),
       onChange: async () => undefined,
     });
-    server = makeServer(new Router(membershipRoutes({ membership })), { warn: () => undefined }, '1.2.3');
+    const directories = { stateDirectory: folder, runDirectory: folder };
+    const encryption = await StateEncryption.open({
+      ...directories,
+      membership,
+      keyring: new Keyring(directories),
+      connect: () => assert.fail('autolock is off'),
+      log: createLog({ component: 'test', level: 'silent' }),
+    });
+    server = makeServer(new Router(membershipRoutes({ membership, encryption })), { warn: () => undefined }, '1.2.3');
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
     const address = server.address();

@@ -48,63 +48,61 @@ const initRequest = z.object({
   AutoLockManagers: flag,
   /** Not Docker's: path on this host of a snapshot with which the cluster begins. */
   SnapshotFile: text,
+  /** Not Docker's: the passphrase or key file content of an encrypted snapshot, in base64. */
+  SnapshotKey: text,
 });
 const joinRequest = z.object({ ...addresses, RemoteAddrs: texts, JoinToken: text });
 
-const refusedInitKeys = {
-  AutoLockManagers: 'store manager state on an encrypted disk',
-  ...Object.fromEntries(Object.entries(refusedSwarmKeys).map(([key, way]) => [`Spec.${key}`, way])),
-};
+const refusedInitKeys = Object.fromEntries(
+  Object.entries(refusedSwarmKeys).map(([key, hint]) => [`Spec.${key}`, hint]),
+);
 
 const defaultSubnetSize = 24;
 
-type Parts = Pick<AgentParts, 'membership' | 'network' | 'content' | 'hasDefaultRegistry' | 'volumes' | 'runtime'>;
+type Parts = Pick<
+  AgentParts,
+  'membership' | 'encryption' | 'network' | 'content' | 'hasDefaultRegistry' | 'volumes' | 'runtime'
+>;
+type MembershipParts = Pick<Parts, 'membership' | 'encryption'>;
 
 export function clusterRoutes(parts: Parts): (own: OwnApi) => Route<Handler>[] {
   return (own) => [
     ...membershipRoutes(parts),
     ...contentRoutes(parts),
-    controlRoute(clusterOptions(parts.membership)),
+    controlRoute(clusterOptions(parts)),
     ...backupRoutes(parts),
     ...networkRoutes(parts.network),
-    ...openSwarmApi(clusterOptions(parts.membership), own),
+    ...openSwarmApi(clusterOptions(parts), own, parts.encryption),
   ];
 }
 
-function clusterOptions(membership: Parts['membership']): ClusterOptions {
-  return { member: () => membership.member, managerSocket: membership.managerSocket };
+function clusterOptions({ membership, encryption }: MembershipParts): ClusterOptions {
+  return {
+    member: () => membership.member,
+    lockReason: () => encryption.lockReason,
+    managerSocket: membership.managerSocket,
+  };
 }
 
-export function membershipRoutes({ membership }: Pick<Parts, 'membership'>): Route<Handler>[] {
+export function membershipRoutes(parts: MembershipParts): Route<Handler>[] {
+  const { membership, encryption } = parts;
   return [
     {
       method: 'POST',
       pattern: '/swarm/init',
-      handler: async (exchange) => {
-        const request = await exchange.json(initRequest, refusedInitKeys);
-        if (request.ForceNewCluster === true) {
-          refuseSettings(request);
-          exchange.send(200, await membership.recover({ ...addressesOf(request), force: request.Force === true }));
-          return;
-        }
-        refuseMember(exchange, membership);
-        const availability = availabilityOf(request.Availability ?? '');
-        const from = request.SnapshotFile === undefined ? {} : { snapshotFile: request.SnapshotFile };
-        const nodeId = await membership.init({ ...addressesOf(request), spec: specOf(request), ...from });
-        if (availability !== 'ACTIVE') await setAvailability(clusterOptions(membership), nodeId, availability);
-        exchange.send(200, nodeId);
-      },
+      handler: (exchange) => init(exchange, parts),
     },
     {
       method: 'POST',
       pattern: '/swarm/join',
-      handler: (exchange) => join(exchange, membership),
+      handler: (exchange) => join(exchange, parts),
     },
     {
       method: 'POST',
       pattern: '/tallship/reconnect',
       handler: async (exchange) => {
         const request = await exchange.json(z.object({ RemoteAddrs: texts }));
+        refuseLocked(parts);
         await membership.reconnect(request.RemoteAddrs ?? []);
         exchange.send(200);
       },
@@ -113,8 +111,12 @@ export function membershipRoutes({ membership }: Pick<Parts, 'membership'>): Rou
       method: 'POST',
       pattern: '/swarm/leave',
       handler: async (exchange) => {
-        refuseLeaving(exchange, membership);
-        await membership.leave(exchange.flag('force'));
+        if (encryption.lockReason !== undefined && exchange.flag('force')) await encryption.discard();
+        else {
+          refuseLocked(parts);
+          refuseLeaving(exchange, membership);
+          await membership.leave(exchange.flag('force'));
+        }
         exchange.send(200);
       },
     },
@@ -122,6 +124,7 @@ export function membershipRoutes({ membership }: Pick<Parts, 'membership'>): Rou
       method: 'POST',
       pattern: '/tallship/address',
       handler: async (exchange) => {
+        refuseLocked(parts);
         await membership.move(addressesOf(await exchange.json(z.object(addresses))));
         exchange.send(200, { AdvertiseAddr: membership.member?.advertiseAddress });
       },
@@ -129,12 +132,39 @@ export function membershipRoutes({ membership }: Pick<Parts, 'membership'>): Rou
   ];
 }
 
-async function join(exchange: Exchange, membership: Parts['membership']): Promise<void> {
+function refuseLocked({ encryption: { lockReason } }: MembershipParts): void {
+  if (lockReason !== undefined) throw new AppError('unavailable', lockReason);
+}
+
+async function init(exchange: Exchange, parts: MembershipParts): Promise<void> {
+  const { membership, encryption } = parts;
+  const request = await exchange.json(initRequest, refusedInitKeys);
+  refuseLocked(parts);
+  if (request.ForceNewCluster === true) {
+    refuseSettings(request);
+    exchange.send(200, await membership.recover({ ...addressesOf(request), force: request.Force === true }));
+    return;
+  }
+  refuseMember(exchange, membership);
+  const availability = availabilityOf(request.Availability ?? '');
+  const spec = specOf(request);
+  const start = (snapshotFile: string | undefined): Promise<string> =>
+    membership.init({ ...addressesOf(request), spec, ...(snapshotFile !== undefined && { snapshotFile }) });
+  const { SnapshotFile: file, SnapshotKey: key } = request;
+  const nodeId = await (key ? encryption.withDecrypted(file ?? '', Buffer.from(key, 'base64'), start) : start(file));
+  if (availability !== 'ACTIVE') await setAvailability(clusterOptions(parts), nodeId, availability);
+  if (spec.autolock || file !== undefined) await encryption.applyChange({ allowStale: true });
+  exchange.send(200, nodeId);
+}
+
+async function join(exchange: Exchange, parts: MembershipParts): Promise<void> {
+  const { membership } = parts;
   const request = await exchange.json(joinRequest);
+  refuseLocked(parts);
   const managers = request.RemoteAddrs ?? [];
   const token = request.JoinToken ?? '';
   const availability = availabilityOf(request.Availability ?? '');
-  if (await membership.isCutOffFrom(token)) {
+  if (await membership.isCutOffFrom(token, managers)) {
     if (availability !== 'ACTIVE') {
       throw new AppError('invalid', 'a node that reconnects keeps its availability; set it with `tsctl node update`');
     }
@@ -190,7 +220,8 @@ function refuseSettings(request: z.infer<typeof initRequest>): void {
     Availability: availabilityOf(request.Availability ?? '') !== 'ACTIVE',
     SubnetSize: ![0, defaultSubnetSize].includes(request.SubnetSize ?? 0),
     DataPathPort: ![0, defaultDataPathPort].includes(request.DataPathPort ?? 0),
-    'DefaultAddrPool or Spec': !isEqual(specOf({ ...request, DataPathPort: 0 }), specOf({})),
+    'DefaultAddrPool or Spec': !isEqual(specOf({ ...request, DataPathPort: 0, AutoLockManagers: false }), specOf({})),
+    AutoLockManagers: request.AutoLockManagers === true,
     SnapshotFile: request.SnapshotFile !== undefined,
   };
   const names = Object.entries(asked).flatMap(([name, isAsked]) => (isAsked ? [name] : []));
@@ -215,7 +246,7 @@ function specOf(request: Partial<z.infer<typeof initRequest>>): ClusterSpecInput
   const spec = toClusterSpec(request.Spec ?? {}, base);
   const problems = problemsOfCluster(spec);
   if (problems.length > 0) throw new AppError('invalid', problems.join('; '));
-  return spec;
+  return request.AutoLockManagers === true ? { ...spec, autolock: true } : spec;
 }
 
 function availabilityOf(name: string): 'ACTIVE' | 'PAUSE' | 'DRAIN' {

@@ -3,6 +3,7 @@ import { parseDocument } from 'yaml';
 import * as z from 'zod';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
 import { AppError } from '../proto/rpc/error.ts';
+import { parseListenAddress } from './metrics/address.ts';
 import { parseMinFree } from './worker/disk/space.ts';
 
 const text = (description: string): z.ZodString => z.string().describe(description);
@@ -37,6 +38,11 @@ export const schema = z.strictObject({
     })
     .optional()
     .describe('Mutual TLS, required for `tcp://` hosts. All three files must be set.'),
+  metricsAddress: z.coerce
+    .string()
+    .refine(parseListenAddress, 'expected an IP address and port, such as 10.0.0.5:9323, "[::1]:9323" or ":9323"')
+    .optional()
+    .describe('`IP:port`, or `:port` for all addresses, on which to serve Prometheus metrics without authentication.'),
   dockerSocketMounts: z
     .enum(['agent', 'host'])
     .default('agent')
@@ -147,6 +153,7 @@ export const schema = z.strictObject({
     )
     .default([])
     .describe("Pools for the subnets of bridge networks. Docker's default pools apply if empty."),
+  flows: z.boolean().default(true).describe("Record the connections and failed DNS lookups of this node's containers."),
   dns: list("Default DNS servers for containers. The host's apply if empty."),
   dnsSearch: list('Default DNS search domains for containers.'),
   dnsOptions: list('Default resolv.conf(5) options for containers.'),

@@ -8,12 +8,13 @@ import { dial } from './session/tunnel.ts';
  * Connects a client to this host's manager, whose own socket only root can open. Access to the Engine API is equivalent
  * to root already, so `socketGroup` remains the one setting that decides who has access.
  */
-export function controlRoute({ member, managerSocket }: ClusterOptions): Route<Handler> {
+export function controlRoute({ member, managerSocket, lockReason }: ClusterOptions): Route<Handler> {
   return {
     method: 'POST',
     pattern: '/tallship/control',
     handler: async (exchange) => {
-      if (member()?.role !== 'manager') throw new AppError('failedPrecondition', 'this host is not a manager');
+      if (member()?.role !== 'manager')
+        throw new AppError('failedPrecondition', lockReason?.() ?? 'this host is not a manager');
       await exchange.skipBody();
       const manager = await dial({ path: managerSocket }).catch((error: unknown) => {
         throw new AppError('unavailable', 'tsmanager is not running', error);

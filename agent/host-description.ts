@@ -5,6 +5,7 @@ import { canonicalRegistry, dockerHub } from '../proto/model/registry.ts';
 import type { AgentConfig } from './config.ts';
 import type { HostDescription } from './engine-api/index.ts';
 import { hostFacts, writeFileAtomic } from './host/index.ts';
+import { findAppArmor } from './runtime/index.ts';
 
 /** What `docker info` says of this host. Its id is made once and stays, in and out of clusters. */
 export async function describeHost(config: AgentConfig): Promise<HostDescription> {
@@ -21,6 +22,7 @@ export async function describeHost(config: AgentConfig): Promise<HostDescription
     labels: Object.entries(labels).map(([name, value]) => `${name}=${value}`),
     runtime,
     genericResources: config.genericResources,
+    hasAppArmor: findAppArmor() !== undefined,
     cgroupVersion: hostFacts().cgroupMode === 'v2' ? '2' : '1',
     ...(canonicalRegistry(config.defaultRegistry ?? dockerHub.name) === dockerHub.name
       ? { indexServer: dockerHub.credentialsKey }

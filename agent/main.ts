@@ -75,7 +75,7 @@ const api = await openEngineApi({
 }).catch(fail);
 await repairSocketMounts(config, agent, log);
 await agent.resume().catch(fail);
-scheduleSnapshots(config, agent.membership, log);
+scheduleSnapshots(config, agent, log);
 log.info({ version, socketPath }, 'tsagent is ready');
 // Node keeps compiled code only when a process ends by itself: after a power cut the next start would take twice as long.
 flushCompileCache();

@@ -1,18 +1,30 @@
+import { isIP } from 'node:net';
 import * as z from 'zod';
+import type { HostAudit } from '../proto/model/index.ts';
 import { AppError } from '../proto/rpc/index.ts';
-import { lookUp } from './dns/index.ts';
+import { lookUp, testUpstream } from './dns/index.ts';
 import type { Exchange, Handler, Route } from './engine-api/index.ts';
 import { listenersIn, probe, type HostNetwork } from './network/index.ts';
 
-/** What this host sees of the network, and how far its containers get: `tsctl network topology`, `trace` and `check` put together what the hosts answer. */
+/** The routes behind `tsctl network topology`, `trace` and `check`, which combine the responses of all hosts. */
 
 const port = z.int().min(0).max(65535);
+const count = z.int().min(1).max(200);
+const address = z.string().refine((text) => isIP(text) !== 0 && !text.includes('%'), 'must be an IP address');
+const watchQuery = z.object({ token: z.coerce.number().pipe(port).optional(), peers: z.array(address).max(1000) });
 const watchEnd = z.object({ port });
 const probeRequest = z.object({
+  /** Empty to probe from the host. */
   container: z.string(),
-  /** Each is tried for itself, all at once. */
-  targets: z.array(z.object({ address: z.string(), port })).max(1000),
+  /** All are probed concurrently. */
+  targets: z
+    .array(z.object({ address, port, token: port.optional(), count: count.optional(), samples: count.optional() }))
+    .max(1000),
 });
+const pathsRequest = z.object({ nodeIds: z.array(z.string()) });
+const tracersRequest = z.object({ nodeId: z.string(), encrypted: z.boolean(), token: port, count });
+/** `name` is what the upstream DNS servers are asked for. Without it, they are not tested. */
+const auditRequest = z.object({ container: z.string().default(''), name: z.string().max(254).optional() });
 
 export function networkRoutes(network: HostNetwork): Route<Handler>[] {
   return [
@@ -27,9 +39,31 @@ export function networkRoutes(network: HostNetwork): Route<Handler>[] {
       pattern: '/tallship/network/probe',
       handler: async (exchange) => {
         const { container, targets } = await exchange.json(probeRequest);
-        const namespace = namespaceOf(network, container);
+        const namespace = container === '' ? undefined : namespaceOf(network, container);
         exchange.send(200, await Promise.all(targets.map((target) => probe({ namespace, ...target }))));
       },
+    },
+    {
+      method: 'POST',
+      pattern: '/tallship/network/paths',
+      handler: async (exchange) => {
+        const { nodeIds } = await exchange.json(pathsRequest);
+        exchange.send(200, await (await network.diagnostics()).testPaths(nodeIds));
+      },
+    },
+    {
+      method: 'POST',
+      pattern: '/tallship/network/tracers',
+      handler: async (exchange) => {
+        const request = await exchange.json(tracersRequest);
+        await (await network.diagnostics()).sendTracers(request);
+        exchange.send(200, {});
+      },
+    },
+    {
+      method: 'POST',
+      pattern: '/tallship/network/audit',
+      handler: async (exchange) => exchange.send(200, await audit(network, await exchange.json(auditRequest))),
     },
     {
       method: 'GET',
@@ -51,15 +85,41 @@ function namespaceOf(network: HostNetwork, containerId: string): string {
   throw new AppError('notFound', `container ${containerId} has no network namespace of its own on this host`);
 }
 
-/** Watches until the request's body has come, which says which connection mattered. The client may send packets once the answer begins. */
+async function audit(network: HostNetwork, { container, name }: z.infer<typeof auditRequest>): Promise<HostAudit> {
+  const diagnostics = await network.diagnostics();
+  const tests =
+    name === undefined
+      ? []
+      : diagnostics.upstreams(container).map(async ({ container, namespace, servers }) => ({
+          container,
+          explicit: servers.some(({ inside }) => inside),
+          servers: await Promise.all(servers.map((server) => testUpstream(namespace, server, name))),
+        }));
+  const [resolvers, problems] = await Promise.all([Promise.all(tests), diagnostics.audit(container)]);
+  return { resolvers, problems };
+}
+
+/** Captures from the start of the response until the request's body arrives, which names the connection that mattered. */
 async function watch(network: HostNetwork, exchange: Exchange): Promise<void> {
-  using watch = network.watch({
-    flow: { from: exchange.text('from'), to: exchange.text('to') },
-    containers: exchange.query.getAll('container').map((id) => ({ id, namespace: namespaceOf(network, id) })),
+  const { query } = exchange;
+  const parsed = watchQuery.safeParse({ token: query.get('token') ?? undefined, peers: query.getAll('peer') });
+  if (!parsed.success) throw new AppError('invalid', 'token must be a port number, and peer an IP address');
+  const { token, peers } = parsed.data;
+  await using capture = await (
+    await network.diagnostics()
+  ).capture({
+    flow: { from: exchange.text('from'), to: exchange.text('to'), token },
+    // A container that has just stopped sees no packets.
+    containers: query.getAll('container').flatMap((id) => {
+      const namespace = token === undefined ? namespaceOf(network, id) : (network.sandbox(id)?.namespacePath ?? '');
+      return namespace === '' ? [] : [{ id, namespace }];
+    }),
     network: exchange.text('network'),
+    findDrops: exchange.text('drops') === 'true',
+    encryptedPeers: peers,
   });
   const output = exchange.stream('application/json');
   output.write('\n');
   const { port } = await exchange.json(watchEnd);
-  output.end(JSON.stringify(await watch.read(port)));
+  output.end(JSON.stringify(token === undefined ? (await capture.read(port)).hops : await capture.read(0)));
 }

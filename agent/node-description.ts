@@ -4,8 +4,9 @@ import type { NodeDescriptionInput } from '../proto/gen/tallship/v1/NodeDescript
 import { version } from '../proto/base/version.ts';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
 import { contentCapability } from '../proto/model/content.ts';
+import { wireguardCapability } from '../proto/model/encryption.ts';
 import { fenceCapability } from '../proto/model/outage.ts';
-import { createLink, hostFacts, linkDump, Netlink, parseLink, removeLink, type LinkKind } from './host/index.ts';
+import { createLink, hostFacts, linkDump, Netlink, parseLink, removeLink, run, type LinkKind } from './host/index.ts';
 
 /** OCI's names for what Node calls otherwise. */
 const architectures: Readonly<Record<string, string>> = { x64: 'amd64', ia32: '386' };
@@ -52,7 +53,8 @@ export async function probeCapabilities(): Promise<readonly string[]> {
     { kind: 'vxlan', vni: 0xfffffe, local: '127.0.0.1', port: probePort, proxy: false },
     ...(parentIndex === undefined ? [] : [{ kind: 'macvlan', parentIndex, mode: 'bridge' } as const]),
   ];
-  const found: string[] = [];
+  const hasTools = (await run('wg', ['--version']).catch(() => undefined))?.code === 0;
+  const found = hasTools ? [wireguardCapability] : [];
   for (const kind of kinds) {
     const [error] = await netlink.apply([createLink({ name: probeName, kind })]);
     if (error !== undefined) continue;

@@ -53,6 +53,12 @@
 #dnsSearch: [example.org]
 #dnsOptions: ['timeout:1']
 
+# Record the connections and failed DNS lookups of this node's containers, for tsctl network flows.
+#flows: true
+
+# Serve Prometheus metrics at /metrics. There is no authentication, so choose a private address.
+#metricsAddress: 10.0.0.5:9323
+
 # Labels for placement constraints, such as --constraint engine.labels.disk==ssd
 #labels: { disk: ssd }
 

@@ -1,15 +1,19 @@
 /**
  * bundle.ts                  builds `dist/tallship`, which runs on this machine and which `deploy/install` copies to /usr/lib/tallship
  * bundle.ts --portable DIR   builds the same in a new directory, without Node and koffi's native code, for any architecture
+ * bundle.ts --dashboard DIR  builds only the dashboard's page, for a tsctl that runs from the sources
  */
 import { execFile } from 'node:child_process';
 import { chmod, copyFile, cp, mkdir, readFile, realpath, rm, writeFile } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { build } from 'esbuild';
+import { bundleDashboard } from './bundle-dashboard.ts';
 import { dynamicPackages, lazyBuiltins } from './bundle-plugins.ts';
 
-const { portable } = parseArgs({ options: { portable: { type: 'string' } } }).values;
+const { portable, dashboard } = parseArgs({
+  options: { portable: { type: 'string' }, dashboard: { type: 'string' } },
+}).values;
 const project = resolve(import.meta.dirname, '..');
 const target = resolve(portable ?? join(project, 'dist/tallship'));
 const programs = join(target, 'bin');
@@ -24,6 +28,11 @@ const entryPoints = {
   tsmanager: 'manager/main.ts',
   'image-thread': 'agent/image/work/thread.ts',
 };
+
+if (dashboard !== undefined) {
+  await bundleDashboard(project, resolve(dashboard));
+  process.exit(0);
+}
 
 if (portable === undefined) await rm(target, { recursive: true, force: true });
 await build({
@@ -56,6 +65,7 @@ await build({
 for (const name of ['cli/tsctl', 'agent/tsagent', 'manager/tsmanager', 'deploy/lab/boot']) {
   await copyFile(join(project, name), join(programs, basename(name)));
 }
+await bundleDashboard(project, join(target, 'dashboard'));
 await copy('proto/tallship', 'tallship');
 await copy('node_modules/koffi', 'bin/node_modules/koffi', /koffi[/\\](vendor|doc|lib)$|\.(cc|hh|inc|S|asm)$/);
 for (const name of ['LICENSE', 'README.md']) await copy(name, name);
@@ -68,6 +78,7 @@ for (const name of [
   'docker-shim',
   'packages',
   'agent.yaml',
+  'prometheus/alerts.yaml',
   'systemd',
   'stacks',
 ]) {

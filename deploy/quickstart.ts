@@ -82,6 +82,7 @@ async function showAnswer(lab: Lab, host: string, port: number): Promise<void> {
 
 const nextSteps = `The cluster is ready. Things to try:
 
+  ${labCommand} dashboard                         print the URL of a live map for your browser
   ${labCommand} exec h1                           open a shell on h1
   ${labCommand} exec h1 tsctl stack ps shop       list tasks and their nodes
   ${labCommand} exec h1 tsctl service scale shop_web=6

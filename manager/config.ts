@@ -20,6 +20,8 @@ const schema = z.object({
   membershipFile: z.string().optional(),
   /** `recover`: this manager's state goes on without the others, which are lost for good. */
   mode: z.enum(['init', 'join', 'restart', 'recover']),
+  /** Keys of the Raft log and snapshots, newest first. Only an agent of format version 1 sends none. */
+  dataKeys: z.array(z.string()).optional(),
   join: z.array(z.string()).optional(),
   init: z
     .object({
@@ -31,6 +33,8 @@ const schema = z.object({
       snapshotFile: z.string().optional(),
     })
     .optional(),
+  /** The user and working directory to switch to. The agent always sets it. */
+  sandbox: z.object({ uid: z.int().positive(), gid: z.int().positive(), directory: z.string() }).optional(),
   /** Where the bus listens, for several managers on one machine; the usual ports when absent. */
   busPorts: z.object({ client: z.number(), route: z.number(), leaf: z.number(), history: z.number() }).optional(),
 });

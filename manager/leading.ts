@@ -1,8 +1,9 @@
 import { createLog, createRandom, systemClock, type Running } from '../proto/base/index.ts';
 import type { RunMoveSteps } from '../proto/model/volume-move.ts';
 import { startAllocator } from './allocator/index.ts';
-import { startEvents, startSweeper } from './api/index.ts';
+import { startEvents, startSweeper, startVersionCollector } from './api/index.ts';
 import type { Bus } from './bus/index.ts';
+import { startRootRotation } from './ca/index.ts';
 import { startDispatcher, type Dispatcher } from './dispatcher/index.ts';
 import { relayMoveSteps } from './dispatcher/move-relay.ts';
 import { startMembers } from './members.ts';
@@ -35,7 +36,6 @@ export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions)
   const { term } = raft.status();
   const dispatcher = startDispatcher({
     ...common('dispatcher'),
-    publish,
     busAddresses: () => bus.addresses(),
     async confirmTerm() {
       await raft.linearizableRead();
@@ -55,6 +55,8 @@ export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions)
     startOrchestrator(common('orchestrator')),
     startScheduler(common('scheduler')),
     startSweeper(common('sweeper')),
+    startVersionCollector(common('sweeper')),
+    startRootRotation(common('ca')),
     startMembers({ ...common('members'), raft }),
     startRejoinCleanup({ ...common('members'), raft }),
     startEvents({ ...common('events'), raft, publish }),

@@ -4,6 +4,7 @@ import { createLog } from '../proto/base/index.ts';
 import { setProcessName } from '../proto/base/process-name.ts';
 import { readConfig } from './config.ts';
 import { startManager } from './manager.ts';
+import { dropPrivileges, withRealPaths } from './privileges.ts';
 
 /** `tsmanager --config FILE`: started by the agent of a manager node. Prints `ready` once the API answers. */
 
@@ -11,6 +12,7 @@ setProcessName('tsmanager');
 const log = createLog({ component: 'manager' });
 
 function fail(error: unknown): never {
+  if (error instanceof Error) Reflect.set(error, 'message', withRealPaths(error.message));
   log.fatal({ err: error }, 'tsmanager is exiting after a fatal error');
   process.exit(1);
 }
@@ -23,8 +25,8 @@ if (values.config === undefined) {
   process.exit(2);
 }
 
-const config = await readConfig(values.config).catch(fail);
-const manager = await startManager({ config, log, onFailure: fail }).catch(fail);
+const { config, boundPort } = await readConfig(values.config).then(dropPrivileges).catch(fail);
+const manager = await startManager({ config, boundPort, log, onFailure: fail }).catch(fail);
 
 process.on('SIGHUP', () => {
   manager.reload().catch((error: unknown) => log.error({ err: error }, 'failed to load the renewed certificates'));

@@ -1,9 +1,11 @@
 import { chmod, mkdir, rm } from 'node:fs/promises';
+import type { Server } from 'node:net';
 import { dirname } from 'node:path';
 import { X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createLog, systemClock, type Log } from '../proto/base/index.ts';
 import { AppError, identityOf, serve, TlsListener, type Implementations, type RpcServer } from '../proto/rpc/index.ts';
+import { hasRetiredRoot } from '../proto/rpc/trust.ts';
 import { startAnnouncing } from './announce.ts';
 import type { AdmitClient } from '../proto/rpc/server.ts';
 import { admitClients, LeaderClient } from './api/index.ts';
@@ -21,6 +23,8 @@ const termEndMs = 2000;
 
 export interface ManagerOptions {
   readonly config: ManagerConfig;
+  /** The API's port, if it had to be bound as root. */
+  readonly boundPort?: Server | undefined;
   readonly log: Log;
   /** The manager cannot go on: the process should end, and its agent starts it again. */
   readonly onFailure: (error: Error) => void;
@@ -34,10 +38,10 @@ export interface Manager {
 }
 
 /** Brings one manager to life; resolves when its API answers. Everything is wired together here and nothing decided. */
-export async function startManager({ config, log, onFailure }: ManagerOptions): Promise<Manager> {
+export async function startManager({ config, boundPort, log, onFailure }: ManagerOptions): Promise<Manager> {
   let credentials = await readCredentials(config);
   const clusterId = identityOf(new X509Certificate(credentials.certificate).raw)?.clusterId ?? '';
-  const listener = new TlsListener(credentials);
+  const listener = new TlsListener(credentials, boundPort);
   const { store, raft, metrics } = await openState({ config, clusterId, credentials: () => credentials, onFailure });
   const bus = new Bus(busOptions(config, clusterId, store));
   const leader = new LeaderClient(raft, () => credentials);
@@ -65,9 +69,11 @@ export async function startManager({ config, log, onFailure }: ManagerOptions): 
 
   const manager: Manager = {
     async reload() {
+      const { root } = credentials;
       credentials = await readCredentials(config);
       listener.renew(credentials);
-      bus.reload();
+      if (hasRetiredRoot(root, credentials.root)) bus.disconnectPeers();
+      else bus.reload();
     },
     async stop() {
       const ended = terms.stop();
@@ -82,7 +88,12 @@ export async function startManager({ config, log, onFailure }: ManagerOptions): 
   };
   try {
     servers.push(
-      ...(await listen(config, listener, services, admitClients({ control: services.Control, store, raft }))),
+      ...(await listen(
+        config,
+        listener,
+        services,
+        admitClients({ control: services.Control, telemetry: services.Telemetry, store, raft }),
+      )),
     );
     if (config.mode !== 'restart') await untilKnown(store);
     // Whoever made the cluster asks it something next, and on a slow host leading takes a while.

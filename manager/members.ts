@@ -67,12 +67,16 @@ async function writeStatus(store: Store, { members, epoch }: RaftStatus): Promis
     return { raftId, address, voter, leader: false, reachability: 'REACHABILITY_UNKNOWN' };
   };
   const isStale = (node: Node): boolean => !isEqual(node.manager, statusOf(node));
+  const staleNodes = (view: View): Node[] =>
+    [...new Set([...view.managers(), ...members.flatMap(({ nodeId }) => view.get('NODE', nodeId) ?? [])])].filter(
+      isStale,
+    );
   const isOld = (view: View): boolean => view.cluster()?.epoch !== epoch;
-  if (!isOld(store.view()) && !store.view().list('NODE').some(isStale)) return;
+  if (!isOld(store.view()) && staleNodes(store.view()).length === 0) return;
   await store.update((tx) => {
     const cluster = tx.view.cluster();
     if (cluster !== undefined && isOld(tx.view)) tx.patch('CLUSTER', cluster.id, { epoch });
-    for (const node of tx.view.list('NODE').filter(isStale)) {
+    for (const node of staleNodes(tx.view)) {
       const { manager: before, ...rest } = node;
       const manager = statusOf(node);
       // Members also leave without a demotion, in a recovery.

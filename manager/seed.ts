@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import type { ClusterSpecInput } from '../proto/gen/tallship/v1/ClusterSpec.ts';
+import { setAutolock } from './api/key-settings.ts';
 import { createToken } from './ca/index.ts';
 import type { ManagerConfig } from './config.ts';
 import type { Store } from './store/index.ts';
@@ -42,6 +43,7 @@ export async function seedCluster(store: Store, config: ManagerConfig): Promise<
       epoch: 1,
     });
     tx.create('NODE', { id: nodeId, spec: { role: 'MANAGER' }, description: { hostname } });
+    setAutolock(tx, init.spec['autolock'] === true);
     for (const name of builtInNetworks) tx.create('NETWORK', { spec: { name, driver: name } });
   });
 }

@@ -2,9 +2,11 @@ import type { Registry } from 'prom-client';
 import type { Log } from '../proto/base/index.ts';
 import { createLog } from '../proto/base/index.ts';
 import { AppError, NotLeaderError, type Implementation, type Implementations } from '../proto/rpc/index.ts';
-import { Control, forwardToLeader, type LeaderClient } from './api/index.ts';
+import { Control, forwardToLeader, telemetryService, type LeaderClient } from './api/index.ts';
+import { stateEncryption } from './api/state-encryption.ts';
 import type { Bus } from './bus/index.ts';
 import { createAuthority } from './ca/index.ts';
+import { ClusterMetrics } from './cluster-metrics.ts';
 import { dispatcherService, type Dispatcher } from './dispatcher/index.ts';
 import { nodeServices } from './node-services.ts';
 import type { RaftNode } from './raft/index.ts';
@@ -30,7 +32,8 @@ export function createServices({
   bus,
   leader,
   dispatcher,
-}: ServicesOptions): Implementations & { Control: Implementation<'Control'> } {
+}: ServicesOptions): Implementations & Required<Pick<Implementations, 'Control' | 'Telemetry'>> {
+  const clusterMetrics = new ClusterMetrics(store, raft);
   const control = new Control({
     store,
     raft,
@@ -40,10 +43,11 @@ export function createServices({
       return current.openTunnel(nodeId, address);
     },
     readLogs: (request, signal) => bus.readLogs(request, signal),
-    readMetrics: () => metrics.metrics(),
+    readMetrics: async () => (await metrics.metrics()) + (await clusterMetrics.text()),
   });
   return {
     Control: forwardToLeader(control, leader, store),
+    Telemetry: telemetryService(store, bus),
     Dispatcher: dispatcherService({ dispatcher, leader: () => raft.status().leader?.address }),
     CertificateAuthority: createAuthority({
       store,
@@ -52,6 +56,7 @@ export function createServices({
       forward: (request, context) =>
         leader.isLeading ? undefined : leader.to('CertificateAuthority', context).issue(request),
     }),
+    StateEncryption: stateEncryption(store, raft, leader),
     RaftTransport: { ...raft.service, Join: admitManagers(store, raft) },
     ...nodeServices({ store, raft, bus }),
   };

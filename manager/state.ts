@@ -1,5 +1,6 @@
 import { join } from 'node:path';
 import { Registry } from 'prom-client';
+import { cipherOf } from '../proto/base/cipher.ts';
 import { createLog } from '../proto/base/index.ts';
 import type { Credentials } from '../proto/rpc/index.ts';
 import type { ManagerConfig } from './config.ts';
@@ -36,13 +37,15 @@ export async function openState(options: StateOptions): Promise<State> {
     await (snapshotFile === undefined ? seedCluster(store, config) : restoreCluster(store, config, snapshotFile));
   }
   const directory = join(config.stateDirectory, 'raft');
+  const cipher = cipherOf(config.dataKeys);
   if (config.mode === 'recover') {
-    const { removed, epoch } = await recoverRaft(directory);
+    const { removed, epoch } = await recoverRaft(directory, cipher);
     log.warn({ removed, epoch }, 'recovered as the only manager; the other managers must leave and join again');
   }
   const metrics = new Registry();
   const raft = await openRaft({
     directory,
+    cipher,
     clusterId,
     nodeId: config.nodeId,
     address: config.advertiseAddress,

@@ -1,13 +1,14 @@
 import { randomBytes } from 'node:crypto';
-import { createReadStream, createWriteStream, existsSync, readFileSync } from 'node:fs';
+import { createReadStream, createWriteStream, existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { AppError } from '../../proto/rpc/error.ts';
 import { download, readInside } from '../host/index.ts';
 import type { IdMap } from '../host/index.ts';
 import type { Image } from '../image/index.ts';
 import { joinDirectory } from './dockerfile/config.ts';
-import { Source } from './dockerfile/source.ts';
+import { checkDockerfileSize, Source } from './dockerfile/source.ts';
 import { hostPlatform } from './platform.ts';
 import { scratchDirectory } from './session.ts';
 import type { Session } from './session.ts';
@@ -129,9 +130,10 @@ async function fetchContext(images: BuildImages, url: string, place: Place): Pro
   const path = join(scratchDirectory(place), 'context');
   const { body } = await download(url, place.signal);
   await pipeline(body, createWriteStream(path, { mode: 0o600 }), { signal: place.signal });
-  const start = readFileSync(path).subarray(0, 512);
-  if (!start.includes(0)) return { ...complete(scratchDirectory(place)), dockerfileText: readFileSync(path, 'utf8') };
-  return complete(await unpack(images, createReadStream(path), place));
+  const start = await buffer(createReadStream(path, { end: 511 }));
+  if (start.includes(0)) return complete(await unpack(images, createReadStream(path), place));
+  checkDockerfileSize('the downloaded Dockerfile', statSync(path).size);
+  return { ...complete(scratchDirectory(place)), dockerfileText: readFileSync(path, 'utf8') };
 }
 
 function readFirst(folder: string, names: readonly string[]): string | undefined {

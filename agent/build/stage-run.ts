@@ -121,7 +121,7 @@ async function runInstruction(
   const context = { session, sources, stage, state };
   if (keyword === 'RUN') return await runCommand(context, instruction, step);
   if (keyword === 'COPY' || keyword === 'ADD') return await copyStep(context, instruction, step);
-  const rules = { escape: session.escape, variables: variablesOf(state) };
+  const rules = { escape: session.escape, variables: variablesOf(state), budget: session.context.dockerfile.budget };
   if (keyword === 'ARG') return withEmptyStep(withArgs(session, state, instruction, rules), original);
   const settings = applySetting(state.settings, instruction, rules);
   if (settings === undefined) throw new Error(`${keyword} is not allowed here`);

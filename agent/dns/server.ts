@@ -7,6 +7,7 @@ import { boundPort, endHolder, holdDescriptors, openSocket, takeHeld } from '../
 import type { NameServerHandle, NameServerOptions } from '../network/index.ts';
 import { answerOwn, isFailure, parseQuery, refuseName, reportFailure } from './answer.ts';
 import { forwardQuery, framed } from './forward.ts';
+import type { LookupCounter } from './lookup-counter.ts';
 
 const address = '127.0.0.11';
 /** Limits per container: one that floods its name server must not take the agent's sockets from the others. */
@@ -17,6 +18,7 @@ const idleMs = 10_000;
 /** The name server of one container, in that container's own network namespace. */
 export class NameServer {
   readonly #request: NameServerOptions;
+  readonly #lookups: LookupCounter | undefined;
   readonly #datagrams: DatagramSocket;
   readonly #streams: Server;
   readonly #connections = new Set<Socket>();
@@ -24,7 +26,8 @@ export class NameServer {
   #forwards = 0;
   #turn = 0;
 
-  constructor(request: NameServerOptions) {
+  constructor(request: NameServerOptions, lookups?: LookupCounter) {
+    this.#lookups = lookups;
     this.#request = request;
     const { place, udp, tcp } = takeOver(request.place) ?? openSockets(request);
     this.place = place;
@@ -81,10 +84,13 @@ export class NameServer {
   async #answer(packet: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {
     const query = parseQuery(packet, transport);
     if (query === undefined) return undefined;
-    const own = answerOwn(query, this.#request.names, this.#turn++);
-    if (own !== undefined) return own;
-    if (this.#request.forwardTo.length === 0) return refuseName(query);
-    return (await this.#forward(packet, transport)) ?? reportFailure(query);
+    const { containerId, names, forwardTo } = this.#request;
+    const answer =
+      answerOwn(query, names, this.#turn++) ??
+      (forwardTo.length === 0 ? refuseName(query) : await this.#forward(packet, transport)) ??
+      reportFailure(query);
+    this.#lookups?.count(containerId, query.question.name, answer);
+    return answer;
   }
 
   async #forward(packet: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {

@@ -28,6 +28,7 @@ export interface HostDescription {
   /** `crun`. */
   readonly runtime: string;
   readonly cgroupVersion: '1' | '2';
+  readonly hasAppArmor?: boolean;
   /** Docker Hub's credentials key; absent when another registry is the default. */
   readonly indexServer?: string;
   readonly insecureRegistries: readonly string[];

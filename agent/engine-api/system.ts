@@ -157,7 +157,7 @@ export function showInfo({ runtime, images, host, now }: ApiContext, version: st
     ContainerdCommit: { ID: '' },
     RuncCommit: { ID: '' },
     InitCommit: { ID: '' },
-    SecurityOptions: ['name=seccomp,profile=builtin'],
+    SecurityOptions: [...(host.hasAppArmor ? ['name=apparmor'] : []), 'name=seccomp,profile=builtin'],
     CDISpecDirs: ['/etc/cdi', '/var/run/cdi'],
     Warnings: null,
   };

@@ -1,82 +1,83 @@
 import { closeSync } from 'node:fs';
 import { randomInt } from 'node:crypto';
 import { isIPv6 } from 'node:net';
+import { Burst } from './burst.ts';
+import type { BurstOptions, BurstResult } from './burst.ts';
 import { checked } from './libc.ts';
 import { inNamespace } from './namespace.ts';
 import { addressBytes } from './netlink/index.ts';
-import { streamOver } from './packet-socket.ts';
 import { setDontFragment, optionsOf } from './path-mtu.ts';
+import { RawReader } from './raw-socket.ts';
 import { socketAddress } from './sockets.ts';
 import { connect, sendTo, socketCall } from './socket-calls.ts';
 
-const rawNotWaitingCloseOnExec = 3 | 0o4000 | 0o2000000;
+const rawNonBlockingCloseOnExec = 3 | 0o4000 | 0o2000000;
 const families = {
-  /** RFC 792; a raw socket gives the header of IP, too. */
+  /** RFC 792. A raw socket also delivers the IP header. */
   ipv4: { domain: 2, protocol: 1, request: 8, reply: 0, withHeader: true },
-  /** RFC 4443; the kernel writes the checksum. */
+  /** RFC 4443. The kernel writes the checksum. */
   ipv6: { domain: 10, protocol: 58, request: 128, reply: 129, withHeader: false },
 } as const;
 type Family = (typeof families)[keyof typeof families];
 
-export interface EchoOptions {
-  /** Path of the network namespace to ask from; the agent's own when absent. */
+const familyOf = (address: string): Family => (isIPv6(address) ? families.ipv6 : families.ipv4);
+
+export interface EchoOptions extends BurstOptions {
+  /** Path of the network namespace to send from; the agent's own when absent. */
   readonly namespace?: string | undefined;
-  /** Size of request and answer with all headers of IP; as small as can be when absent. */
-  readonly bytes?: number;
+  /** The ICMP identifier; random when absent. */
+  readonly id?: number | undefined;
 }
 
-/** Whether the host with this address answers an echo request: its kernel does, whatever runs there. */
-export async function answersEcho(address: string, waitLimitMs: number, options: EchoOptions = {}): Promise<boolean> {
-  const { namespace, bytes = 0 } = options;
-  const family = isIPv6(address) ? families.ipv6 : families.ipv4;
-  const socket = namespace === undefined ? openRaw(family) : inNamespace(namespace, () => openRaw(family));
+/** Sends ICMP echo requests with the DF bit set. Without a route, `sent` is 0. */
+export async function sendEchoes(address: string, options: EchoOptions): Promise<BurstResult> {
+  const { namespace, bytes = 0, id = randomInt(1, 0xe000) } = options;
+  const family = familyOf(address);
+  const socket = openRaw(family, namespace);
+  const burst = new Burst(options);
+  using reader = new RawReader(socket, (packet) => {
+    if (isReply(packet, id, family)) burst.countReply();
+  });
   setDontFragment(socket, address);
-  const id = randomInt(1, 0xf000);
-  const answered = Promise.withResolvers<boolean>();
-  try {
-    const name = socketAddress(address, 0);
-    if (connect(socket, name, name.length) !== 0) return false;
-    const buffer = Buffer.alloc(1500);
-    const callback = (bytes: number): boolean => {
-      if (isReply(buffer.subarray(0, bytes), id, family)) answered.resolve(true);
-      return true;
-    };
-    const stream = streamOver(socket, { buffer, callback }).on('error', () => answered.resolve(false));
-    const timeouts = setTimeout(() => answered.resolve(false), waitLimitMs);
-    const rest = Buffer.alloc(Math.max(0, bytes - optionsOf(address).headers));
-    stream.write(Buffer.concat([requestOf(id, family), rest]));
-    const result = await answered.promise;
-    clearTimeout(timeouts);
-    stream.destroy();
-    return result;
-  } finally {
-    closeSync(socket);
-  }
+  const name = socketAddress(address, 0);
+  if (connect(socket, name, name.length) !== 0) return { sent: 0, received: 0 };
+  const padding = Buffer.alloc(Math.max(0, bytes - optionsOf(address).headers));
+  const send = (sequence: number): void => {
+    const packet = Buffer.concat([requestOf(family, id, sequence), padding]);
+    sendTo(socket, packet, packet.length, 0, name, name.length);
+  };
+  return await burst.run(send, () => reader.drain());
 }
 
-function openRaw({ domain, protocol }: Family): number {
-  return checked(socketCall(domain, rawNotWaitingCloseOnExec, protocol), 'open an ICMP socket');
+function openRaw({ domain, protocol }: Family, namespace: string | undefined): number {
+  const open = (): number => checked(socketCall(domain, rawNonBlockingCloseOnExec, protocol), 'open an ICMP socket');
+  return namespace === undefined ? open() : inNamespace(namespace, open);
 }
 
 /**
- * Tells the kernel how many bytes the path from an IPv4 address of this host to another carries, in the words of the router that should have
- * done so ("fragmentation needed", RFC 1191). The kernel believes it for ten minutes.
+ * Lowers the kernel's path MTU from the local address `from` to `to`, by sending this host the ICMP error that a router should have
+ * sent (RFC 1191, RFC 8201). The kernel caches the value for ten minutes.
  */
-export function notePathMtu(from: string, to: string, mtu: number): void {
-  const refused = Buffer.alloc(20);
-  refused.writeUInt8(0x45, 0);
-  refused.writeUInt8(families.ipv4.protocol, 9);
-  refused.set([...addressBytes(from), ...addressBytes(to)], 12);
-  const head = Buffer.from([3, 4, 0, 0, 0, 0, mtu >> 8, mtu & 0xff]);
-  const message = Buffer.concat([head, refused, requestOf(0, families.ipv4)]);
+export function notePathMtu(from: string, to: string, mtu: number, namespace?: string): void {
+  const tooBig = isIPv6(to) ? [2, 0] : [3, 4];
+  const message = Buffer.concat([Buffer.from([...tooBig, 0, 0, 0, 0, mtu >> 8, mtu & 0xff]), echoPacket(from, to, 0)]);
   message.writeUInt16BE(checksum(message), 2);
-  const socket = openRaw(families.ipv4);
+  const socket = openRaw(familyOf(to), namespace);
   try {
     const name = socketAddress(from, 0);
     sendTo(socket, message, message.length, 0, name, name.length);
   } finally {
     closeSync(socket);
   }
+}
+
+/** An echo request with enough of an IP header to be recognized, but not to be routed. */
+export function echoPacket(from: string, to: string, id: number): Buffer {
+  const family = familyOf(to);
+  const header = isIPv6(to)
+    ? [0x60, 0, 0, 0, 0, 8, family.protocol, 0]
+    : [0x45, 0, 0, 28, 0, 0, 0, 0, 0, family.protocol, 0, 0];
+  return Buffer.concat([Buffer.from(header), addressBytes(from), addressBytes(to), requestOf(family, id, 0)]);
 }
 
 /** RFC 1071. */
@@ -86,12 +87,12 @@ function checksum(data: Buffer): number {
   return 0xffff - (sum % 0xffff);
 }
 
-/** Type, code, checksum, identifier, and a sequence number of 0. */
-function requestOf(id: number, { request }: Family): Buffer {
+function requestOf({ request }: Family, id: number, sequence: number): Buffer {
   const packet = Buffer.alloc(8);
   packet.writeUInt8(request, 0);
-  packet.writeUInt16BE(0xffff - (((request << 8) + id) % 0xffff), 2);
   packet.writeUInt16BE(id, 4);
+  packet.writeUInt16BE(sequence, 6);
+  packet.writeUInt16BE(checksum(packet), 2);
   return packet;
 }
 

@@ -19,6 +19,8 @@ const receiveFrom: (
 const packetsNotWaitingCloseOnExec = { domain: 17, type: 2 | 0o4000 | 0o2000000 };
 const allProtocols = 3;
 const attachFilter = { level: 1, option: 26 };
+const forceReceiveBuffer = 33;
+const queueBytes = 2 << 20;
 const leavingType = 4;
 const addressBytes = 20;
 /** Headers are all that is looked at. */
@@ -42,14 +44,14 @@ export interface CapturedPacket {
 
 /**
  * Sees packets on all devices of a network namespace (packet(7)). The kernel picks those that fit one of the patterns, so that a busy host
- * does not feel it, and keeps some hundred until they are read.
+ * does not feel it, and keeps about a thousand until they are read.
  */
 export class PacketTap implements Disposable {
   readonly #descriptor: number;
 
   /** `namespace`: path; the agent's own when empty. */
   constructor(namespace: string, patterns: readonly (readonly PacketCondition[])[]) {
-    const open = (): number => openTap(filterOf(patterns));
+    const open = (): number => openPacketSocket(allProtocols, patterns);
     this.#descriptor = namespace === '' ? open() : inNamespace(namespace, open);
   }
 
@@ -71,8 +73,17 @@ export class PacketTap implements Disposable {
   }
 }
 
-/** The socket hears nothing before it is bound: by then the filter is in place. */
-function openTap(filter: Buffer): number {
+/** struct sockaddr_ll, for every interface. */
+export function linkLayerAddress(etherType: number): Buffer {
+  const address = Buffer.alloc(addressBytes);
+  address.writeUInt16LE(packetsNotWaitingCloseOnExec.domain);
+  address.writeUInt16BE(etherType, 2);
+  return address;
+}
+
+/** The socket receives nothing until it is bound, and by then the filter is in place. */
+export function openPacketSocket(etherType: number, patterns: readonly (readonly PacketCondition[])[]): number {
+  const filter = filterOf(patterns);
   const { domain, type } = packetsNotWaitingCloseOnExec;
   const descriptor = checked(socketCall(domain, type, 0), 'open a packet capture socket');
   try {
@@ -82,9 +93,10 @@ function openTap(filter: Buffer): number {
     program.writeBigUInt64LE(koffi.address(filter), 8);
     const { level, option } = attachFilter;
     checked(setsockopt(descriptor, level, option, program, program.length), 'attach a packet filter');
-    const everyDevice = Buffer.alloc(addressBytes);
-    everyDevice.writeUInt16LE(domain);
-    everyDevice.writeUInt16BE(allProtocols, 2);
+    const queueSize = Buffer.alloc(4);
+    queueSize.writeUInt32LE(queueBytes);
+    setsockopt(descriptor, level, forceReceiveBuffer, queueSize, queueSize.length);
+    const everyDevice = linkLayerAddress(etherType);
     checked(bind(descriptor, everyDevice, everyDevice.length), 'bind a packet capture socket');
     return descriptor;
   } catch (error) {

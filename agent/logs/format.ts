@@ -4,12 +4,17 @@ const lineFeed = 0x0a;
 const space = 0x20;
 /** `F` and `P`. */
 const [whole, piece] = [0x46, 0x50];
+/** conmon's records are far shorter. A power cut can leave any number of zeros without a line feed. */
+const recordBytesMax = 4 << 20;
+const timePattern =
+  /^\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])T([01]\d|2[0-3])(:[0-5]\d){2}(\.\d{1,9})?(Z|[+-][01]\d:[0-5]\d)$/;
 
 /**
  * One line of conmon's log with its line feed (the CRI format): `2026-01-02T03:04:05.123456789+00:00 stdout F text`. `P` marks a piece without a
  * line's end. Undefined for a line that is not one: a disk that was full can leave half a line behind.
  */
 export function parseRecord(line: Buffer): LogRecord | undefined {
+  if (line[line.length - 1] !== lineFeed) return undefined;
   const afterTime = line.indexOf(space);
   const afterStream = line.indexOf(space, afterTime + 1);
   const tag = line[afterStream + 1];
@@ -18,7 +23,8 @@ export function parseRecord(line: Buffer): LogRecord | undefined {
   const stream = line.toString('latin1', afterTime + 1, afterStream);
   if (stream !== 'stdout' && stream !== 'stderr') return undefined;
   const time = utc(line.toString('latin1', 0, afterTime));
-  if (tag !== whole && tag !== piece) return undefined;
+  const isPiece = tag === piece && line.length > start + 1;
+  if ((tag !== whole && !isPiece) || !timePattern.test(time)) return undefined;
   // A piece's line feed is conmon's, not the container's.
   return { stream, time, data: tag === whole ? line.subarray(start) : line.subarray(start, -1) };
 }
@@ -28,9 +34,10 @@ function utc(time: string): string {
   return time.endsWith('+00:00') ? `${time.slice(0, -6)}Z` : time;
 }
 
-/** Cuts chunks into whole lines, with their line feeds; keeps what is unfinished for the next chunk. */
+/** Cuts chunks into whole lines, with their line feeds; keeps what is unfinished for the next chunk, unless it is too long for a record. */
 export class LineCutter {
   #rest: Buffer[] = [];
+  #restBytes = 0;
 
   *cut(chunk: Buffer): Generator<Buffer> {
     let start = 0;
@@ -38,10 +45,18 @@ export class LineCutter {
       const end = chunk.indexOf(lineFeed, start);
       if (end === -1) break;
       const line = chunk.subarray(start, end + 1);
-      yield this.#rest.length === 0 ? line : Buffer.concat([...this.#rest, line]);
-      this.#rest = [];
+      yield this.#rest.length === 0 ? line : this.#takeRest(line);
       start = end + 1;
     }
     if (start < chunk.length) this.#rest.push(Buffer.from(chunk.subarray(start)));
+    this.#restBytes += chunk.length - start;
+    if (this.#restBytes > recordBytesMax) yield this.#takeRest();
+  }
+
+  #takeRest(...end: Buffer[]): Buffer {
+    const line = Buffer.concat([...this.#rest, ...end]);
+    this.#rest = [];
+    this.#restBytes = 0;
+    return line;
   }
 }

@@ -1,6 +1,6 @@
 import { createReadStream, createWriteStream } from 'node:fs';
-import { readdir, rename, rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { basename, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
@@ -43,12 +43,31 @@ export async function reserveNumber(directory: string, number: number): Promise<
 }
 
 /** The content of a closed file from a position on; undefined when it has been deleted. */
-export async function openClosed(directory: string, number: number, start = 0): Promise<Readable | undefined> {
+export async function openClosed(
+  directory: string,
+  number: number,
+  start = 0,
+): Promise<AsyncIterable<Buffer> | undefined> {
   const path = join(directory, segmentName(number));
   const plain = await opened(createReadStream(path, { start }));
   if (plain !== undefined) return plain;
   const packed = await opened(createReadStream(`${path}.gz`));
-  return packed?.pipe(createGunzip({ chunkSize: unpackedBytes }));
+  return packed && decompress(packed, `${path}.gz`);
+}
+
+/** Damage becomes a record in the log. An error would keep every reader from ever reaching the later files. */
+async function* decompress(packed: Readable, path: string): AsyncGenerator<Buffer> {
+  const gunzip = createGunzip({ chunkSize: unpackedBytes });
+  try {
+    yield* packed.on('error', (error) => gunzip.destroy(error)).pipe(gunzip);
+  } catch (error) {
+    const modified = (await stat(path).catch(() => undefined))?.mtime ?? new Date();
+    const time = modified.toISOString().replace('Z', '000000+00:00');
+    const reason = `${basename(path)} is damaged (${error instanceof Error ? error.message : String(error)})`;
+    yield Buffer.from(`\n${time} stderr F tallship: lines may be missing here: ${reason}\n`);
+  } finally {
+    packed.destroy();
+  }
 }
 
 function opened(stream: Readable): Promise<Readable | undefined> {
@@ -62,7 +81,7 @@ export async function compressSegment(directory: string, number: number): Promis
   const path = join(directory, segmentName(number));
   const temporary = `${path}.gz.tmp`;
   try {
-    await pipeline(createReadStream(path), createGzip(), createWriteStream(temporary, { mode: 0o640 }));
+    await pipeline(createReadStream(path), createGzip(), createWriteStream(temporary, { mode: 0o640, flush: true }));
     await rename(temporary, `${path}.gz`);
     await rm(path);
   } finally {

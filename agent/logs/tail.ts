@@ -10,6 +10,7 @@ export interface Position {
 }
 
 const firstBytes = 64 * 1024;
+const blockBytesMax = 16 << 20;
 const lineFeed = 0x0a;
 /** conmon's time stamps all have the same length: the mark for a whole line (`F`) always stands here. */
 const tagOffset = '2026-01-02T03:04:05.123456789+00:00 stdout '.length;
@@ -23,7 +24,7 @@ export async function findTail(directory: string, last: number, count: number): 
   if (left <= 0) return { number: last, offset: current.starts.at(-count) ?? 0 };
   const closed = (await closedSegments(directory)).filter((number) => number < last);
   for (const number of closed.toReversed()) {
-    const starts = await closedStarts(directory, number, left);
+    const starts = await scanStarts(await openClosed(directory, number), left);
     if (starts.length === left) return { number, offset: starts[0] ?? 0 };
     left -= starts.length;
   }
@@ -37,6 +38,10 @@ async function lastStarts(path: string, count: number): Promise<{ starts: number
   try {
     const { size } = await file.stat();
     for (let bytes = Math.min(firstBytes, size); ; bytes = Math.min(bytes * 4, size)) {
+      if (bytes > blockBytesMax) {
+        const stream = file.createReadStream({ start: 0, end: size - 1, autoClose: false });
+        return { starts: await scanStarts(stream, count), size };
+      }
       const block = Buffer.alloc(bytes);
       await file.read(block, 0, bytes, size - bytes);
       const starts = startsIn(block, size - bytes);
@@ -59,9 +64,8 @@ function startsIn(block: Buffer, base: number): number[] {
   return starts;
 }
 
-/** The last starts of a closed file, at most `count`: packed ones can only be read from their beginning. */
-async function closedStarts(directory: string, number: number, count: number): Promise<number[]> {
-  const stream: AsyncIterable<Buffer> | undefined = await openClosed(directory, number);
+/** The last `count` starts at most, for a file that is compressed or too large to hold in memory. */
+async function scanStarts(stream: AsyncIterable<Buffer> | undefined, count: number): Promise<number[]> {
   const starts: number[] = [];
   const lines = new LineCutter();
   let offset = 0;
@@ -69,10 +73,10 @@ async function closedStarts(directory: string, number: number, count: number): P
   for await (const chunk of stream ?? []) {
     for (const line of lines.cut(chunk)) {
       if (begins) starts.push(offset);
-      if (starts.length > count) starts.shift();
+      if (starts.length > 2 * count) starts.splice(0, count);
       begins = line[tagOffset] === wholeLine;
       offset += line.length;
     }
   }
-  return starts;
+  return starts.slice(-count);
 }

@@ -1,10 +1,21 @@
-import { createHash, sign, X509Certificate } from 'node:crypto';
+import { sign, X509Certificate } from 'node:crypto';
 import type { Availability } from '../../proto/gen/tallship/v1/Availability.ts';
 import type { IssueRequestInput } from '../../proto/gen/tallship/v1/IssueRequest.ts';
 import { createSigningRequest, renewAtMs } from '../../proto/rpc/certificates.ts';
+import { fetchRoot } from '../../proto/rpc/fetch-root.ts';
 import { AppError, connect, toAppError, type Credentials } from '../../proto/rpc/index.ts';
+import { applyTrustUpdates, isIssuedBy, splitRoots, trustDigest } from '../../proto/rpc/trust.ts';
+import type { JoinRequest } from './pending-join.ts';
 
+interface NodeCredentials extends Credentials {
+  /** Newest first. A node that misses a root rotation needs the key that it last reported, which may not be its current one. */
+  readonly earlierKeys?: readonly string[];
+}
+
+const earlierKeysMax = 3;
 const timeoutMs = 10_000;
+/** A slow manager may be admitting several nodes at once. */
+const joinTimeoutMs = { root: 20_000, issue: 60_000 };
 const probeTimeoutMs = 4000;
 
 /**
@@ -15,20 +26,37 @@ export async function requestCertificate(
   address: string,
   token: string,
   availability: Availability,
+  prepare: () => Promise<JoinRequest> = createSigningRequest,
 ): Promise<Credentials> {
-  const root = await fetchRoot(address, digestOfToken(token));
-  const { key, signingRequest } = await createSigningRequest();
-  const certificate = await issue(address, root, { signingRequest, token, availability });
+  const root = await rootsOfToken(address, token);
+  const { key, signingRequest } = await prepare();
+  const certificate = await issue(address, root, { signingRequest, token, availability }, joinTimeoutMs.issue);
   return { key, certificate, root };
 }
 
-/** A new key and certificate for a node that has one: its role is what the cluster says now. */
-export async function renewCertificate(address: string, present: Credentials): Promise<Credentials> {
+/** A new key and certificate with the node's current role, and the cluster's current roots. */
+export async function renewCertificate(address: string, present: NodeCredentials): Promise<NodeCredentials> {
+  const { roots: root } = await probeRoots(address, present.root, timeoutMs);
   const { key, signingRequest } = await createSigningRequest();
-  const proof = sign('sha256', Buffer.from(signingRequest), present.key);
-  const request = { signingRequest, previousCertificate: present.certificate, proof };
-  const certificate = await issue(address, present.root, request);
-  return { key, certificate, root: present.root };
+  const prove = (held: string): Buffer => sign('sha256', Buffer.from(signingRequest), held);
+  const { certificate: previousCertificate, earlierKeys = [] } = present;
+  const proofs = { proof: prove(present.key), earlierProofs: earlierKeys.map(prove) };
+  const certificate = await issue(address, root, { signingRequest, previousCertificate, ...proofs });
+  if (!isIssuedBy(certificate, root)) throw new AppError('unavailable', 'it signs with a root that is not trusted');
+  return { key, certificate, root, earlierKeys: [present.key, ...earlierKeys].slice(0, earlierKeysMax) };
+}
+
+/** The first manager to answer with valid updates to these roots, and the roots after them. */
+export async function findNewerRoots(
+  addresses: readonly string[],
+  trusted: string,
+): Promise<{ address: string; roots: string } | undefined> {
+  const probes = addresses.map(async (address) => {
+    const { roots } = await probeRoots(address, trusted);
+    if (roots === trusted) throw new AppError('notFound', 'no trust update');
+    return { address, roots };
+  });
+  return Promise.any(probes).catch(() => undefined);
 }
 
 /** Also true for a certificate that is not valid yet, which a manager issued while its clock was ahead. */
@@ -38,15 +66,16 @@ export function isRenewalDue(certificate: string, nowMs: number): boolean {
 
 /** Looks only at the token's public part. */
 export function isTokenOfCluster(token: string, root: string): boolean {
-  return token.startsWith(`TSTKN-1-${digestOfRoot(root)}-`);
+  return splitRoots(root).some((one) => token.startsWith(`TSTKN-1-${trustDigest(one)}-`));
 }
 
-/** The first address that serves this root certificate. This does not authenticate the manager; later calls do. */
+/** The first address that serves this root or a successor. This does not authenticate the manager; later calls do. */
 export async function findManagerOfCluster(addresses: readonly string[], root: string): Promise<string> {
   let failure = new AppError('invalid', 'no manager address was given');
   const probe = async (address: string): Promise<string> => {
     try {
-      if (digestOfRoot(await getRoot(address, probeTimeoutMs)) === digestOfRoot(root)) return address;
+      const { served, roots } = await probeRoots(address, root);
+      if (splitRoots(roots).map(trustDigest).includes(trustDigest(served))) return address;
       failure = new AppError('failedPrecondition', `the manager at ${address} belongs to another cluster`);
     } catch (error) {
       failure = new AppError('unavailable', `manager ${address} is unreachable: ${toAppError(error).message}`, error);
@@ -58,12 +87,10 @@ export async function findManagerOfCluster(addresses: readonly string[], root: s
 
 /** Probes in parallel, so that unreachable managers cost one timeout together. */
 export async function reachableManagers(addresses: readonly string[]): Promise<string[]> {
-  const results = await Promise.allSettled(addresses.map((address) => getRoot(address, probeTimeoutMs)));
+  const results = await Promise.allSettled(
+    addresses.map((address) => fetchRoot(address, '', { timeoutMs: probeTimeoutMs })),
+  );
   return addresses.filter((_, index) => results[index]?.status === 'fulfilled');
-}
-
-function digestOfRoot(certificate: string): string {
-  return createHash('sha256').update(new X509Certificate(certificate).raw).digest('hex');
 }
 
 function digestOfToken(token: string): string {
@@ -77,27 +104,34 @@ function digestOfToken(token: string): string {
   return digest;
 }
 
-async function fetchRoot(address: string, digest: string): Promise<string> {
-  // The digest covers only the first certificate, but TLS would trust any that follow it.
-  const root = new X509Certificate(await getRoot(address, timeoutMs)).toString().trimEnd();
-  if (digestOfRoot(root) === digest) return root;
-  throw new AppError('unauthenticated', `the join token does not match the cluster of the manager at ${address}`);
+async function rootsOfToken(address: string, token: string): Promise<string> {
+  const digest = digestOfToken(token);
+  const { certificate, updates } = await fetchRoot(address, digest, { timeoutMs: joinTimeoutMs.root });
+  // Only what the digest covers may be trusted: TLS would also accept other kinds of PEM blocks.
+  const root = new X509Certificate(certificate).toString().trimEnd();
+  if (trustDigest(root) === digest) return applyTrustUpdates(root, updates);
+  throw new AppError(
+    'unauthenticated',
+    updates.length > 0
+      ? 'the join token predates a root CA rotation; run `tsctl cluster token` on a manager to get the current one'
+      : `the join token does not match the cluster of the manager at ${address}`,
+  );
 }
 
-async function getRoot(address: string, limitMs: number): Promise<string> {
-  const client = connect('CertificateAuthority', { address, root: null });
-  try {
-    const { certificate } = await client.getRoot({}, { timeoutMs: limitMs });
-    return certificate;
-  } finally {
-    client.close();
-  }
+/** `served` is unverified. `roots` are the trusted ones after the manager's valid updates. */
+async function probeRoots(
+  address: string,
+  trusted: string,
+  limitMs = probeTimeoutMs,
+): Promise<{ served: string; roots: string }> {
+  const { certificate, updates } = await fetchRoot(address, trustDigest(trusted), { timeoutMs: limitMs });
+  return { served: certificate, roots: applyTrustUpdates(trusted, updates) };
 }
 
-async function issue(address: string, root: string, request: IssueRequestInput): Promise<string> {
+async function issue(address: string, root: string, request: IssueRequestInput, limitMs = timeoutMs): Promise<string> {
   const client = connect('CertificateAuthority', address.startsWith('unix:/') ? { address } : { address, root });
   try {
-    const answer = await client.issue(request, { timeoutMs });
+    const answer = await client.issue(request, { timeoutMs: limitMs });
     return answer.certificate;
   } finally {
     client.close();

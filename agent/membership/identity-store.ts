@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { X509Certificate } from 'node:crypto';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { identityOf, type Credentials, type Identity } from '../../proto/rpc/index.ts';
+import type { Keyring } from '../encryption/keyring.ts';
 import { writeFileAtomic } from '../host/index.ts';
 
 export type AddressUse = 'advertise' | 'dataPath' | 'listen';
@@ -38,9 +39,11 @@ const files = { certificate: 'node.crt', key: 'node.key', root: 'root.crt', reco
 /** Files below `/var/lib/tallship/agent`: keys are readable by root only, every write is the old or the new whole. */
 export class IdentityStore {
   readonly #directory: string;
+  readonly #keyring: Keyring | undefined;
   readonly #writes = new KeyedLock();
 
-  constructor(directory: string) {
+  constructor(directory: string, keyring?: Keyring) {
+    this.#keyring = keyring;
     this.#directory = directory;
   }
 
@@ -52,7 +55,7 @@ export class IdentityStore {
     const text = await readOptional(this.path('record'));
     const combined = await readOptional(join(this.#directory, 'credentials.json'));
     if (text === undefined || combined === undefined) return undefined;
-    const credentials = JSON.parse(combined) as Credentials;
+    const credentials = JSON.parse(this.#keyring?.decryptCredentials(combined) ?? combined) as Credentials;
     // tsmanager reads the separate files: a crash may have come between them and the combined one.
     await this.#writeSeparately(credentials);
     return { record: JSON.parse(text) as MembershipRecord, identity: describe(credentials) };
@@ -66,18 +69,28 @@ export class IdentityStore {
   /** Key and certificate belong together: one file changes them at once. */
   async saveCredentials(credentials: Credentials): Promise<StoredIdentity> {
     const identity = describe(credentials);
-    await writeFileAtomic(join(this.#directory, 'credentials.json'), JSON.stringify(credentials), 0o600);
+    const text = JSON.stringify(credentials);
+    const stored = this.#keyringFor(credentials)?.encryptCredentials(text) ?? text;
+    await writeFileAtomic(join(this.#directory, 'credentials.json'), stored, 0o600);
     await this.#writeSeparately(credentials);
     return identity;
   }
 
   async forget(): Promise<void> {
+    await this.#keyring?.forget();
     const names = ['credentials.json', ...Object.values(files)];
     await Promise.all(names.map((name) => rm(join(this.#directory, name), { force: true })));
   }
 
+  /** Workers are never locked. */
+  #keyringFor(credentials: Credentials): Keyring | undefined {
+    return describe(credentials).role === 'manager' ? this.#keyring : undefined;
+  }
+
   async #writeSeparately(credentials: Credentials): Promise<void> {
-    await writeFileAtomic(this.path('key'), credentials.key, 0o600);
+    const keyring = this.#keyringFor(credentials);
+    if (keyring === undefined) await writeFileAtomic(this.path('key'), credentials.key, 0o600);
+    else await keyring.writeTlsKey(this.path('key'), credentials.key);
     await writeFileAtomic(this.path('certificate'), credentials.certificate, 0o644);
     await writeFileAtomic(this.path('root'), credentials.root, 0o644);
   }

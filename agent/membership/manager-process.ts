@@ -1,12 +1,14 @@
-import { mkdir, readFile, rename, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { closeSync, existsSync } from 'node:fs';
+import { closeSync } from 'node:fs';
 import * as z from 'zod';
 import type { Log } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { createPipe, fsyncDirectory, spawnProcess, streamOf, writeFileAtomic, type Child } from '../host/index.ts';
+import { createPipe, readInside, spawnProcess, streamOf, writeFileAtomic, type Child } from '../host/index.ts';
+import { removeDirectory, removeDirectoryAtomically } from './manager-directories.ts';
+import { ManagerSandbox } from './manager-sandbox.ts';
+import { findManagerUser } from './manager-user.ts';
 
 /** What tsmanager reads from the file that `--config` names. */
 export interface ManagerConfig {
@@ -41,6 +43,10 @@ export interface ManagerProcessOptions {
   readonly command: readonly [string, ...string[]];
   /** In memory, readable by root only: the first configuration holds the cluster's key. */
   readonly configFile: string;
+  /** The keys of the encrypted state, asked for at every start. */
+  readonly dataKeys?: (() => Promise<readonly string[]>) | undefined;
+  /** The node's private key, in place of the contents of `keyFile`. */
+  readonly nodeKey?: (() => string) | undefined;
   readonly log: Log;
 }
 
@@ -54,6 +60,7 @@ export class ManagerProcess {
   #config: ManagerConfig | undefined;
   /** While it lives: its number may soon be that of somebody else's process. */
   #child: Child | undefined;
+  #sandbox: ManagerSandbox | undefined;
   #stopping = new AbortController();
   #supervision: Promise<void> | undefined;
 
@@ -76,12 +83,19 @@ export class ManagerProcess {
       this.#config = undefined;
       throw error;
     }
-    this.#supervision = this.#supervise({ ...config, mode: 'restart' });
+    const { init: _, ...lasting } = config;
+    this.#supervision = this.#supervise({ ...lasting, mode: 'restart' });
   }
 
   /** The certificates were renewed. */
   reload(): void {
+    this.refreshFiles();
     if (this.#child !== undefined) process.kill(this.#child.pid, 'SIGHUP');
+  }
+
+  /** Updates tsmanager's copies of the agent's files. */
+  refreshFiles(): void {
+    this.#sandbox?.refresh();
   }
 
   /** Hands leadership over and ends. */
@@ -95,16 +109,19 @@ export class ManagerProcess {
       clearTimeout(timer);
     }
     await this.#supervision;
+    this.#sandbox = undefined;
+    if (this.#config !== undefined) await ManagerSandbox.remove(this.#config);
     this.#config = undefined;
   }
 
   /** Takes the member's log and state away after it has left the cluster. */
-  async forget(config: Pick<ManagerConfig, 'stateDirectory' | 'busDirectory'>): Promise<void> {
+  async forget(config: Pick<ManagerConfig, 'stateDirectory' | 'busDirectory' | 'socket'>): Promise<void> {
     const { configFile, log } = this.#options;
     await this.stop();
     await endOrphan(configFile, log);
-    await removeAtOnce(config.stateDirectory);
-    await rm(config.busDirectory, { recursive: true, force: true });
+    await ManagerSandbox.remove(config);
+    await removeDirectoryAtomically(config.stateDirectory);
+    await removeDirectory(config.busDirectory);
   }
 
   async #supervise(config: ManagerConfig): Promise<void> {
@@ -128,15 +145,18 @@ export class ManagerProcess {
   }
 
   async #launch(config: ManagerConfig): Promise<void> {
-    const { command, configFile } = this.#options;
-    await mkdir(config.stateDirectory, { recursive: true, mode: 0o700 });
+    const { command, configFile, dataKeys, nodeKey } = this.#options;
+    this.#sandbox = undefined;
     await endOrphan(configFile, this.#options.log);
-    await writeFileAtomic(configFile, JSON.stringify(config), 0o600);
+    const sandbox = new ManagerSandbox(config, await findManagerUser(), nodeKey);
+    const overrides = await sandbox.prepare();
+    this.#sandbox = sandbox;
+    await writeFileAtomic(configFile, JSON.stringify({ ...config, ...overrides, dataKeys: await dataKeys?.() }), 0o600);
     // Whoever stops it from here on finds the child.
     this.#stopping.signal.throwIfAborted();
     const output = createPipe();
-    const [program, ...args] = command;
-    const child = spawnProcess(program, [...args, '--config', configFile], { descriptors: { 1: output.write, 2: 2 } });
+    const args = ['--no-new-privs', ...command, '--config', configFile];
+    const child = spawnProcess('setpriv', args, { descriptors: { 1: output.write, 2: 2 } });
     closeSync(output.write);
     this.#child = child;
     void child.exited.then(() => (this.#child = undefined));
@@ -156,6 +176,15 @@ export class ManagerProcess {
     await Promise.race([ready, died]);
     // A later death is the supervisor's matter.
     died.catch(() => undefined);
+    try {
+      sandbox.finishStartup();
+      // tsctl still reads the file, but nothing needs the keys in it any more.
+      await writeFileAtomic(configFile, JSON.stringify({ ...config, init: undefined }), 0o600);
+    } catch (error) {
+      if (this.#child === child) process.kill(child.pid, 'SIGKILL');
+      await child.exited;
+      throw error;
+    }
   }
 }
 
@@ -165,24 +194,13 @@ export async function hasRetiredState(
   retiredRaftId: number | undefined,
 ): Promise<boolean> {
   if (retiredRaftId === undefined) return false;
-  const file = join(stateDirectory, 'raft', 'identity.json');
-  const text = existsSync(file) ? await readFile(file, 'utf8') : '';
+  const text = readInside(stateDirectory, 'raft/identity.json') ?? '';
   try {
     return z.object({ raftId: z.number() }).parse(JSON.parse(text)).raftId === retiredRaftId;
   } catch {
     // A member that has joined since would have written an intact file.
     return true;
   }
-}
-
-/** With half of its log, after a crash, a member would go on and not know what it has promised to the others. */
-async function removeAtOnce(directory: string): Promise<void> {
-  const removed = `${directory}.removed`;
-  await rm(removed, { recursive: true, force: true });
-  if (!existsSync(directory)) return;
-  await rename(directory, removed);
-  await fsyncDirectory(dirname(directory));
-  await rm(removed, { recursive: true });
 }
 
 function pidFileOf(configFile: string): string {

@@ -4,14 +4,17 @@ import { isDeepStrictEqual } from 'node:util';
 import { newId, type Log } from '../../proto/base/index.ts';
 import type { Availability } from '../../proto/gen/tallship/v1/Availability.ts';
 import type { ClusterSpecInput } from '../../proto/gen/tallship/v1/ClusterSpec.ts';
+import type { NodeTrust } from '../../proto/gen/tallship/v1/NodeTrust.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
 import { AppError, type Credentials } from '../../proto/rpc/index.ts';
+import type { Keyring } from '../encryption/keyring.ts';
 import { findAnsweringManager, firstThatAnswers } from './answering-manager.ts';
 import { readHostAddresses, trackAddresses, type TrackedAddresses } from './address-tracking.ts';
 import { defaultJoinAddress, formatHostPort, parseHostPort } from './address.ts';
 import {
   findManagerOfCluster,
+  findNewerRoots,
   isRenewalDue,
   isTokenOfCluster,
   reachableManagers,
@@ -21,14 +24,18 @@ import {
 import { clusterOfSnapshot, type ClusterRoot } from './cluster-root.ts';
 import { IdentityStore, type MembershipRecord, type StoredIdentity } from './identity-store.ts';
 import { hasRetiredState, ManagerProcess, type ClusterSeed, type ManagerConfig } from './manager-process.ts';
+import { PendingJoin } from './pending-join.ts';
 import { PeriodicCheck } from './periodic-check.ts';
 import { movedRecord, otherManagers, ownAddress, recordOf, type Addresses } from './record.ts';
+import { TrustMonitor } from './trust-monitor.ts';
 
 export interface MembershipOptions {
   /** `/var/lib/tallship`; the agent's part and the manager's lie below. */
   readonly stateDirectory: string;
   /** `/run/tallship` */
   readonly runDirectory: string;
+  /** Without it, the manager's state is not encrypted. */
+  readonly keyring?: Keyring;
   readonly managerCommand: readonly [string, ...string[]];
   readonly log: Log;
   /** The node belongs to a cluster now, or (undefined) to none any more: the session begins or ends. */
@@ -60,20 +67,30 @@ const retryMs = 1000;
 export class Membership {
   readonly #options: MembershipOptions;
   readonly #store: IdentityStore;
+  readonly #pendingJoin: PendingJoin;
   readonly #manager: ManagerProcess;
   #record: MembershipRecord | undefined;
   #identity: StoredIdentity | undefined;
   #node: Node | undefined;
   readonly #checks: readonly PeriodicCheck[];
+  readonly #trust = new TrustMonitor();
+  #onRenewed: (() => void) | undefined;
   #retry: NodeJS.Timeout | undefined;
   /** Joining, leaving and changes of role follow one another. */
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(options: MembershipOptions) {
     this.#options = options;
-    this.#store = new IdentityStore(join(options.stateDirectory, 'agent'));
+    this.#store = new IdentityStore(join(options.stateDirectory, 'agent'), options.keyring);
+    this.#pendingJoin = new PendingJoin(join(options.stateDirectory, 'agent'));
     const configFile = join(options.runDirectory, 'manager.json');
-    this.#manager = new ManagerProcess({ command: options.managerCommand, configFile, log: options.log });
+    this.#manager = new ManagerProcess({
+      command: options.managerCommand,
+      configFile,
+      dataKeys: async () => options.keyring?.dataKeys() ?? [],
+      nodeKey: () => this.credentials().key,
+      log: options.log,
+    });
     this.#checks = [
       new PeriodicCheck({
         check: () => this.#next(() => this.#checkAddresses()),
@@ -109,6 +126,16 @@ export class Membership {
     return this.#identity.credentials;
   }
 
+  /** For the node's description. Throws outside of a cluster. */
+  trust(): NodeTrust {
+    return this.#trust.describe(this.credentials());
+  }
+
+  /** Replaces the previous listener. */
+  onRenewed(listener: () => void): void {
+    this.#onRenewed = listener;
+  }
+
   /**
    * Takes up the place that the node had before the agent was restarted. Whoever wants another one meanwhile has to
    * wait: two tsmanagers would write to one log.
@@ -117,6 +144,7 @@ export class Membership {
     return this.#next(async () => {
       const stored = await this.#store.load();
       if (stored === undefined) return;
+      await this.#pendingJoin.clear();
       this.#record = stored.record;
       this.#identity = stored.identity;
       if (stored.record.isBeginning === true) {
@@ -195,8 +223,9 @@ export class Membership {
       const managers = options.managers.map((address) => formatHostPort(parseHostPort(address)));
       const advertiseAddress = options.advertiseAddress || (await defaultJoinAddress(managers[0] ?? ''));
       const record = recordOf({ ...options, advertiseAddress }, managers);
+      const settings = [options.token, options.availability, record.advertiseAddress];
       const credentials = await firstThatAnswers(managers, (address) =>
-        requestCertificate(address, options.token, options.availability),
+        requestCertificate(address, options.token, options.availability, () => this.#pendingJoin.request(settings)),
       );
       await this.#adopt(record, credentials);
       if (this.#identity?.role === 'manager') await this.#startManagerOrForget({ mode: 'join', join: managers });
@@ -205,9 +234,13 @@ export class Membership {
   }
 
   /** Whether a join command is meant to reconnect this node: it names the node's cluster, and no known manager answers. */
-  async isCutOffFrom(token: string): Promise<boolean> {
+  async isCutOffFrom(token: string, addresses: readonly string[]): Promise<boolean> {
     const root = this.#identity?.credentials.root;
-    if (root === undefined || !isTokenOfCluster(token, root)) return false;
+    if (root === undefined) return false;
+    if (!isTokenOfCluster(token, root)) {
+      const managers = addresses.map((address) => formatHostPort(parseHostPort(address)));
+      if (!isTokenOfCluster(token, (await findNewerRoots(managers, root))?.roots ?? '')) return false;
+    }
     return findManagerOfCluster(this.managerAddresses, root).then(
       () => false,
       () => true,
@@ -263,9 +296,20 @@ export class Membership {
     });
   }
 
+  /** Forgets the cluster on a node that is locked, and so was never resumed. */
+  discard(): Promise<void> {
+    return this.#next(() => this.#forget());
+  }
+
+  /** Saves the credentials again, under the keyring's current key. */
+  rewriteCredentials(): Promise<unknown> {
+    return this.#next(async () => this.#identity && this.#store.saveCredentials(this.#identity.credentials));
+  }
+
   /** The node as the leader has it: its role may have changed. */
   observe(node: Node): void {
     this.#node = node;
+    if (this.#hasOutdatedRoots()) this.recheck();
     this.#reconcile();
   }
 
@@ -275,6 +319,7 @@ export class Membership {
     if (managers.toSorted().join() === this.#record.managers.toSorted().join()) return;
     this.#record = { ...this.#record, managers };
     await this.#store.saveRecord(this.#record);
+    this.#manager.refreshFiles();
   }
 
   /** Stops tsmanager; the place in the cluster stays. */
@@ -381,7 +426,7 @@ export class Membership {
     if (this.#identity.role !== wanted) await this.#saveCredentials(await this.#requestRenewal());
     if (this.#identity.role !== wanted)
       throw new AppError('unavailable', `the certificate does not have the ${wanted} role yet`);
-    if (wanted === 'worker') return;
+    if (wanted === 'worker') return this.#options.keyring?.forget();
     // Whoever has its place on disk just goes on. That Raft knows it does not say so: it may have been killed before.
     await this.#manager.start(this.#managerConfig({ mode: 'join', join: otherManagers(this.#record) }));
   }
@@ -403,6 +448,7 @@ export class Membership {
     this.#identity = await this.#store.saveCredentials(credentials);
     await this.#store.saveRecord(record);
     this.#record = record;
+    await this.#pendingJoin.clear();
     await this.#trackAddresses();
     this.recheck();
   }
@@ -420,24 +466,39 @@ export class Membership {
     clearTimeout(this.#retry);
     // First: the leader, which may be the manager of this host, is told.
     await this.#options.onChange(undefined);
-    await this.#manager.forget(this.#managerConfig({ mode: 'restart' }));
+    await this.#manager.forget(this.#managerPaths());
     this.#record = undefined;
     this.#identity = undefined;
     this.#node = undefined;
     await this.#store.forget();
   }
 
+  #hasOutdatedRoots(): boolean {
+    return this.#identity !== undefined && this.#trust.isOutdated(this.credentials(), this.#node);
+  }
+
+  /** A manager that is further into a root rotation than this node. */
+  async #findRotatedManager(): Promise<string | undefined> {
+    if (this.member === undefined || !this.#trust.shouldPoll(this.credentials(), this.#node)) return undefined;
+    const local = this.#manager.running ? [`unix:${this.managerSocket}`] : [];
+    return (await findNewerRoots([...local, ...otherManagers(this.member)], this.credentials().root))?.address;
+  }
+
   async #checkCertificate(): Promise<boolean> {
     const isDue = (): boolean =>
-      this.#identity !== undefined && isRenewalDue(this.#identity.credentials.certificate, Date.now());
-    if (!isDue()) return true;
+      this.#identity !== undefined &&
+      (isRenewalDue(this.credentials().certificate, Date.now()) || this.trust().digest === '');
+    const rotated = isDue() ? undefined : await this.#findRotatedManager();
+    if (rotated === undefined && !isDue()) return !this.#hasOutdatedRoots();
     // Waits for a manager that is starting. The request itself must not hold up commands while managers are unreachable.
     const identity = await this.#next(async () => this.#identity);
-    const renewed = await this.#requestRenewal();
+    const renewed = await (rotated === undefined
+      ? this.#requestRenewal()
+      : renewCertificate(rotated, this.credentials()));
     await this.#next(async () => {
       if (this.#identity === identity) await this.#saveCredentials(renewed);
     });
-    return !isDue();
+    return !isDue() && !this.#hasOutdatedRoots();
   }
 
   /**
@@ -456,10 +517,15 @@ export class Membership {
   async #saveCredentials(renewed: Credentials): Promise<void> {
     this.#identity = await this.#store.saveCredentials(renewed);
     this.#manager.reload();
+    this.#onRenewed?.();
+  }
+
+  #managerPaths(): Pick<ManagerConfig, 'socket' | 'stateDirectory' | 'busDirectory'> {
+    const root = this.#options.stateDirectory;
+    return { socket: this.managerSocket, stateDirectory: join(root, 'manager'), busDirectory: join(root, 'bus') };
   }
 
   #managerConfig(request: Pick<ManagerConfig, 'mode' | 'join'> & { init?: ClusterSeed }): ManagerConfig {
-    const { stateDirectory } = this.#options;
     const record = this.#record;
     if (record === undefined || this.#identity === undefined)
       throw new AppError('failedPrecondition', 'this node is not part of a cluster');
@@ -469,9 +535,7 @@ export class Membership {
       hostname: hostname(),
       advertiseAddress: ownAddress(record),
       listenAddress: record.listenAddress,
-      socket: this.managerSocket,
-      stateDirectory: join(stateDirectory, 'manager'),
-      busDirectory: join(stateDirectory, 'bus'),
+      ...this.#managerPaths(),
       certificateFile: this.#store.path('certificate'),
       keyFile: this.#store.path('key'),
       rootFile: this.#store.path('root'),

@@ -1,7 +1,8 @@
-import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
+import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
+import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
 import { families } from './ip.ts';
 import type { Family } from './ip.ts';
-import { backendsByService } from './names.ts';
+import { memoize } from './memoize.ts';
 import type { NameServerHandle } from './types.ts';
 
 /**
@@ -21,21 +22,57 @@ export interface VirtualService {
 export type BalancerStep =
   /** Everything anew, for a namespace that has no rules or unknown ones. */
   | { readonly do: 'begin'; readonly nameServer: NameServerHandle }
-  | { readonly do: 'add' | 'refill' | 'remove'; readonly balance: VirtualService };
+  | { readonly do: 'add' | 'refill' | 'remove'; readonly balance: VirtualService }
+  /** Changes single slots of a large service's map. */
+  | {
+      readonly do: 'patch';
+      readonly balance: VirtualService;
+      readonly cleared: readonly number[];
+      readonly filled: readonly number[];
+    };
 
-export function balancesOf(state: NetworkState): VirtualService[] {
-  const readyOf = backendsByService(state);
-  return state.services.flatMap((service) => {
-    const ready = readyOf.get(service.id) ?? [];
-    return families.flatMap((family) => {
-      const address = service[family];
-      if (address === '') return [];
-      const backends = ready.map((endpoint) => endpoint[family]).filter((each) => each !== '');
-      const key = `s_${service.id}_${state.networkId}`.replace(/[^A-Za-z0-9_]/g, '_');
-      return [{ key, family, address, backends: backends.sort() }];
-    });
+const roundRobinBackendsMax = 64;
+
+/** Round robin needs all backends rewritten for each change, so large services pick one at random from a map that is patched. */
+export const isLarge = ({ backends }: Pick<VirtualService, 'backends'>): boolean =>
+  backends.length > roundRobinBackendsMax;
+
+export function virtualServices(
+  networkId: string,
+  service: NetworkService,
+  ready: readonly NetworkEndpoint[],
+): VirtualService[] {
+  const key = `s_${service.id}_${networkId}`.replace(/[^A-Za-z0-9_]/g, '_');
+  return families.flatMap((family) => {
+    const address = service[family];
+    if (address === '') return [];
+    const all = ready.map(family === 'ipv4' ? ({ ipv4 }) => ipv4 : ({ ipv6 }) => ipv6);
+    const backends = all.includes('') ? all.filter((each) => each !== '') : all;
+    return [{ key, family, address, backends: isLarge({ backends }) ? backends : backends.sort() }];
   });
 }
+
+/** Leaves out what the other list has at the same distance from its start or its end, which takes no hashing. */
+function unshared<T>(items: readonly T[], other: readonly T[]): T[] {
+  const shift = other.length - items.length;
+  return items.filter((item, at) => item !== other[at] && item !== other[at + shift]);
+}
+
+/** Cached, because all containers on a network compare the same two lists. */
+const differingSlots = memoize((before: readonly string[]) =>
+  memoize((after: readonly string[]) => {
+    const slots: number[] = [];
+    const count = Math.max(before.length, after.length);
+    for (let slot = 0; slot < count; slot++) if (before[slot] !== after[slot]) slots.push(slot);
+    return {
+      cleared: slots.filter((slot) => slot < before.length),
+      filled: slots.filter((slot) => slot < after.length),
+    };
+  }),
+);
+
+const idOf = (balance: VirtualService): string =>
+  `${balance.family} ${balance.key} ${balance.address} ${isLarge(balance)}`;
 
 /** From one set of balances to the next; `before` is undefined when nobody knows what is there. None when they agree. */
 export function planBalancer(
@@ -43,23 +80,30 @@ export function planBalancer(
   before: readonly VirtualService[] | undefined,
   after: readonly VirtualService[],
 ): BalancerStep[] {
-  const idOf = (balance: VirtualService): string => `${balance.family} ${balance.key} ${balance.address}`;
-  const known = new Map(before?.map((balance) => [idOf(balance), balance]));
-  const wanted = new Set(after.map(idOf));
-  const gone = (before ?? []).filter((balance) => !wanted.has(idOf(balance)));
+  const [previous, next] = [unshared(before ?? [], after), unshared(after, before ?? [])];
+  const known = new Map(previous.map((balance) => [idOf(balance), balance]));
+  const wanted = new Set(next.map(idOf));
+  const gone = previous.filter((balance) => !wanted.has(idOf(balance)));
   return [
     ...(before === undefined ? [{ do: 'begin', nameServer } as const] : []),
     ...gone.map((balance): BalancerStep => ({ do: 'remove', balance })),
-    ...after.flatMap((balance): BalancerStep[] => {
+    ...next.flatMap((balance): BalancerStep[] => {
       const old = known.get(idOf(balance));
       if (old === undefined) return [{ do: 'add', balance }];
-      return old.backends.join() === balance.backends.join() ? [] : [{ do: 'refill', balance }];
+      const { cleared, filled } = differingSlots(old.backends)(balance.backends);
+      if (cleared.length + filled.length === 0) return [];
+      return [isLarge(balance) ? { do: 'patch', balance, cleared, filled } : { do: 'refill', balance }];
     }),
   ];
 }
 
-/** Tasks that were behind a virtual address and are behind none now: connections to them must be forgotten. */
+/** Tasks that were behind a virtual address and no longer are: connections to them must be forgotten. */
 export function retiredBackends(before: readonly VirtualService[], after: readonly VirtualService[]): string[] {
-  const left = new Set(after.flatMap((balance) => balance.backends));
-  return [...new Set(before.flatMap((balance) => balance.backends))].filter((address) => !left.has(address));
+  const successors = new Map(unshared(after, before).map((balance) => [balance.address, balance.backends]));
+  return unshared(before, after).flatMap(({ address, backends }) => {
+    const next = successors.get(address) ?? [];
+    const { cleared, filled } = differingSlots(backends)(next);
+    const moved = new Set(filled.map((slot) => next[slot]));
+    return cleared.flatMap((slot) => backends[slot] ?? []).filter((backend) => !moved.has(backend));
+  });
 }

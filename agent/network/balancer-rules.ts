@@ -2,8 +2,10 @@ import {
   Netlink,
   addAddresses,
   addJump,
+  addSlots,
   addressBytes,
   deleteChain,
+  deleteSet,
   deleteTable,
   flushChain,
   isIn,
@@ -12,19 +14,23 @@ import {
   loadNext,
   loadPort,
   loadProtocol,
+  loadRandom,
   loadValue,
   matches,
   newAddressSet,
   newChain,
   newNumberMap,
   newRule,
+  newSlotMap,
   newTable,
   readBalances,
   redirect,
   refuse,
   removeAddresses,
+  removeSlots,
 } from '../host/index.ts';
 import type { KernelRequest, ObservedBalance } from '../host/index.ts';
+import { isLarge } from './balancer-plan.ts';
 import type { VirtualService, BalancerStep } from './balancer-plan.ts';
 import { families } from './ip.ts';
 import type { Family } from './ip.ts';
@@ -70,6 +76,12 @@ export function balancerRequests(steps: readonly BalancerStep[], turn: number): 
         return addition(step.balance, turn, mapId++);
       case 'refill':
         return [flushChain(chainOf(step.balance)), ...fill(step.balance, turn, mapId++)];
+      case 'patch':
+        return [
+          flushChain(chainOf(step.balance)),
+          ...removeSlots(chainOf(step.balance), step.cleared),
+          ...fillSlots(step.balance, step.filled),
+        ];
       case 'remove':
         return removal(step.balance);
     }
@@ -132,7 +144,20 @@ function addition(balance: VirtualService, turn: number, mapId: number): KernelR
   ];
 }
 
+/** A large service's map has the name of its chain. */
+function fillSlots(balance: VirtualService, slots: readonly number[]): KernelRequest[] {
+  const { key, family, backends } = balance;
+  return [
+    ...addSlots(
+      chainOf(balance),
+      slots.map((slot) => [slot, addressBytes(backends[slot] ?? '')]),
+    ),
+    newRule(chainOf(balance), [...loadRandom(key, backends.length), redirect(family)]),
+  ];
+}
+
 function fill(balance: VirtualService, turn: number, mapId: number): KernelRequest[] {
+  if (isLarge(balance)) return [newSlotMap(chainOf(balance)), ...fillSlots(balance, [...balance.backends.keys()])];
   const { family } = balance;
   const backends = balance.backends.map(addressBytes);
   const [only] = backends;
@@ -154,5 +179,6 @@ function removal(balance: VirtualService): KernelRequest[] {
     ...removeAddresses(addresses, [address]),
     flushChain(chainOf(balance)),
     deleteChain(chainOf(balance)),
+    ...(isLarge(balance) ? [deleteSet(chainOf(balance))] : []),
   ];
 }

@@ -6,6 +6,7 @@ import { planBalancer, retiredBackends } from './balancer-plan.ts';
 import type { VirtualService } from './balancer-plan.ts';
 import { balancerRequests, balancerTable } from './balancer-rules.ts';
 import { canonical } from './ip.ts';
+import { repairCounts } from './repairs.ts';
 import type { NameServerHandle } from './types.ts';
 
 export interface BalancerOptions {
@@ -70,6 +71,7 @@ export class Balancer implements Disposable {
     this.#made = this.#heard;
     this.#applied = undefined;
     await this.#applyNow(this.#wanted);
+    repairCounts.balancer++;
   }
 
   async #applyNow(balances: readonly VirtualService[]): Promise<void> {

@@ -9,6 +9,7 @@ import type { PathMonitor } from './path-monitor.ts';
 import type { EndpointAllocator } from './endpoint-allocator.ts';
 import type { NameServers } from './types.ts';
 import type { ResolverSettings } from './resolver-files.ts';
+import type { WireguardReconciler } from './wireguard/reconciler.ts';
 
 /** What the parts of the host's network share. */
 export interface Context {
@@ -16,6 +17,7 @@ export interface Context {
   readonly networks: Networks;
   readonly places: EndpointAllocator;
   readonly overlays: Overlays;
+  readonly wireguard: WireguardReconciler;
   readonly paths: PathMonitor;
   readonly hostPorts: HostPorts;
   readonly firewall: Firewall;

@@ -33,6 +33,8 @@ const state: FirewallState = {
   ],
   ingress: {
     device: 'ts-ingress',
+    encryptedMtu: 1370,
+    addresses: ['10.255.0.1', 'fd01::1'],
     tunnelPort: 4789,
     tunnelSources: [],
     peers: [
@@ -91,7 +93,8 @@ test('packets that do not come through the ingress pass few rules, however many 
     '! -i lo -d 127.0.0.0/8 -j DROP',
     '-i ts+ -p udp --dport 4789 -j DROP',
     '! -i ts-ingress -j RETURN',
-    '-m mac --mac-source 02:00:00:00:00:02 -m conntrack --ctstate NEW -j CONNMARK --set-xmark 0xfffd0000/0xffff0000',
+    '-m conntrack ! --ctstate NEW -j RETURN',
+    '-m mac --mac-source 02:00:00:00:00:02 -j CONNMARK --set-xmark 0xfffd0000/0xffff0000',
   ]);
 });
 

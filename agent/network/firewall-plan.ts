@@ -1,6 +1,8 @@
 import type { ObservedPort } from '../../proto/model/index.ts';
 import { addressValue, familyOf } from './ip.ts';
 import type { Family } from './ip.ts';
+import { arrivalRule, hex, ingressMask, memberChains, ofFamily, returningRules } from './peer-rules.ts';
+import type { IngressPeer } from './peer-rules.ts';
 
 /**
  * PURE. Everything that iptables does for this host, as one text per family for `iptables-restore --noflush`. Rules live in chains of
@@ -42,16 +44,6 @@ export interface ServiceRule {
   readonly remote: readonly string[];
 }
 
-export interface IngressPeer {
-  /** The node's number in the cluster, 1 to 65534. */
-  readonly number: number;
-  readonly mac: string;
-  /** Under which its own connections come, both families. */
-  readonly hostAddresses: readonly string[];
-  /** Where it gets what others pass on, both families. */
-  readonly ingressAddresses: readonly string[];
-}
-
 export interface FirewallState {
   readonly bridges: readonly BridgeRules[];
   readonly ports: readonly PortRule[];
@@ -59,6 +51,10 @@ export interface FirewallState {
   /** The device that joins all nodes for published ports, and the UDP port of all tunnels; absent outside of a cluster. */
   readonly ingress?: {
     readonly device: string;
+    /** This node's addresses on the device, both families. */
+    readonly addresses: readonly string[];
+    /** The device's MTU with encryption, whether or not it is on. */
+    readonly encryptedMtu: number;
     readonly tunnelPort: number;
     /** The only addresses from which VXLAN is accepted. */
     readonly tunnelSources: readonly string[];
@@ -67,13 +63,6 @@ export interface FirewallState {
   /** Families that are forwarded only for containers; see forwarding.ts. */
   readonly restricted?: readonly Family[];
 }
-
-/**
- * The upper half of the packet mark names the node by which a connection came in: its answers must leave by it too. Counted from above, for
- * other programs mark their packets with low numbers there (Tailscale: 4 and 8), and would find them led to another node.
- */
-export const ingressMask = 0xffff0000;
-export const ingressMark = (nodeNumber: number): number => ((0xffff - nodeNumber) << 16) >>> 0;
 
 export interface Table {
   readonly name: string;
@@ -126,6 +115,8 @@ export function firewallTables(family: Family, state: FirewallState): Table[] {
       chains: {
         'TS-PORTS': [...ingressArrivals(family, state), ...portRules(family, state), ...serviceRules(family, state)],
         'TS-LEAVE': leaveRules(family, state),
+        'TS-MESH': meshSourceRules(family, state),
+        'TS-SNAT': ofFamily(family, state.ingress?.addresses ?? []).map((own) => `-j SNAT --to-source ${own}`),
       },
     },
     {
@@ -133,8 +124,8 @@ export function firewallTables(family: Family, state: FirewallState): Table[] {
       chains: {
         'TS-ARRIVE': [...strayRules(family, state), ...arrivalRules(state)],
         'TS-RETURN': returnRules(family, state),
-        'TS-TUNNEL': [...tunnelRules(state), ...clampRules(family, state)],
-        'TS-VXLAN': memberRules(family, state),
+        'TS-TUNNEL': [...tunnelRules(family, state), ...clampRules(family, state)],
+        ...memberChains(family, state.ingress),
       },
     },
   ];
@@ -155,6 +146,25 @@ export function firewallText(tables: readonly Table[], missing: readonly HookRul
     'COMMIT',
   ]);
   return `${lines.join('\n')}\n`;
+}
+
+/** Turns the applied tables into the desired ones: appends to chains that only grew, and replaces others that differ. */
+export function firewallPatch(applied: readonly Table[], desired: readonly Table[]): string {
+  const blocks = desired.map(({ name, chains, dropsForwarded }) => {
+    const before = applied.find((table) => table.name === name);
+    const changes = Object.entries(chains).map(([chain, rules]) => {
+      const old = before?.chains[chain];
+      const isKept = old?.every((rule, at) => rule === rules[at]) === true;
+      return { chain, isKept, added: rules.slice(isKept ? old.length : 0) };
+    });
+    const lines = [
+      ...(dropsForwarded === true && before?.dropsForwarded !== true ? [':FORWARD DROP [0:0]'] : []),
+      ...changes.filter(({ isKept }) => !isKept).map(({ chain }) => `:${chain} - [0:0]`),
+      ...changes.flatMap(({ chain, added }) => added.map((rule) => `-A ${chain} ${rule}`)),
+    ];
+    return lines.length === 0 ? '' : `*${name}\n${lines.join('\n')}\nCOMMIT\n`;
+  });
+  return blocks.join('');
 }
 
 /**
@@ -199,9 +209,6 @@ function serviceRules(family: Family, { services }: FirewallState): string[] {
   });
 }
 
-const ofFamily = (family: Family, addresses: readonly string[]): string[] =>
-  addresses.filter((address) => familyOf(address) === family);
-
 /** The first rule takes one n-th of the new connections, the second one of the rest's (n-1)-th, and so on. */
 function balanced(addresses: readonly string[], service: ServiceRule): string[] {
   const match = `-p ${service.protocol} --dport ${service.publishedPort}`;
@@ -239,18 +246,21 @@ const isAny = (address: string): boolean => addressValue(address) === 0n;
  */
 function leaveRules(family: Family, { bridges, ingress }: FirewallState): string[] {
   const own = bridges.flatMap((bridge) => ofFamily(family, bridge.subnets).map((subnet) => ({ ...bridge, subnet })));
+  const masqueraded = own.filter(({ masquerade, internal }) => masquerade && !internal);
   return [
+    ...(ingress === undefined ? [] : [`-o ${ingress.device} -j TS-MESH`]),
     ...(family === 'ipv4' ? ['-s 127.0.0.0/8 -m conntrack --ctstate DNAT -j MASQUERADE'] : []),
     ...own.map(({ subnet, device }) => `-s ${subnet} -o ${device} -m conntrack --ctstate DNAT -j MASQUERADE`),
-    ...own
-      .filter(({ masquerade, internal }) => masquerade && !internal)
-      .map(({ subnet, device }) => `-s ${subnet} ! -o ${device} -j MASQUERADE`),
-    ...(ingress?.peers ?? []).flatMap(({ hostAddresses, ingressAddresses }) =>
-      ofFamily(family, ingressAddresses).flatMap((way) =>
-        ofFamily(family, hostAddresses).map((own) => `-s ${own} -d ${way} -o ${ingress?.device} -j MASQUERADE`),
-      ),
-    ),
+    ...masqueraded.map(({ subnet, device }) => `-s ${subnet} ! -o ${device} -j MASQUERADE`),
   ];
+}
+
+/** Not MASQUERADE, whose connections the kernel drops when the interface is re-created, as it is to turn encryption on or off. */
+function meshSourceRules(family: Family, { ingress, bridges }: FirewallState): string[] {
+  if (ingress === undefined) return [];
+  const subnets = bridges.flatMap((bridge) => (bridge.masquerade && !bridge.internal ? bridge.subnets : []));
+  const local = ofFamily(family, ['127.0.0.0/8', ...subnets]).map((subnet) => `-s ${subnet} -j TS-SNAT`);
+  return local.concat(...ingress.peers.map(returningRules[family]));
 }
 
 /**
@@ -274,11 +284,11 @@ function strayRules(family: Family, { bridges, ingress }: FirewallState): string
  */
 function arrivalRules({ ingress }: FirewallState): string[] {
   if (ingress === undefined) return [];
-  const rules = ingress.peers.map(({ number, mac }) => {
-    const mark = `${hex(ingressMark(number))}/${hex(ingressMask)}`;
-    return `-m mac --mac-source ${mac} -m conntrack --ctstate NEW -j CONNMARK --set-xmark ${mark}`;
-  });
-  return [`! -i ${ingress.device} -j RETURN`, ...rules];
+  return [
+    `! -i ${ingress.device} -j RETURN`,
+    '-m conntrack ! --ctstate NEW -j RETURN',
+    ...ingress.peers.map(arrivalRule),
+  ];
 }
 
 /**
@@ -296,10 +306,12 @@ function returnRules(family: Family, { ingress }: FirewallState): string[] {
  * Both ends must know that the tunnel between the nodes carries less: not every network lets the message "too big" through. The mark has
  * done its work: the tunnel's own packets inherit it, and would be led into the tunnel again.
  */
-function tunnelRules({ ingress }: FirewallState): string[] {
+function tunnelRules(family: Family, { ingress }: FirewallState): string[] {
   if (ingress === undefined) return [];
   return [
     `-o ${ingress.device} -p tcp --tcp-flags SYN,RST SYN -j TCPMSS --clamp-mss-to-pmtu`,
+    // Leaves room to turn encryption on under open connections. TCPMSS never raises the value.
+    `-o ${ingress.device} -p tcp --tcp-flags SYN,RST SYN -j TCPMSS --set-mss ${ingress.encryptedMtu - (family === 'ipv4' ? 40 : 60)}`,
     `-o ${ingress.device} -j MARK --set-xmark 0x0/${hex(ingressMask)}`,
   ];
 }
@@ -312,17 +324,6 @@ function clampRules(family: Family, { bridges }: FirewallState): string[] {
     ),
   );
 }
-
-function memberRules(family: Family, { ingress }: FirewallState): string[] {
-  if (ingress === undefined) return [];
-  return [
-    `-p udp ! --dport ${ingress.tunnelPort} -j RETURN`,
-    ...ofFamily(family, ingress.tunnelSources).map((address) => `-s ${address} -j RETURN`),
-    '-j DROP',
-  ];
-}
-
-const hex = (value: number): string => `0x${value.toString(16)}`;
 
 /** Where datagrams to each published port may go: containers of this host, and nodes that lead them to theirs. */
 export function datagramTargets({ ports, services }: FirewallState): Map<number, string[]> {
@@ -354,7 +355,7 @@ export function readSaved(family: Family, text: string): SavedRules {
   let table = '';
   for (const line of text.split('\n')) {
     if (line.startsWith('*')) table = line.slice(1);
-    const [, chain = '', jump = ''] = /^-A (\S+) .*?-j (\S+)/.exec(line) ?? [];
+    const [, chain = '', jump = ''] = /^-A (\S+) .*?-[jg] (\S+)/.exec(line) ?? [];
     if (chain === '') continue;
     counts.set(`${table} ${chain}`, (counts.get(`${table} ${chain}`) ?? 0) + 1);
     jumps.add(`${table} ${chain} ${jump}`);

@@ -8,6 +8,7 @@ import { canonical, families } from './ip.ts';
 import type { Family } from './ip.ts';
 import {
   datagramTargets,
+  firewallPatch,
   firewallTables,
   firewallText,
   isIntact,
@@ -18,6 +19,7 @@ import {
 } from './firewall-plan.ts';
 import type { FirewallState, SavedRules, Table } from './firewall-plan.ts';
 import { Firewalld } from './firewalld.ts';
+import { repairCounts } from './repairs.ts';
 
 const programs = { ipv4: 'iptables', ipv6: 'ip6tables' } as const;
 const applyTimeoutMs = 60_000;
@@ -91,10 +93,12 @@ export class Firewall implements Disposable {
   }
 
   async #apply(): Promise<void> {
+    const isUntouched = this.#generation === -1 || this.#generation === (await this.#readGeneration());
     const state = this.#options.desired();
     await Promise.all(families.map((family) => this.#applyFamily(family, firewallTables(family, state))));
     this.#appliedAt = performance.now();
-    this.#generation = await this.#readGeneration();
+    // A patch does not undo someone else's change, so that must still be noticed.
+    if (isUntouched) this.#generation = await this.#readGeneration();
     this.#round.within(reconcileDelayMs.unasked);
     await this.#syncFirewalld();
     await this.#leadDatagrams(datagramTargets(state)).catch((error: unknown) =>
@@ -126,13 +130,14 @@ export class Firewall implements Disposable {
 
   async #applyFamily(family: Family, tables: readonly Table[]): Promise<void> {
     const before = this.#applied[family];
-    if (before !== undefined && firewallText(before, []) === firewallText(tables, [])) return;
+    const restore = (input: string): Promise<unknown> =>
+      runOrThrow(`${programs[family]}-restore`, ['--noflush', '--wait'], { input, timeoutMs: applyTimeoutMs });
+    const replace = async (): Promise<unknown> => restore(firewallText(tables, await this.#prepare(family)));
+    const patch = before && firewallPatch(before, tables);
     delete this.#applied[family];
-    const missing = before === undefined ? await this.#prepare(family) : [];
-    await runOrThrow(`${programs[family]}-restore`, ['--noflush', '--wait'], {
-      input: firewallText(tables, missing),
-      timeoutMs: applyTimeoutMs,
-    });
+    if (patch === undefined) await replace();
+    // A patch fails if someone has just deleted its chains.
+    else if (patch !== '') await restore(patch).catch(replace);
     this.#applied[family] = tables;
   }
 
@@ -165,6 +170,7 @@ export class Firewall implements Disposable {
     this.#round.within(reconcileDelayMs.unasked);
     if (intact.every(Boolean)) return this.#syncFirewalld();
     this.#options.report('iptables rules were changed externally; restoring them', {});
+    repairCounts.firewall++;
     await this.#apply();
   }
 

@@ -6,6 +6,8 @@ import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { hasInactiveEncryption, inactiveEncryptionMessage } from '../../proto/model/encryption.ts';
 import type { Observation } from '../../proto/model/index.ts';
 import { Netlink, changeLink, deleteNamespace, hasIpv6, removeLink } from '../host/index.ts';
 import type { Context } from './context.ts';
@@ -14,10 +16,13 @@ import { Firewall } from './firewall.ts';
 import { Forwarding } from './forwarding.ts';
 import { firewallState, hostState, ingressDevice, ownsHostLink, ownsTable } from './host-plan.ts';
 import { HostPorts } from './host-ports.ts';
+import { applyIncrement, planHostPeers, planOverlayPeers, selectPeers } from './increments.ts';
+import type { PeerChange } from './increments.ts';
 import { Ipv6Fallback } from './ipv6-fallback.ts';
 import { NamespaceReconciler } from './namespace-reconciler.ts';
 import { readLinks } from './kernel.ts';
 import { NetworkModel } from './model.ts';
+import { NetworkIndex } from './network-index.ts';
 import { Networks } from './networks.ts';
 import type { NetworkRequest } from './networks.ts';
 import { observeHost } from './observe.ts';
@@ -34,9 +39,10 @@ import { bridgeCallsIptables, tuneGatewayBridge } from './sysctl.ts';
 import { Underlay } from './underlay.ts';
 import { watchUplinks } from './uplinks.ts';
 import type { Uplinks } from './uplinks.ts';
-import { PacketCapture } from './packet-capture.ts';
-import type { CaptureRequest } from './packet-capture.ts';
+import type { Diagnostics } from './diagnostics/index.ts';
+import type { PathHealth } from '../../proto/model/path-health.ts';
 import type { AttachmentRequest, ContainerNetwork, Endpoint, NameServers, Sandbox, SandboxRequest } from './types.ts';
+import { WireguardReconciler, wireguardNamespace } from './wireguard/reconciler.ts';
 
 /** The part of a logger that the network uses; pino's fit. */
 export interface NetworkLog {
@@ -56,6 +62,8 @@ export interface NetworkOptions {
   readonly addressPools?: readonly AddressPool[];
   /** For containers that set nothing else; what is empty here too is the host's. */
   readonly dns?: ResolverSettings;
+  /** `ts-wg` when absent. Hosts that share /run need different names, because wireguard-go names its socket after it. */
+  readonly wireguardDevice?: string;
   readonly log: NetworkLog;
 }
 
@@ -66,6 +74,8 @@ export interface NetworkInfo extends NetworkRecord {
 
 /** All networks of this host: those of its own, and its share of the cluster's. */
 export class HostNetwork implements ContainerNetwork {
+  /** Awaited after a container's networks were set up, changed or torn down. It must not reject. */
+  onSandboxChange: ((containerId: string) => Promise<void>) | undefined;
   readonly #context: Context;
   readonly #sandboxes: Sandboxes;
   readonly #underlay: Underlay;
@@ -79,6 +89,8 @@ export class HostNetwork implements ContainerNetwork {
   readonly #owners = new Map<string, Map<string, string>>();
   /** As the ports of containers are treated now. */
   #bridgeCallsIptables: boolean | undefined;
+  /** False until the kernel is known to match the node list, which increments build on. */
+  #hasAppliedNodes = false;
   /** By network id: a removal must not overtake a change that is still being made. */
   readonly #lock = new KeyedLock();
 
@@ -90,15 +102,15 @@ export class HostNetwork implements ContainerNetwork {
     const restorePort = (port: string): void => {
       this.#sandboxes.restorePort(port).catch((error: unknown) => report('failed to reattach a container', { error }));
     };
+    const wireguard = new WireguardReconciler({ ...options, model, report });
+    const shared = { home, restorePort, report, wireguardNamespace: (): string => wireguard.openNamespace() };
     const host = new NamespaceReconciler({
       name: 'host',
       path: '',
-      home,
+      ...shared,
       scope: { ownsLink: (name) => model.ownsLink(name), ownsTable },
       desired: () => hostState(model.host()),
-      restorePort,
       settings: () => this.#tuneHost(),
-      report,
     });
     this.#log = options.log;
     this.#context = {
@@ -107,10 +119,11 @@ export class HostNetwork implements ContainerNetwork {
       host,
       namespaces,
       report,
+      wireguard,
       networks: new Networks(model, home, options.addressPools),
       places: new EndpointAllocator(model),
-      paths: new PathMonitor(model),
-      overlays: new Overlays({ model, home, namespaces, restorePort, report }),
+      paths: new PathMonitor(model, wireguard),
+      overlays: new Overlays({ ...shared, model, namespaces }),
       hostPorts: new HostPorts(),
       firewall: new Firewall({
         desired: () => ({ ...firewallState(model.host()), restricted: this.#forwarding.restricted() }),
@@ -165,15 +178,26 @@ export class HostNetwork implements ContainerNetwork {
   }
 
   async #reconcile(): Promise<void> {
-    const { networks, model, host, overlays, firewall, paths, report } = this.#context;
-    await networks
-      .relocatePredefined()
-      .catch((error: unknown) => report('a built-in bridge overlaps a host network', { error }));
+    const { model, host, overlays, firewall, paths } = this.#context;
+    // First, so that nothing delays the removal of a peer.
+    await this.#context.wireguard.ensure();
+    await this.#avoidNodes(model.nodes);
     // The VXLAN source filter must be in place before the port opens.
     await firewall.ensure();
     await host.ensure();
     await Promise.all([...model.networks.values()].filter(isOverlay).map((network) => overlays.ensure(network)));
     if (model.nodes.length > 0) paths.measure();
+  }
+
+  async #avoidNodes(nodes: readonly NodeAddress[]): Promise<void> {
+    const { networks, report } = this.#context;
+    await networks
+      .relocatePredefined(nodes)
+      .catch((error: unknown) => report('a built-in bridge overlaps a host network', { error }));
+  }
+
+  get model(): Readonly<NetworkModel> {
+    return this.#context.model;
   }
 
   get uplinks(): Uplinks {
@@ -185,6 +209,16 @@ export class HostNetwork implements ContainerNetwork {
     this.#underlay.onChange = listener;
   }
 
+  /** The WireGuard key to publish in the node's description. */
+  publicKey(): string {
+    return this.#context.wireguard.keys.publicKey;
+  }
+
+  /** Replaces the previous listener. */
+  onKeyChange(listener: () => void): void {
+    this.#context.wireguard.keys.onChange = listener;
+  }
+
   /** Leaves containers, devices and rules as they are: the next agent takes them over. */
   stop(): void {
     this.#uplinkWatch?.[Symbol.dispose]();
@@ -193,6 +227,7 @@ export class HostNetwork implements ContainerNetwork {
     this.#sandboxes.close();
     for (const containerId of this.#context.model.sandboxes.keys()) this.#context.hostPorts.release(containerId);
     this.#context.overlays.close();
+    this.#context.wireguard[Symbol.dispose]();
     this.#context.paths[Symbol.dispose]();
     this.#context.host[Symbol.dispose]();
     this.#context.firewall[Symbol.dispose]();
@@ -216,7 +251,10 @@ export class HostNetwork implements ContainerNetwork {
   }
 
   setUp(request: SandboxRequest): Promise<Sandbox> {
-    return this.#withFallback(request.containerId, this.#sandboxes.setUp(request));
+    return this.#withFallback(
+      request.containerId,
+      this.#underlay.whileAttaching(request.containerId, () => this.#sandboxes.setUp(request)),
+    );
   }
 
   async tearDown(containerId: string): Promise<void> {
@@ -225,7 +263,10 @@ export class HostNetwork implements ContainerNetwork {
   }
 
   connect(containerId: string, attachment: AttachmentRequest): Promise<Endpoint> {
-    return this.#withFallback(containerId, this.#sandboxes.connect(containerId, attachment));
+    return this.#withFallback(
+      containerId,
+      this.#underlay.whileAttaching(containerId, () => this.#sandboxes.connect(containerId, attachment)),
+    );
   }
 
   async disconnect(containerId: string, network: string): Promise<void> {
@@ -254,7 +295,7 @@ export class HostNetwork implements ContainerNetwork {
 
   async #withFallback<T>(containerId: string, change: Promise<T>): Promise<T> {
     const result = await change;
-    await this.#fallback.sync(containerId);
+    await Promise.all([this.#fallback.sync(containerId), this.onSandboxChange?.(containerId)]);
     return result;
   }
 
@@ -307,6 +348,8 @@ export class HostNetwork implements ContainerNetwork {
     const { model } = this.#context;
     await this.#followUplinks();
     if (model.nodeId === nodeId) return;
+    // A host that rejoins must not use the key of its former entry.
+    this.#context.wireguard.keys.discard();
     model.nodeId = nodeId;
     if (model.nodes.length > 0) await this.applyNodes(model.nodes);
   }
@@ -314,38 +357,79 @@ export class HostNetwork implements ContainerNetwork {
   /** All nodes of the cluster with their places in the underlay; none when this host has left it. */
   async applyNodes(nodes: readonly NodeAddress[]): Promise<void> {
     const { model } = this.#context;
-    model.nodes = hasIpv6() ? nodes : nodes.map(withoutIpv6);
+    const before = model.cluster();
+    const nodeIds = model.setNodes(hasIpv6() ? nodes : nodes.map(withoutIpv6));
+    const after = model.cluster();
+    // An unchanged list is a retry, or the first of a session.
+    const isIncrement =
+      this.#hasAppliedNodes && nodeIds.length > 0 && after.self !== undefined && after.self === before.self;
+    this.#hasAppliedNodes = false;
+    await (isIncrement ? this.#applyPeers({ before, after, nodeIds }) : this.#applyAllNodes());
+    this.#hasAppliedNodes = true;
+  }
+
+  async #applyPeers(change: PeerChange): Promise<void> {
+    const { model, host, overlays, firewall, wireguard, paths } = this.#context;
+    const nodes = selectPeers(change.after, change.nodeIds);
+    const networks = [...model.networks.values()];
+    await Promise.all([
+      wireguard.ensure(),
+      host.change(planHostPeers(change)),
+      ...networks.flatMap(
+        (network) => overlays.reconciler(network.id)?.change(planOverlayPeers(network, change)) ?? [],
+      ),
+      model.saveCluster({ nodeIds: change.nodeIds, nodes }),
+      this.#avoidNodes(nodes).then(() => firewall.ensure()),
+    ]);
+    // A bridge may have moved out of a new node's way.
+    if (networks.some((network) => model.networks.get(network.id) !== network)) await host.ensure();
+    paths.measure();
+  }
+
+  async #applyAllNodes(): Promise<void> {
+    const { model } = this.#context;
     await this.#underlay.refresh();
     await model.saveCluster();
     await this.#reconcile();
-    if (nodes.length === 0) await this.#dropGateway();
+    if (model.nodes.length === 0) await this.#dropGateway();
   }
 
-  /** One network of the cluster with all its endpoints and services. Settles when this host's kernel has it. */
+  /** One network of the cluster with its complete or incremental state. Settles when this host's kernel has it. */
   applyNetwork(network: Network, state: NetworkState): Promise<void> {
     return this.#lock.run(network.id, () => this.#applyNow(network, state));
   }
 
   async #applyNow(network: Network, state: NetworkState): Promise<void> {
     const { model, networks, overlays, host, firewall } = this.#context;
+    const known = model.networks.get(network.id);
+    if (state.incremental && !model.states.has(network.id))
+      throw new AppError('failedPrecondition', `network ${network.spec.name} needs its complete state first`);
     const record = await networks.adopt(network);
+    if (known === undefined && hasInactiveEncryption(network))
+      this.#log.warn({}, inactiveEncryptionMessage(record.name));
+    if (known !== undefined && known.encrypted !== record.encrypted) await this.#followUplinks();
     this.#doomed.delete(record.id);
+    const index = model.states.get(network.id) ?? new NetworkIndex(network.id);
     const moved = this.#movedAddresses(network.id, [
-      ...(model.states.get(network.id)?.endpoints ?? []),
+      ...(state.incremental ? [] : index.endpoints.values()),
       ...state.endpoints,
     ]);
-    await model.saveState(state);
-    await (isOverlay(record) ? overlays.ensure(record) : host.ensure());
+    const isIncrement = state.incremental && model.networks.get(network.id) === known;
+    if (!isIncrement) index.apply(state);
+    const steps = isIncrement ? applyIncrement(record, index, model.cluster(), state) : [];
+    await Promise.all([model.saveState(index, state), overlays.reconciler(record.id)?.change(steps)]);
+    if (record.encrypted) await this.#context.wireguard.ensure();
+    if (!isIncrement) await (isOverlay(record) ? overlays.ensure(record) : host.ensure());
     await this.#forgetMoved(record, moved);
     await this.#sandboxes.balance(record.id);
-    await firewall.ensure();
+    if (!isIncrement) await firewall.ensure();
   }
 
   /** Services whose ports every node answers on: complete each time. */
   async applyPublished(services: readonly PublishedService[]): Promise<void> {
     const { model, firewall } = this.#context;
     model.published = services;
-    await model.saveCluster();
+    await model.saveCluster({ published: services });
     await this.#fallback.syncAll();
     await firewall.ensure();
   }
@@ -355,9 +439,14 @@ export class HostNetwork implements ContainerNetwork {
     return observeHost(this.#context);
   }
 
-  /** Sees the packets of one flow pass this host, until it is disposed of. */
-  watch(requested: CaptureRequest): PacketCapture {
-    return new PacketCapture(this.#context, requested);
+  /** The latest measurements of the data path to other nodes. */
+  pathHealth(): readonly PathHealth[] {
+    return this.#context.paths.health();
+  }
+
+  async diagnostics(): Promise<Diagnostics> {
+    const module = await import('./diagnostics/index.ts');
+    return new module.Diagnostics(this.#context, (sandbox) => this.#sandboxes.forwardTo(sandbox));
   }
 
   #info(record: NetworkRecord): NetworkInfo {
@@ -386,6 +475,7 @@ export class HostNetwork implements ContainerNetwork {
       await host.alone((netlink) => netlink.applyAll([removeLink(network.device)], ['ENODEV']));
     await model.forgetNetwork(network);
     this.#owners.delete(network.id);
+    await this.#context.wireguard.ensure();
   }
 
   async #removeDoomed(): Promise<void> {
@@ -427,6 +517,7 @@ export class HostNetwork implements ContainerNetwork {
   #removeStrayNamespaces(): void {
     const { model, namespaces } = this.#context;
     const known = new Set([
+      wireguardNamespace,
       ...model.sandboxes.keys(),
       ...[...model.networks.values()].filter(isOverlay).map(({ id }) => `overlay-${id}`),
     ]);

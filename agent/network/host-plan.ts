@@ -1,15 +1,18 @@
-import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { NodeNetwork } from '../../proto/gen/tallship/v1/NodeNetwork.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
 import { defaultDataPathPort } from '../../proto/model/address-plan.ts';
 import type { BridgeRules, FirewallState, PortRule, ServiceRule } from './firewall-plan.ts';
-import { ingressMark, ingressMask } from './firewall-plan.ts';
+import { ingressMark, ingressMask } from './peer-rules.ts';
+import type { IngressPeer } from './peer-rules.ts';
 import { isAddress, parseSubnet } from './ip.ts';
+import { memoize } from './memoize.ts';
+import type { NetworkIndex } from './network-index.ts';
 import { emptyNamespace } from './plan.ts';
 import type { LinkState, NamespaceState } from './plan.ts';
 import { withoutPrefixLength, gatewayNetworkName, providesGateway, isBridge, isIccEnabled } from './records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts';
+import { tunnelAddressOf, wireguardMtu } from './wireguard/addressing.ts';
 
 /** PURE. What the host's own namespace must hold: bridges, the ingress device, routes back to other nodes, and iptables rules. */
 
@@ -18,7 +21,7 @@ export interface Cluster {
   readonly self?: NodeAddress;
   readonly peers: readonly NodeAddress[];
   readonly published: readonly PublishedService[];
-  readonly states: ReadonlyMap<string, NetworkState>;
+  readonly states: ReadonlyMap<string, NetworkIndex>;
   /** What the underlay's device carries at once; tunnels take their headers off it. */
   readonly underlayMtu: number;
   /** Source address of VXLAN packets. Behind 1:1 NAT it differs from the advertised one. */
@@ -35,9 +38,9 @@ export interface HostModel {
 
 export const ingressDevice = 'ts-ingress';
 /** The highest VXLAN id: the allocator counts from below. */
-const ingressVni = 0xffffff;
+export const ingressVni = 0xffffff;
 export const vxlanPortOf = (self: NodeAddress | undefined): number => self?.network.vtepPort || defaultDataPathPort;
-export const localVtepOf = ({ self, localVtep }: Cluster): string =>
+const localVtepOf = ({ self, localVtep }: Cluster): string =>
   self === undefined ? '' : localVtep || self.network.vtepAddress;
 export const defaultMtu = 1500;
 
@@ -57,8 +60,33 @@ export const ownsHostLink = (name: string): boolean =>
   name === ingressDevice || name === gatewayNetworkName || /^ts(0$|-[0-9a-f]{11}$|v[0-9a-f]{11}$)/.test(name);
 
 /** Outer headers of a VXLAN frame: Ethernet, IP, UDP, VXLAN. */
-export function tunnelMtu(underlayMtu: number, vtep: string): number {
+function tunnelMtu(underlayMtu: number, vtep: string): number {
   return underlayMtu - (vtep.includes(':') ? 70 : 50);
+}
+
+export const peersById = memoize((peers: Cluster['peers']) => new Map(peers.map((peer) => [peer.nodeId, peer])));
+
+export const encryptsAll = ({ self }: Cluster): boolean => self?.encryption?.all === true;
+
+export const isEncrypted = (network: NetworkRecord, cluster: Cluster): boolean =>
+  network.driver === 'overlay' && (network.encrypted === true || encryptsAll(cluster));
+
+/** What carries VXLAN packets: the host's network or the WireGuard tunnel. */
+export interface Transport {
+  /** The source address; empty outside of a cluster. */
+  readonly local: string;
+  /** Of the VXLAN interface. */
+  readonly mtu: number;
+  readonly vtepOf: (node: NodeNetwork) => string;
+}
+
+export function transportOf(cluster: Cluster, encrypted: boolean): Transport {
+  const { self, underlayMtu } = cluster;
+  const vtep = self?.network.vtepAddress ?? '';
+  if (!encrypted)
+    return { local: localVtepOf(cluster), mtu: tunnelMtu(underlayMtu, vtep), vtepOf: (node) => node.vtepAddress };
+  const local = self === undefined ? '' : tunnelAddressOf(self.network);
+  return { local, mtu: tunnelMtu(wireguardMtu(underlayMtu, vtep), local), vtepOf: tunnelAddressOf };
 }
 
 export function hostState(model: HostModel): NamespaceState {
@@ -115,8 +143,8 @@ function bridgeAddresses({ device, subnets }: NetworkRecord): { readonly device:
  * One tunnel device joins all nodes. Its neighbours and tunnels are written down, one per node; answers to connections that another node
  * passed on are led back there by their mark.
  */
-function ingressState(cluster: Cluster): NamespaceState {
-  const { self, peers, underlayMtu } = cluster;
+export function ingressState(cluster: Cluster): NamespaceState {
+  const { self, peers } = cluster;
   const own = self?.network;
   if (own === undefined || own.vtepAddress === '') return emptyNamespace;
   const device = ingressDevice;
@@ -131,13 +159,13 @@ function ingressState(cluster: Cluster): NamespaceState {
   );
   const owned = ingressAddresses(own);
   const inFamilies = owned.map((address) => familyParts(address).family);
-  const vxlan = { vni: ingressVni, local: localVtepOf(cluster), port: vxlanPortOf(self), proxy: false };
-  const mtu = tunnelMtu(underlayMtu, own.vtepAddress);
+  const { local, mtu, vtepOf } = transportOf(cluster, encryptsAll(cluster));
+  const vxlan = { vni: ingressVni, local, port: vxlanPortOf(self), proxy: false };
   return {
     links: [{ name: device, kind: 'vxlan', mtu, up: true, master: '', mac: own.ingressMac, vxlan }],
     addresses: owned.map((address) => ({ device, address: `${address}${familyParts(address).host}` })),
     neighbours: ways.map(({ address, mac }) => ({ device, address, mac })),
-    tunnels: known.map(({ ingressMac, vtepAddress }) => ({ device, mac: ingressMac, vtep: vtepAddress })),
+    tunnels: known.map((node) => ({ device, mac: node.ingressMac, vtep: vtepOf(node) })),
     routes: ways.flatMap(({ number, address, host, all }) => [
       { device, destination: `${address}${host}`, gateway: '', table: firstTable },
       { device, destination: all, gateway: address, table: firstTable + number },
@@ -155,7 +183,7 @@ function ingressState(cluster: Cluster): NamespaceState {
   };
 }
 
-function ingressAddresses({ ingressIpv4, ingressIpv6 }: NodeNetwork): string[] {
+export function ingressAddresses({ ingressIpv4, ingressIpv6 }: NodeNetwork): string[] {
   return [ingressIpv4, ingressIpv6].filter((address) => address !== '');
 }
 
@@ -178,24 +206,30 @@ export function firewallState(model: HostModel): FirewallState {
       : {
           ingress: {
             device: ingressDevice,
+            encryptedMtu: transportOf(model.cluster, true).mtu,
             tunnelPort: vxlanPortOf(self),
-            tunnelSources: [...new Set(peers.flatMap(tunnelSources))],
-            peers: peers.map(({ network, addresses }) => ({
-              number: network.number,
-              mac: network.ingressMac,
-              // What another node says of itself goes into rules here.
-              hostAddresses: addresses.filter(isAddress),
-              ingressAddresses: ingressAddresses(network),
-            })),
+            addresses: ingressAddresses(self.network),
+            tunnelSources: encryptsAll(model.cluster) ? [] : allTunnelSources(peers),
+            peers: ingressPeers(peers),
           },
         }),
   };
 }
 
 /** A node behind 1:1 NAT reaches peers in its own private network untranslated, from one of its interface addresses. */
-function tunnelSources({ network: { vtepAddress }, addresses }: NodeAddress): string[] {
-  return [vtepAddress, ...(addresses.includes(vtepAddress) ? [] : addresses)].filter(isAddress);
-}
+const tunnelSources = memoize(({ network: { vtepAddress }, addresses }: NodeAddress) =>
+  [vtepAddress, ...(addresses.includes(vtepAddress) ? [] : addresses)].filter(isAddress),
+);
+const allTunnelSources = memoize((peers: Cluster['peers']) => [...new Set(peers.flatMap(tunnelSources))]);
+
+const ingressPeer = memoize(({ network, addresses }: NodeAddress): IngressPeer => ({
+  number: network.number,
+  mac: network.ingressMac,
+  // Nodes report these themselves, and they go into rules.
+  hostAddresses: addresses.filter(isAddress),
+  ingressAddresses: ingressAddresses(network),
+}));
+const ingressPeers = memoize((peers: Cluster['peers']) => peers.map(ingressPeer));
 
 function bridgeRules(network: NetworkRecord): BridgeRules {
   const { device, subnets, internal, options } = network;
@@ -233,9 +267,8 @@ function serviceRules(
   const local = serving
     .flatMap((sandbox) => Object.values(gatewayEndpointOf(sandbox, gatewayNetworks)))
     .filter((each) => each !== '');
-  const nodes = new Set(service.nodeIds);
-  const remote = model.cluster.peers
-    .filter(({ nodeId }) => nodes.has(nodeId))
+  const remote = service.nodeIds
+    .flatMap((id) => peersById(model.cluster.peers).get(id) ?? [])
     .flatMap(({ network }) => ingressAddresses(network));
   return service.ports.map(({ protocol, publishedPort, targetPort, hostIp }) => ({
     protocol: protocol === 'UDP' ? 'udp' : 'tcp',

@@ -11,4 +11,5 @@ export type { NetworkRequest } from './networks.ts';
 export { listenersIn, probe } from './probe.ts';
 export { gatewayNetworkName } from './records.ts';
 export type { NetworkRecord } from './records.ts';
+export { repairCounts } from './repairs.ts';
 export * from './types.ts';

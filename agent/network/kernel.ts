@@ -1,5 +1,6 @@
 import { closeSync, openSync } from 'node:fs';
 import {
+  Netlink,
   addAddress,
   addRule,
   addressDump,
@@ -27,8 +28,9 @@ import {
   routeDump,
   ruleDump,
 } from '../host/index.ts';
-import type { KernelError, KernelRequest, Link, Netlink } from '../host/index.ts';
+import type { KernelError, KernelRequest, Link } from '../host/index.ts';
 import type { LinkFix, LinkState, NamespaceState, Step } from './plan.ts';
+import { isTunnelAddress } from './wireguard/addressing.ts';
 
 /** Which part of a namespace is ours: the rest is neither read nor changed. */
 export interface Scope {
@@ -43,6 +45,8 @@ export interface NetlinkSockets {
   readonly home: Netlink;
   /** Path of the namespace; empty when it is the host's own. */
   readonly path: string;
+  /** Path of the namespace that takes the place of `home` for encrypted VXLAN interfaces. */
+  readonly wireguardNamespace: () => string;
 }
 
 const linkKinds: Readonly<Record<string, LinkState['kind']>> = { bridge: 'bridge', vxlan: 'vxlan', veth: 'port' };
@@ -189,10 +193,11 @@ async function giveBirth(place: NetlinkSockets, link: LinkState): Promise<(Kerne
   const common = { name: link.name, mtu: link.mtu, ...(link.mac === '' ? {} : { mac: link.mac }) };
   if (link.vxlan === undefined) return place.netlink.apply([createLink({ ...common, kind: { kind: 'bridge' } })]);
   const kind = { kind: 'vxlan', ...link.vxlan } as const;
-  if (place.path === '') return place.netlink.apply([createLink({ ...common, kind })]);
-  const namespace = openSync(place.path, 'r');
+  // The interface sends and receives only in the namespace that it was created from.
+  using encrypted = isTunnelAddress(kind.local) ? Netlink.open(place.wireguardNamespace()) : undefined;
+  const namespace = openSync(place.path || '/proc/thread-self/ns/net', 'r');
   try {
-    return await place.home.apply([createLink({ ...common, kind, namespace })]);
+    return await (encrypted ?? place.home).apply([createLink({ ...common, kind, namespace })]);
   } finally {
     closeSync(namespace);
   }

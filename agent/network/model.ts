@@ -3,8 +3,10 @@ import * as z from 'zod';
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
-import { ownsHostLink } from './host-plan.ts';
+import { isEqual } from '../../proto/model/index.ts';
+import { ownsHostLink, peersById } from './host-plan.ts';
 import type { Cluster, HostModel } from './host-plan.ts';
+import { NetworkIndex } from './network-index.ts';
 import { RecordStore } from './record-store.ts';
 import { drivers, isBridge } from './records.ts';
 import type { NetworkRecord, SandboxRecord } from './records.ts';
@@ -21,6 +23,7 @@ const clusterShape = z.looseObject({
   nodes: z.array(z.unknown()),
   published: z.array(z.unknown()),
 });
+const changeShape = clusterShape.partial();
 const stateShape = z.looseObject({ networkId: z.string(), endpoints: z.array(z.unknown()) });
 
 const parser =
@@ -34,6 +37,32 @@ interface ClusterRecord {
   readonly nodeId: string;
   readonly nodes: readonly NodeAddress[];
   readonly published: readonly PublishedService[];
+}
+
+interface ClusterChange {
+  /** Those that are not among `nodes` were removed. */
+  readonly nodeIds?: readonly string[];
+  readonly nodes?: readonly NodeAddress[];
+  readonly published?: readonly PublishedService[];
+}
+
+function parseCluster(value: unknown, lines: readonly unknown[]): ClusterRecord | undefined {
+  const first = parser<ClusterRecord>(clusterShape)(value);
+  if (first === undefined) return undefined;
+  const changes: ClusterChange[] = [first, ...lines.flatMap((line) => parser<ClusterChange>(changeShape)(line) ?? [])];
+  const nodes = new Map<string, NodeAddress>();
+  for (const change of changes) {
+    for (const id of change.nodeIds ?? []) nodes.delete(id);
+    for (const node of change.nodes ?? []) nodes.set(node.nodeId, node);
+  }
+  const published = changes.findLast((change) => change.published !== undefined)?.published ?? [];
+  return { nodeId: first.nodeId, nodes: [...nodes.values()], published };
+}
+
+function parseIndex(value: unknown, lines: readonly unknown[]): NetworkIndex | undefined {
+  const parse = parser<NetworkState>(stateShape);
+  const first = parse(value);
+  return first && new NetworkIndex(first.networkId, first, ...lines.flatMap((line) => parse(line) ?? []));
 }
 
 export interface ModelOptions {
@@ -52,7 +81,7 @@ export class NetworkModel {
   readonly #clusterStore: RecordStore<ClusterRecord>;
   readonly networks: Map<string, NetworkRecord>;
   readonly sandboxes: Map<string, SandboxRecord>;
-  readonly states: Map<string, NetworkState>;
+  readonly states: Map<string, NetworkIndex>;
   nodes: readonly NodeAddress[];
   published: readonly PublishedService[];
   /** This host's id in the cluster; empty outside of one. */
@@ -64,6 +93,7 @@ export class NetworkModel {
   readonly adoptedMacs = new Map<string, string>();
   /** Grows with each change of a container's place. */
   revision = 0;
+  #members: (Pick<ClusterRecord, 'nodeId' | 'nodes'> & Pick<Cluster, 'self' | 'peers'>) | undefined;
 
   constructor({ stateDirectory, runDirectory }: ModelOptions) {
     const inMemory = (name: string) => ({ directory: join(runDirectory, name), durable: false });
@@ -77,8 +107,8 @@ export class NetworkModel {
       ...this.#clusterNetworkStore.readAll(parser<NetworkRecord>(networkShape)),
     ]);
     this.sandboxes = this.#sandboxStore.readAll(parser<SandboxRecord>(sandboxShape));
-    this.states = this.#stateStore.readAll(parser<NetworkState>(stateShape));
-    const cluster = this.#clusterStore.readAll(parser<ClusterRecord>(clusterShape)).get('cluster');
+    this.states = this.#stateStore.readAll(parseIndex);
+    const cluster = this.#clusterStore.readAll(parseCluster).get('cluster');
     this.nodeId = cluster?.nodeId ?? '';
     // An agent from before nodes told their addresses may have written this.
     this.nodes = (cluster?.nodes ?? []).map((node) => ({ ...node, addresses: node.addresses ?? [] }));
@@ -128,20 +158,51 @@ export class NetworkModel {
     await this.#sandboxStore.remove(containerId);
   }
 
-  async saveState(state: NetworkState): Promise<void> {
-    this.states.set(state.networkId, state);
-    await this.#stateStore.write(state.networkId, state);
+  /** Stores a complete or incremental state that has been applied to the index. */
+  async saveState(index: NetworkIndex, state: NetworkState): Promise<void> {
+    this.states.set(state.networkId, index);
+    if (state.incremental) await this.#stateStore.append(state.networkId, state, () => index.toState());
+    else await this.#stateStore.write(state.networkId, state);
   }
 
-  async saveCluster(): Promise<void> {
-    await this.#clusterStore.write('cluster', { nodeId: this.nodeId, nodes: this.nodes, published: this.published });
+  /** Returns the IDs of the nodes that joined, left or changed. The others keep their objects, which key caches. */
+  setNodes(nodes: readonly NodeAddress[]): string[] {
+    const { self, peers } = this.cluster();
+    const [before, byId] = [this.nodes, peersById(peers)];
+    const changed: string[] = [];
+    let remaining = 0;
+    this.nodes = nodes.map((node) => {
+      const known = node.nodeId === this.nodeId ? self : byId.get(node.nodeId);
+      if (known !== undefined) remaining++;
+      // A leader of an earlier version knows nothing of encryption, which must not turn it off.
+      const next =
+        node.encryption === undefined && known?.encryption !== undefined
+          ? { ...node, encryption: known.encryption }
+          : node;
+      if (known !== undefined && isEqual(known, next)) return known;
+      changed.push(node.nodeId);
+      return next;
+    });
+    if (remaining === before.length) return changed;
+    return [...changed, ...before.map(({ nodeId }) => nodeId).filter((id) => !peersById(nodes).has(id))];
+  }
+
+  async saveCluster(change?: ClusterChange): Promise<void> {
+    const whole = { nodeId: this.nodeId, nodes: this.nodes, published: this.published };
+    if (change === undefined) await this.#clusterStore.write('cluster', whole);
+    else await this.#clusterStore.append('cluster', change, () => whole);
   }
 
   cluster(): Cluster {
-    const self = this.nodes.find(({ nodeId }) => nodeId === this.nodeId);
+    const { nodes, nodeId } = this;
+    if (this.#members?.nodes !== nodes || this.#members.nodeId !== nodeId) {
+      const self = nodes.find((node) => node.nodeId === nodeId);
+      this.#members = { nodes, nodeId, ...(self && { self }), peers: nodes.filter((node) => node !== self) };
+    }
+    const { self, peers } = this.#members;
     return {
-      ...(self === undefined ? {} : { self }),
-      peers: this.nodes.filter(({ nodeId }) => nodeId !== this.nodeId),
+      ...(self && { self }),
+      peers,
       published: this.published,
       states: this.states,
       underlayMtu: this.underlayMtu,

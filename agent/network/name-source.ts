@@ -1,15 +1,16 @@
-import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { endpointsOf } from './host-plan.ts';
+import { memoize } from './memoize.ts';
 import type { NetworkModel } from './model.ts';
 import { clusterNames, localNames, resolveName } from './names.ts';
 import type { NameTable } from './names.ts';
+import type { NetworkIndex } from './network-index.ts';
 import { withoutPrefixLength } from './records.ts';
 import type { NameSource } from './types.ts';
 
 /** Answers from the same state that the kernel is programmed with: a name never leads where no tunnel does. */
 export class NameTables {
   readonly #model: NetworkModel;
-  readonly #cluster = new WeakMap<NetworkState, NameTable>();
+  readonly #clusterTable = memoize(({ index }: NetworkIndex['revision']) => clusterNames(index));
   readonly #local = new Map<string, { readonly revision: number; readonly table: NameTable }>();
 
   constructor(model: NetworkModel) {
@@ -49,15 +50,7 @@ export class NameTables {
   #tablesOf(networkId: string): NameTable[] {
     const state = this.#model.states.get(networkId);
     const local = this.#localTable(networkId);
-    return state === undefined ? [local] : [this.#clusterTable(state), local];
-  }
-
-  #clusterTable(state: NetworkState): NameTable {
-    const known = this.#cluster.get(state);
-    if (known !== undefined) return known;
-    const table = clusterNames(state);
-    this.#cluster.set(state, table);
-    return table;
+    return state === undefined ? [local] : [this.#clusterTable(state.revision), local];
   }
 
   #localTable(networkId: string): NameTable {

@@ -2,9 +2,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
-import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
-import { balancesOf, planBalancer, retiredBackends } from './balancer-plan.ts';
+import { type VirtualService, planBalancer, retiredBackends } from './balancer-plan.ts';
 import { clusterNames, resolveName } from './names.ts';
+import { NetworkIndex } from './network-index.ts';
 
 const endpoint = (number: number, change: Partial<NetworkEndpoint> = {}): NetworkEndpoint => ({
   id: `e${number}`,
@@ -26,16 +26,18 @@ const service: NetworkService = {
   ipv4: '10.0.0.2',
   ipv6: '',
 };
-const stateOf = (services: NetworkService[], endpoints: NetworkEndpoint[]): NetworkState => ({
-  networkId: 'n1',
-  version: 1,
-  endpoints,
-  services,
-  incremental: false,
-  baseVersion: 0,
-  removedEndpointIds: [],
-  removedServiceIds: [],
-});
+const stateOf = (services: NetworkService[], endpoints: NetworkEndpoint[]): NetworkIndex =>
+  new NetworkIndex('n1', {
+    networkId: 'n1',
+    version: 1,
+    endpoints,
+    services,
+    incremental: false,
+    baseVersion: 0,
+    removedEndpointIds: [],
+    removedServiceIds: [],
+  });
+const balancesOf = (index: NetworkIndex): VirtualService[] => index.balances();
 
 test('a service is known by its virtual address, its tasks by theirs, and only ready ones share names', () => {
   const alone = [endpoint(12, { serviceId: '' }), endpoint(13, { serviceId: '', ready: false })];

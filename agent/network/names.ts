@@ -1,8 +1,7 @@
-import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
-import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { familyOf } from './ip.ts';
 import type { Family } from './ip.ts';
+import type { NetworkIndex } from './network-index.ts';
 import { withoutPrefixLength } from './records.ts';
 import type { EndpointRecord } from './records.ts';
 
@@ -11,12 +10,14 @@ import type { EndpointRecord } from './records.ts';
 /** Addresses of a name by family; both empty for a name that exists but has nobody behind it now. */
 export type Answer = Readonly<Record<Family, readonly string[]>>;
 
+type Lookup<T> = Pick<ReadonlyMap<string, T>, 'get'>;
+
 export interface NameTable {
-  readonly answers: ReadonlyMap<string, Answer>;
+  readonly answers: Lookup<Answer>;
   /** Address -> its first name. */
-  readonly owners: ReadonlyMap<string, string>;
+  readonly owners: Lookup<string>;
   /** By address, the service of each task that resolves that service's aliases to itself. */
-  readonly selfServed: ReadonlyMap<string, NetworkService>;
+  readonly selfServed: Lookup<NetworkService>;
 }
 
 class TableBuilder {
@@ -53,15 +54,6 @@ export function localNames(endpoints: readonly EndpointRecord[]): NameTable {
   return table;
 }
 
-/** The endpoints that get each service's traffic: the ready ones, or while there are none, those whose health check is starting. */
-export function backendsByService({ endpoints }: NetworkState): ReadonlyMap<string, readonly NetworkEndpoint[]> {
-  const served = new Set(endpoints.filter(({ ready }) => ready).map(({ serviceId }) => serviceId));
-  return Map.groupBy(
-    endpoints.filter(({ ready, starting, serviceId }) => ready || (starting === true && !served.has(serviceId))),
-    ({ serviceId }) => serviceId,
-  );
-}
-
 /**
  * Looks up a name for the container at `own`. Under Compose a service's name is the container's own address, which programs bind
  * to and health checks probe. That holds here for a task that is not ready, or is its service's only backend.
@@ -77,30 +69,40 @@ export function resolveName(table: NameTable, name: string, own: Readonly<Record
 
 /**
  * Names of a cluster network: a service by its virtual address, or by all its ready tasks in `dnsrr` mode; `tasks.NAME` always by its
- * tasks; each endpoint by names of its own.
+ * tasks; each endpoint by names of its own. Valid until the index changes.
  */
-export function clusterNames(state: NetworkState): NameTable {
-  const table = new TableBuilder();
-  const backends = backendsByService(state);
-  const services = new Map(state.services.map((service) => [service.id, service]));
-  const readyNames = new Set(state.endpoints.flatMap(({ ready, names }) => (ready ? names : [])));
-  for (const service of state.services) {
-    const tasks = (backends.get(service.id) ?? []).flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]);
-    const own = [service.ipv4, service.ipv6].filter((address) => address !== '');
-    for (const name of [service.name, ...service.aliases]) {
-      table.add(name, own.length > 0 ? own : tasks);
-      table.add(`tasks.${name}`, tasks);
-    }
-    table.own(service.name, own);
-  }
-  for (const { names, aliases, serviceId, ipv4, ipv6, ready } of state.endpoints) {
+export function clusterNames(index: NetworkIndex): NameTable {
+  const cache = new Map<string, Answer>();
+  const answer = (name: string): Answer | undefined => {
+    const found = cache.get(name) ?? clusterAnswer(index, name);
+    if (found !== undefined) cache.set(name, found);
+    return found;
+  };
+  const owner = (address: string): string | undefined =>
+    index.servicesByAddress.get(address)[0]?.name ?? index.endpointAt(address)?.names[0];
+  const selfServed = (address: string): NetworkService | undefined => {
+    const { serviceId = '', ready = false } = index.endpointAt(address) ?? {};
+    return !ready || index.backendsOf(serviceId).length === 1 ? index.services.get(serviceId) : undefined;
+  };
+  return { answers: { get: answer }, owners: { get: owner }, selfServed: { get: selfServed } };
+}
+
+function clusterAnswer(index: NetworkIndex, name: string): Answer | undefined {
+  const services = index.servicesByName.get(name);
+  const byTasks = name.startsWith('tasks.') ? index.servicesByName.get(name.slice('tasks.'.length)) : [];
+  const named = index.byName.get(name);
+  const ready = named.filter((endpoint) => endpoint.ready);
+  const holders = [
+    ...services.filter(({ ipv4, ipv6 }) => ipv4 + ipv6 !== ''),
+    ...[...services.filter(({ ipv4, ipv6 }) => ipv4 + ipv6 === ''), ...byTasks].flatMap(({ id }) =>
+      index.backendsOf(id),
+    ),
     // During an update two tasks share the names of one slot.
-    for (const name of names) if (ready || !readyNames.has(name)) table.add(name, [ipv4, ipv6]);
-    const service = services.get(serviceId);
-    if (service && (!ready || backends.get(serviceId)?.length === 1)) table.selfServed.set(ipv4, service);
-    // A service answers for its tasks' shared names; where there is none, they must not lead to who takes no traffic.
-    if (ready && !services.has(serviceId)) for (const name of aliases) table.add(name, [ipv4, ipv6]);
-    table.own(names[0] ?? '', [ipv4, ipv6]);
-  }
-  return table;
+    ...(ready.length > 0 ? ready : named),
+    // A service answers for its tasks' aliases.
+    ...index.readyByAlias.get(name).filter(({ serviceId }) => !index.services.has(serviceId)),
+  ];
+  if (services.length + byTasks.length + holders.length === 0) return undefined;
+  const addresses = (family: Family): string[] => [...new Set(holders.map((holder) => holder[family]))].filter(Boolean);
+  return { ipv4: addresses('ipv4'), ipv6: addresses('ipv6') };
 }

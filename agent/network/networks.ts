@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import type { Network } from '../../proto/gen/tallship/v1/Network.ts';
+import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Netlink } from '../host/index.ts';
@@ -69,9 +70,9 @@ export class Networks {
   }
 
   /** Moves unused built-in bridges away from host networks and nodes that appeared after their creation. Users cannot re-create them. */
-  relocatePredefined(): Promise<void> {
+  relocatePredefined(nodes: readonly NodeAddress[]): Promise<void> {
     return this.#lock.run('', async () => {
-      const taken = [...parseSubnets(this.#model.uplinks.connected), ...this.#nodeAddresses()];
+      const taken = [...parseSubnets(this.#model.uplinks.connected), ...this.#nodeAddresses(nodes)];
       for (const name of [defaultNetworkName, gatewayNetworkName]) {
         const network = this.#model.findNetwork(name);
         const own = parseSubnets(network?.subnets.map(({ cidr }) => cidr) ?? []);
@@ -146,6 +147,8 @@ export class Networks {
       device: known?.device ?? (await this.#device(driver, network.id, spec.driverOptions)),
       vni: network.vni,
       mtu: mtuOption(spec.driverOptions),
+      // A leader of an earlier version would omit the field.
+      ...(network.encrypted === true || known?.encrypted ? { encrypted: true } : {}),
     };
     if (JSON.stringify(known) !== JSON.stringify(record)) await this.#model.saveNetwork(record);
     return record;
@@ -230,12 +233,8 @@ export class Networks {
     );
   }
 
-  #nodeAddresses(): Subnet[] {
-    const all = this.#model.nodes.flatMap(({ network, addresses }) => [
-      network.vtepAddress,
-      network.ingressIpv4,
-      ...addresses,
-    ]);
+  #nodeAddresses(nodes: readonly NodeAddress[] = this.#model.nodes): Subnet[] {
+    const all = nodes.flatMap(({ network, addresses }) => [network.vtepAddress, network.ingressIpv4, ...addresses]);
     return parseSubnets(all.map(hostCidr));
   }
 

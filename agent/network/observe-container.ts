@@ -20,13 +20,23 @@ export async function observeContainer(
 ): Promise<ContainerView> {
   const name = request.containerName;
   const common = { id: request.containerId, name };
-  if (!isNamespace(path)) {
+  const state = await Promise.all([readInside(path, endpoints), readBalancer(path)]).catch((error: unknown) => {
+    // The container may stop while it is being read.
+    if (isNamespace(path)) throw error;
+  });
+  if (state === undefined) {
     const differences = [`container ${name}: network namespace is missing`];
     return { container: { ...common, devices: [] }, balances: [], differences };
   }
-  const [inside, balances] = await Promise.all([readInside(path, endpoints), readBalancer(path)]);
+  const [inside, balances] = state;
+  const assigned = new Set(endpoints.flatMap(({ endpoint }) => [endpoint.ipv4, endpoint.ipv6]));
+  const unassigned = inside.devices.flatMap(({ addresses }) => addresses).filter((address) => !assigned.has(address));
   return {
-    container: { ...common, devices: inside.devices },
+    container: {
+      ...common,
+      devices: inside.devices,
+      ...(unassigned.length === 0 ? {} : { unassignedAddresses: unassigned }),
+    },
     balances,
     differences: [...containerNetworkDrift(endpoints, inside), ...balanceDifferences(desired, balances)].map(
       (difference) => `container ${name}: ${difference}`,

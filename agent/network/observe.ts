@@ -1,5 +1,6 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Observation, ObservedNetwork } from '../../proto/model/index.ts';
-import { balancesOf } from './balancer-plan.ts';
+import type { VirtualService } from './balancer-plan.ts';
 import type { Context } from './context.ts';
 import { describeStep } from './describe-step.ts';
 import { hostState, vxlanPortOf } from './host-plan.ts';
@@ -10,16 +11,37 @@ import { planNamespace } from './plan.ts';
 import type { NamespaceState } from './plan.ts';
 import type { NetworkRecord, SandboxRecord } from './records.ts';
 
-/** What the kernel of this host has, beside what it should have. */
+/** The kernel lags behind the desired state while containers start and stop. Only a difference that outlasts these pauses is drift. */
+const recheckDelaysMs = [250, 750, 2000];
+
+/** The kernel's state, its drift from the desired state, and freshly measured paths. */
 export async function observeHost(context: Context): Promise<Observation> {
-  const { model, host, firewall, paths } = context;
+  const paths = await context.paths.refresh();
+  let observation = await readKernel(context);
+  for (const delayMs of recheckDelaysMs) {
+    if (observation.differences.length === 0) break;
+    const before = new Set(observation.differences);
+    await sleep(delayMs);
+    const again = await readKernel(context);
+    observation = { ...again, differences: again.differences.filter((difference) => before.has(difference)) };
+  }
+  const encryption = await context.wireguard.observe();
+  return {
+    ...observation,
+    ...(encryption === undefined ? {} : { encryption }),
+    paths,
+    poorPaths: context.paths.degraded(),
+  };
+}
+
+async function readKernel(context: Context): Promise<Observation> {
+  const { model, host, firewall } = context;
   const cluster = model.cluster();
   const own = [...model.sandboxes.values()].filter(({ request }) => request.mode === 'networks');
-  const [kernel, containers, publishedPorts, poorPaths] = await Promise.all([
+  const [kernel, containers, publishedPorts] = await Promise.all([
     host.observe(),
     Promise.all(own.map((sandbox) => observeContainer(sandbox, desiredBalances(context, sandbox)))),
     firewall.observe(),
-    paths.poor(),
   ]);
   const networks = await Promise.all(
     [...model.networks.values()].map((network) => observeNetwork(context, network, kernel, containers)),
@@ -32,7 +54,10 @@ export async function observeHost(context: Context): Promise<Observation> {
     networks: networks.map(({ network }) => network),
     containers: containers.map(({ container }) => container),
     publishedPorts,
-    poorPaths,
+    addresses: model.uplinks.addresses,
+    ingressAddresses: [cluster.self?.network.ingressIpv4, cluster.self?.network.ingressIpv6].flatMap(
+      (each) => each || [],
+    ),
     differences: [
       ...steps.map((step) => `host: ${describeStep(step)}`),
       ...networks.flatMap((each) => each.differences),
@@ -41,10 +66,10 @@ export async function observeHost(context: Context): Promise<Observation> {
   };
 }
 
-function desiredBalances({ model }: Context, { endpoints }: SandboxRecord) {
+export function desiredBalances({ model }: Context, { endpoints }: SandboxRecord): VirtualService[] {
   return endpoints.flatMap(({ endpoint }) => {
     const state = model.states.get(endpoint.networkId);
-    return state === undefined ? [] : balancesOf(state);
+    return state === undefined ? [] : state.balances();
   });
 }
 
@@ -54,21 +79,23 @@ interface NetworkView {
 }
 
 async function observeNetwork(
-  { model, overlays }: Context,
+  { model, overlays, wireguard }: Context,
   network: NetworkRecord,
   host: NamespaceState,
   containers: readonly ContainerView[],
 ): Promise<NetworkView> {
-  const { id, name, driver, vni, subnets } = network;
+  const { id, name, driver, vni, internal, subnets } = network;
   const reconciler = overlays.reconciler(id);
-  const common = { id, name, driver, vni, subnets: subnets.map(({ cidr }) => cidr) };
-  const virtualAddresses = virtualAddressesOf(model.states.get(id)?.services ?? [], containers);
+  const common = { id, name, driver, vni, internal, subnets: subnets.map(({ cidr }) => cidr) };
+  const virtualAddresses = virtualAddressesOf([...(model.states.get(id)?.services.values() ?? [])], containers);
   if (reconciler === undefined) {
     const observed = { ...common, ports: portsOf(host, network.device), remote: [], virtualAddresses };
     return { network: observed, differences: [] };
   }
   const kernel = await reconciler.observe();
-  const vteps = new Map(kernel.tunnels.map(({ mac, vtep }) => [mac, vtep]));
+  // The FDB of an encrypted network holds addresses inside WireGuard.
+  const outer = new Map(wireguard.tunnel?.peers.map(({ tunnelAddress, vtep }) => [tunnelAddress, vtep]));
+  const vteps = new Map(kernel.tunnels.map(({ mac, vtep }) => [mac, outer.get(vtep) ?? vtep]));
   const remote = kernel.neighbours.map(({ address, mac }) => ({ address, mac, vtep: vteps.get(mac) ?? '' }));
   const desired = overlayState(network, model.states.get(id), model.cluster(), [...model.sandboxes.values()]);
   return {

@@ -1,6 +1,7 @@
-import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
-import { endpointsOf, localVtepOf, tunnelMtu, vxlanPortOf } from './host-plan.ts';
+import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
+import { endpointsOf, isEncrypted, peersById, transportOf, vxlanPortOf } from './host-plan.ts';
 import type { Cluster } from './host-plan.ts';
+import type { NetworkIndex } from './network-index.ts';
 import { emptyNamespace } from './plan.ts';
 import type { NamespaceState } from './plan.ts';
 import type { NetworkRecord, SandboxRecord } from './records.ts';
@@ -13,17 +14,20 @@ import type { NetworkRecord, SandboxRecord } from './records.ts';
 export const overlayBridge = 'br0';
 const tunnelDevice = 'vx0';
 
-export function overlayMtu(network: NetworkRecord, { self, underlayMtu }: Cluster): number {
-  return network.mtu === 0 ? tunnelMtu(underlayMtu, self?.network.vtepAddress ?? '') : network.mtu;
+export function overlayMtu(network: NetworkRecord, cluster: Cluster): number {
+  const encrypted = isEncrypted(network, cluster);
+  const { mtu } = transportOf(cluster, encrypted);
+  // An explicit MTU may predate encryption.
+  return encrypted ? Math.min(mtu, network.mtu || mtu) : network.mtu || mtu;
 }
 
 export function overlayState(
   network: NetworkRecord,
-  state: NetworkState | undefined,
+  state: NetworkIndex | undefined,
   cluster: Cluster,
   sandboxes: readonly SandboxRecord[],
 ): NamespaceState {
-  const local = localVtepOf(cluster);
+  const { local } = transportOf(cluster, isEncrypted(network, cluster));
   const common = { mtu: overlayMtu(network, cluster), up: true, mac: '' };
   const ports = endpointsOf(network.id, sandboxes).map(
     ({ port }) => ({ ...common, name: port, kind: 'port', master: overlayBridge }) as const,
@@ -31,8 +35,7 @@ export function overlayState(
   const vxlan = { vni: network.vni, local, port: vxlanPortOf(cluster.self), proxy: true };
   const tunnel = { ...common, name: tunnelDevice, kind: 'vxlan', master: overlayBridge, vxlan } as const;
   return {
-    ...emptyNamespace,
-    ...remoteEntries(state, cluster),
+    ...remoteEntries(network, state, cluster, [...(state?.endpoints.values() ?? [])]),
     links: [
       { ...common, name: overlayBridge, kind: 'bridge', master: '' },
       ...(local === '' ? [] : [tunnel]),
@@ -41,21 +44,28 @@ export function overlayState(
   };
 }
 
-function remoteEntries(
-  state: NetworkState | undefined,
-  { self, peers }: Cluster,
-): Pick<NamespaceState, 'neighbours' | 'tunnels'> {
-  if (state === undefined || self === undefined) return { neighbours: [], tunnels: [] };
-  const vteps = new Map(peers.map(({ nodeId, network }) => [nodeId, network.vtepAddress]));
+/** The FDB and neighbour entries for those of the given endpoints that are on other nodes. */
+export function remoteEntries(
+  network: NetworkRecord,
+  state: NetworkIndex | undefined,
+  cluster: Cluster,
+  endpoints: readonly NetworkEndpoint[],
+): NamespaceState {
+  if (state === undefined || cluster.self === undefined) return emptyNamespace;
+  const { vtepOf } = transportOf(cluster, isEncrypted(network, cluster));
   const device = tunnelDevice;
-  const remote = state.endpoints.flatMap((endpoint) => {
-    const vtep = vteps.get(endpoint.nodeId) ?? '';
-    return vtep === '' || endpoint.mac === '' ? [] : [{ ...endpoint, vtep }];
+  const remote = endpoints.flatMap((endpoint) => {
+    const node = peersById(cluster.peers).get(endpoint.nodeId);
+    const vtep = node === undefined ? '' : vtepOf(node.network);
+    return vtep === '' || endpoint.mac === '' ? [] : [{ endpoint, vtep }];
   });
   return {
-    tunnels: remote.map(({ mac, vtep }) => ({ device, mac, vtep })),
-    neighbours: remote.flatMap(({ mac, ipv4, ipv6 }) =>
-      [ipv4, ipv6].filter((address) => address !== '').map((address) => ({ device, address, mac })),
+    ...emptyNamespace,
+    tunnels: remote.map(({ endpoint: { mac }, vtep }) => ({ device, mac, vtep })),
+    neighbours: remote.flatMap(({ endpoint: { id, mac, ipv4, ipv6 } }) =>
+      [ipv4, ipv6]
+        .filter((address) => state.endpointAt(address)?.id === id)
+        .map((address) => ({ device, address, mac })),
     ),
   };
 }

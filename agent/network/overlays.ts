@@ -10,7 +10,8 @@ import { skipBridgeFirewall } from './sysctl.ts';
 export interface OverlaysOptions {
   readonly model: NetworkModel;
   readonly home: Netlink;
-  /** Folder of namespace files. */
+  readonly wireguardNamespace: () => string;
+  /** Directory of namespace files. */
   readonly namespaces: string;
   readonly restorePort: (device: string) => void;
   readonly report: (message: string, details: object) => void;
@@ -53,7 +54,7 @@ export class Overlays {
   }
 
   #open({ id, name }: NetworkRecord): NamespaceReconciler {
-    const { model, home, restorePort, report } = this.#options;
+    const { model, home, wireguardNamespace, restorePort, report } = this.#options;
     const path = this.#pathOf(id);
     if (!isNamespace(path)) {
       deleteNamespace(path);
@@ -63,6 +64,7 @@ export class Overlays {
       name: `overlay ${name}`,
       path,
       home,
+      wireguardNamespace,
       scope: { ownsLink: (link) => link !== 'lo' },
       desired: () => {
         const network = model.networks.get(id);

@@ -1,97 +1,91 @@
-import type { DegradedPath } from '../../proto/model/index.ts';
-import { PathProbe, answersEcho, notePathMtu, pathMtu } from '../host/index.ts';
+import type { DegradedPath, PathHealth } from '../../proto/model/index.ts';
 import { DebounceTimer } from './debounce-timer.ts';
-import { vxlanPortOf } from './host-plan.ts';
 import type { NetworkModel } from './model.ts';
+import { PathMeter, lossSamples } from './path-meter.ts';
+import { PathSchedule } from './path-schedule.ts';
+import { PeerPaths } from './peer-paths.ts';
+import type { WireguardReconciler } from './wireguard/reconciler.ts';
 
-/** The kernel forgets after ten minutes what a path carries. */
-const periodMs = 4 * 60_000;
+const periodMs = 1000;
+/** Tasks move without a change of nodes, which changes the peers that matter most. */
+const roundsPerUpdate = 30;
+const quickSamples = 20;
+const concurrentPathsMax = 64;
 
-const waitLimitMs = 1000;
-/** Every IPv4 path carries this much (RFC 791). */
-const mtuMin = 576;
-
-/**
- * Measures what the paths to the other hosts carry. Where that is less than this host's device does, the tunnels' kernel tells containers
- * so, for each destination by itself.
- */
+/** Continuously measures reachability, loss, round-trip time and MTU on the data path to other nodes, and repairs MTU black holes. */
 export class PathMonitor implements Disposable {
+  readonly peers: PeerPaths;
   readonly #model: NetworkModel;
-  readonly #probe = new PathProbe();
-  readonly #alarm = new DebounceTimer(() => this.measure());
-  #searching = false;
-  #ended = false;
+  readonly #wireguard: WireguardReconciler;
+  readonly #schedule = new PathSchedule<PathMeter>();
+  readonly #timer = new DebounceTimer(() => this.#round());
+  #meters: ReadonlyMap<string, PathMeter> = new Map();
+  #roundsUntilUpdate = 0;
+  #tunnel: WireguardReconciler['tunnel'];
 
-  constructor(model: NetworkModel) {
+  constructor(model: NetworkModel, wireguard: WireguardReconciler) {
     this.#model = model;
+    this.peers = new PeerPaths(model, wireguard);
+    this.#wireguard = wireguard;
   }
 
+  /** Call when nodes or the host's interfaces have changed. */
   measure(): void {
-    const port = vxlanPortOf(this.#model.cluster().self);
-    for (const vtep of this.#others()) this.#probe.send(vtep, port, this.#model.underlayMtu);
-    this.#alarm.within(periodMs);
-    // Without a free socket it waits for the next time.
-    this.#search().catch(() => undefined);
+    this.#roundsUntilUpdate = 0;
+    this.#timer.within(periodMs);
   }
 
-  /** One after the other: most answer at once, and hundreds of hosts must not take as many sockets. */
-  async #search(): Promise<void> {
-    const { self } = this.#model.cluster();
-    if (this.#searching || self === undefined) return;
-    this.#searching = true;
-    try {
-      for (const vtep of this.#others())
-        if (!this.#ended && !vtep.includes(':')) await this.#findLoss(this.#model.localVtep, vtep);
-    } finally {
-      this.#searching = false;
-    }
+  /** The latest results for the watched paths. */
+  health(): PathHealth[] {
+    return this.#schedule.watched.map(({ health }) => health);
   }
 
-  /**
-   * Some routers drop large packets without a word, and so do switches that take smaller frames than the hosts send.
-   * Where only small ones are answered we look for the largest that passes, and tell the kernel in the router's place.
-   */
-  async #findLoss(own: string, vtep: string): Promise<void> {
-    const passes = (bytes: number): Promise<boolean> => answersEcho(vtep, waitLimitMs, { bytes });
-    let [good, bad] = [mtuMin, this.#model.underlayMtu];
-    // Asked twice, for any packet may be lost.
-    if ((await passes(bad)) || !(await passes(good)) || (await passes(bad))) return;
-    while (bad - good > 1) {
-      const middle = (good + bad) >> 1;
-      if (await passes(middle)) good = middle;
-      else bad = middle;
-    }
-    notePathMtu(own, vtep, good);
+  /** Measures the watched paths now. */
+  async refresh(): Promise<PathHealth[]> {
+    this.#update();
+    await Promise.all(this.#schedule.watched.map((meter) => meter.refresh(quickSamples)));
+    return this.health();
   }
 
-  /** Other hosts to which less gets through at once than this host's device could send, or nothing. */
-  async poor(): Promise<DegradedPath[]> {
-    const { peers } = this.#model.cluster();
-    const all = peers
-      .filter(({ network }) => network.vtepAddress !== '' && network.ingressIpv4 !== '')
-      .map(async ({ network: { vtepAddress: vtep, ingressIpv4 } }) => {
-        // Through the tunnel, as containers go: the hosts themselves may well reach each other while its port is closed.
-        return { vtep, mtu: (await answersEcho(ingressIpv4, waitLimitMs)) ? mtuOf(vtep) : 0 };
-      });
-    return (await Promise.all(all)).filter(({ mtu }) => mtu < this.#model.underlayMtu);
+  /** Measures the paths to the given nodes now, watched or not, with a full sample. */
+  async test(nodeIds: ReadonlySet<string>): Promise<PathHealth[]> {
+    this.#update();
+    const meters = [...this.#meters.values()].filter(({ path }) => nodeIds.has(path.nodeId));
+    for (let start = 0; start < meters.length; start += concurrentPathsMax)
+      await Promise.all(meters.slice(start, start + concurrentPathsMax).map((meter) => meter.refresh(lossSamples)));
+    return meters.map(({ health }) => health);
   }
 
-  #others(): string[] {
-    return this.#model.cluster().peers.flatMap(({ network }) => network.vtepAddress || []);
+  /** Watched paths that are down, or whose MTU is below the interface's. */
+  degraded(): DegradedPath[] {
+    return this.#schedule.watched
+      .flatMap(({ path, health: { vtep, state, mtu = Infinity } }) => {
+        if (state === 'down') return [{ vtep, mtu: 0 }];
+        return mtu < path.interfaceMtu ? [{ vtep, mtu }] : [];
+      })
+      .toSorted((a, b) => a.vtep.localeCompare(b.vtep));
+  }
+
+  #round(): void {
+    this.#update();
+    if (this.#model.nodes.length < 2) return;
+    this.#roundsUntilUpdate--;
+    this.#timer.within(periodMs);
+    for (const meter of this.#schedule.nextRound()) void meter.poll();
+  }
+
+  #update(): void {
+    if (this.#roundsUntilUpdate > 0 && this.#model.nodes.length > 1 && this.#tunnel === this.#wireguard.tunnel) return;
+    this.#tunnel = this.#wireguard.tunnel;
+    this.#roundsUntilUpdate = roundsPerUpdate;
+    const before = this.#meters;
+    this.#meters = new Map(this.peers.list().map((path) => [path.key, before.get(path.key) ?? new PathMeter(path)]));
+    const nodeIds = this.#model.states.values().flatMap((state) => state.byNode.keys());
+    this.#schedule.update([...this.#meters.values()], () => new Set(nodeIds));
   }
 
   [Symbol.dispose](): void {
-    this.#ended = true;
-    this.#alarm[Symbol.dispose]();
-    this.#probe[Symbol.dispose]();
-  }
-}
-
-function mtuOf(vtep: string): number {
-  try {
-    return pathMtu(vtep);
-  } catch {
-    // Without a route nothing is known of the path.
-    return Infinity;
+    this.#timer[Symbol.dispose]();
+    this.peers[Symbol.dispose]();
   }
 }

@@ -137,7 +137,8 @@ export function planNamespace(desired: NamespaceState, observed: NamespaceState)
 
 const same = (): boolean => true;
 
-const ruleKey = (rule: RuleState): string => `${rule.family} ${rule.priority} ${rule.mark}/${rule.mask} ${rule.table}`;
+export const ruleKey = (rule: RuleState): string =>
+  `${rule.family} ${rule.priority} ${rule.mark}/${rule.mask} ${rule.table}`;
 
 interface Difference<T> {
   /** Desired, and missing or different. */

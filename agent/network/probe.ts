@@ -1,21 +1,21 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { Socket } from 'node:net';
-import type { Listener, ProbeResult } from '../../proto/model/index.ts';
-import { answersEcho, inNamespace, openSocket } from '../host/index.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Listener, PathQuality, ProbeResult, ProbeTarget } from '../../proto/model/index.ts';
+import { inNamespace, openSocket, pathMtu, sendEchoes } from '../host/index.ts';
 import { familyOf } from './ip.ts';
 import { isRelayPort } from './ipv6-fallback.ts';
+import { findMtu } from './mtu-search.ts';
 
-/** Attempts to reach an address from inside a container. */
+/** Attempts to reach an address from a container or from the host. */
 
-export interface ProbeRequest {
-  /** Path of the container's network namespace. */
-  readonly namespace: string;
-  readonly address: string;
-  /** TCP; 0 asks for an echo only, which the other end's kernel answers whatever runs there. */
-  readonly port: number;
+export interface ProbeRequest extends ProbeTarget {
+  /** Path of the container's network namespace; the host's when absent. */
+  readonly namespace?: string | undefined;
 }
 
 const waitLimitMs = 2000;
+const echoBytesMax = 9216;
 
 const outcomes: Readonly<Record<string, ProbeResult['outcome']>> = {
   ECONNREFUSED: 'refused',
@@ -24,26 +24,58 @@ const outcomes: Readonly<Record<string, ProbeResult['outcome']>> = {
   ENETUNREACH: 'unreachable',
 };
 
-export async function probe({ namespace, address, port }: ProbeRequest): Promise<ProbeResult> {
-  const start = performance.now();
-  const result = (outcome: ProbeResult['outcome'], localPort: number): ProbeResult => ({
-    outcome,
-    tookMs: performance.now() - start,
-    localPort,
-  });
-  if (port === 0) return result((await answersEcho(address, waitLimitMs, { namespace })) ? 'answered' : 'silent', 0);
+export async function probe(request: ProbeRequest): Promise<ProbeResult> {
+  const attempt = request.port === 0 ? echo(request) : connect(request);
+  if (request.samples === undefined) return attempt;
+  // The measurement must not delay a prompt reply, nor wait for a timeout.
+  await Promise.race([attempt, sleep(100)]);
+  const [result, quality] = await Promise.all([attempt, measure(request, request.samples)]);
+  return quality === undefined ? result : { ...result, quality };
+}
+
+async function echo({ namespace, address, token, count = 1 }: ProbeRequest): Promise<ProbeResult> {
+  const { sent, rttMs } = await sendEchoes(address, { namespace, id: token, count, waitMs: waitLimitMs });
+  if (rttMs !== undefined) return { outcome: 'answered', tookMs: rttMs, localPort: 0 };
+  return { outcome: sent === 0 ? 'unreachable' : 'silent', tookMs: sent === 0 ? 0 : waitLimitMs, localPort: 0 };
+}
+
+/** Undefined if no echo request is answered. */
+async function measure({ namespace, address }: ProbeRequest, count: number): Promise<PathQuality | undefined> {
+  const { sent, received, rttMs } = await sendEchoes(address, { namespace, count, waitMs: 1000 });
+  if (rttMs === undefined) return undefined;
+  const quality = { sent, loss: (sent - received) / sent, rttMs };
+  const assumed = (): number => Math.min(pathMtu(address, namespace), echoBytesMax);
+  // The first large packets make both ends learn a reduced path MTU, as an application's would.
+  for (let attempt = 0; attempt < 3; attempt++) {
+    const bytes = assumed();
+    const large = await sendEchoes(address, { namespace, bytes, count: 1, waitMs: 100 + 2 * rttMs });
+    if (large.received > 0) return { ...quality, mtu: bytes };
+  }
+  const mtu = await findMtu((burst) => sendEchoes(address, { ...burst, namespace }), { ...quality, upper: assumed() });
+  if (mtu === undefined) return quality;
+  return { ...quality, mtu, ...(mtu < assumed() ? { droppedBytes: assumed() } : {}) };
+}
+
+async function connect({ namespace, address, port, token = 0 }: ProbeRequest): Promise<ProbeResult> {
   const any = familyOf(address) === 'ipv6' ? '::' : '0.0.0.0';
-  const own = openSocket({ namespace, protocol: 'tcp', address: any, port: 0 });
+  const own = openSocket({
+    ...(namespace === undefined ? {} : { namespace }),
+    protocol: 'tcp',
+    address: any,
+    port: token,
+  });
+  const start = performance.now();
   const socket = new Socket({ fd: own.descriptor, readable: true, writable: true });
   const ended = Promise.withResolvers<ProbeResult['outcome']>();
   socket.once('connect', () => ended.resolve('answered'));
   socket.once('error', (error) => ended.resolve(('code' in error && outcomes[String(error.code)]) || 'silent'));
-  const timeouts = setTimeout(() => ended.resolve('silent'), waitLimitMs);
+  // Timers run before I/O, so a stalled event loop gets one more turn to see the result.
+  const timer = setTimeout(() => setImmediate(() => ended.resolve('silent')), waitLimitMs);
   socket.connect({ host: address, port });
   const outcome = await ended.promise;
-  clearTimeout(timeouts);
+  clearTimeout(timer);
   socket.destroy();
-  return result(outcome, own.port);
+  return { outcome, tookMs: performance.now() - start, localPort: own.port };
 }
 
 const listening = '0A';

@@ -1,5 +1,5 @@
 import { mkdirSync, readFileSync, readdirSync, rmSync } from 'node:fs';
-import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { appendFile, mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { writeFileAtomic } from '../host/index.ts';
@@ -10,11 +10,13 @@ export interface RecordStoreOptions {
   readonly durable: boolean;
 }
 
-/** One JSON file per record, named by its id. A file is always whole; one that cannot be read is left out. */
+/** One file per record, named by its id: a line of JSON, and one more for each appended change. An unreadable file is left out. */
 export class RecordStore<T> {
   readonly #options: RecordStoreOptions;
   /** Two writes of one record must not share a temporary file, and the later must win. */
   readonly #lock = new KeyedLock();
+  /** How many more characters may be appended to a file before it is rewritten. */
+  readonly #room = new Map<string, number>();
 
   constructor(options: RecordStoreOptions) {
     this.#options = options;
@@ -22,15 +24,16 @@ export class RecordStore<T> {
   }
 
   /** All records by id. `parse` gives undefined for what is not one. */
-  readAll(parse: (value: unknown) => T | undefined): Map<string, T> {
-    const records = new Map<string, T>();
+  readAll<Parsed = T>(parse: (value: unknown, changes: readonly unknown[]) => Parsed | undefined): Map<string, Parsed> {
+    const records = new Map<string, Parsed>();
     for (const name of readdirSync(this.#options.directory)) {
       if (!name.endsWith('.json')) {
         // A crash came before the file got its name.
         rmSync(join(this.#options.directory, name), { force: true });
         continue;
       }
-      const record = parse(readJson(join(this.#options.directory, name)));
+      const [first, ...changes] = readLines(join(this.#options.directory, name));
+      const record = parse(first, changes);
       if (record !== undefined) records.set(name.slice(0, -'.json'.length), record);
     }
     return records;
@@ -38,10 +41,30 @@ export class RecordStore<T> {
 
   write(id: string, record: T): Promise<void> {
     const text = JSON.stringify(record);
-    return this.#lock.run(id, () => this.#writeNow(this.#pathOf(id), text));
+    this.#room.set(id, text.length);
+    return this.#update(id, (path) => this.#writeNow(path, text));
+  }
+
+  /** Stores a change, without fsync. Once the changes outgrow the record, `whole` is written instead. */
+  append(id: string, change: object, whole: () => T): Promise<void> {
+    const line = `\n${JSON.stringify(change)}`;
+    const room = (this.#room.get(id) ?? 0) - line.length;
+    if (room < 0) return this.write(id, whole());
+    this.#room.set(id, room);
+    return this.#update(id, (path) => appendFile(path, line));
+  }
+
+  async #update(id: string, write: (path: string) => Promise<void>): Promise<void> {
+    try {
+      await this.#lock.run(id, () => write(this.#pathOf(id)));
+    } catch (error) {
+      this.#room.delete(id);
+      throw error;
+    }
   }
 
   remove(id: string): Promise<void> {
+    this.#room.delete(id);
     return this.#lock.run(id, () => rm(this.#pathOf(id), { force: true }));
   }
 
@@ -58,10 +81,12 @@ export class RecordStore<T> {
   }
 }
 
-function readJson(path: string): unknown {
+function readLines(path: string): unknown[] {
+  const values: unknown[] = [];
   try {
-    return JSON.parse(readFileSync(path, 'utf8'));
+    for (const line of readFileSync(path, 'utf8').split('\n')) values.push(JSON.parse(line));
   } catch {
-    return undefined;
+    // A crash may have cut the last change short. It was never acknowledged.
   }
+  return values;
 }

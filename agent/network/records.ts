@@ -33,6 +33,8 @@ export interface NetworkRecord {
   readonly vni: number;
   /** 0 for what the devices below allow. */
   readonly mtu: number;
+  /** An overlay that is encrypted whatever the cluster's setting. */
+  readonly encrypted?: true;
 }
 
 /** A live attachment with what only the agent needs to know of it. */

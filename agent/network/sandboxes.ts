@@ -1,15 +1,14 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { createNamespace, createOwnedNamespace, deleteNamespace, isNamespace } from '../host/index.ts';
-import { balancesOf } from './balancer-plan.ts';
 import type { VirtualService } from './balancer-plan.ts';
 import { ContainerReconciler } from './container-reconciler.ts';
 import type { Context } from './context.ts';
 import { repairEndpoints, attachEndpoint, setDefaultRoutes, detachEndpoint } from './endpoints.ts';
 import { gatewayEndpointOf } from './host-plan.ts';
+import { repairCounts } from './repairs.ts';
 import { NameTables } from './name-source.ts';
 import { setLoopbackUp } from './attach.ts';
 import { withoutPrefixLength, gatewayNetworkName, providesGateway } from './records.ts';
@@ -34,7 +33,6 @@ export class Sandboxes {
   readonly #lock = new KeyedLock();
   readonly #names: NameTables;
   readonly #reconcilers = new Map<string, ContainerReconciler>();
-  readonly #balances = new WeakMap<NetworkState, readonly VirtualService[]>();
   #turn = 0;
 
   constructor(context: Context) {
@@ -184,6 +182,7 @@ export class Sandboxes {
       if (record === undefined || !isAlive(record)) return;
       const lost = await repairEndpoints(this.#context, record);
       if (lost.length === 0) return;
+      repairCounts.container++;
       const container = record.request.containerName;
       this.#context.report('container network configuration has drifted; repairing it', { container, lost });
     });
@@ -303,7 +302,7 @@ export class Sandboxes {
       containerId,
       namespace: record.path,
       names: this.#names.sourceFor(containerId),
-      forwardTo: this.#forwardTo(record),
+      forwardTo: this.forwardTo(record),
       ...(record.nameServer === undefined ? {} : { place: record.nameServer }),
     });
     const named = { ...record, nameServer };
@@ -327,7 +326,7 @@ export class Sandboxes {
   }
 
   /** A container that has only internal networks must not reach the world by way of names either. */
-  #forwardTo({ request, endpoints }: SandboxRecord): ForwardServer[] {
+  forwardTo({ request, endpoints }: SandboxRecord): ForwardServer[] {
     const isOpen = ({ endpoint }: EndpointRecord): boolean => {
       const network = this.#context.model.networks.get(endpoint.networkId);
       return network !== undefined && !network.internal;
@@ -337,20 +336,10 @@ export class Sandboxes {
     return this.#hostResolver().servers.map((address) => ({ address, inside: false }));
   }
 
-  /** Worked out once per state, not once per container. */
-  #balancesIn(state: NetworkState): readonly VirtualService[] {
-    const known = this.#balances.get(state);
-    if (known !== undefined) return known;
-    const balances = balancesOf(state);
-    this.#balances.set(state, balances);
-    return balances;
-  }
-
   async #balanceOne({ request, endpoints }: SandboxRecord): Promise<void> {
-    const balances: VirtualService[] = endpoints.flatMap(({ endpoint }) => {
-      const state = this.#context.model.states.get(endpoint.networkId);
-      return state === undefined ? [] : this.#balancesIn(state);
-    });
+    const lists = endpoints.map(({ endpoint }) => this.#context.model.states.get(endpoint.networkId)?.balances() ?? []);
+    // Much faster than flat() on long lists.
+    const balances = Array.of<VirtualService>().concat(...lists);
     await this.#reconcilers.get(request.containerId)?.balance(balances);
   }
 

@@ -1,7 +1,7 @@
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { Netlink, addressDump, changeLink, isNamespace, parseAddress, sourceAddressFor } from '../host/index.ts';
 import type { Context } from './context.ts';
-import { mtuOf } from './host-plan.ts';
+import { isEncrypted, mtuOf } from './host-plan.ts';
 import { canonical } from './ip.ts';
 import { readLinks } from './kernel.ts';
 import { overlayMtu } from './overlay-plan.ts';
@@ -60,14 +60,32 @@ export class Underlay {
 
   /** A veth silently drops frames that exceed its MTU, so the container's end must change with the host's. */
   async #resizeContainers(): Promise<void> {
-    const { model, report } = this.#context;
-    const mtus = `${model.uplinks.mtu} ${model.underlayMtu}`;
+    const mtus = this.#mtuInputs();
     if (mtus === this.#appliedMtus) return;
     this.#appliedMtus = mtus;
-    for (const sandbox of model.sandboxes.values())
-      await this.#resize(sandbox).catch((error: unknown) =>
-        report('failed to update the MTU of a container', { error }),
-      );
+    for (const id of this.#context.model.sandboxes.keys()) await this.#resizeContainer(id);
+  }
+
+  /** Runs an operation that creates interfaces in a container, and corrects them if MTUs changed meanwhile. */
+  async whileAttaching<T>(containerId: string, attach: () => Promise<T>): Promise<T> {
+    const before = this.#appliedMtus;
+    const result = await attach();
+    if (this.#appliedMtus !== before) await this.#lock.run('', () => this.#resizeContainer(containerId));
+    return result;
+  }
+
+  #mtuInputs(): string {
+    const { model } = this.#context;
+    const cluster = model.cluster();
+    const encrypted = [...model.networks.values()].filter((network) => isEncrypted(network, cluster));
+    return [model.uplinks.mtu, model.underlayMtu, ...encrypted.map(({ id }) => id)].join();
+  }
+
+  async #resizeContainer(containerId: string): Promise<void> {
+    const { model, report } = this.#context;
+    const sandbox = model.sandboxes.get(containerId);
+    if (sandbox === undefined) return;
+    await this.#resize(sandbox).catch((error: unknown) => report('failed to update the MTU of a container', { error }));
   }
 
   async #resize({ path, endpoints, request }: SandboxRecord): Promise<void> {

@@ -10,7 +10,7 @@ import {
 } from '../host/index.ts';
 import type { Message, Netlink } from '../host/index.ts';
 import { DebounceTimer, reconcileDelayMs } from './debounce-timer.ts';
-import { defaultMtu } from './host-plan.ts';
+import { defaultMtu, ownsTable } from './host-plan.ts';
 import { parseSubnet, subnetText } from './ip.ts';
 import { readLinks } from './kernel.ts';
 import { withoutPrefixLength } from './records.ts';
@@ -81,7 +81,7 @@ export function watchUplinks(ownsLink: (name: string) => boolean, onChange: () =
   const matters = (message: Message): boolean =>
     message.type <= lastLinkMessage
       ? !ownsLink(parseLink(message).name)
-      : !linkScoped.test(parseRoute(message).destination);
+      : !ownsTable(parseRoute(message).table) && !linkScoped.test(parseRoute(message).destination);
   const notices = new NetlinkNotifications({
     groups: [noticeGroup.link, noticeGroup.route4, noticeGroup.route6],
     hear: (messages) => {

@@ -204,7 +204,7 @@ export interface Security {
   /** `default`, `unconfined`, or the text of a profile in Docker's JSON format. */
   readonly seccomp?: string;
   readonly noNewPrivileges?: boolean;
-  /** Profile name or `unconfined`; refused on hosts without AppArmor unless `unconfined`. */
+  /** Profile name or `unconfined`; the default profile when absent. */
   readonly apparmor?: string;
   /** Paths hidden and write-protected; Docker's lists when absent, none when empty. */
   readonly maskedPaths?: readonly string[];

@@ -66,6 +66,8 @@ export interface Container {
   /** The program that process 1 runs, with its arguments. */
   readonly path: string;
   readonly args: readonly string[];
+  /** Of the last run. Absent before the first, and for one that started before there was a default profile. */
+  readonly appArmorProfile?: string;
   readonly logPath: string;
   readonly execIds: readonly string[];
 }

@@ -8,7 +8,8 @@ import type { VolumeStore } from '../volume/types.ts';
 import type { Events } from './events.ts';
 import type { HostDefaults } from './host-defaults.ts';
 import type { Tools } from './monitor.ts';
-import type { SeccompProfile } from './oci/seccomp.ts';
+import type { AppArmor } from './apparmor.ts';
+import type { SeccompProfiles } from './seccomp-profiles.ts';
 import type { SeccompCache } from './seccomp-cache.ts';
 import type { Paths } from './paths.ts';
 import type { Units } from './units.ts';
@@ -47,7 +48,8 @@ export interface Context {
   readonly logs: ContainerLogs;
   readonly log: RuntimeLog;
   readonly facts: HostFacts;
-  readonly seccomp: SeccompProfile | undefined;
+  readonly appArmor: AppArmor;
+  readonly seccomp: SeccompProfiles;
   readonly seccompCache: SeccompCache;
   /** A static init that reaps children; undefined where none is installed. */
   readonly initPath: string | undefined;

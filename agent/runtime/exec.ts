@@ -226,5 +226,6 @@ function processOf(context: Context, { config, unit }: ExecSession): OciProcess 
     user: userIn(root, user, container.groups),
     hostname: hostnameOf(context, unit),
     capabilities: ownCapabilities(),
+    appArmorProfile: unit.container.appArmorProfile ?? container.security?.apparmor ?? '',
   });
 }

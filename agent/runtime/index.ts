@@ -11,3 +11,4 @@ export type * from './config.ts';
 export type * from './container.ts';
 export type * from './port.ts';
 export type { StopOptions } from './stop.ts';
+export { findAppArmor } from './apparmor.ts';

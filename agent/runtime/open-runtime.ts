@@ -7,6 +7,7 @@ import { hostFacts } from '../host/index.ts';
 import type { IdMap } from '../host/index.ts';
 import type { ContainerLogs } from '../logs/types.ts';
 import type { ContainerNetwork } from '../network/types.ts';
+import { AppArmor, findAppArmor } from './apparmor.ts';
 import type {
   ArchiveReader,
   BindSourceResolver,
@@ -22,7 +23,7 @@ import type { Runtime } from './port.ts';
 import { ContainerRuntime } from './runtime.ts';
 import { warnAboutRuntime } from './safe-versions.ts';
 import { SeccompCache } from './seccomp-cache.ts';
-import { loadDefaultProfile } from './spec-context.ts';
+import { SeccompProfiles } from './seccomp-profiles.ts';
 import { Units } from './units.ts';
 
 export interface RuntimeOptions {
@@ -61,6 +62,11 @@ async function makeContext(options: RuntimeOptions): Promise<Context> {
   const paths = new Paths(options.root, options.runDirectory);
   await mkdir(paths.exits, { recursive: true, mode: 0o710 });
   await mkdir(paths.root, { recursive: true, mode: 0o710 });
+  const facts = hostFacts();
+  const appArmorHost = findAppArmor();
+  if (facts.hasAppArmor && appArmorHost === undefined) {
+    options.log.warn({}, 'containers get no AppArmor profile; install the apparmor package and restart the agent');
+  }
   return {
     ...options,
     paths,
@@ -69,8 +75,9 @@ async function makeContext(options: RuntimeOptions): Promise<Context> {
     units: new Units(),
     events: new Events(Date.now),
     locks: new KeyedLock(),
-    facts: hostFacts(),
-    seccomp: loadDefaultProfile(),
+    facts,
+    appArmor: new AppArmor(appArmorHost, options.log),
+    seccomp: new SeccompProfiles(facts.hasSeccomp),
     initPath: ['/usr/bin/tini-static', '/usr/bin/docker-init'].find((path) => existsSync(path)),
     cgroupParent: options.cgroupParent ?? '/tallship',
     defaults: options.defaults ?? { ulimits: [] },

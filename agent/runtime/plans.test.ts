@@ -6,7 +6,7 @@ import { withDefaults } from './host-defaults.ts';
 import { mergeImage } from './merge-image.ts';
 import { capabilityNames, capabilitySets, namesOfMask } from './oci/capabilities.ts';
 import { toResources } from './oci/resources.ts';
-import { resolveProfile, withoutSysAdmin } from './oci/seccomp.ts';
+import { resolveProfile } from './oci/seccomp.ts';
 import { resolveUser } from './oci/user.ts';
 import { restartDelay } from './restart-policy.ts';
 import type { EndedRun } from './restart-policy.ts';
@@ -141,9 +141,6 @@ test('a seccomp profile keeps the rules of this host and container', () => {
     ['always', 'plain', 'new', 'mount'],
   );
   assert.deepEqual(resolved.architectures, ['SCMP_ARCH_X86_64', 'SCMP_ARCH_X86']);
-  const closed = withoutSysAdmin(resolved);
-  const allowed = closed.syscalls.filter(({ action }) => action === 'SCMP_ACT_ALLOW').flatMap(({ names }) => names);
-  assert.deepEqual(allowed, ['always', 'plain', 'new', 'clone']);
 });
 
 test('signals have names, numbers and real-time offsets', () => {

@@ -2,8 +2,9 @@ import type { Readable, Writable } from 'node:stream';
 import type { StepRunner } from '../build/types.ts';
 import type { LogQuery, LogRecord, LogSource } from '../logs/types.ts';
 import type { AttachmentRequest } from '../network/types.ts';
-import type { ContainerConfig, Limits, RestartPolicy } from './config.ts';
+import type { ContainerConfig, FileSpec, Limits, RestartPolicy } from './config.ts';
 import type { Container } from './container.ts';
+import type { UsageSample } from './sample.ts';
 
 /** A piece of what a process wrote, in the order in which it was read. On a terminal all is `stdout`. */
 export interface OutputChunk {
@@ -123,6 +124,8 @@ export interface Runtime {
   unpause(ref: string): Promise<void>;
   rename(ref: string, name: string): Promise<void>;
   update(ref: string, change: ContainerUpdate): Promise<void>;
+  /** Replaces the content of `config.files`, also while the container runs. The paths must be the same. */
+  rewriteFiles(ref: string, files: readonly FileSpec[]): Promise<void>;
   wait(ref: string, condition?: WaitCondition, signal?: AbortSignal): Promise<{ exitCode: number; error: string }>;
   remove(ref: string, options?: { readonly force?: boolean; readonly volumes?: boolean }): Promise<void>;
 
@@ -134,6 +137,7 @@ export interface Runtime {
   /** `psArgs` as for ps(1); default `-ef`. */
   top(ref: string, psArgs?: string): Promise<{ titles: string[]; processes: string[][] }>;
   stats(ref: string): Promise<Usage>;
+  sample(ref: string): UsageSample;
 
   createExec(ref: string, config: ExecConfig): Exec;
   /** Starts it; the streams are attached from the first byte on. */

@@ -83,6 +83,25 @@ if (inOwnMounts(import.meta.filename)) {
     }
   });
 
+  test('the default filter denies keyctl, and AF_ALG and AF_VSOCK sockets', async () => {
+    const [keyctl, socket] = process.arch === 'arm64' ? [219, 198] : [250, 41];
+    const calls = [
+      `${keyctl}, 0, -3, 0`,
+      ...[38, 40, 2 ** 32 + 40, 1, 2, 16].map((family) => `${socket}, ${family}, 2, 0`),
+    ];
+    const script = calls.map((call) => `print syscall(${call}) < 0 ? $! + 0 : 'ok', ' ';`).join('');
+    const { output } = await runToEnd(runtime, {
+      command: ['/usr/bin/perl', '-e', script],
+      mounts: ['/usr', '/lib', ...(process.arch === 'arm64' ? [] : ['/lib64'])].map((path) => ({
+        type: 'bind',
+        source: path,
+        target: path,
+        readOnly: true,
+      })),
+    });
+    assert.match(output, /^1 1 1 (1|38) ok ok ok/);
+  });
+
   test("a program that is not there is named, with the shell's exit code", async () => {
     const { id } = await runtime.create({ name: '', image: 'busybox', command: ['no-such-program'] });
     await assert.rejects(runtime.start(id), /no-such-program/);

@@ -5,7 +5,7 @@ import type { StepRunner } from '../build/types.ts';
 import type { LogQuery, LogRecord, LogSource } from '../logs/types.ts';
 import type { AttachmentRequest } from '../network/types.ts';
 import { adoptAll } from './adopt.ts';
-import type { ContainerConfig } from './config.ts';
+import type { ContainerConfig, FileSpec } from './config.ts';
 import { resolveContainerPath, shownPath, statResolvedPath, viewFiles } from './container-files.ts';
 import type { Container } from './container.ts';
 import type { Context } from './context.ts';
@@ -30,6 +30,9 @@ import type {
   WaitCondition,
 } from './port.ts';
 import { saveUnit } from './records.ts';
+import { rewriteFiles } from './rewrite-files.ts';
+import { sampleUsage, type UsageSample } from './sample.ts';
+import { cgroupPathOf } from './spec-context.ts';
 import { logTarget } from './start.ts';
 import { processIds, readUsage } from './stats.ts';
 import { stepRunner } from './step.ts';
@@ -137,6 +140,12 @@ export class ContainerRuntime implements Runtime {
     });
   }
 
+  async rewriteFiles(ref: string, files: readonly FileSpec[]): Promise<void> {
+    const unit = this.#unit(ref);
+    const bundle = this.#context.paths.bundle(unit.id);
+    await this.#locked(unit, async () => rewriteFiles(bundle, unit.container.config.files ?? [], files));
+  }
+
   async update(ref: string, change: ContainerUpdate): Promise<void> {
     const unit = this.#unit(ref);
     await this.#locked(unit, () => updateUnit(this.#context, unit, change));
@@ -164,6 +173,10 @@ export class ContainerRuntime implements Runtime {
 
   async top(ref: string, psArgs = '-ef'): Promise<{ titles: string[]; processes: string[][] }> {
     return listProcesses(await processIds(this.#context, this.#running(ref)), psArgs);
+  }
+
+  sample(ref: string): UsageSample {
+    return sampleUsage(this.#context.facts.cgroupMode, cgroupPathOf(this.#context, this.#running(ref)));
   }
 
   stats(ref: string): Promise<Usage> {

@@ -1,18 +1,15 @@
 import { existsSync, lstatSync, mkdirSync, readFileSync, unlinkSync } from 'node:fs';
 import { arch, hostname, release } from 'node:os';
 import { join } from 'node:path';
-import { AppError } from '../../proto/rpc/error.ts';
 import { readInside, userNamespaceOf } from '../host/index.ts';
 import type { Sandbox } from '../network/types.ts';
 import { commandOf, initMount, writeOwnFiles, secretMounts } from './bundle.ts';
-import type { ContainerConfig } from './config.ts';
 import type { Context } from './context.ts';
 import { deviceAccess, deviceNumbers } from './devices.ts';
 import { joinedNamespaces } from './joined.ts';
 import { sharedMemoryMounts } from './shared-memory.ts';
 import { namesOfMask } from './oci/capabilities.ts';
 import type { SpecContext } from './oci/build-spec.ts';
-import type { SeccompProfile } from './oci/seccomp.ts';
 import type { OciMount } from './oci/spec.ts';
 import { resolveUser } from './oci/user.ts';
 import type { ResolvedUser } from './oci/user.ts';
@@ -55,7 +52,8 @@ export async function gatherSpecContext(context: Context, unit: Unit, prepared: 
     joined: joinedNamespaces(context, config),
     cgroupsPath: cgroupPathOf(context, unit),
     cgroupVersion: context.facts.cgroupMode === 'v2' ? 2 : 1,
-    ...seccompFor(context, config),
+    ...context.seccomp.select(config.security),
+    appArmorProfile: await context.appArmor.select(config.security),
     capabilities: ownCapabilities(),
     architecture: goArchitectures[arch()] ?? arch(),
     kernel: release(),
@@ -112,33 +110,4 @@ function layered(mounts: readonly OciMount[]): OciMount[] {
   const byPlace = new Map(mounts.map((mount) => [mount.destination, mount]));
   const depth = ({ destination }: OciMount): number => destination.split('/').filter(Boolean).length;
   return [...byPlace.values()].toSorted((a, b) => depth(a) - depth(b));
-}
-
-function seccompFor(
-  context: Context,
-  { security = {} }: ContainerConfig,
-): Pick<SpecContext, 'seccomp' | 'seccompIsDefault'> {
-  const request = security.seccomp ?? 'default';
-  if (request === 'unconfined' || !context.facts.hasSeccomp) return { seccomp: undefined, seccompIsDefault: false };
-  if (request === 'default') return { seccomp: context.seccomp, seccompIsDefault: true };
-  return { seccomp: parseProfile(request), seccompIsDefault: false };
-}
-
-function parseProfile(text: string): SeccompProfile {
-  try {
-    const profile: SeccompProfile = JSON.parse(text);
-    if (typeof profile.defaultAction === 'string') return profile;
-  } catch {
-    // Said below: the position in a text that the user wrote elsewhere helps nobody.
-  }
-  throw new AppError('invalid', 'decoding seccomp profile failed: not a JSON object with a defaultAction');
-}
-
-/** The distribution's default profile; undefined where it is not installed. */
-export function loadDefaultProfile(path = '/usr/share/containers/seccomp.json'): SeccompProfile | undefined {
-  try {
-    return parseProfile(readFileSync(path, 'utf8'));
-  } catch {
-    return undefined;
-  }
 }

@@ -25,13 +25,14 @@ import { startWatchdog } from './watchdog.ts';
 /** Makes the container's surroundings and starts process 1. The caller holds the container's lock. Leaves nothing when it fails. */
 export async function startUnit(context: Context, unit: Unit): Promise<void> {
   try {
-    const { sandbox, spec } = await setUpRun(context, unit);
+    const { sandbox, spec, appArmorProfile } = await setUpRun(context, unit);
     const pid = await launch(context, unit);
     unit.began();
     unit.change(
       {
         ...freshRun,
         pid,
+        appArmorProfile,
         startedAt: timestamp(context.now()),
         endpoints: sandbox.endpoints,
         ports: sandbox.ports,
@@ -64,7 +65,10 @@ function connectAwaited(context: Context, unit: Unit): void {
   unit.awaited.clear();
 }
 
-async function setUpRun(context: Context, unit: Unit): Promise<{ sandbox: Sandbox; spec: OciSpec }> {
+async function setUpRun(
+  context: Context,
+  unit: Unit,
+): Promise<{ sandbox: Sandbox; spec: OciSpec; appArmorProfile: string }> {
   const bundle = context.paths.bundle(unit.id);
   await mkdir(bundle, { recursive: true, mode: 0o710 });
   await writeFile(runMark(context, unit.id), '');
@@ -77,7 +81,7 @@ async function setUpRun(context: Context, unit: Unit): Promise<{ sandbox: Sandbo
   const { config } = unit.container;
   const spec = context.seccompCache.withFilter(addCdiDevices(buildSpec(config, environment), config.cdiDevices ?? []));
   await writeFile(join(bundle, 'config.json'), specText(spec));
-  return { sandbox, spec };
+  return { sandbox, spec, appArmorProfile: environment.appArmorProfile };
 }
 
 async function launch(context: Context, unit: Unit): Promise<number> {

@@ -23,6 +23,8 @@ export interface BusOptions {
 }
 
 const reconnectWaitMs = 500;
+/** After two unanswered pings the client reconnects, which is much quicker after a cut than TCP's retransmission backoff. */
+const pingPeriodMs = 7000;
 
 interface SubscriptionRequest {
   readonly subject: string;
@@ -49,7 +51,9 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
       get key() {
         return credentials().key;
       },
-      ca: credentials().root,
+      get ca() {
+        return credentials().root;
+      },
       servername: serverName,
     };
     const opened = await connect({
@@ -57,6 +61,7 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
       name,
       tls,
       reconnect: true,
+      pingInterval: pingPeriodMs,
       maxReconnectAttempts: -1,
       reconnectDelayHandler: () => {
         // Nothing else ends a client that waits for its first connection.
@@ -82,7 +87,10 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
   const watch = async (opened: NatsConnection): Promise<void> => {
     for await (const { type } of opened.status()) {
       if (connection === opened && type === Events.Disconnect) isCutOff = true;
-      if (connection === opened && type === Events.Reconnect) isCutOff = false;
+      if (connection !== opened || type !== Events.Reconnect) continue;
+      isCutOff = false;
+      // The client gives up a subscription that a server denies, as those of older managers may.
+      for (const request of requests) if (request.live?.isClosed() === true) listen(opened, request);
     }
   };
 

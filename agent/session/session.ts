@@ -5,14 +5,8 @@ import type { HelloInput } from '../../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
 import type { NetworkVersionInput } from '../../proto/gen/tallship/v1/NetworkVersion.ts';
 import type { TaskStatusInput } from '../../proto/gen/tallship/v1/TaskStatus.ts';
-import {
-  AppError,
-  connect,
-  NotLeaderError,
-  type Client,
-  type ClientDuplex,
-  type Credentials,
-} from '../../proto/rpc/index.ts';
+import { AppError, connect, type Client, type ClientDuplex, type Credentials } from '../../proto/rpc/index.ts';
+import { ReconnectPolicy } from './reconnect-policy.ts';
 
 export type DispatcherClient = Client<'Dispatcher'>;
 
@@ -34,10 +28,12 @@ export interface SessionPorts {
   readonly log: Log;
 }
 
-const retryDelayMs = { first: 50, max: 1000 };
 /** The leader is taken for gone after as many heartbeat periods without any message. */
 const silentPeriodsMax = 4;
 const welcomeTimeoutMs = 5000;
+/** Each reported state is a Raft write. These are sent only if the task is still in one of them after the delay. */
+const transientStates: ReadonlySet<unknown> = new Set(['ACCEPTED', 'PREPARING', 'TASK_READY']);
+const transientDelayMs = 50;
 
 /**
  * The agent's standing conversation with the leader. It looks for the leader by itself, through any manager, for as long as it runs;
@@ -45,11 +41,13 @@ const welcomeTimeoutMs = 5000;
  */
 export class Session {
   readonly #ports: SessionPorts;
+  readonly #reconnect = new ReconnectPolicy(Math.random);
   readonly #stopped = new AbortController();
   /** Latest status per task that the leader has not been sent yet. */
   readonly #reports = new Map<string, TaskStatusInput>();
   #stream: ClientDuplex<AgentMessageInput, ManagerMessage> | undefined;
   #flushing = false;
+  #delayedFlush: NodeJS.Timeout | undefined;
   #isDescriptionStale = false;
   #done: Promise<void> | undefined;
 
@@ -73,7 +71,8 @@ export class Session {
   /** Sends the status with the next batch. While there is no leader it is kept: the newest per task. */
   report(taskId: string, status: TaskStatusInput): void {
     this.#reports.set(taskId, status);
-    void this.#flush();
+    if (!transientStates.has(status.state)) void this.#flush();
+    else this.#delayedFlush ??= setTimeout(() => void this.#flush(), transientDelayMs).unref();
   }
 
   /** Sends a message if connected. For state that `onConnected` reports in full. */
@@ -95,24 +94,17 @@ export class Session {
   async #run(): Promise<void> {
     const { signal } = this.#stopped;
     let leader: string | undefined;
-    let delayMs = retryDelayMs.first;
     for (let attempt = 0; !signal.aborted; attempt++) {
       const managers = this.#ports.managers();
       const address = leader ?? managers[attempt % Math.max(managers.length, 1)];
-      leader = undefined;
-      if (address !== undefined) {
-        const began = Date.now();
-        const error = await this.#converse(address).catch((reason: unknown) => reason);
-        if (signal.aborted) return;
-        if (error instanceof NotLeaderError && error.leader !== address) leader = error.leader;
-        if (error instanceof AppError && error.code === 'forbidden') this.#ports.onRefused(error);
-        this.#ports.log.debug({ address, err: error }, 'session ended');
-        if (Date.now() - began > welcomeTimeoutMs) delayMs = retryDelayMs.first;
-      }
-      // A known new leader is tried at once; otherwise all agents of a cluster must not knock in step.
-      if (leader === undefined)
-        await sleep(delayMs * (0.5 + Math.random()), undefined, { signal }).catch(() => undefined);
-      delayMs = Math.min(delayMs * 2, retryDelayMs.max);
+      const began = Date.now();
+      const error = address && (await this.#converse(address).catch((reason: unknown) => reason));
+      if (signal.aborted) return;
+      if (error instanceof AppError && error.code === 'forbidden') this.#ports.onRefused(error);
+      this.#ports.log.debug({ address, err: error }, 'session ended');
+      const next = this.#reconnect.next({ address, error, lastedMs: Date.now() - began });
+      leader = next.address;
+      await sleep(next.delayMs, undefined, { signal }).catch(() => undefined);
     }
   }
 
@@ -120,18 +112,24 @@ export class Session {
     const client = connect('Dispatcher', { address, credentials: this.#ports.credentials() });
     const ended = new AbortController();
     const stream = client.session({ signal: AbortSignal.any([ended.signal, this.#stopped.signal]) });
-    const silence = new Deadline(welcomeTimeoutMs, () => ended.abort());
+    const silence = new Deadline(Math.max(welcomeTimeoutMs, this.#reconnect.spreadMs / 2), () => ended.abort());
     let heartbeat: NodeJS.Timeout | undefined;
     let sequence = 0;
     try {
       await stream.write({ hello: this.#ports.hello() });
       for await (const message of stream) {
         silence.restart();
-        if (message.welcome !== undefined) {
-          const periodMs = message.welcome.heartbeatPeriodMs;
+        const periodMs = message.heartbeatPeriodMs ?? message.welcome?.heartbeatPeriodMs;
+        if (periodMs !== undefined) {
           silence.restart(periodMs * silentPeriodsMax);
+          // Restarting the interval must not skip a heartbeat.
+          this.acknowledge();
+          clearInterval(heartbeat);
           heartbeat = setInterval(() => void this.#beat(stream), periodMs);
+        }
+        if (message.welcome !== undefined) {
           this.#stream = stream;
+          this.#reconnect.connected();
           this.#ports.onConnected(client);
           void this.#flush();
         }
@@ -144,6 +142,7 @@ export class Session {
           }
           sequence = message.assignments.sequence;
         }
+        this.#reconnect.spreadMs = message.reconnectSpreadMs ?? this.#reconnect.spreadMs;
         this.#ports.onMessage(message, client);
       }
       throw new AppError('unavailable', `manager ${address} ended the session`);
@@ -164,6 +163,8 @@ export class Session {
 
   /** One batch at a time: what changes while it is written goes with the next. */
   async #flush(): Promise<void> {
+    clearTimeout(this.#delayedFlush);
+    this.#delayedFlush = undefined;
     const stream = this.#stream;
     if (this.#flushing || stream === undefined) return;
     this.#flushing = true;

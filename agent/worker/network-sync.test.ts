@@ -24,7 +24,6 @@ function begin(
       ...network,
     },
     fetch,
-    subscribe: () => () => undefined,
     onApplied: () => undefined,
     log: createLog({ component: 'test', level: 'silent' }),
   });

@@ -1,13 +1,15 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { untilAborted, type Log } from '../../proto/base/index.ts';
 import type { Assignments } from '../../proto/gen/tallship/v1/Assignments.ts';
+import type { FeedUpdate } from '../../proto/gen/tallship/v1/FeedUpdate.ts';
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import type { NetworkVersion } from '../../proto/gen/tallship/v1/NetworkVersion.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
 import { meshNetworkId, type Network } from '../../proto/model/index.ts';
-import { AppError, decode } from '../../proto/rpc/index.ts';
-import { mergeNetworkState } from './network-state.ts';
+import { nodesFeed } from '../../proto/rpc/feed-page.ts';
+import { AppError } from '../../proto/rpc/index.ts';
+import { digestsOf, FeedReplica } from './feed-replica.ts';
 
 /** The part of the host's network that the cluster drives. Every call brings the kernel to the given state, or throws why not. */
 export interface ClusterNetwork {
@@ -21,10 +23,8 @@ export interface ClusterNetwork {
 
 export interface NetworkSyncPorts {
   readonly network: ClusterNetwork;
-  /** The leader's complete state; rejects while there is no leader. */
+  /** The complete state, from a leader without feeds; rejects while there is no leader. */
   readonly fetch: (networkId: string) => Promise<NetworkState>;
-  /** Calls back with what the bus says of a network, until the result is called. */
-  readonly subscribe: (networkId: string, listener: (data: Uint8Array) => void) => () => void;
   /** The kernel has a newer version of a network. */
   readonly onApplied: () => void;
   readonly log: Log;
@@ -36,27 +36,30 @@ const retryMs = { first: 100, max: 5000 };
 /** One network of the cluster on this host: the newest state that is known, and the one that the kernel has. */
 interface Followed {
   network: Network;
-  known?: NetworkState;
+  readonly replica: FeedReplica;
   appliedVersion: number;
-  /** Newest version that anybody has told of. */
+  /** The newest version that a leader without feeds has announced. */
   wantedVersion: number;
   working: boolean;
-  /** The network's own wishes (subnets, options) changed since the last programming. */
+  /** The network or its content has changed since it was last programmed. */
   stale: boolean;
-  unsubscribe: () => void;
   applied: PromiseWithResolvers<void>;
 }
 
 /**
- * Keeps the kernel's view of the cluster's networks up to date. The bus brings changes at once; versions in the leader's heartbeats
- * tell when one was missed, and then the complete state is fetched.
+ * Keeps the kernel's view of the cluster's networks up to date from the session's feeds. A leader without feeds announces versions
+ * in its heartbeat responses, and the complete state is then fetched.
  */
 export class NetworkSync {
   readonly #ports: NetworkSyncPorts;
   readonly #followed = new Map<string, Followed>();
-  readonly #nodes = new Map<string, NodeAddress>();
+  readonly #nodes = new FeedReplica();
+  readonly #published = new FeedReplica();
+  /** Queued steps that have not started, and so will see any further change. */
+  readonly #waiting = new Set<string>();
   readonly #stopped = new AbortController();
   #meshVersion = 0;
+  #hasFeeds = false;
   /** Changes of nodes and published ports follow one another. */
   #queue: Promise<void> = Promise.resolve();
 
@@ -65,27 +68,32 @@ export class NetworkSync {
   }
 
   apply(assignments: Assignments): void {
-    if (assignments.complete) this.#nodes.clear();
-    for (const node of assignments.nodes) this.#nodes.set(node.nodeId, node);
-    for (const id of assignments.removedNodeIds) this.#nodes.delete(id);
-    if (assignments.complete || assignments.nodes.length > 0 || assignments.removedNodeIds.length > 0) {
-      const nodes = [...this.#nodes.values()];
-      this.#enqueue('nodes', () => this.#ports.network.applyNodes(nodes));
+    if (assignments.complete) {
+      this.#hasFeeds = assignments.feeds.length > 0;
+      for (const { replica } of this.#followed.values()) replica.discardPartial();
     }
-    if (assignments.published !== undefined) {
-      const { services, version } = assignments.published;
-      this.#enqueue('published ports', async () => {
-        await this.#ports.network.applyPublished(services);
-        this.#meshVersion = version;
-        this.#ports.onApplied();
-      });
-    }
+    if (!this.#hasFeeds) this.#receiveLists(assignments);
     for (const network of assignments.networks) this.#follow(network);
+    for (const update of assignments.feeds) this.#receive(update);
+    for (const id of [
+      ...assignments.networks.map((network) => network.id),
+      ...assignments.feeds.map(({ feed }) => feed),
+    ]) {
+      const followed = this.#followed.get(id);
+      // After a node list in the same message has been handed over: the endpoints refer to it.
+      if (followed !== undefined) queueMicrotask(() => void this.#work(followed));
+    }
     const present = new Set(assignments.networks.map(({ id }) => id));
     const gone = assignments.complete
       ? [...this.#all()].filter((id) => !present.has(id))
       : assignments.removedNetworkIds;
     for (const id of gone) this.#unfollow(id);
+  }
+
+  /** What a new session need not send again. */
+  digests(): Record<string, number> {
+    const networks = [...this.#followed].map(([id, { replica }]) => [id, replica] as const);
+    return digestsOf([[nodesFeed, this.#nodes], [meshNetworkId, this.#published], ...networks]);
   }
 
   /** The leader's newest versions: whoever is behind fetches. */
@@ -115,7 +123,6 @@ export class NetworkSync {
   /** Leaves everything in the kernel as it is. */
   async stop(): Promise<void> {
     this.#stopped.abort();
-    for (const { unsubscribe } of this.#followed.values()) unsubscribe();
     await this.#queue;
   }
 
@@ -129,6 +136,51 @@ export class NetworkSync {
     await this.#queue;
     clearTimeout(timeouts);
     await this.stop();
+  }
+
+  #receive(update: FeedUpdate): void {
+    const followed = this.#followed.get(update.feed);
+    if (followed !== undefined) {
+      if (followed.replica.receive(update)) followed.stale = true;
+    } else if (update.feed === nodesFeed) {
+      if (this.#nodes.receive(update)) this.#applyNodes();
+    } else if (update.feed === meshNetworkId) {
+      this.#published.receive(update);
+      this.#applyPublished();
+    }
+  }
+
+  #receiveLists({ complete, nodes, removedNodeIds: removedIds, published }: Assignments): void {
+    if (complete || nodes.length > 0 || removedIds.length > 0) {
+      this.#nodes.merge({ nodes, removedIds }, complete);
+      this.#applyNodes();
+    }
+    if (published === undefined) return;
+    this.#published.merge({ published: published.services }, true);
+    this.#published.version = published.version;
+    this.#applyPublished();
+  }
+
+  #applyNodes(): void {
+    this.#enqueueOnce('nodes', () => this.#ports.network.applyNodes([...this.#nodes.nodes.values()]));
+  }
+
+  #applyPublished(): void {
+    this.#enqueueOnce('published ports', async () => {
+      const { published, version } = this.#published;
+      await this.#ports.network.applyPublished([...published.values()]);
+      this.#meshVersion = version;
+      this.#ports.onApplied();
+    });
+  }
+
+  #enqueueOnce(what: string, step: () => Promise<void>): void {
+    if (this.#waiting.has(what)) return;
+    this.#waiting.add(what);
+    this.#enqueue(what, () => {
+      this.#waiting.delete(what);
+      return step();
+    });
   }
 
   #enqueue(what: string, step: () => Promise<void>): void {
@@ -154,14 +206,16 @@ export class NetworkSync {
     if (known !== undefined) {
       known.network = network;
       known.stale = true;
-      void this.#work(known);
       return;
     }
-    const unsubscribe = this.#ports.subscribe(network.id, (data) => this.#hear(network.id, data));
     const start = { appliedVersion: 0, wantedVersion: 1, working: false, stale: false };
-    const followed: Followed = { network, ...start, unsubscribe, applied: Promise.withResolvers<void>() };
+    const followed: Followed = {
+      network,
+      ...start,
+      replica: new FeedReplica(),
+      applied: Promise.withResolvers<void>(),
+    };
     this.#followed.set(network.id, followed);
-    void this.#work(followed);
   }
 
   /** Also networks that only the agent before has followed. */
@@ -170,21 +224,10 @@ export class NetworkSync {
   }
 
   #unfollow(networkId: string): void {
-    this.#followed.get(networkId)?.unsubscribe();
     this.#followed.delete(networkId);
     this.#enqueue(`removal of network ${networkId}`, async () => {
       if (!this.#followed.has(networkId)) await this.#ports.network.removeNetwork(networkId).catch(unlessMissing);
     });
-  }
-
-  #hear(networkId: string, data: Uint8Array): void {
-    const followed = this.#followed.get(networkId);
-    if (followed === undefined) return;
-    const change = decode('NetworkState', data);
-    if (change.networkId !== networkId) return;
-    followed.wantedVersion = Math.max(followed.wantedVersion, change.version);
-    if (followed.known !== undefined) followed.known = mergeNetworkState(followed.known, change) ?? followed.known;
-    void this.#work(followed);
   }
 
   /** One worker per network: it goes on until the kernel has the newest version. */
@@ -193,7 +236,7 @@ export class NetworkSync {
     followed.working = true;
     const { spec } = followed.network;
     try {
-      while (this.#isCurrent(followed) && (followed.appliedVersion < followed.wantedVersion || followed.stale)) {
+      while (this.#isCurrent(followed) && this.#isBehind(followed)) {
         await this.#persist(`network ${spec.name}`, async () => {
           if (this.#isCurrent(followed)) await this.#bringUp(followed);
         });
@@ -207,22 +250,42 @@ export class NetworkSync {
     return this.#followed.get(followed.network.id) === followed && !this.#stopped.signal.aborted;
   }
 
-  async #bringUp(followed: Followed): Promise<void> {
-    const { id } = followed.network;
-    if (followed.known === undefined || followed.known.version < followed.wantedVersion) {
-      const fetched = await this.#ports.fetch(id);
-      // Its removal came first: nobody would remove it again.
-      if (!this.#isCurrent(followed)) return;
-      if (fetched.version < followed.wantedVersion && followed.wantedVersion > 1) {
-        throw new AppError('unavailable', `the leader has only version ${fetched.version} of the network`);
-      }
-      if (followed.known === undefined || fetched.version > followed.known.version) followed.known = fetched;
+  #isBehind(followed: Followed): boolean {
+    const { replica, stale, appliedVersion } = followed;
+    return this.#mustFetch(followed) || (replica.version > 0 && (stale || appliedVersion !== replica.version));
+  }
+
+  #mustFetch({ replica, wantedVersion }: Followed): boolean {
+    return !this.#hasFeeds && replica.version < wantedVersion;
+  }
+
+  async #fetch(followed: Followed): Promise<void> {
+    const { wantedVersion, network, replica } = followed;
+    const fetched = await this.#ports.fetch(network.id);
+    if (this.#hasFeeds) return;
+    if (fetched.version < wantedVersion) {
+      throw new AppError('unavailable', `the leader has only version ${fetched.version} of the network`);
     }
-    const state = followed.known;
+    replica.merge(fetched, true);
+    replica.version = fetched.version;
+    followed.stale = true;
+  }
+
+  async #bringUp(followed: Followed): Promise<void> {
+    if (this.#mustFetch(followed)) await this.#fetch(followed);
+    const { network, replica, stale } = followed;
+    const { version } = replica;
+    // A network that was removed during the fetch would never be removed again.
+    if (!this.#isCurrent(followed) || version === 0) return;
     followed.stale = false;
-    await this.#ports.network.applyNetwork(followed.network, state);
-    followed.appliedVersion = state.version;
-    followed.wantedVersion = Math.max(followed.wantedVersion, state.version);
+    try {
+      if (stale) await this.#ports.network.applyNetwork(network, replica.takeChanges(network.id));
+    } catch (error) {
+      replica.markAllChanged();
+      followed.stale = true;
+      throw error;
+    }
+    followed.appliedVersion = version;
     followed.applied.resolve();
     this.#ports.onApplied();
   }

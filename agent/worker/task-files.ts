@@ -49,12 +49,18 @@ export function taskFiles(spec: ContainerSpec, sources: Sources, values: Templat
 }
 
 function resolve(kind: Kind, { source: id, target, uid, gid, mode }: FileReference, sources: Sources): TaskFile {
-  const source = sources[`${kind}s`].get(id)?.spec;
+  const { spec: source, rotation } = sources[`${kind}s`].get(id) ?? {};
   if (source === undefined) throw new AppError('notFound', `${kind} ${id} was not sent to this node`);
   return {
     kind,
     source,
-    file: { path: pathOf(kind, target || source.name), content: source.data, uid, gid, mode: mode || 0o444 },
+    file: {
+      path: pathOf(kind, target || (rotation ?? source).name),
+      content: source.data,
+      uid,
+      gid,
+      mode: mode || 0o444,
+    },
   };
 }
 

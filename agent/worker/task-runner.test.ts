@@ -76,6 +76,7 @@ function run(
     processEnd: () => new Promise(() => undefined),
     prepare: async () => ({ name: 'web.1.t1', image: 'web' }),
     serve: async () => undefined,
+    reload: () => assert.fail('no reload was requested'),
     onStatus: (changed) => {
       states.push(changed.status.state);
       entry(changed.status.state).resolve(changed);
@@ -88,6 +89,28 @@ function run(
 }
 
 describe('TaskRunner', () => {
+  it('reports a failed reload, retries it, and does not repeat one that succeeded', async () => {
+    let calls = 0;
+    const reload = async (): Promise<void> => {
+      if (++calls === 1) throw new Error('cannot render config site');
+    };
+    const { runner, reached } = run('RUNNING', { reload });
+    runner.update({ ...(await reached('RUNNING')), reload: { sequence: 1, signal: 'HUP' } });
+    await runner.reload();
+    assert.deepEqual(runner.task.status.reload, { sequence: 1, error: 'cannot render config site' });
+    await Promise.all([runner.reload(), runner.reload()]);
+    assert.deepEqual([calls, runner.task.status.state, runner.task.status.reload?.error], [2, 'RUNNING', '']);
+  });
+
+  it('applies a reload that arrives during preparation before the container starts', async () => {
+    const seen: unknown[] = [];
+    const started = run('RUNNING', { reload: async () => void seen.push(started.runtime.container?.status) });
+    started.runner.update({ ...started.runner.task, reload: { sequence: 1, signal: 'HUP' } });
+    await started.runner.reload();
+    await started.reached('RUNNING');
+    assert.deepEqual(seen, ['created']);
+  });
+
   it('stops the container and fails the task when a post_start hook fails', async () => {
     const { runtime, runner, reached } = run('TASK_READY');
     runtime.execCollect = async () => ({ exitCode: 2, output: 'no such table\n' });

@@ -5,6 +5,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { Container, ContainerConfig, Runtime } from '../runtime/index.ts';
 import type { Fence } from './fence.ts';
 import { execHooks, runInitContainers, type HookRuntime } from './hooks.ts';
+import { needsReload } from './reload.ts';
 import { joinSiblings, namespaceOwners } from './siblings.ts';
 
 export type TaskRuntime = HookRuntime & Pick<Runtime, 'stop'>;
@@ -18,6 +19,8 @@ export interface TaskPorts {
   readonly prepare: (task: Task, signal: AbortSignal) => Promise<ContainerConfig>;
   /** Puts the task's container behind its published ports, or takes it away from there before it is stopped. */
   readonly serve: (task: Task, ready: boolean) => Promise<void>;
+  /** See `reloadContainer`. */
+  readonly reload: (task: Task) => Promise<void>;
   /** Resolves when the process has ended, long before the runtime has cleaned up after it. */
   readonly processEnd: (pid: number) => Promise<void>;
   /** Called for every new status; it is stored and told to the leader. */
@@ -39,6 +42,7 @@ export class TaskRunner {
   #task: Task;
   #wanted = Promise.withResolvers<void>();
   #done: Promise<void> | undefined;
+  #reloads: Promise<void> = Promise.resolve();
   /** Why this runner stopped the container although the task was meant to run. */
   #failure: string | undefined;
 
@@ -64,6 +68,24 @@ export class TaskRunner {
       this.#shutdown.abort(new AppError('cancelled', 'the task was shut down'));
     }
     if (compareTaskStates(task.desiredState, 'RUNNING') >= 0) this.#wanted.resolve();
+  }
+
+  /** Applies a pending reload of secrets and configs. Never rejects: the outcome becomes part of the task's status. */
+  reload(): Promise<void> {
+    this.#reloads = this.#reloads.then(async () => {
+      const task = this.#task;
+      const isOver = (): boolean => this.#shutdown.signal.aborted || this.#left.signal.aborted;
+      if (!needsReload(task) || isOver() || isFinal(task.status.state) || task.status.containerId === '') return;
+      const error = await this.#ports.reload(task).then(
+        () => '',
+        (reason: unknown) => (reason instanceof Error ? reason.message : String(reason)),
+      );
+      if (isOver()) return;
+      const reload = { sequence: task.reload?.sequence ?? 0, error };
+      this.#task = { ...this.#task, status: { ...this.#task.status, reload } };
+      this.#ports.onStatus(this.#task);
+    });
+    return this.#reloads;
   }
 
   /** The container became healthy or not; nothing else tells of it. */
@@ -164,6 +186,8 @@ export class TaskRunner {
     signal.throwIfAborted();
     const container = await this.#withLiveOwners(prepared, signal);
     this.#set('STARTING', { containerId: container.id, message: 'starting' });
+    // The files may have changed while the container was being created.
+    if (needsReload(this.#task)) await this.reload();
     await runInitContainers(this.#task, container, { runtime, signal, prepare: (task) => this.#prepare(task, signal) });
     const started = await runtime.start(container.id);
     if (this.#task.spec.container.postStart.length === 0 || signal.aborted) return started;

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'node:test';
@@ -17,4 +17,17 @@ it('gives back the tasks whose files can be read', async (t) => {
     (await store.load()).map(({ id }) => id),
     ['t1'],
   );
+});
+
+it('stores no registry login, and removes those that an earlier version stored', async (t) => {
+  const directory = await mkdtemp(join(tmpdir(), 'ts-tasks-'));
+  t.after(() => rm(directory, { recursive: true }));
+  const store = new TaskStore(directory, createLog({ component: 'test', level: 'silent' }));
+  const task = (id: string) => encode('Task', { id, spec: { container: { image: 'app', registryAuth: 'login' } } });
+  for (const name of ['t1.task', 't3.task.tmp']) await writeFile(join(directory, name), task('t1'));
+  assert.equal((await store.load())[0]?.spec.container.image, 'app');
+  await store.save(decode('Task', task('t2')));
+  const names = await readdir(directory);
+  assert.deepEqual(names.toSorted(), ['t1.task', 't2.task']);
+  for (const name of names) assert.doesNotMatch(await readFile(join(directory, name), 'latin1'), /login/);
 });

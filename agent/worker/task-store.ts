@@ -8,7 +8,8 @@ import { writeFileAtomic } from '../host/index.ts';
 
 /**
  * The tasks of this node on disk, one file each, with the status that was last reached. So the agent knows after a restart which
- * containers are the cluster's, also while no manager answers. Secrets are not in tasks and never here.
+ * containers are the cluster's, also while no manager answers. Secrets are not in tasks and never here. Neither are registry
+ * logins: a task that has no container yet waits for the leader, which sends the login again.
  */
 export class TaskStore {
   readonly #directory: string;
@@ -24,6 +25,9 @@ export class TaskStore {
   async load(): Promise<readonly Task[]> {
     await mkdir(this.#directory, { recursive: true, mode: 0o700 });
     const names = await readdir(this.#directory);
+    // Unfinished writes of earlier versions hold logins too.
+    for (const name of names.filter((one) => one.endsWith('.tmp')))
+      await this.#lock.run(name.replace(/\..*/, ''), () => rm(join(this.#directory, name), { force: true }));
     const tasks = await Promise.all(names.filter((name) => name.endsWith('.task')).map((name) => this.#read(name)));
     return tasks.flat();
   }
@@ -31,7 +35,13 @@ export class TaskStore {
   /** None when the file is damaged: the leader says again what it wants, and the other tasks must not wait for that. */
   async #read(name: string): Promise<Task[]> {
     try {
-      return [decode('Task', await readFile(join(this.#directory, name)))];
+      const task = decode('Task', await readFile(join(this.#directory, name)));
+      if (task.spec.container.registryAuth !== '') {
+        await this.save(task).catch((error: unknown) =>
+          this.#log.warn({ err: error, file: name }, 'failed to remove a saved registry login'),
+        );
+      }
+      return [task];
     } catch (error) {
       this.#log.warn({ err: error, file: name }, 'failed to read saved task state');
       return [];
@@ -39,7 +49,8 @@ export class TaskStore {
   }
 
   save(task: Task): Promise<void> {
-    return this.#lock.run(task.id, () => writeFileAtomic(this.#path(task.id), encode('Task', task)));
+    const spec = { ...task.spec, container: { ...task.spec.container, registryAuth: '' } };
+    return this.#lock.run(task.id, () => writeFileAtomic(this.#path(task.id), encode('Task', { ...task, spec })));
   }
 
   remove(taskId: string): Promise<void> {

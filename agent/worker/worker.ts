@@ -7,12 +7,13 @@ import type { Content } from '../content/index.ts';
 import { parseRegistryAuth } from '../image/index.ts';
 import { processEnd } from '../host/index.ts';
 import type { ContainerConfig, Runtime } from '../runtime/index.ts';
-import { containerConfigOf, containerNameOf, taskIdLabel } from './container-config.ts';
+import { containerConfigOf, containerNameOf, taskIdLabel, type TaskContext } from './container-config.ts';
 import type { LogLinkPorts } from './log-link.ts';
 import { LogShipper } from './log-shipper.ts';
 import { Fence, type FenceOptions } from './fence.ts';
 import { ImageFetcher, type TaskImages } from './image-fetcher.ts';
 import type { NetworkSync } from './network-sync.ts';
+import { reloadContainer } from './reload.ts';
 import type { NodeStorage } from './storage/node-storage.ts';
 import { TaskRunner } from './task-runner.ts';
 import { TaskStore } from './task-store.ts';
@@ -116,6 +117,7 @@ export class Worker {
     const runner = this.#runners.get(task.id) ?? this.#add(task);
     runner.update(task);
     runner.start();
+    void runner.reload();
     // The status on disk is what was last reached: writing the leader's word could only be older.
     this.#save(runner.task);
   }
@@ -129,6 +131,7 @@ export class Worker {
         return this.#options.storage.attach(wanted, await this.#prepare(wanted, signal));
       },
       serve: (changed, ready) => this.#serve(changed, ready),
+      reload: (changed) => reloadContainer(changed, this.#options.runtime, this.#taskContext()),
       processEnd,
       fence: isFenced(task) ? new Fence(task.id, this.#options) : undefined,
       tasks: () => this.tasks(),
@@ -151,17 +154,21 @@ export class Worker {
       this.#images.fetch(image, parseRegistryAuth(registryAuth), signal, task.spec.container),
       this.#options.networks.ready(networkIds, signal),
     ]);
-    const config = containerConfigOf(task, {
+    const config = containerConfigOf(task, this.#taskContext());
+    // The login is for the registry of the task's own image: others must not see it.
+    const mounted = (config.mounts ?? []).flatMap((mount) => (mount.type === 'image' ? [mount.source] : []));
+    await Promise.all(mounted.map((source) => this.#images.fetch(source, undefined, signal)));
+    return config;
+  }
+
+  #taskContext(): TaskContext {
+    return {
       ...this.#options.node,
       secrets: this.#secrets,
       configs: this.#configs,
       endpoints: this.#endpoints,
       networks: this.#networks,
-    });
-    // The login is for the registry of the task's own image: others must not see it.
-    const mounted = (config.mounts ?? []).flatMap((mount) => (mount.type === 'image' ? [mount.source] : []));
-    await Promise.all(mounted.map((source) => this.#images.fetch(source, undefined, signal)));
-    return config;
+    };
   }
 
   async #serve(task: Task, ready: boolean): Promise<void> {

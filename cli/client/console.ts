@@ -84,27 +84,38 @@ function feed(io: Io, socket: Duplex, { tty, detachKeys = '' }: ConsoleOptions):
   return promise;
 }
 
-/** Writes what comes until the end; frames say to which of our outputs each piece belongs. */
-export async function show(stream: AsyncIterable<Buffer>, io: Io, multiplexed: boolean): Promise<void> {
+/** Copies a container's output until it ends. Frames are passed on as they arrive, whatever length they declare. */
+export async function show(
+  stream: AsyncIterable<Buffer>,
+  io: Pick<Io, 'stdout' | 'stderr'>,
+  multiplexed: boolean,
+): Promise<void> {
   let rest: Buffer = Buffer.alloc(0);
+  let target = io.stdout;
+  let left = multiplexed ? 0 : Infinity;
   for await (const chunk of stream) {
-    if (!multiplexed) {
-      await write(io.stdout, chunk);
-      continue;
-    }
     rest = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
-    while (rest.length >= frameHeadLength) {
-      const end = frameHeadLength + rest.readUInt32BE(4);
-      if (rest.length < end) break;
-      await write(rest[0] === standardError ? io.stderr : io.stdout, rest.subarray(frameHeadLength, end));
-      rest = rest.subarray(end);
+    while (rest.length >= (left === 0 ? frameHeadLength : 1)) {
+      if (left === 0) {
+        const kind = rest.readUInt32LE(0);
+        if (kind > systemError) throw new AppError('internal', "the container's output has an invalid frame header");
+        target = kind >= standardError ? io.stderr : io.stdout;
+        left = rest.readUInt32BE(4);
+        rest = rest.subarray(frameHeadLength);
+      }
+      const data = rest.subarray(0, left);
+      rest = rest.subarray(data.length);
+      left -= data.length;
+      await write(target, data);
     }
   }
+  if (multiplexed && left + rest.length > 0) throw new AppError('unavailable', "the container's output is truncated");
 }
 
 /** Docker's frames: one byte for the stream, three empty ones, four for the length. */
 const frameHeadLength = 8;
 const standardError = 2;
+const systemError = 3;
 
 async function write(target: NodeJS.WritableStream | Writable, data: Buffer): Promise<void> {
   if (!target.write(data)) await once(target, 'drain');

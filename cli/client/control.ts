@@ -1,10 +1,12 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { lockedFileName } from '../../proto/model/autolock.ts';
 import { newFeatures, upgradeRefusal } from '../../proto/model/feature-gate.ts';
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { ListRequestInput } from '../../proto/gen/tallship/v1/ListRequest.ts';
 import { fieldOfKind, type KnownKind, type ObjectOfKind, type StoredObject } from '../../proto/model/index.ts';
 import { AppError, connect, type Client, type ConnectOptions, type Credentials } from '../../proto/rpc/index.ts';
+import { listAll } from '../../proto/rpc/list.ts';
 import { note, type Io } from '../io.ts';
 import type { Relay } from './remote/relay.ts';
 import { isTransient, withRetries } from './retry.ts';
@@ -18,14 +20,20 @@ export class Control {
   readonly api: Client<'Control'>;
   readonly #io: Io;
   readonly #relay: Relay | undefined;
+  readonly #destination: ConnectOptions;
+  #telemetry: Client<'Telemetry'> | undefined;
   #leaderlessSinceMs: number | undefined;
 
   /** Without a relay, connects to the local manager or to TALLSHIP_MANAGER. */
   constructor(io: Io, actor: string, relay?: Relay) {
     this.#relay = relay;
     this.#io = io;
-    const destination = relay === undefined ? destinationOf(settingsOf(io)) : { address: relay.address };
-    this.api = connect('Control', { ...destination, actor: () => actor });
+    this.#destination = relay === undefined ? destinationOf(settingsOf(io)) : { address: relay.address };
+    this.api = connect('Control', { ...this.#destination, actor: () => actor });
+  }
+
+  get telemetry(): Client<'Telemetry'> {
+    return (this.#telemetry ??= connect('Telemetry', this.#destination));
   }
 
   get signal(): AbortSignal {
@@ -34,6 +42,7 @@ export class Control {
 
   close(): void {
     this.api.close();
+    this.#telemetry?.close();
     this.#relay?.close();
   }
 
@@ -47,7 +56,7 @@ export class Control {
   }
 
   async list<K extends KnownKind>(kind: K, narrow: Omit<ListRequestInput, 'kind'> = {}): Promise<ObjectOfKind[K][]> {
-    const { objects } = await this.#withRetries(() => this.api.list({ ...narrow, kind }, { signal: this.signal }));
+    const objects = await this.call((api, options) => listAll((page) => api.list(page, options), { ...narrow, kind }));
     return objects.map((stored) => objectOfKind(kind, stored));
   }
 
@@ -118,6 +127,8 @@ function destinationOf(settings: Settings): ConnectOptions {
   if (settings.manager !== undefined) {
     return { address: settings.manager, credentials: readCredentials(settings.certificates) };
   }
+  const locked = join(dirname(settings.managerSocket), lockedFileName);
+  if (existsSync(locked)) throw new AppError('failedPrecondition', readFileSync(locked, 'utf8'));
   if (!hasManager(settings)) {
     throw new AppError(
       'failedPrecondition',

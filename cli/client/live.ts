@@ -10,11 +10,13 @@ export type Live = { readonly [K in KnownKind]: ReadonlyMap<string, ObjectOfKind
 type Tables = { [K in KnownKind]: Map<string, ObjectOfKind[K]> };
 
 const pauseMs = 200;
+/** Readers look at every object after each yield, so larger tables yield less often. */
+const throttle = { objectsMin: 200, objectsPerMs: 20, delayMsMax: 1000 };
 /** A manager that answers within this time is waited for. */
 const waitLimitMs = 60_000;
 
 /**
- * Yields when all objects are known and after every change from then on. A lost stream is opened again, on whichever manager
+ * Yields when all objects are known and after changes from then on. A lost stream is opened again, on whichever manager
  * answers, so a change of leader is no more than a pause. The yielded tables are the same ones each time, brought up to date.
  */
 export async function* watchLive(
@@ -24,14 +26,10 @@ export async function* watchLive(
 ): AsyncGenerator<Live> {
   let lostAt: number | undefined;
   while (!signal.aborted) {
-    const tables = emptyTables();
-    let caughtUp = false;
     try {
-      for await (const event of control.api.watch(request, { signal })) {
-        applyEvent(tables, event);
-        caughtUp ||= event.action === 'CAUGHT_UP';
+      for await (const tables of applyEvents(control.api.watch(request, { signal }))) {
         lostAt = undefined;
-        if (caughtUp) yield tables;
+        yield tables;
       }
     } catch (error) {
       if (signal.aborted) break;
@@ -41,6 +39,35 @@ export async function* watchLive(
       control.reportFailure(error);
     }
     await sleep(pauseMs, undefined, { signal }).catch(() => undefined);
+  }
+}
+
+async function* applyEvents(stream: AsyncIterable<WatchEvent>): AsyncGenerator<Live> {
+  const tables = emptyTables();
+  const events = stream[Symbol.asyncIterator]();
+  let isCaughtUp = false;
+  let pending: Promise<IteratorResult<WatchEvent>> | undefined;
+  let due: Promise<undefined> | undefined;
+  try {
+    for (;;) {
+      pending ??= events.next();
+      const next = await (due === undefined ? pending : Promise.race([due, pending]));
+      if (next === undefined) {
+        due = undefined;
+        yield tables;
+        continue;
+      }
+      if (next.done === true) return;
+      pending = undefined;
+      applyEvent(tables, next.value);
+      isCaughtUp ||= next.value.action === 'CAUGHT_UP';
+      if (!isCaughtUp) continue;
+      const size = Object.values(tables).reduce((sum, table) => sum + table.size, 0);
+      if (size < throttle.objectsMin || next.value.action === 'CAUGHT_UP') yield tables;
+      else due ??= sleep(Math.min(size / throttle.objectsPerMs, throttle.delayMsMax), undefined);
+    }
+  } finally {
+    await events.return?.();
   }
 }
 

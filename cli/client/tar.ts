@@ -42,13 +42,19 @@ export async function unpackFiles(archive: Readable, folder: string, renameTo?: 
   // Without --ignore-zeros, tar may exit at the end marker while the stream is still open, which fails the pipeline.
   const args = [`--directory=${folder}`, '--extract', '--ignore-zeros', '--file=-', ...rename];
   const tar = spawn('tar', args, { stdio: ['pipe', 'ignore', 'pipe'] });
-  await Promise.all([endOf(tar), pipeline(archive, tar.stdin)]);
+  const ended = endOf(tar);
+  const written = pipeline(archive, tar.stdin).catch(async (error: NodeJS.ErrnoException) => {
+    // When tar gives up, its message says more than the broken pipe.
+    if (['EPIPE', 'ECONNRESET', 'ERR_STREAM_PREMATURE_CLOSE'].includes(error.code ?? '')) await ended;
+    throw error;
+  });
+  await Promise.all([ended, written]);
 }
 
 async function endOf(tar: ChildProcess): Promise<void> {
   let words = '';
-  tar.stderr?.on('data', (chunk: Buffer) => (words += chunk.toString()));
+  tar.stderr?.on('data', (chunk: Buffer) => (words = (words + chunk.toString()).slice(0, 4096)));
   const [code] = (await once(tar, 'close')) as [number | null];
   if (code !== 0)
-    throw new AppError('failedPrecondition', `tar failed: ${words.trim().split('\n')[0] ?? `exit code ${code}`}`);
+    throw new AppError('failedPrecondition', `tar failed: ${words.trim().split('\n')[0] || `exit code ${code}`}`);
 }

@@ -1,10 +1,10 @@
 import { hostname, userInfo } from 'node:os';
 import { resolve } from 'node:path';
-import { AppError } from '../../proto/rpc/error.ts';
-import type { Io } from '../io.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import { note, type Io } from '../io.ts';
 import { readNamed } from '../read-file.ts';
 import { ContextStore, defaultContext } from './context-store.ts';
-import { decodeCredential, type ClientCredential } from './credential.ts';
+import { decodeCredential, encodeCredential, type ClientCredential } from './credential.ts';
 import { formatEndpoint, parseEndpoint, type Endpoint } from './endpoint.ts';
 import { settingsOf } from './settings.ts';
 
@@ -54,6 +54,19 @@ export function resolveTarget(io: Environment, flags: TargetFlags): Target {
   const variable = io.env['TALLSHIP_HOST'] ?? '';
   const urls = flags.host ?? (variable === '' ? (credential?.endpoints ?? []) : [variable]);
   return { name, endpoints: parseEndpoints(urls, credential), credential };
+}
+
+/** Makes a context trust only the cluster's new root. A credential from the environment cannot be updated. */
+export function saveRotatedRoot(io: Io, { name, credential }: Target, root: string): void {
+  if (name === undefined || credential === undefined) return;
+  try {
+    const store = new ContextStore(io.env);
+    const saved = store.get(name);
+    if (saved.credential !== encodeCredential(credential)) return;
+    store.save({ ...saved, credential: encodeCredential({ ...credential, root }) });
+  } catch (error) {
+    note(io, `warning: cannot save the new root CA in context "${name}": ${toAppError(error).message}`);
+  }
 }
 
 /** Parses URLs or comma-separated lists of them, and checks that they match the presence of a credential. */

@@ -1,36 +1,71 @@
+import { createReadStream, existsSync } from 'node:fs';
 import { open, rename, rm } from 'node:fs/promises';
-import { resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { Command } from 'commander';
+import { encryptBackup, isEncryptedBackup, snapshotKeyName } from '../../proto/rpc/encrypted-backup.ts';
+import { AppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
-import { note, print } from '../io.ts';
+import { note, print, type Io } from '../io.ts';
+import { readNamed } from '../read-file.ts';
+import { backupSecret, withKeyFlags, type KeyFlags } from './backup-key.ts';
+import { fetchUnlockKey, unlockInstructions } from './cluster-lock.ts';
 
 export function snapshotCommand(context: Context): Command {
-  return new Command('snapshot')
+  return withKeyFlags(new Command('snapshot'), 'encrypt')
     .description('Back up the cluster state, including keys and secrets, to a file')
     .argument('<file>', 'output file')
-    .action(async (file: string) => {
-      const { api, signal } = await context.control();
-      const partial = `${file}.partial`;
-      // Whoever can read it can join and read all secrets.
-      const output = await open(partial, 'w', 0o600);
-      let bytes = 0;
-      try {
-        for await (const { data } of api.snapshot({}, { signal })) {
-          await output.writeFile(data);
-          bytes += data.length;
-        }
-        await output.sync();
-        await rename(partial, file);
-      } catch (error) {
-        // Part of the keys would stay where nobody looks for them.
-        await rm(partial, { force: true });
-        throw error;
-      } finally {
-        await output.close();
-      }
-      print(context.io, `${file}: ${bytes} bytes`);
-      note(context.io, "Store this file securely: it contains the cluster's CA key and all secrets.");
+    .action(async (file: string, flags: KeyFlags) => {
+      if (flags.keyFile !== undefined && resolve(context.io.cwd, flags.keyFile) === resolve(file))
+        throw new AppError('invalid', 'the snapshot would overwrite its own key file');
+      await saveSnapshot(context.io, file, fetchSnapshot(context), await backupSecret(context.io, flags, 'encrypt'));
     });
+}
+
+export async function* fetchSnapshot(context: Context): AsyncGenerator<Uint8Array> {
+  const { api, signal } = await context.control();
+  for await (const { data } of api.snapshot({}, { signal })) yield data;
+}
+
+export async function saveSnapshot(
+  io: Io,
+  file: string,
+  snapshot: AsyncIterable<Uint8Array>,
+  secret: Buffer | undefined,
+): Promise<void> {
+  const partial = `${file}.partial`;
+  const output = await open(partial, 'w', 0o600);
+  let bytes = 0;
+  try {
+    for await (const data of secret === undefined ? snapshot : encryptBackup(snapshot, secret)) {
+      await output.writeFile(data);
+      bytes += data.length;
+    }
+    await output.sync();
+    await rename(partial, file);
+  } catch (error) {
+    // Part of the keys would stay where nobody looks for them.
+    await rm(partial, { force: true });
+    throw error;
+  } finally {
+    await output.close();
+  }
+  print(io, `${file}: ${bytes} bytes`);
+  if (secret !== undefined) return;
+  note(io, "Store this file securely: it contains the cluster's CA key and all secrets.");
+  note(io, 'To encrypt a snapshot, use --passphrase or --key-file.');
+}
+
+/** The key next to a scheduled snapshot. The agent reports a file that cannot be read. */
+async function defaultSecret(file: string): Promise<Buffer | undefined> {
+  const head = await buffer(createReadStream(file, { start: 0, end: 63 })).catch(() => Buffer.alloc(0));
+  if (!isEncryptedBackup(head)) return undefined;
+  const keyFile = join(dirname(file), snapshotKeyName);
+  if (existsSync(keyFile)) return readNamed(keyFile);
+  throw new AppError(
+    'invalid',
+    `${file} is encrypted; use --passphrase or --key-file. A scheduled snapshot needs the ${snapshotKeyName} from its directory or, with autolock, the unlock key`,
+  );
 }
 
 export function recoverCommand(context: Context): Command {
@@ -46,15 +81,25 @@ export function recoverCommand(context: Context): Command {
 }
 
 export function restoreCommand(context: Context): Command {
-  return new Command('restore')
+  return withKeyFlags(new Command('restore'), 'decrypt')
     .description('Restore a cluster from a snapshot with this host as its first manager')
     .argument('<file>', 'written by `tsctl cluster snapshot`')
     .option('--advertise-addr <address>', 'address to advertise to other nodes')
-    .action(async (file: string, { advertiseAddr = '' }: { advertiseAddr?: string }) => {
-      const body = { SnapshotFile: await context.pathOnHost(resolve(file)), AdvertiseAddr: advertiseAddr };
+    .action(async (file: string, { advertiseAddr = '', ...flags }: KeyFlags & { advertiseAddr?: string }) => {
+      const secret = (await backupSecret(context.io, flags, 'decrypt')) ?? (await defaultSecret(file));
+      const body = {
+        SnapshotFile: await context.pathOnHost(resolve(file)),
+        SnapshotKey: secret?.toString('base64'),
+        AdvertiseAddr: advertiseAddr,
+      };
       const id = await (await context.engine()).json('POST', '/swarm/init', { body });
       print(context.io, String(id));
       note(context.io, 'Existing nodes reconnect automatically if this manager has an address they know.');
       note(context.io, 'On other nodes, run `tsctl cluster reconnect` with the address of this host.');
+      // The snapshot brings back the unlock key of its time, which the user may no longer have.
+      const key = await fetchUnlockKey(await context.engine()).catch(() => undefined);
+      if (key) note(context.io, `\n${unlockInstructions(key)}`);
+      else if (key === undefined)
+        note(context.io, 'If autolock was on, save the output of `tsctl cluster unlock-key` now.');
     });
 }

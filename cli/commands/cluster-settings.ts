@@ -4,22 +4,24 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { parseCount, parseDuration } from '../compose/values/quantity.ts';
 import type { Context } from '../context.ts';
 import { print } from '../io.ts';
+import { confirmEncryption, encryptionFlag, keyRotationFlag, type DataPathSpec } from './cluster-encryption.ts';
+import { fetchUnlockKey, unlockInstructions } from './cluster-lock.ts';
 import { addFlags, applyFlags, longName, take, type Flag } from './flags.ts';
 import { withUnsupported } from './unsupported.ts';
 
 /** The sections of Docker's swarm spec that flags can set. */
-type SwarmSpec = Partial<Record<'Orchestration' | 'Dispatcher' | 'CAConfig' | 'Raft', Record<string, number>>> & {
-  MeshSubnet?: string;
-};
+type SwarmSpec = DataPathSpec &
+  Partial<Record<'Orchestration' | 'Dispatcher' | 'CAConfig' | 'Raft', Record<string, number>>> & {
+    MeshSubnet?: string;
+    EncryptionConfig?: { AutoLockManagers: boolean };
+  };
 
-export const noAutolock = 'managers cannot be locked; keep their state directory on an encrypted disk';
-const noExternalCa = 'the managers sign node certificates themselves';
-const noRotation = 'the root CA cannot be rotated; it lasts as long as the cluster';
+export const noExternalCa = 'the managers sign node certificates themselves';
 
 function setting(
   flags: string,
   description: string,
-  section: Exclude<keyof SwarmSpec, 'MeshSubnet'>,
+  section: Exclude<keyof SwarmSpec, 'DataPath' | 'EncryptionConfig' | 'MeshSubnet'>,
   key: string,
   min = 1,
 ): Flag<SwarmSpec> {
@@ -36,6 +38,7 @@ function setting(
 }
 
 const settings: readonly Flag<SwarmSpec>[] = [
+  encryptionFlag,
   setting(
     '--task-history-limit <count>',
     'finished tasks to keep per replica',
@@ -77,43 +80,34 @@ const settings: readonly Flag<SwarmSpec>[] = [
 /** The flags that `cluster init` and `cluster update` share. */
 export function withSettingFlags(command: Command): Command {
   return withUnsupported(
-    addFlags(command, settings),
-    ['--autolock', noAutolock],
+    addFlags(command, settings).option(
+      '--autolock',
+      'require an unlock key after a manager reboots; --autolock=false turns it off',
+    ),
     ['--external-ca <spec>', noExternalCa],
   );
 }
 
 /** Applies the command's flags to a spec and returns it. */
 export function applySettings(command: Command, spec: SwarmSpec = {}): SwarmSpec {
-  applyFlags(spec, settings, command);
+  applyFlags(spec, [...settings, keyRotationFlag], command);
+  const { autolock } = command.opts<{ autolock?: boolean }>();
+  if (autolock !== undefined) spec.EncryptionConfig = { AutoLockManagers: autolock };
   return spec;
 }
 
 export function updateCommand(context: Context): Command {
   const command = withSettingFlags(new Command('update').description('Change cluster settings'));
-  return command.action(async () => {
+  return addFlags(command, [keyRotationFlag]).action(async () => {
     if (Object.keys(command.opts()).length === 0) command.error('error: specify at least one setting');
     const engine = await context.managerEngine();
     const swarm = await engine.json<{ Version: { Index: number }; Spec: SwarmSpec }>('GET', '/swarm');
+    const hadAutolock = swarm.Spec.EncryptionConfig?.AutoLockManagers;
     const body = applySettings(command, swarm.Spec);
     await engine.json('POST', '/swarm/update', { query: { version: swarm.Version.Index }, body });
+    if (body.EncryptionConfig?.AutoLockManagers && !hadAutolock)
+      print(context.io, unlockInstructions(await fetchUnlockKey(engine)));
+    await confirmEncryption(context, command);
     print(context.io, 'Cluster updated.');
   });
-}
-
-export function caCommand(context: Context): Command {
-  return withUnsupported(
-    new Command('ca').description('Print the root CA certificate'),
-    ['--rotate', noRotation],
-    ['--ca-cert <file>', noRotation],
-    ['--ca-key <file>', noRotation],
-    ['-d, --detach', noRotation],
-    ['--cert-expiry <duration>', 'use `tsctl cluster update --cert-expiry`'],
-    ['--external-ca <spec>', noExternalCa],
-  )
-    .option('-q, --quiet', 'print only the certificate (the default)')
-    .action(async () => {
-      const clusters = await (await context.control()).list('CLUSTER');
-      for (const { rootCertificate } of clusters) print(context.io, rootCertificate.trimEnd());
-    });
 }

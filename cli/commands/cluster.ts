@@ -4,13 +4,20 @@ import { Argument, Command, Option } from 'commander';
 import type { Context } from '../context.ts';
 import { note, print } from '../io.ts';
 import { recoverCommand, restoreCommand, snapshotCommand } from './cluster-backup.ts';
+import {
+  fetchUnlockKey,
+  rotateDataKeyCommand,
+  unlockCommand,
+  unlockInstructions,
+  unlockKeyCommand,
+} from './cluster-lock.ts';
 import { dockerObject, inspectObjectCommand } from './inspect-object.ts';
 import { repeated } from './repeated.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { parseCount } from '../compose/values/quantity.ts';
-import { applySettings, caCommand, noAutolock, updateCommand, withSettingFlags } from './cluster-settings.ts';
+import { caCommand } from './cluster-ca.ts';
+import { applySettings, updateCommand, withSettingFlags } from './cluster-settings.ts';
 import { take } from './flags.ts';
-import { unsupportedCommand } from './unsupported.ts';
 
 /** Port on which managers answer. */
 const managerPort = 2377;
@@ -43,8 +50,9 @@ export function clusterCommand(context: Context): Command {
     .addCommand(infoCommand(context))
     .addCommand(updateCommand(context))
     .addCommand(caCommand(context))
-    .addCommand(unsupportedCommand('unlock', noAutolock), { hidden: true })
-    .addCommand(unsupportedCommand('unlock-key', noAutolock), { hidden: true })
+    .addCommand(unlockCommand(context))
+    .addCommand(unlockKeyCommand(context))
+    .addCommand(rotateDataKeyCommand(context))
     .addCommand(recoverCommand(context))
     .addCommand(snapshotCommand(context))
     .addCommand(restoreCommand(context));
@@ -113,6 +121,8 @@ function initCommand(context: Context): Command {
       );
       note(context.io, `To add a worker, run this command on it:\n\n    ${line}\n`);
       note(context.io, 'To add a manager, use the command that `tsctl cluster token manager` prints.');
+      if (spec.EncryptionConfig?.AutoLockManagers)
+        print(context.io, `\n${unlockInstructions(await fetchUnlockKey(engine))}`);
     });
 }
 

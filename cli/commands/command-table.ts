@@ -55,6 +55,10 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
     ...inCluster('Manage and diagnose networks', async () => (await import('./network/index.ts')).networkCommand),
     onHost: true,
   },
+  dashboard: inCluster(
+    'Serve a live map of the cluster to your browser',
+    async () => (await import('./dashboard.ts')).dashboardCommand,
+  ),
   events: {
     ...inCluster('Stream cluster or host events', async () => (await import('./events.ts')).eventsCommand),
     onHost: true,

@@ -1,14 +1,12 @@
-import { resolve } from 'node:path';
-import { Readable } from 'node:stream';
 import { Command, Option } from 'commander';
 import type { Config, Secret } from '../../proto/model/index.ts';
-import { AppError } from '../../proto/rpc/error.ts';
 import { pairsOf } from '../compose/values/pairs.ts';
 import type { Context } from '../context.ts';
-import { isTerminal, print, type Io } from '../io.ts';
+import { print } from '../io.ts';
 import type { Listing } from '../output/list.ts';
 import { ago, labelText, shortId, timestamp } from '../output/units.ts';
-import { readNamed } from '../read-file.ts';
+import { readData } from './data-input.ts';
+import { rotateCommand } from './data-rotate.ts';
 import { importDockerCommand } from './import-docker.ts';
 import { dockerObject, inspectObjectCommand } from './inspect-object.ts';
 import { repeated } from './repeated.ts';
@@ -74,6 +72,7 @@ function dataCommand(context: Context, kind: Kind): Command {
     .addCommand(createCommand(context, kind))
     .addCommand(listCommand(context, kind))
     .addCommand(inspect)
+    .addCommand(rotateCommand(context, kind))
     .addCommand(removeCommand(context, kind));
 }
 
@@ -83,14 +82,6 @@ export function secretCommand(context: Context): Command {
 
 export function configCommand(context: Context): Command {
   return dataCommand(context, 'CONFIG').addCommand(importDockerCommand(context));
-}
-
-async function readData({ cwd, stdin }: Io, file: string): Promise<Buffer> {
-  if (file !== '-') return readNamed(resolve(cwd, file));
-  if (isTerminal(stdin)) throw new AppError('invalid', 'specify a file, or pipe the content to standard input');
-  const chunks: Buffer[] = [];
-  for await (const chunk of Readable.from(stdin)) chunks.push(Buffer.from(chunk as Buffer));
-  return Buffer.concat(chunks);
 }
 
 interface CreateFlags {

@@ -57,6 +57,7 @@ const always = new Set([
 const elsewhere: Readonly<Record<string, string>> = {
   'data-root': 'set stateDirectory to a separate directory; it cannot be shared with Docker',
   'exec-root': 'set runDirectory to a separate directory; it cannot be shared with Docker',
+  'metrics-addr': 'set metricsAddress; the port cannot be shared with Docker, and the metrics have other names',
   'cgroup-parent': 'set --cgroup-parent per container',
   'seccomp-profile': 'set --security-opt per container',
   'no-new-privileges': 'set --security-opt per container',

@@ -11,6 +11,7 @@ import { dockerObject, inspectObjectCommand } from './inspect-object.ts';
 import { repeated } from './repeated.ts';
 import { showTasks, withTaskFlags, type TaskFlags } from './service/show.ts';
 import { showList, withShowFlags, type ShowFlags } from './show-list.ts';
+import { nodeStatsCommand } from './stats/index.ts';
 import { forEachArgument } from './for-each.ts';
 import { hasLabel } from '../output/match.ts';
 import { pairLines, renderOutline } from '../output/outline.ts';
@@ -106,7 +107,8 @@ export function nodeCommand(context: Context): Command {
     .addCommand(roleCommand(context, 'promote', 'MANAGER'))
     .addCommand(roleCommand(context, 'demote', 'WORKER'))
     .addCommand(removeCommand(context))
-    .addCommand(tasksCommand(context));
+    .addCommand(tasksCommand(context))
+    .addCommand(nodeStatsCommand(context));
 }
 
 function listCommand(context: Context): Command {
@@ -230,6 +232,6 @@ function tasksCommand(context: Context): Command {
     const control = await context.control();
     const nodes = await Promise.all(references.map((reference) => findNode(context, reference)));
     const nodeIds = nodes.map(({ id }) => id);
-    await showTasks(context, () => control.list('TASK', { nodeIds }), flags);
+    await showTasks(context, (narrow) => control.list('TASK', { ...narrow, nodeIds }), flags);
   });
 }

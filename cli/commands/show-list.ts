@@ -66,5 +66,5 @@ async function* newsOf(context: Context, from: 'cluster' | 'host'): AsyncGenerat
 /** Loaded only now: lists of this host alone never pay for gRPC. */
 async function clusterNews(context: Context): Promise<AsyncIterable<unknown>> {
   const { watchLive } = await import('../client/live.ts');
-  return watchLive(await context.control(), {}, context.io.signal);
+  return watchLive(await context.control(), { changesOnly: true }, context.io.signal);
 }

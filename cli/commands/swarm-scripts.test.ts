@@ -175,6 +175,7 @@ test('swarm is an alias, and update changes only the given settings', async () =
   await tsctl('swarm update --autolock=false --max-snapshots 2 --dispatcher-heartbeat 2s');
   assert.deepEqual(bodyOf('POST /swarm/update'), {
     Raft: { SnapshotInterval: 9, KeepOldSnapshots: 2 },
+    EncryptionConfig: { AutoLockManagers: false },
     Dispatcher: { HeartbeatPeriod: 2e9 },
   });
   await refuses('swarm update', /at least one setting/);

@@ -124,6 +124,7 @@ const infoLines: readonly (readonly [label: string, key: string])[] = [
   ['Logging Driver', 'LoggingDriver'],
   ['Cgroup Version', 'CgroupVersion'],
   ['Default Runtime', 'DefaultRuntime'],
+  ['Security Options', 'SecurityOptions'],
   ['Kernel Version', 'KernelVersion'],
   ['Operating System', 'OperatingSystem'],
   ['Architecture', 'Architecture'],
@@ -142,7 +143,7 @@ export function infoCommand(context: Context): Command {
       }
       for (const [label, key] of infoLines) {
         const value = info[key];
-        print(context.io, `${label}: ${key === 'MemTotal' ? binarySize(Number(value)) : String(value)}`);
+        print(context.io, `${label}: ${key === 'MemTotal' ? binarySize(Number(value)) : [value].flat().join(' ')}`);
       }
       const warnings = info['Warnings'];
       for (const warning of Array.isArray(warnings) ? (warnings as string[]) : [])

@@ -38,7 +38,7 @@ function listCommand(context: Context): Command {
       const control = await context.control();
       const serviceIds = flags.service === undefined ? [] : [(await control.get('SERVICE', flags.service)).id];
       const nodeIds = flags.on === undefined ? [] : [(await findNode(context, flags.on)).id];
-      await showTasks(context, () => control.list('TASK', { serviceIds, nodeIds }), flags);
+      await showTasks(context, (narrow) => control.list('TASK', { ...narrow, serviceIds, nodeIds }), flags);
     });
 }
 

@@ -2,37 +2,42 @@ import { createReadStream, createWriteStream, statSync } from 'node:fs';
 import { realpath, rename, rm } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { resolve } from 'node:path';
-import { Readable } from 'node:stream';
+import { Duplex, Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
 import { Command } from 'commander';
 import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { normalizeSource } from '../../proto/model/data-mounts.ts';
+import { decryptBackup, encryptBackup } from '../../proto/rpc/encrypted-backup.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { EngineRequest } from '../client/engine.ts';
 import type { Context } from '../context.ts';
 import { isTerminal, note, print } from '../io.ts';
+import { backupSecret, withKeyFlags, type KeyFlags } from './backup-key.ts';
 import { listVolumeCopies } from './volume-cluster.ts';
 
 const sourceHelp = 'volume name, or absolute path of a bind directory';
 
 export function backupCommand(context: Context): Command {
   const { io } = context;
-  return new Command('backup')
+  return withKeyFlags(new Command('backup'), 'encrypt')
     .description("Write a volume's content as a tar archive")
     .argument('<volume>', sourceHelp)
     .option('-o, --output <file>', 'write to a file instead of standard output; *.gz and *.tgz are compressed')
-    .action(async (source: string, { output = '-' }: { output?: string }) => {
+    .action(async (source: string, { output = '-', ...flags }: KeyFlags & { output?: string }) => {
       if (output === '-' && isTerminal(io.stdout)) {
         throw new AppError('invalid', 'refusing to write an archive to a terminal; use -o or redirect the output');
       }
+      const secret = await backupSecret(io, flags, 'encrypt');
       const node = context.node ?? holderOf(await copiesOf(context, source));
       const archive = await request(context, node, 'backup', { query: { source } });
       if (archive.headers['tallship-in-use'] === 'true') {
         note(io, `warning: ${source} is in use; files that change during the backup may be inconsistent`);
       }
       const writing =
-        output === '-' ? pipeline(archive, io.stdout, { end: false }) : save(archive, resolve(io.cwd, output));
+        output === '-'
+          ? pipeline(secret === undefined ? archive : encryptBackup(archive, secret), io.stdout, { end: false })
+          : save(archive, resolve(io.cwd, output), secret);
       await writing.catch((error: Error) => {
         throw new AppError('unavailable', `the backup of ${source} did not complete: ${error.message}`, error);
       });
@@ -41,29 +46,38 @@ export function backupCommand(context: Context): Command {
 
 export function restoreCommand(context: Context): Command {
   const { io } = context;
-  return new Command('restore')
+  return withKeyFlags(new Command('restore'), 'decrypt')
     .description('Create or fill a volume from a tar archive, plain or gzipped')
     .argument('<volume>', sourceHelp)
     .option('-i, --input <file>', 'read from a file instead of standard input')
     .option('-f, --force', "replace the volume's existing content")
-    .action(async (source: string, { input = '-', force = false }: { input?: string; force?: boolean }) => {
-      if (input === '-' && isTerminal(io.stdin))
-        throw new AppError('invalid', 'no archive given; use -i or redirect the input');
-      const copies = await copiesOf(context, source);
-      const node = context.node ?? holderOf(copies);
-      if (copies.some(({ status }) => status === 'moving')) throw new AppError('conflict', `${source} is being moved`);
-      const stream = Readable.from(
-        decompressed(() => (input === '-' ? io.stdin : createReadStream(resolve(io.cwd, input)))),
-      );
-      (
-        await request(context, node, 'restore', { query: { source, force }, stream }).finally(() => stream.destroy())
-      ).resume();
-      print(io, source);
-      const isCurrent = currentOf(copies).some(({ nodeId, hostname }) => node === nodeId || node === hostname);
-      if (copies.length > 0 && !isCurrent) {
-        note(io, `to make services use this copy, run \`tsctl volume adopt ${source} ${node ?? 'NODE'}\``);
-      }
-    });
+    .action(
+      async (
+        source: string,
+        { input = '-', force = false, ...flags }: KeyFlags & { input?: string; force?: boolean },
+      ) => {
+        if (input === '-' && isTerminal(io.stdin))
+          throw new AppError('invalid', 'no archive given; use -i or redirect the input');
+        if (input === '-' && flags.passphrase)
+          throw new AppError('invalid', '--passphrase reads standard input; name the archive with -i');
+        const secret = await backupSecret(io, flags, 'decrypt');
+        const copies = await copiesOf(context, source);
+        const node = context.node ?? holderOf(copies);
+        if (copies.some(({ status }) => status === 'moving'))
+          throw new AppError('conflict', `${source} is being moved`);
+        const stream = Readable.from(
+          decompressed(() => (input === '-' ? io.stdin : createReadStream(resolve(io.cwd, input))), secret),
+        );
+        (
+          await request(context, node, 'restore', { query: { source, force }, stream }).finally(() => stream.destroy())
+        ).resume();
+        print(io, source);
+        const isCurrent = currentOf(copies).some(({ nodeId, hostname }) => node === nodeId || node === hostname);
+        if (copies.length > 0 && !isCurrent) {
+          note(io, `to make services use this copy, run \`tsctl volume adopt ${source} ${node ?? 'NODE'}\``);
+        }
+      },
+    );
 }
 
 async function copiesOf(context: Context, source: string): Promise<VolumeCopy[]> {
@@ -100,8 +114,9 @@ async function request(
 }
 
 /** A failed backup leaves the previous one in place. */
-async function save(archive: Readable, path: string): Promise<void> {
-  const filters = /\.t?gz$/.test(path) ? [createGzip()] : [];
+async function save(archive: Readable, path: string, secret: Buffer | undefined): Promise<void> {
+  const filters: Duplex[] = /\.t?gz$/.test(path) ? [createGzip()] : [];
+  if (secret !== undefined) filters.push(Duplex.from((chunks: AsyncIterable<Buffer>) => encryptBackup(chunks, secret)));
   if (statSync(path, { throwIfNoEntry: false })?.isFile() === false)
     return pipeline([archive, ...filters, createWriteStream(path)]);
   const target = await realpath(path).catch(() => path);
@@ -114,12 +129,15 @@ async function save(archive: Readable, path: string): Promise<void> {
   }
 }
 
-async function* decompressed(open: () => NodeJS.ReadableStream): AsyncGenerator<string | Buffer> {
-  const chunks = open()[Symbol.asyncIterator]();
+async function* decompressed(
+  open: () => NodeJS.ReadableStream,
+  secret: Buffer | undefined,
+): AsyncGenerator<Uint8Array> {
+  const chunks = decryptBackup(Readable.from(open(), { objectMode: false }), secret === undefined ? [] : [secret]);
   const first = await chunks.next();
   if (first.done === true) return;
-  const head = Buffer.from(first.value);
-  async function* whole(): AsyncGenerator<string | Buffer> {
+  const head = first.value;
+  async function* whole(): AsyncGenerator<Uint8Array> {
     yield head;
     yield* chunks;
   }

@@ -1,3 +1,4 @@
+import { closestWord } from '../output/closest-word.ts';
 import { schemaKeys, validate, type SchemaError } from '../schema/validate.ts';
 import { limits } from './limits.ts';
 import { sections } from './normalize.ts';
@@ -106,11 +107,8 @@ function messageOf(group: readonly SchemaError[], path: readonly string[]): stri
 
 function unknownKeyMessage(key: string, path: readonly string[]): string {
   const siblings = siblingsOf(path);
-  const ranked = siblings
-    .map((sibling) => ({ sibling, edits: distance(sibling, key.slice(0, 100)) }))
-    .toSorted((a, b) => a.edits - b.edits);
-  const [close] = ranked.filter(({ edits }) => edits <= Math.min(10, Math.ceil(key.length / 3)));
-  if (close !== undefined) return `unknown key '${key}'; did you mean '${close.sibling}'?`;
+  const close = closestWord(key, siblings);
+  if (close !== undefined) return `unknown key '${key}'; did you mean '${close}'?`;
   const [section] = path;
   if (siblings.length === 0 && section !== undefined) return `invalid name '${key}'`;
   return `unknown key '${key}'`;
@@ -124,19 +122,6 @@ function siblingsOf(path: readonly string[]): string[] {
     .filter((key) => key.startsWith(front) && !key.slice(front.length).includes('.'))
     .map((key) => key.slice(front.length))
     .filter((key) => key !== '*');
-}
-
-/** Edits from one word to the other (Levenshtein). */
-function distance(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, index) => index);
-  for (const [i, charA] of a.split('').entries()) {
-    const next = [i + 1];
-    for (const [j, charB] of b.split('').entries()) {
-      next.push(Math.min((next[j] ?? 0) + 1, (row[j + 1] ?? 0) + 1, (row[j] ?? 0) + Number(charA !== charB)));
-    }
-    row = next;
-  }
-  return row.at(-1) ?? 0;
 }
 
 /** Where the last part of a path stands that the file has; of a key, the key itself. */

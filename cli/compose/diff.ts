@@ -17,6 +17,8 @@ interface Stored<Spec> {
   readonly id: string;
   readonly version: number;
   readonly spec: Spec;
+  /** Set for a secret or config that has been rotated. */
+  readonly rotation?: object | undefined;
 }
 
 /** What the cluster has of the stack now; references in specs are names. */
@@ -50,7 +52,7 @@ export interface StackPlan {
 export function planStack(wanted: StackSpecs, stored: StoredStack): StackPlan {
   return {
     networks: stepsOf(wanted.networks, stored.networks, (spec) => spec),
-    // The name of data holds its digest: what has the same name has the same data.
+    // The name of data holds its digest: the same name means that its source is unchanged.
     secrets: stepsOf(wanted.secrets, stored.secrets, keepData),
     configs: stepsOf(wanted.configs, stored.configs, keepData),
     services: stepsOf(wanted.services, stored.services, keepWhatFilesDoNotSay, (before, after) =>

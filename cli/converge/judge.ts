@@ -49,7 +49,8 @@ export function judge(service: Service, tasks: readonly Task[], before: Service,
   const wanted = isGlobal(mode) ? Math.max(1, live.length + ended.length) : replicas;
   const failures = own.filter((task) => isFailure(task) && task.version > before.version && isUpToDate(task, service));
   const culprit = failures.toSorted((a, b) => b.status.atMs - a.status.atMs)[0];
-  const trouble = troubleOfUpdate(service, before) ?? troubleOfTasks(service, failures, culprit);
+  const trouble =
+    troubleOfUpdate(service, before) ?? troubleOfTasks(service, failures, culprit) ?? failedReload(current);
   if (trouble !== undefined)
     return { state: 'failed', running, wanted, detail: trouble, ...(culprit === undefined ? {} : { culprit }) };
   const settled = !['UPDATING', 'ROLLING_BACK'].includes(service.update.state);
@@ -62,7 +63,18 @@ function isWanted(task: Task): boolean {
   return compareTaskStates(task.desiredState, 'RUNNING') <= 0 && !isFinal(task.status.state);
 }
 
-function isGood({ status }: Task, goal: Goal): boolean {
+function isReloading({ reload, status }: Task): boolean {
+  return reload?.sequence !== status.reload?.sequence;
+}
+
+function failedReload(tasks: readonly Task[]): string | undefined {
+  const failed = tasks.find((task) => !isReloading(task) && Boolean(task.status.reload?.error));
+  return failed && `reload failed: ${failed.status.reload?.error}`;
+}
+
+function isGood(task: Task, goal: Goal): boolean {
+  const { status } = task;
+  if (isReloading(task)) return false;
   if (status.state === 'STARTING') return goal === 'started' && status.pid !== 0;
   return status.state === 'RUNNING' && (status.healthy || goal === 'started');
 }
@@ -135,6 +147,7 @@ function waitingFor(current: readonly Task[], goal: Goal): string {
   const waiting = current.find((task) => !isGood(task, goal));
   if (waiting === undefined) return '';
   const { state, message, error } = waiting.status;
+  if (state === 'RUNNING' && isReloading(waiting)) return 'reloading';
   const words = state === 'RUNNING' ? 'waiting until healthy' : state.toLowerCase().replace('task_', '');
   const why = error === '' ? message : error;
   return why === '' || why === words ? words : `${words}: ${why}`;

@@ -56,6 +56,14 @@ const cases: Record<string, [Partial<Subject>, RegExp]> = {
   "a VPN's default route and Tallship's own routes": [range('10.255.0.0/16', true), /^$/],
   'a closed manager port': [probed('service', 'refused'), /^error reachability 2377\/tcp on vm2/],
   'a refusal through the tunnel': [probed('vxlan', 'refused'), /^$/],
+  'a taken WireGuard port': [
+    { facts: factsWith('listener udp UNCONN 0 0 0.0.0.0:4790 0.0.0.0:*'), encryption: 'some' },
+    /^error ports 4790/,
+  ],
+  'a blocked encrypted tunnel': [
+    { ...probed('vxlan', 'unreachable'), encryption: 'all' },
+    /WireGuard: allow 4790\/udp/,
+  ],
   'a blocked tunnel': [probed('vxlan', 'unreachable'), /^warning reachability .*4789\/udp/],
 };
 

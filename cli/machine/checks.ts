@@ -1,4 +1,5 @@
 import { containsAddress, overlaps, parseAddress, parseCidr } from '../../proto/model/cidr.ts';
+import { wireguardPortOf } from '../../proto/model/encryption.ts';
 import { binarySize } from '../output/units.ts';
 import { architectureOf, nodeIdOf, type Facts, type HostAddress } from './facts.ts';
 import type { Probe, ProbeResult } from './probes.ts';
@@ -25,6 +26,8 @@ export interface Subject {
   readonly facts: Facts;
   readonly isManager: boolean;
   readonly dataPathPort: number;
+  /** Which overlay networks are encrypted. `all` includes the routing mesh. */
+  readonly encryption?: 'none' | 'some' | 'all';
   /** The interface that carries traffic to other nodes. */
   readonly link: HostAddress | undefined;
   /** The cluster's address ranges. Those that are `allocated` can no longer avoid the host's networks. */
@@ -90,11 +93,13 @@ function checkDisk({ facts: { freeBytes } }: Subject): Verdict {
   return freeBytes < freeBytesLow ? warning(`only ${detail}`) : ok(detail);
 }
 
-function checkPorts({ facts, isManager, dataPathPort }: Subject): Verdict {
+function checkPorts({ facts, isManager, dataPathPort, encryption = 'none' }: Subject): Verdict {
   const isMember = nodeIdOf(facts) !== undefined || facts.hasCertificate;
   const ports = [...(isManager ? managerPorts : []), `${dataPathPort}/udp`];
-  // ss names no owner for the kernel's VXLAN socket, or without root.
-  const isOurs = (owner: string): boolean => isMember && /^(ts|node|MainThread|nats-server|another )/.test(owner);
+  if (encryption !== 'none') ports.push(`${wireguardPortOf(dataPathPort)}/udp`);
+  // ss names no owner for the kernel's sockets, or without root.
+  const isOurs = (owner: string): boolean =>
+    isMember && /^(ts|node|MainThread|nats-server|wireguard|another )/.test(owner);
   const taken = [...facts.listeners].filter(([port, owner]) => ports.includes(port) && !isOurs(owner));
   if (taken.length === 0) return ok('no conflicts');
   return error(taken.map(([port, owner]) => `${port} is in use by ${owner}`).join('; '));
@@ -140,11 +145,13 @@ export function isContainerDevice(device: string): boolean {
   return /^(ts|docker|br-|veth|cni|virbr)/.test(device);
 }
 
-function checkReachability({ probes, dataPathPort }: Subject): Verdict {
+function checkReachability({ probes, dataPathPort, encryption }: Subject): Verdict {
+  const [tunnel, tunnelPort] =
+    encryption === 'all' ? ['WireGuard', wireguardPortOf(dataPathPort)] : ['VXLAN', dataPathPort];
   const problems = probes.flatMap(({ kind, state, hostname, address, port }) => {
     if (state === 'open' || (state === 'refused' && kind !== 'service')) return [];
     if (kind === 'vxlan')
-      return warning(`no reply from ${hostname} over VXLAN: allow ${dataPathPort}/udp between nodes`);
+      return warning(`no reply from ${hostname} over ${tunnel}: allow ${tunnelPort}/udp between nodes`);
     const detail = `${port}/tcp on ${hostname} (${address}) ${state === 'refused' ? 'refuses connections' : 'is unreachable'}`;
     return kind === 'liveness' ? warning(`${detail}, so a slow agent restart counts as a failure`) : error(detail);
   });

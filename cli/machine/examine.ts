@@ -10,7 +10,7 @@ import type { Host } from './host.ts';
 import { dropsLargePackets, probe } from './probes.ts';
 
 /** The cluster that a host is checked against. */
-export interface Layout extends Pick<Subject, 'dataPathPort' | 'ranges'> {
+export interface Layout extends Pick<Subject, 'dataPathPort' | 'encryption' | 'ranges'> {
   readonly nodes: readonly Node[];
 }
 
@@ -45,7 +45,9 @@ export async function loadLayout(control: Control): Promise<Layout> {
     );
   if (cluster?.spec.meshSubnet)
     ranges.push({ name: 'the mesh subnet', cidr: cluster.spec.meshSubnet, allocated: true });
-  return { nodes, ranges, dataPathPort: cluster?.spec.dataPathPort || defaultDataPathPort };
+  const perNetwork = networks.some(({ encrypted }) => encrypted === true) ? 'some' : 'none';
+  const encryption = cluster?.spec.dataPathEncryption === true ? 'all' : perNetwork;
+  return { nodes, ranges, dataPathPort: cluster?.spec.dataPathPort || defaultDataPathPort, encryption };
 }
 
 /** Probes the network from a host, chooses its addresses and runs all checks. */

@@ -10,6 +10,7 @@ export interface AgentFacts {
   /** Empty outside a cluster. */
   readonly nodeId: string;
   readonly isManager: boolean;
+  readonly lockReason?: string;
 }
 
 /** What the checks need to know about a host. Collecting it changes nothing there. */
@@ -114,8 +115,14 @@ export function parseFacts(output: string): Omit<Facts, 'clockOffsetMs' | 'sshAd
 }
 
 function parseAgent(json: string): AgentFacts {
-  const info = JSON.parse(json) as { Swarm: { NodeID: string; ControlAvailable: boolean } };
-  return { nodeId: info.Swarm.NodeID, isManager: info.Swarm.ControlAvailable };
+  const info = JSON.parse(json) as {
+    Swarm: { NodeID: string; ControlAvailable: boolean; LocalNodeState: string; Error: string };
+  };
+  return {
+    nodeId: info.Swarm.NodeID,
+    isManager: info.Swarm.ControlAvailable,
+    ...(info.Swarm.LocalNodeState === 'locked' && { lockReason: info.Swarm.Error }),
+  };
 }
 
 export function nodeIdOf({ agent }: Facts): string | undefined {

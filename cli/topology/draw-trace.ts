@@ -1,15 +1,18 @@
+import type { PathQuality } from '../../proto/model/index.ts';
 import type { Paint } from '../output/paint.ts';
 import { renderTable } from '../output/table.ts';
+import type { Diagnosis } from './causes.ts';
 import { shortName } from './model.ts';
-import type { Hop } from './hops.ts';
+import { meshHop, type Hop } from './hops.ts';
 import type { TracePath } from './trace-path.ts';
 
-export interface Trace {
+/** `cause` and `reason` are absent if the path works. */
+export interface Trace extends Partial<Diagnosis> {
   readonly way: TracePath;
   readonly tookMs: number;
   readonly stations: readonly Hop[];
-  /** Why there was no answer; absent when there was one. */
-  readonly reason?: string;
+  /** Absent if the destination answers no ICMP echo requests, or the source's agent is too old to measure. */
+  readonly quality?: PathQuality;
 }
 
 export interface TraceReport {
@@ -18,42 +21,64 @@ export interface TraceReport {
   readonly addresses: readonly string[];
   readonly port: number;
   readonly traces: readonly Trace[];
+  /** A fault that belongs to no single trace, such as a service without a healthy task. */
+  readonly reason?: string;
 }
 
-export function drawTrace({ name, addresses, port, traces }: TraceReport, paint: Paint): string[] {
-  const isName = !addresses.includes(name);
+export function hasFailed(report: TraceReport): boolean {
+  return report.traces.length === 0 || [report, ...report.traces].some(({ reason }) => reason !== undefined);
+}
+
+export function drawTrace({ name, addresses, port, traces, reason }: TraceReport, paint: Paint): string[] {
+  const isNodes = addresses.length === 0 || traces.some(({ way }) => way.to?.containerId === '');
+  const isName = !addresses.includes(name) && !traces.some(({ way }) => way.entry === name);
   const behind = traces.length === 1 ? 'one task' : `${traces.length} tasks`;
   const isBalanced = traces.length !== addresses.length || traces.some(({ way }) => !addresses.includes(way.address));
   return [
-    ...(isName || isBalanced
+    ...(!isNodes && (isName || isBalanced)
       ? [
           `${isName ? `${name} resolves to ` : ''}${addresses.join(', ')}${isBalanced ? `, backed by ${traces.length === 0 ? paint('red', 'no tasks') : behind}` : ''}`,
           '',
         ]
       : []),
     ...traces.flatMap((trace) => [...drawOne(trace, port, paint), '']),
+    ...(reason === undefined ? [] : [paint('red', `✗ ${reason}`), '']),
   ].slice(0, -1);
 }
 
-function drawOne({ way, tookMs, stations, reason }: Trace, port: number, paint: Paint): string[] {
-  const target = way.to === undefined ? way.address : `${shortName(way.to.container)} ${way.address}`;
+function drawOne({ way, tookMs, stations, reason, quality }: Trace, port: number, paint: Paint): string[] {
+  const owner = way.entry ?? way.to?.container;
+  const target = owner === undefined ? way.address : `${shortName(owner)} ${way.address}`;
   const result =
     reason === undefined ? paint('green', `replied in ${tookMs.toFixed(1)} ms`) : paint('red', `✗ ${reason}`);
   const rows = stations.map((hop) => [
     hop.host,
-    labelOf(hop, way),
+    hopLabel(hop, way),
     mark(hop.there, '→', paint),
     mark(hop.back, '←', paint),
   ]);
   return [
     `${shortName(way.from.container)} to ${target}${port === 0 ? '' : ` port ${port}`}: ${result}`,
     ...renderTable(['HOST', 'HOP', 'REQUEST', 'REPLY'], rows).map((line) => `  ${line}`),
+    ...(reason === undefined ? [`  ${describeQuality(quality, paint)}`] : []),
   ];
 }
 
-function labelOf({ kind, host, name }: Hop, { from, to }: TracePath): string {
-  if (kind === 'host') return 'host bridge';
-  if (kind === 'tunnel') return host === from.host ? `tunnel to ${to?.host}` : `tunnel from ${from.host}`;
+export function describeQuality(quality: PathQuality | undefined, paint: Paint): string {
+  if (quality === undefined) return 'only this one exchange was tested: no replies to ICMP echo, or an older agent';
+  const { sent, loss, rttMs = 0, mtu, droppedBytes } = quality;
+  const size = mtu === undefined ? 'full-size packets not tested' : `packets up to ${mtu} bytes pass`;
+  const warning =
+    droppedBytes === undefined
+      ? ''
+      : paint('yellow', `; echo requests of ${droppedBytes} bytes do not, which may be an MTU black hole`);
+  return `${Math.round(sent * (1 - loss))} of ${sent} probes answered, round trip ${rttMs.toFixed(2)} ms, ${size}${warning}`;
+}
+
+export function hopLabel({ kind, host, name }: Hop, { from, to, encrypted }: TracePath): string {
+  const prefix = encrypted ? 'encrypted ' : '';
+  if (kind === 'host') return name === meshHop ? prefix + name : name || 'host bridge';
+  if (kind === 'tunnel') return prefix + (host === from.host ? `tunnel to ${to?.host}` : `tunnel from ${from.host}`);
   return `${kind} ${name}`;
 }
 

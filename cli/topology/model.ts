@@ -5,18 +5,22 @@ import type { Observation, ObservedNetwork } from '../../proto/model/index.ts';
 
 export interface Host {
   readonly name: string;
+  /** Absent outside of a cluster. */
+  readonly nodeId?: string;
   readonly address: string;
   /** `error` says why the agent did not answer. */
   readonly seen: Observation | { readonly error: string };
 }
 
 export interface Topology {
+  /** Set for a past moment, which comes from the managers' history instead of kernel state. */
+  readonly atMs?: number;
   readonly hosts: readonly Host[];
   /** Names of services by their virtual addresses. */
   readonly services: Readonly<Record<string, string>>;
 }
 
-interface SourcePosition {
+interface Attachment {
   readonly host: string;
   readonly container: string;
   readonly addresses: readonly string[];
@@ -29,12 +33,38 @@ export interface ClusterNetwork {
   readonly driver: string;
   readonly vni: number;
   readonly subnets: readonly string[];
-  readonly places: readonly SourcePosition[];
+  readonly places: readonly Attachment[];
   readonly virtualAddresses: readonly { readonly address: string; readonly backends: readonly string[] }[];
 }
 
 export function observationOf({ seen }: Host): Observation | undefined {
   return 'error' in seen ? undefined : seen;
+}
+
+export function hostNamed({ hosts }: Topology, name: string): Observation | undefined {
+  const host = hosts.find((each) => each.name === name);
+  return host && observationOf(host);
+}
+
+/** False for an agent that did not answer, or that predates path measurements, tokens and audits. */
+export function supportsDiagnosis(topology: Topology, host: string): boolean {
+  return hostNamed(topology, host)?.paths !== undefined;
+}
+
+export function isEncrypted({ hosts }: Topology, networkId: string): boolean {
+  return hosts.some((host) => observationOf(host)?.encryption?.networkIds.includes(networkId));
+}
+
+/** A container's networks, except the gateway bridge, on which containers cannot reach each other. */
+export function attachedNetworks(
+  topology: Topology,
+  { host, containerId }: { readonly host: string; readonly containerId: string },
+): ObservedNetwork[] {
+  const { containers = [], networks = [] } = hostNamed(topology, host) ?? {};
+  const devices = containers.find(({ id }) => id === containerId)?.devices ?? [];
+  return networks.filter(
+    ({ id, name }) => name !== gatewayNetworkName && devices.some(({ networkId }) => networkId === id),
+  );
 }
 
 export function dataPathPortOf(hosts: readonly Host[]): number {
@@ -58,7 +88,7 @@ export function networksOf({ hosts }: Topology): ClusterNetwork[] {
 /** The bridge by which containers of overlay networks leave their host. It tells something only of those that have no other network. */
 const gatewayNetworkName = 'ts_gwbridge';
 
-function placesIn({ id, name: networkName }: ObservedNetwork, hosts: readonly Host[]): SourcePosition[] {
+function placesIn({ id, name: networkName }: ObservedNetwork, hosts: readonly Host[]): Attachment[] {
   return hosts.flatMap((host) =>
     (observationOf(host)?.containers ?? []).flatMap(({ name, devices }) =>
       devices
@@ -85,33 +115,6 @@ function virtualAddressesOf(networkId: string, hosts: readonly Host[]): ClusterN
     }
   }
   return [...byAddress].map(([address, backends]) => ({ address, backends: [...backends].toSorted() }));
-}
-
-/** What is wrong, host by host, in words. A host that does not answer at all is named once, not by all the others, too. */
-export function problemsOf({ hosts }: Topology): { readonly host: string; readonly problem: string }[] {
-  const others = new Map(hosts.map((host) => [observationOf(host)?.vtep ?? '', host.name]));
-  return hosts.flatMap((host) => {
-    if ('error' in host.seen) return [{ host: host.name, problem: host.seen.error }];
-    const paths = (host.seen.poorPaths ?? []).flatMap(({ vtep, mtu }) => {
-      const other = others.get(vtep);
-      return mtu > 0 || other === undefined
-        ? []
-        : [
-            `no reply from ${other} over VXLAN; is the data path port (${dataPathPortOf(hosts)}/udp) open between them?`,
-          ];
-    });
-    return [...paths, ...host.seen.differences].map((problem) => ({ host: host.name, problem }));
-  });
-}
-
-/** Paths that work, but carry less than the hosts' own devices. */
-export function reducedMtuPathsOf({ hosts }: Topology): string[] {
-  const names = new Map(hosts.map((host) => [observationOf(host)?.vtep ?? '', host.name]));
-  return hosts.flatMap((host) =>
-    (observationOf(host)?.poorPaths ?? [])
-      .filter(({ mtu }) => mtu > 0)
-      .map(({ vtep, mtu }) => `${host.name} to ${names.get(vtep) ?? vtep}: ${mtu} bytes`),
-  );
 }
 
 export function withoutPrefix(address: string): string {

@@ -2,16 +2,17 @@ import type { Observation } from '../../proto/model/index.ts';
 import { visibleLength } from '../output/table.ts';
 import type { Paint } from '../output/paint.ts';
 import {
-  reducedMtuPathsOf,
+  isEncrypted,
   networksOf,
   observationOf,
-  problemsOf,
   shortName,
   withoutPrefix,
   type ClusterNetwork,
   type Host,
   type Topology,
 } from './model.ts';
+import { pathsOf, summarizePaths } from './paths.ts';
+import { problemsOf, reducedMtuPathsOf } from './problems.ts';
 
 /** The cluster as boxes on a line: hosts with what runs in them, joined by the underlay; below it the networks and what is wrong. */
 export function drawTopology(topology: Topology, columns: number, paint: Paint): string[] {
@@ -25,8 +26,11 @@ export function drawTopology(topology: Topology, columns: number, paint: Paint):
     ...drawRows(boxes, Math.max(40, Math.min(columns, 160))),
     ...networks.flatMap((network) => drawNetwork(network, topology, paint)),
     ...(networks.length === 0 ? [] : ['']),
+    ...(topology.atMs === undefined ? drawPaths(topology) : []),
     ...reducedMtuPathsOf(topology).map((path) => `reduced path MTU  ${path}; reported to containers`),
-    ...drawProblems(problems, paint),
+    ...(topology.atMs !== undefined && problems.length === 0
+      ? ['no outage was recorded for this time']
+      : drawProblems(problems, paint)),
   ];
 }
 
@@ -120,7 +124,8 @@ function padTo(text: string, width: number): string {
   return text + ' '.repeat(Math.max(0, width - visibleLength(text)));
 }
 
-function drawNetwork(network: ClusterNetwork, { services }: Topology, paint: Paint): string[] {
+function drawNetwork(network: ClusterNetwork, topology: Topology, paint: Paint): string[] {
+  const { services } = topology;
   const { name, driver, vni, subnets, places, virtualAddresses } = network;
   const owners = new Map(
     places.flatMap(({ container, addresses }) => addresses.map((address) => [address, shortName(container)] as const)),
@@ -131,6 +136,7 @@ function drawNetwork(network: ClusterNetwork, { services }: Topology, paint: Pai
     driver,
     ...owner,
     ...(vni > 0 ? [`VNI ${vni}`] : []),
+    ...(isEncrypted(topology, network.id) ? ['encrypted'] : []),
     ...subnets,
     `${places.length} ${places.length === 1 ? 'container' : 'containers'}`,
   ];
@@ -147,9 +153,17 @@ function drawNetwork(network: ClusterNetwork, { services }: Topology, paint: Pai
 /** `web.2` before `web.10`. */
 const byNumber = new Intl.Collator('en', { numeric: true }).compare;
 
+function drawPaths(topology: Topology): string[] {
+  const summary = summarizePaths(topology, pathsOf(topology));
+  const encryptsAll = topology.hosts.some((host) => observationOf(host)?.encryption?.all);
+  return [
+    ...(summary === undefined ? [] : [`node paths  ${summary}${encryptsAll ? '; the routing mesh is encrypted' : ''}`]),
+    '`tsctl network check` also tests containers, published ports, outbound traffic and DNS, and finds causes',
+  ];
+}
+
 function drawProblems(problems: ReturnType<typeof problemsOf>, paint: Paint): string[] {
-  if (problems.length === 0)
-    return [paint('green', 'no problems found: kernel state matches the desired state and all tunnels work')];
+  if (problems.length === 0) return [paint('green', 'no problems found in kernel state or on the tested paths')];
   const lines = problems.map(({ host, problem }) => paint('red', `  ✗ ${host}: ${problem}`));
   return [paint('red', 'problems:'), ...lines];
 }

@@ -1,16 +1,36 @@
 import { containsAddress, parseAddress, parseCidr } from '../../proto/model/cidr.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { dataPathPortOf, observationOf, shortName, withoutPrefix, type Topology } from './model.ts';
+import {
+  attachedNetworks,
+  dataPathPortOf,
+  isEncrypted,
+  observationOf,
+  shortName,
+  supportsDiagnosis,
+  withoutPrefix,
+  type Topology,
+} from './model.ts';
 
 /** PURE. From where to where a connection goes: containers and addresses by what users call them. */
 
 export interface TraceEndpoint {
   readonly host: string;
+  /** Empty for the host itself. */
   readonly containerId: string;
   readonly container: string;
 }
 
-/** A way from a container to one address. */
+export const hostEndpoint = (host: string): TraceEndpoint => ({ host, containerId: '', container: host });
+
+/** The DNAT targets of a connection to a published port. */
+export interface PublishedRoute {
+  /** Absent if the task runs on the entry node. */
+  readonly meshAddress?: string;
+  readonly taskAddress: string;
+  readonly targetPort: number;
+}
+
+/** The path from a container or host to one address. */
 export interface TracePath {
   readonly from: TraceEndpoint;
   /** Absent when the address is no container's. */
@@ -20,6 +40,11 @@ export interface TracePath {
   readonly address: string;
   readonly network: { readonly id: string; readonly name: string; readonly driver: string };
   readonly dataPathPort: number;
+  /** Whether the path crosses hosts inside WireGuard. */
+  readonly encrypted?: boolean;
+  /** The node that has the address. */
+  readonly entry?: string;
+  readonly published?: PublishedRoute;
 }
 
 /** Containers by name, id or its beginning; `shop_web.1` is the task of that slot, `shop_web` any task of the service. */
@@ -51,18 +76,18 @@ export function parseTarget(text: string): { readonly name: string; readonly por
 }
 
 /** The tasks behind a service's address as the sender's host balances it; the address itself when it is none. */
-export function backendsOf(topology: Topology, { host }: TraceEndpoint, address: string): readonly string[] {
-  const networks = topology.hosts.flatMap((each) => (each.name === host ? (observationOf(each)?.networks ?? []) : []));
+export function backendsOf(topology: Topology, from: TraceEndpoint, address: string): readonly string[] {
+  const networks = attachedNetworks(topology, from);
   const found = networks.flatMap((network) => network.virtualAddresses).find((each) => each.address === address);
   return found?.backends ?? [address];
 }
 
-interface SourcePosition extends TraceEndpoint {
+interface ContainerAddress extends TraceEndpoint {
   readonly networkId: string;
   readonly address: string;
 }
 
-function placesOf({ hosts }: Topology): SourcePosition[] {
+function placesOf({ hosts }: Topology): ContainerAddress[] {
   return hosts.flatMap((host) =>
     (observationOf(host)?.containers ?? []).flatMap(({ id, name, devices }) =>
       devices.flatMap(({ networkId, addresses }) =>
@@ -77,9 +102,7 @@ function placesOf({ hosts }: Topology): SourcePosition[] {
 /** Addresses of a container on the networks that both are on. */
 export function sharedAddresses(topology: Topology, from: TraceEndpoint, to: TraceEndpoint): string[] {
   const places = placesOf(topology);
-  const own = new Set(
-    places.filter(({ containerId }) => containerId === from.containerId).map((each) => each.networkId),
-  );
+  const own = new Set(attachedNetworks(topology, from).map(({ id }) => id));
   return places
     .filter(({ containerId, networkId }) => containerId === to.containerId && own.has(networkId))
     .map(({ address }) => address);
@@ -96,12 +119,44 @@ export function pathTo(topology: Topology, from: TraceEndpoint, address: string)
       own.some(({ networkId }) => networkId === id) && subnets.some((cidr) => contains(cidr, address)),
   );
   const sender = own.find((each) => each.networkId === network?.id && isIpv6(each.address) === isIpv6(address));
-  const target = places.find((each) => each.address === address && each.networkId === network?.id);
+  const target = places.find(
+    (each) =>
+      each.address === address &&
+      each.networkId === network?.id &&
+      (network.driver !== 'bridge' || each.host === from.host),
+  );
   const dataPathPort = dataPathPortOf(topology.hosts);
+  const entry = network === undefined ? nodeAt(topology, from, address) : undefined;
   if (network === undefined || sender === undefined || target === undefined)
-    return { from, sender: '', address, dataPathPort, network: network ?? { id: '', name: '', driver: '' } };
+    return {
+      from,
+      sender: '',
+      address,
+      dataPathPort,
+      network: network ?? { id: '', name: '', driver: '' },
+      ...(entry === undefined ? {} : { entry }),
+    };
   const { host, containerId, container } = target;
-  return { from, to: { host, containerId, container }, sender: sender.address, address, dataPathPort, network };
+  const encrypted = host !== from.host && isEncrypted(topology, network.id);
+  return {
+    from,
+    to: { host, containerId, container },
+    sender: sender.address,
+    address,
+    dataPathPort,
+    network,
+    encrypted,
+  };
+}
+
+/** The node with this address, provided that both agents can follow a probe through NAT. */
+function nodeAt(topology: Topology, from: TraceEndpoint, address: string): string | undefined {
+  if (from.containerId === '' && address.startsWith('127.')) return from.host;
+  const owners = topology.hosts.filter(
+    (host) => host.address === address || observationOf(host)?.addresses?.includes(address),
+  );
+  const name = (owners.find((host) => host.name === from.host) ?? owners[0])?.name ?? '';
+  return [from.host, name].every((host) => supportsDiagnosis(topology, host)) ? name : undefined;
 }
 
 const isIpv6 = (address: string): boolean => address.includes(':');

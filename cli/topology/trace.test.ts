@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { HopObservation } from '../../proto/model/index.ts';
 import type { Host } from './model.ts';
-import { pairsOf } from './pairs.ts';
-import { explain, hopsOf } from './hops.ts';
+import { pairsOf } from './check/pairs.ts';
+import { lostInTransit } from './causes.ts';
+import { explainFailure } from './explain.ts';
+import { hopsOf } from './hops.ts';
 import { backendsOf, findContainers, parseTarget, pathTo, type TracePath } from './trace-path.ts';
 
 const task = 'abcdefghijklmnopqrstuvwxy';
@@ -22,7 +24,8 @@ const host = (name: string, ...containers: readonly [string, string][]): Host =>
   address: '',
   seen: {
     nodeId: `id-${name}`,
-    vtep: '',
+    vtep: '192.0.2.1',
+    addresses: [name === 'a' ? '192.0.2.1' : '192.0.2.9'],
     vtepPort: 7789,
     networks: [overlay],
     containers: containers.map(([container, address]) => ({
@@ -61,15 +64,20 @@ test('containers are found by task, service and id, targets with and without a p
 
 test('each host asks every container of the others', () => {
   assert.deepEqual(
-    pairsOf(topology).map(({ nodeId, pairs }) => [nodeId, pairs.map(({ address }) => address)]),
+    pairsOf(topology, () => false).map(({ source, pairs }) => [source.host, pairs.map(({ address }) => address)]),
     [
-      ['id-a', ['10.0.1.5']],
-      ['id-b', ['10.0.1.3', '10.0.1.4']],
+      ['a', ['10.0.1.5']],
+      ['b', ['10.0.1.3', '10.0.1.4']],
     ],
   );
 });
 
-const silent = { outcome: 'silent', listeners: [] } as const;
+function explain(way: TracePath, a: readonly HopObservation[], b: readonly HopObservation[]): string {
+  const captures = new Map(Object.entries({ a: { hops: a, drops: [] }, b: { hops: b, drops: [] } }));
+  return explainFailure({ topology, way, port: 80, outcome: 'silent', captures, stations: hopsOf(way, captures) })
+    .reason;
+}
+
 const observation = (
   place: HopObservation['place'],
   id: string,
@@ -88,22 +96,11 @@ test('a connection is lost behind the last place that its packets passed', () =>
   const way = senderWay('10.0.1.5');
   const onA = [observation('container', `id-of-shop_web.1.${task}`, true), observation('network', 'net', true)];
   const reasonFor = (a: readonly HopObservation[], b: readonly HopObservation[]): string | undefined =>
-    explain(
-      way,
-      80,
-      silent,
-      hopsOf(
-        way,
-        new Map([
-          ['a', a],
-          ['b', b],
-        ]),
-      ),
-    );
+    explain(way, a, b);
   assert.match(reasonFor([], []) ?? '', /no packets leave shop_web.1/);
-  assert.match(reasonFor(onA, []) ?? '', /^a sends no packets to the other host/);
+  assert.match(reasonFor(onA, []) ?? '', /^a sends no packets to b:/);
   const sent = [...onA, observation('host', '', true)];
-  assert.match(reasonFor(sent, []) ?? '', /^packets from a do not reach b: is the data path port .*7789.* open/);
+  assert.match(reasonFor(sent, []) ?? '', /^packets from a do not reach b$/);
   const came = [observation('host', '', false)];
   assert.match(reasonFor(sent, came) ?? '', /^b drops incoming VXLAN packets/);
   assert.match(
@@ -126,5 +123,13 @@ test('a connection is lost behind the last place that its packets passed', () =>
 
 test('an address that nobody has is told as such', () => {
   const way = senderWay('10.0.1.99');
-  assert.match(explain(way, 80, silent, hopsOf(way, new Map())) ?? '', /no container on network shop has this address/);
+  assert.match(explain(way, [], []), /no container on network shop has this address/);
+});
+
+test('the data path port is blamed only if other traffic passes', () => {
+  const reasonFor = (from: string, to: string, answers: boolean): string =>
+    lostInTransit(topology, { from, to, encrypted: false }, answers).reason;
+  assert.match(reasonFor('b', 'a', true), /^VXLAN \(7789\/udp\).*blocks that port/);
+  assert.doesNotMatch(reasonFor('b', 'a', false), /7789/);
+  assert.match(reasonFor('a', 'b', false), /192.0.2.1, which is on none of its interfaces \(it has 192.0.2.9\)/);
 });

@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { formCluster } from './cluster.ts';
+import { runDashboard } from './dashboard.ts';
 import { exec, execAttached, pause, powerOff } from './host.ts';
 import type { HostRole } from './host.ts';
 import { initOf } from './init.ts';
@@ -15,6 +16,7 @@ const usage = `usage: lab [--name NAME] [--root DIR] COMMAND …
   down                                     stop and remove the lab
   status                                   show hosts, addresses and network faults
   exec HOST [COMMAND…]                     run a command on a host as root (default: a shell)
+  dashboard [HOST] [--port PORT]           serve the dashboard on this machine, through a manager (h1)
   cut A [B] [--loss PERCENT]               partition A from B or from all hosts, or add packet loss
   heal [A] [B]                             remove network faults
   pause HOST, resume HOST                  freeze or resume all processes on a host
@@ -41,6 +43,7 @@ async function main(args: string[]): Promise<number> {
       programs: { type: 'string' },
       bare: { type: 'boolean', default: false },
       loss: { type: 'string', default: '100' },
+      port: { type: 'string', default: '0' },
       help: { type: 'boolean', short: 'h', default: false },
     },
   });
@@ -64,6 +67,7 @@ async function main(args: string[]): Promise<number> {
   }
   const lab = await loadLab(values.name, values.root);
   if (verb === 'exec') return execAttached(lab, host(lab, names[0]), commandOrShell(args.slice(execAt + 2)));
+  if (verb === 'dashboard') return runDashboard(lab, host(lab, names[0] ?? 'h1'), values.port);
   return change(lab, verb, names, {
     lossPercent: count(values.loss, 1, 100, '--loss'),
     role: values.bare ? 'bare' : 'agent',

@@ -2,7 +2,7 @@ import { follow, type Clock, type Log, type Random, type Running } from '../../p
 import { Projection, type Batch, type Store } from '../store/index.ts';
 import { applyAction } from './apply.ts';
 import { AllocatorModel } from './model.ts';
-import { releaseAddresses, planAllocation, type AcknowledgedVersion } from './plan.ts';
+import { passActionsMax, releaseAddresses, planAllocation, type AcknowledgedVersion } from './plan.ts';
 
 /** How often the quarantine is looked through while anything is in it. */
 const quarantinePeriodMs = 500;
@@ -18,7 +18,7 @@ export interface AllocatorOptions {
 
 /** Gives out subnets, addresses, ports and node numbers. Runs on the leader, for one term. */
 export function startAllocator({ store, clock, log, random, acknowledged }: AllocatorOptions): Running {
-  const projection = new Projection(store, (view) => AllocatorModel.of(view));
+  const projection = new Projection(store, (view) => AllocatorModel.build(view));
   return follow({
     source: store.watch(),
     clock,
@@ -26,11 +26,12 @@ export function startAllocator({ store, clock, log, random, acknowledged }: Allo
     follower: {
       observe: (batch: Batch) => projection.note(batch),
       async work() {
-        const model = projection.current();
+        const model = await projection.current();
         try {
           const actions = planAllocation({ model, view: store.view(), acknowledged, random, nowMs: clock.now() });
           const refused = await store.updateMany(actions, (tx, action) => applyAction(tx, action, clock.now()));
           for (const action of refused) if (action.type === 'task') releaseAddresses(action.endpoints, model);
+          if (actions.length >= passActionsMax) return clock.now();
         } catch (error) {
           // Nobody knows now what of the plan was stored.
           projection.drop();

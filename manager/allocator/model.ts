@@ -1,3 +1,4 @@
+import type { Steps } from '../../proto/base/steps.ts';
 import {
   compareTaskStates,
   formatAddress,
@@ -46,16 +47,17 @@ export class AllocatorModel implements Model {
     ended: new Set<string>(),
   };
 
-  static of(view: View): AllocatorModel {
+  static *build(view: View): Steps<AllocatorModel> {
     const model = new AllocatorModel();
     for (const network of view.list('NETWORK')) model.#network(network, undefined);
     for (const node of view.list('NODE')) model.#node(node, undefined);
     for (const service of view.list('SERVICE')) model.#service(service, undefined);
     for (const endpoint of view.list('ENDPOINT')) {
-      model.#endpoint(endpoint);
-      if (!endpoint.released && endpoint.taskId !== '') model.todo.ended.add(endpoint.taskId);
+      yield model.#endpoint(endpoint);
+      const isOrphan = endpoint.taskId !== '' && view.get('TASK', endpoint.taskId) === undefined;
+      if (!endpoint.released && isOrphan) model.todo.ended.add(endpoint.taskId);
     }
-    for (const task of view.list('TASK')) model.#task(task);
+    for (const task of view.list('TASK')) yield model.#task(task);
     return model;
   }
 

@@ -22,7 +22,7 @@ class World {
 
   constructor() {
     this.store = createMemoryStore({ now: () => 1, newId: () => `id${String((this.#ids += 1)).padStart(5, '0')}` });
-    this.#projection = new Projection(this.store, (view) => AllocatorModel.of(view));
+    this.#projection = new Projection(this.store, (view) => AllocatorModel.build(view));
     this.#watcher = this.store.watch();
   }
 
@@ -37,7 +37,7 @@ class World {
     const batch = await this.#watcher.next();
     if (batch.value !== undefined) this.#projection.note(batch.value);
     const input = { view: this.store.view(), random: this.#random, acknowledged: () => this.acknowledged, nowMs: 1 };
-    const actions = planAllocation({ ...input, model: this.#projection.current() });
+    const actions = planAllocation({ ...input, model: await this.#projection.current() });
     await this.store.updateMany(actions, (tx, action) => applyAction(tx, action, 1));
     return actions.length;
   }

@@ -35,6 +35,9 @@ const downRestMs = 5 * 60_000;
 /** A host that is back stops such containers; this covers their grace period. */
 const returnRestMs = 30_000;
 
+/** Of tasks, per pass: a longer pass would block the event loop and overflow the watch. */
+export const passActionsMax = 2000;
+
 /** What is to be written; `waits` when the object cannot be served yet and only that is said. */
 type Planned = readonly Action[] | { readonly waits: readonly Action[] };
 
@@ -47,18 +50,19 @@ export function planAllocation(input: AllocatorInput): Action[] {
   return [
     ...(meshIsStale ? planMeshMove(input.view) : []),
     ...planFreeing(input),
-    ...drain(todo.ended, (id) => planRelease(id, input)),
+    ...drain(todo.ended, (id) => planRelease(id, input), passActionsMax),
     ...drain(todo.nodes, (id) => planNode(id, input)),
     ...drain(todo.networks, (id) => planNetwork(id, input)),
     ...drain(todo.services, (id) => planService(id, input)),
-    ...drain(todo.tasks, (id) => planTask(id, input)),
+    ...drain(todo.tasks, (id) => planTask(id, input), passActionsMax),
   ];
 }
 
 /** Plans each id; what has to wait stays in the list for the next time. */
-function drain(ids: Set<string>, plan: (id: string) => Planned): Action[] {
+function drain(ids: Set<string>, plan: (id: string) => Planned, actionsMax = Infinity): Action[] {
   const actions: Action[] = [];
   for (const id of ids) {
+    if (actions.length >= actionsMax) break;
     const planned = plan(id);
     if (!('waits' in planned)) ids.delete(id);
     for (const action of 'waits' in planned ? planned.waits : planned) actions.push(action);

@@ -25,7 +25,7 @@ export function updateData<K extends DataKind>(
   const isSame = name === present.spec.name && (data.length === 0 || isEqual(data, present.spec.data));
   if (!isSame) {
     refuse([
-      `${words[kind]} ${present.spec.name} is immutable except for its labels; create a new one and update its services`,
+      `${words[kind]} ${present.spec.name} is immutable except for its labels; change its content with \`tsctl ${words[kind]} rotate\``,
     ]);
   }
   if (!isEqual(labels, present.spec.labels)) {

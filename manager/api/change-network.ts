@@ -1,4 +1,5 @@
 import type { NetworkSpec } from '../../proto/gen/tallship/v1/NetworkSpec.ts';
+import { parseEncryptedOption } from '../../proto/model/encryption.ts';
 import {
   containsAddress,
   isEqual,
@@ -13,6 +14,7 @@ import {
 } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, View } from '../store/index.ts';
+import { wireguardPortConflicts } from './data-path-port.ts';
 import { refuseUsed } from './users.ts';
 import { refuse, type ObjectChange } from './object-change.ts';
 
@@ -23,7 +25,9 @@ export function createNetwork(tx: Transaction, { object }: ObjectChange<'NETWORK
   const spec = { ...object.spec, driver: object.spec.driver === '' ? 'overlay' : object.spec.driver };
   refuse(problemsOfNetwork(spec));
   refuse(problemsWithOthers(tx.view, spec));
-  return tx.create('NETWORK', { spec });
+  if (parseEncryptedOption(spec.driverOptions) !== true) return tx.create('NETWORK', { spec });
+  refuse(wireguardPortConflicts(tx.view));
+  return tx.create('NETWORK', { spec, encrypted: true });
 }
 
 /** Overlay subnets must be unique in the cluster and keep clear of the nodes' own addresses: packets could not find their way. */

@@ -1,7 +1,10 @@
 import { isEqual, problemsOfCluster, problemsOfNode, type Cluster, type Node } from '../../proto/model/index.ts';
+import { problemsOfRootRotation } from '../../proto/model/root-rotation.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftMemberStatus, RaftStatus } from '../raft/index.ts';
 import type { Transaction } from '../store/index.ts';
+import { updateEncryption } from './data-path-encryption.ts';
+import { refuseOutdatedManager, setAutolock } from './key-settings.ts';
 import { meshSubnetConflicts } from './mesh-subnet.ts';
 import { refuse, type ObjectChange } from './object-change.ts';
 
@@ -14,6 +17,7 @@ export function updateNode(
   const { spec } = object;
   refuse(problemsOfNode(spec));
   if (node.spec.role === 'MANAGER' && spec.role === 'WORKER') refuseLostQuorum(tx, node, raft, force);
+  if (node.spec.role === 'WORKER' && spec.role === 'MANAGER') refuseOutdatedManager(tx.view, node);
   // Also said of a node that was demoted before: it may still be waiting for the others.
   const demotedByForce = spec.role === 'WORKER' && (force || node.demotedByForce);
   if (isEqual(spec, node.spec) && demotedByForce === node.demotedByForce) return;
@@ -97,6 +101,12 @@ export function updateCluster(tx: Transaction, cluster: Cluster, { object }: Obj
     refuse(['the data path port is fixed when the cluster is created']);
   const meshSubnet = object.spec.meshSubnet || cluster.spec.meshSubnet;
   if (meshSubnet !== cluster.spec.meshSubnet) refuse(meshSubnetConflicts(tx.view, meshSubnet));
-  const spec = { ...object.spec, dataPathPort, meshSubnet };
+  const spec = { ...object.spec, ...updateEncryption(tx, cluster.spec, object.spec), dataPathPort, meshSubnet };
+  if (cluster.spec.autolock !== undefined) spec.autolock ??= cluster.spec.autolock;
+  setAutolock(tx, spec.autolock === true);
+  const { forceRotate = 0 } = cluster.spec;
+  // Clients that do not know the counter send none.
+  if (forceRotate > 0) spec.forceRotate ||= forceRotate;
+  if ((spec.forceRotate ?? 0) !== forceRotate) refuse(problemsOfRootRotation(tx.view.list('NODE')));
   if (!isEqual(spec, cluster.spec)) tx.patch('CLUSTER', cluster.id, { spec });
 }

@@ -6,6 +6,7 @@ import { AppError } from '../../proto/rpc/index.ts';
 import { problemsOfSchedule, rollbackTarget, scheduleOf } from '../orchestrator/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { refuse, type ObjectChange } from './object-change.ts';
+import { problemsOfReloadLabel, reloadTasks } from './reload-tasks.ts';
 import type { References } from './resolve.ts';
 
 /** Drivers whose containers cannot be reached from the outside by ports of the host. */
@@ -13,7 +14,7 @@ const unpublishable = ['macvlan', 'host', 'none'];
 
 /** The spec as it is stored: names of networks, secrets and configs have become ids. Throws `invalid` for everything that cannot work. */
 function prepare(spec: ServiceSpec, references: References): ServiceSpec {
-  refuse(problemsOfService(spec));
+  refuse([...problemsOfService(spec), ...problemsOfReloadLabel(spec)]);
   const user = `service ${spec.name}`;
   const found = spec.task.networks.map((change) => references.resolve('NETWORK', change.network, user));
   refuse(problemsOfNetworks(spec, found));
@@ -86,7 +87,7 @@ export function updateService(
   if (isEqual(spec, service.spec)) return;
   // Scaling must not end the monitoring of an update.
   const continues = service.update.state === 'UPDATING' && isEqual(spec.task, service.spec.task);
-  replaceSpec(tx, service, spec, continues ? { ...service.update, specVersion: 0 } : noUpdate);
+  replaceSpec(tx, service, { spec, update: continues ? { ...service.update, specVersion: 0 } : noUpdate });
 }
 
 /** Restores the previous spec. If the current one has worked, a second rollback returns to it. */
@@ -95,17 +96,31 @@ export function rollBackService(tx: Transaction, service: Service, references: R
   if (previousSpec === undefined || service.removing) {
     throw new AppError('failedPrecondition', `service ${service.spec.name} has no previous spec to roll back to`);
   }
-  replaceSpec(tx, service, prepare(previousSpec, references), rollbackStatus(previousSpec));
+  replaceSpec(tx, service, { spec: prepare(previousSpec, references), update: rollbackStatus(previousSpec) });
 }
 
-const noUpdate: UpdateStatus = { state: 'UPDATE_NONE', startedAtMs: 0, completedAtMs: 0, message: '', specVersion: 0 };
+export const noUpdate: UpdateStatus = {
+  state: 'UPDATE_NONE',
+  startedAtMs: 0,
+  completedAtMs: 0,
+  message: '',
+  specVersion: 0,
+};
 
 /** Tells the orchestrator to apply the rollback policy. Jobs have no rollout that would complete the status. */
 export function rollbackStatus({ mode }: ServiceSpec): UpdateStatus {
   return isJob(mode) ? noUpdate : { ...noUpdate, state: 'ROLLING_BACK', message: 'manually requested rollback' };
 }
 
-function replaceSpec(tx: Transaction, service: Service, spec: ServiceSpec, update: UpdateStatus): void {
+interface NextSpec {
+  readonly spec: ServiceSpec;
+  readonly update: UpdateStatus;
+  /** Reloads changed secrets and configs in running tasks. */
+  readonly signal?: string;
+}
+
+export function replaceSpec(tx: Transaction, service: Service, { spec, update, signal }: NextSpec): void {
+  reloadTasks(tx, service, spec, signal);
   // 0: the store puts this transaction's version there.
   tx.patch('SERVICE', service.id, {
     spec,

@@ -9,6 +9,7 @@ import { removeNode, updateCluster, updateNode } from './change-node.ts';
 import { createService, rollBackService, updateService } from './change-service.ts';
 import { refuseDataPathPort } from './data-path-port.ts';
 import { find, References } from './resolve.ts';
+import { rotateData } from './rotate-data.ts';
 import { dropHistoryOfEmptyStacks } from './stack-history.ts';
 import { refuse, type AnyObjectChange, type ObjectChange } from './object-change.ts';
 
@@ -23,6 +24,8 @@ export interface Changed {
  * made after the networks, secrets and configs that they name. Gives the objects in the order of the wishes.
  */
 export function planChanges(tx: Transaction, requests: readonly AnyObjectChange[], raft: RaftStatus): Changed[] {
+  // Names are resolved in the state before the transaction, where they still mean the old version.
+  if (requests.length > 1 && requests.some(isRotation)) refuse(['a rotation cannot be combined with other changes']);
   const references = new References(tx);
   const changed: Changed[] = [];
   for (const phase of [0, 1, 2, 3]) {
@@ -35,6 +38,10 @@ export function planChanges(tx: Transaction, requests: readonly AnyObjectChange[
   refuse(new DataPreview(tx.view, specs).errors());
   dropHistoryOfEmptyStacks(tx, services);
   return changed;
+}
+
+function isRotation({ kind, action }: Pick<AnyObjectChange, 'kind' | 'action'>): boolean {
+  return (kind === 'SECRET' || kind === 'CONFIG') && (action === 'ROTATE' || action === 'ROLLBACK');
 }
 
 function phaseOf({ kind, action }: AnyObjectChange): number {
@@ -79,7 +86,8 @@ const planService: Planner<'SERVICE'> = (tx, change, references) => {
   const service = stored(tx, change);
   if (change.action === 'UPDATE') updateService(tx, service, change, references);
   else if (change.action === 'ROLLBACK') rollBackService(tx, service, references);
-  else tx.patch('SERVICE', service.id, { removing: true });
+  else if (change.action === 'DELETE') tx.patch('SERVICE', service.id, { removing: true });
+  else throw notForUsers(change);
   return service;
 };
 
@@ -108,6 +116,7 @@ function planData<K extends 'SECRET' | 'CONFIG'>(
     return object;
   }
   const object = stored(tx, change);
+  if (isRotation(change)) return rotateData(tx, object, change);
   if (change.action === 'UPDATE') updateData(tx, kind, object, change);
   else if (change.action === 'DELETE') removeData(tx, kind, object);
   else throw notForUsers(change);

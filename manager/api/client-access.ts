@@ -1,5 +1,5 @@
 import type { ClientCredential } from '../../proto/gen/tallship/v1/ClientCredential.ts';
-import { AppError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
+import { AppError, type CallContext, type Implementation, type ServiceName } from '../../proto/rpc/index.ts';
 import { serviceDefinition } from '../../proto/rpc/protocol.ts';
 import type { AdmitClient } from '../../proto/rpc/server.ts';
 import { findCredential, isCredentialValid } from '../ca/index.ts';
@@ -12,15 +12,16 @@ type Method = (input: unknown, context: CallContext) => unknown;
 
 export interface ClientAccessOptions {
   readonly control: Control;
+  readonly telemetry: Implementation<'Telemetry'>;
   readonly store: Store;
   readonly raft: Pick<RaftNode, 'linearizableRead'>;
 }
 
 /**
- * Gives the holders of client credentials the Control service, as far as their role allows. The manager that accepts the
+ * Gives the holders of client credentials the Control and Telemetry services, as far as their role allows. The manager that accepts the
  * connection enforces the role, because the leader and the agents may run a version that knows no roles.
  */
-export function admitClients({ control, store, raft }: ClientAccessOptions): AdmitClient {
+export function admitClients({ control, telemetry, store, raft }: ClientAccessOptions): AdmitClient {
   return (certificate) => {
     const credential = findCredential(store.view(), certificate, Date.now());
     if (credential === undefined) return undefined;
@@ -35,19 +36,26 @@ export function admitClients({ control, store, raft }: ClientAccessOptions): Adm
       return { ...context, peer: { role: 'operator', nodeId: credential.name, clusterId } };
     };
     const allowed = credential.role === 'admin' ? control : readOnlyControl(control);
-    return { isValid, services: { Control: guard(allowed, credential, authenticate) } };
+    return {
+      isValid,
+      services: {
+        Control: guard('Control', allowed, credential, authenticate),
+        Telemetry: guard('Telemetry', telemetry, credential, authenticate),
+      },
+    };
   };
 }
 
 /** Authenticates every call, and denies the methods that `allowed` lacks. */
-function guard(
-  allowed: Partial<Control>,
+function guard<Name extends ServiceName>(
+  service: Name,
+  allowed: Partial<Implementation<Name>>,
   credential: ClientCredential,
   authenticate: (context: CallContext) => Promise<CallContext>,
-): Control {
-  const methods = Object.entries(serviceDefinition('Control')).map(([name, { requestStream, responseStream }]) => {
+): Implementation<Name> {
+  const methods = Object.entries(serviceDefinition(service)).map(([name, { requestStream, responseStream }]) => {
     const call: Method = async (input, context) => {
-      const method = allowed[name as keyof Control] as Method | undefined;
+      const method = allowed[name as keyof typeof allowed] as Method | undefined;
       if (method !== undefined) return method.call(allowed, input, await authenticate(context));
       throw new AppError('forbidden', `permission denied: credential ${credential.name} is ${credential.role}`);
     };
@@ -56,5 +64,5 @@ function guard(
     }
     return [name, responseStream && !requestStream ? stream : call];
   });
-  return Object.fromEntries(methods) as Control;
+  return Object.fromEntries(methods) as Implementation<Name>;
 }

@@ -1,3 +1,4 @@
+import { systemClock } from '../../proto/base/index.ts';
 import type { ChangeRequest } from '../../proto/gen/tallship/v1/ChangeRequest.ts';
 import type { Kind } from '../../proto/gen/tallship/v1/Kind.ts';
 import type { RebalanceAnswer } from '../../proto/gen/tallship/v1/RebalanceAnswer.ts';
@@ -15,6 +16,7 @@ import { listCopies, planMoves } from '../scheduler/index.ts';
 import type { Store, View } from '../store/index.ts';
 import { actorOf, requireOperator } from './access.ts';
 import { planChanges, type Changed } from './change.ts';
+import { ListPages } from './list-pages.ts';
 import { present } from './present.ts';
 import { find } from './resolve.ts';
 import { select } from './select.ts';
@@ -40,6 +42,7 @@ export interface ControlOptions {
 /** The Control service as the leader answers it. */
 export class Control implements Implementation<'Control'> {
   readonly #options: ControlOptions;
+  readonly #pages = new ListPages(systemClock);
 
   constructor(options: ControlOptions) {
     this.#options = options;
@@ -54,10 +57,21 @@ export class Control implements Implementation<'Control'> {
 
   readonly List: Implementation<'Control'>['List'] = async (request, context) => {
     await this.#enter(context);
+    if (request.pageToken) return this.#pages.next(request.pageToken);
     const { store, raft } = this.#options;
     const kind = knownKind(request.kind);
+    const view = store.view();
     const status = raft.status();
-    return { objects: select(store.view(), kind, request).map((object) => present(kind, object, status)) };
+    const objects = select(view, kind, request)
+      .values()
+      .map((object): StoredObject => {
+        const shown = present(kind, object, status);
+        const { service } = shown;
+        return service && request.taskCounts
+          ? { service: { ...service, taskCounts: view.taskCounts(service) } }
+          : shown;
+      });
+    return request.pageToken === undefined ? { objects: [...objects] } : this.#pages.first(objects);
   };
 
   async Change({ changes }: ChangeRequest, context: CallContext): Promise<{ objects: StoredObject[] }> {

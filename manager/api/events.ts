@@ -1,4 +1,5 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import { compareTaskStates } from '../../proto/model/index.ts';
 import { encode } from '../../proto/rpc/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { Batch, ChangeEvent, Store } from '../store/index.ts';
@@ -13,7 +14,7 @@ export interface EventsOptions {
   readonly publish: (subject: string, data: Uint8Array) => void;
 }
 
-/** Tells the bus of every change, as `ts.event.<kind>.<id>`: a history for people. Runs on the leader, for one term. */
+/** Tells the bus of changes, as `ts.event.<kind>.<id>`. Runs on the leader, for one term. */
 export function startEvents({ store, raft, clock, log, publish }: EventsOptions): Running {
   let waiting: Batch['events'][] = [];
   return follow({
@@ -27,7 +28,9 @@ export function startEvents({ store, raft, clock, log, publish }: EventsOptions)
         waiting = [];
         const status = raft.status();
         for (const event of events) logChange(log, event);
-        for (const event of events.filter(isVisible)) {
+        for (const event of events.filter(isNotable)) {
+          // It holds the join tokens, and managers of format version 1 store events unencrypted.
+          if (event.kind === 'CLUSTER') continue;
           const subject = `ts.event.${event.kind.toLowerCase()}.${event.object.id}`;
           publish(subject, encode('WatchEvent', toWatchEvent(event, status)));
         }
@@ -35,6 +38,12 @@ export function startEvents({ store, raft, clock, log, publish }: EventsOptions)
       },
     },
   });
+}
+
+/** Endpoints and the steps of a starting task would push everything else out of the history. */
+function isNotable(event: ChangeEvent): boolean {
+  if (event.kind === 'TASK') return compareTaskStates(event.object.status.state, 'RUNNING') >= 0;
+  return event.kind !== 'ENDPOINT' && isVisible(event);
 }
 
 /** The lasting record of what users changed, including credentials and other internal records. */

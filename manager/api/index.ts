@@ -4,3 +4,5 @@ export { startEvents } from './events.ts';
 export { forwardToLeader } from './forward.ts';
 export { LeaderClient } from './leader-client.ts';
 export { startSweeper } from './sweeper.ts';
+export { startVersionCollector } from './version-collector.ts';
+export { telemetryService } from './telemetry.ts';

@@ -14,7 +14,7 @@ import { actorOf } from './access.ts';
 /** Marks a call that another manager has passed on, so that two managers who take each other for the leader do not go on for ever. */
 const forwardedKey = 'ts-forwarded';
 
-type Forwarded = 'Control' | 'CertificateAuthority';
+type Forwarded = 'Control' | 'StateEncryption' | 'CertificateAuthority';
 
 interface Connection {
   readonly address: string;

@@ -9,7 +9,10 @@ type Control = Implementation<'Control'>;
 export function readOnlyControl(control: Control): Partial<Control> {
   return {
     Get: async (request, context) => redact(await control.Get(request, context)),
-    List: async (request, context) => ({ objects: ((await control.List(request, context)).objects ?? []).map(redact) }),
+    async List(request, context) {
+      const page = await control.List(request, context);
+      return { ...page, objects: (page.objects ?? []).map(redact) };
+    },
     async *Watch(request, context) {
       for await (const event of control.Watch(request, context)) {
         yield event.object ? { ...event, object: redact(event.object) } : event;
@@ -30,7 +33,16 @@ function requireDryRun<Request extends { readonly dryRun: boolean }>(request: Re
   throw new AppError('forbidden', 'permission denied: a read-only credential can only do this with --dry-run');
 }
 
-const publicClusterFields = ['id', 'version', 'createdAtMs', 'updatedAtMs', 'spec', 'rootCertificate', 'epoch'];
+const publicClusterFields = [
+  'id',
+  'version',
+  'createdAtMs',
+  'updatedAtMs',
+  'spec',
+  'rootCertificate',
+  'epoch',
+  'completedForceRotate',
+];
 
 /** `present` has already removed what no client gets: secret data, registry logins and the root key. */
 function redact(object: ObjectInput): ObjectInput {

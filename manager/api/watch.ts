@@ -6,7 +6,7 @@ import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import { isRecord, type ChangeEvent, type Store } from '../store/index.ts';
 import { present, withoutStorage } from './present.ts';
-import { isInScope, select } from './select.ts';
+import { scopeTest, select } from './select.ts';
 
 const actions: Readonly<Record<ChangeEvent['action'], WatchAction>> = {
   created: 'CREATED',
@@ -22,11 +22,12 @@ export async function* watchObjects(
   signal: AbortSignal,
 ): AsyncGenerator<WatchEvent> {
   const kinds = kindsOf(request);
+  const isInScope = scopeTest(request);
   const watch = store.watch({ signal });
   try {
     const { view } = watch;
     const status = raft();
-    for (const kind of kinds) {
+    for (const kind of request.changesOnly ? [] : kinds) {
       for (const object of select(view, kind, { ...request, ids: [], names: [], labels: [] })) {
         yield { action: 'CREATED', object: present(kind, object, status), version: object.version, actor: '' };
       }
@@ -35,7 +36,7 @@ export async function* watchObjects(
     for await (const batch of watch) {
       if (batch.overflow) throw new AppError('unavailable', 'the watch fell too far behind; restart it');
       for (const event of batch.events) {
-        if (kinds.includes(event.kind) && isVisible(event) && isInScope(event.kind, event.object, request))
+        if (kinds.includes(event.kind) && isVisible(event) && isInScope(event.kind, event.object))
           yield toWatchEvent(event, raft());
       }
     }

@@ -65,6 +65,7 @@ describe('bus', () => {
     store = createMemoryStore();
     await store.update((tx) => {
       tx.create('NODE', { id: 'm1', spec: { role: 'MANAGER' }, manager: { address: '127.0.0.1:2377' } });
+      tx.create('NODE', { id: 'm2', spec: { role: 'MANAGER' } });
       tx.create('NODE', { id: 'w1' });
     });
     const [client = 0, route = 0, leaf = 0, history = 0] = await findFreePorts(4);
@@ -104,14 +105,14 @@ describe('bus', () => {
     assert.deepEqual(bus.addresses(), [`127.0.0.1:${port}`]);
     const agent = await connectAs('w1');
     const heard = Promise.withResolvers<string>();
-    agent.subscribe('ts.net.>', { callback: (_, message) => heard.resolve(message.string()) });
+    agent.subscribe('ts.resend.w1', { callback: (_, message) => heard.resolve(message.string()) });
     const refused = Promise.withResolvers<string>();
     const watchStatus = async (): Promise<void> => {
       for await (const status of agent.status()) refused.resolve(JSON.stringify(status.data));
     };
     void watchStatus();
     // Messages may get lost until both servers have found each other.
-    const repeat = setInterval(() => bus.publish('ts.net.n1', Buffer.from('hello')), 50);
+    const repeat = setInterval(() => bus.publish('ts.resend.w1', Buffer.from('hello')), 50);
     assert.equal(await heard.promise, 'hello');
     clearInterval(repeat);
     agent.publish('ts.log.w2.s.t', 'not mine');
@@ -164,7 +165,7 @@ describe('bus', () => {
   it('does not pass appended batches on to other managers', async () => {
     const peer = await connectAs('m2', 'manager');
     const heard: string[] = [];
-    for (const subject of ['ts.log.>', 'ts.net.>'])
+    for (const subject of ['ts.log.>', 'ts.event.>'])
       peer.subscribe(subject, { callback: (_, one) => heard.push(one.subject) });
     const roundTrip = async (subject: string): Promise<void> => {
       while (!heard.includes(subject)) {
@@ -172,11 +173,23 @@ describe('bus', () => {
         await sleep(10);
       }
     };
-    await roundTrip('ts.net.before');
+    await roundTrip('ts.event.before');
     await append('t5', '', '1');
-    await roundTrip('ts.net.after');
+    await roundTrip('ts.event.after');
     await peer.close();
-    assert.deepEqual([...new Set(heard)], ['ts.net.before', 'ts.net.after']);
+    assert.deepEqual([...new Set(heard)], ['ts.event.before', 'ts.event.after']);
+  });
+
+  it('disconnects a demoted manager and refuses its certificate', async () => {
+    const tls = { ...(await credentials('m2', 'manager')), servername: serverName };
+    const open = (): Promise<NatsConnection> => connect({ servers: `127.0.0.1:${port}`, tls, reconnect: false });
+    const connection = await open();
+    await store.update((tx) => {
+      const node = tx.get('NODE', 'm2') ?? assert.fail();
+      tx.update('NODE', { ...node, spec: { ...node.spec, role: 'WORKER' } });
+    });
+    await connection.closed();
+    await assert.rejects(open(), { code: 'AUTHORIZATION_VIOLATION' });
   });
 
   it('stores a batch once and only in sequence, also across a restart of the history server', async () => {

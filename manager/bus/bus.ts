@@ -12,8 +12,12 @@ import { LogWriter } from './log-writer.ts';
 import { readLogs } from './logs.ts';
 import { hostOf, renderHistory, renderServer, type BusFiles, type BusPorts, type ServerPlan } from './server-config.ts';
 import { ServerProcess } from './server-process.ts';
+import { Telemetry } from './telemetry/telemetry.ts';
 
 const defaultPorts: BusPorts = { client: 4222, route: 6222, leaf: 4223, history: 4224 };
+
+/** A reload costs time for every node, so joins share one: at most one in 5 s at 1,000 nodes. */
+const reloadPauseMsPerNode = 5;
 
 export interface BusOptions {
   readonly store: Store;
@@ -33,6 +37,7 @@ export interface BusOptions {
  * but reading logs.
  */
 export class Bus {
+  readonly telemetry: Telemetry;
   readonly #options: BusOptions;
   readonly #plan: ServerPlan;
   readonly #history: History;
@@ -53,7 +58,9 @@ export class Bus {
       log,
     });
     this.#writer = new LogWriter(this.#history);
+    this.telemetry = new Telemetry(this.#history, options);
     let isDue = true;
+    let reloadedAtMs = -Infinity;
     this.#reconciler = follow({
       source: store.watch(),
       clock,
@@ -63,7 +70,11 @@ export class Bus {
           isDue ||= concernsServers(batch);
         },
         work: async () => {
-          if (isDue) await this.#setUp();
+          if (!isDue) return undefined;
+          const pauseMs = store.view().count('NODE') * reloadPauseMsPerNode;
+          if (Math.abs(clock.now() - reloadedAtMs) < pauseMs) return reloadedAtMs + pauseMs;
+          await this.#setUp();
+          reloadedAtMs = clock.now();
           isDue = false;
           return undefined;
         },
@@ -77,7 +88,7 @@ export class Bus {
     const { client } = this.#plan.ports;
     const managers = store
       .view()
-      .list('NODE')
+      .managers()
       .flatMap(({ manager }) => (manager === undefined ? [] : [manager.address]));
     return managers.map((address) => `${hostOf(address)}:${client}`);
   }
@@ -99,13 +110,20 @@ export class Bus {
     return readLogs(this.#history, request, nodeOfTask, signal);
   }
 
+  /** Restarts the server that other nodes connect to, because a reload does not verify open connections again. */
+  disconnectPeers(): void {
+    this.#servers[0]?.restart();
+  }
+
   /** The certificates were renewed. */
   reload(): void {
-    for (const server of this.#servers) server.reload();
+    // The history server has neither certificates nor nodes, and a reload would interrupt its readers.
+    this.#servers[0]?.reload();
   }
 
   async stop(): Promise<void> {
     await this.#reconciler.stop();
+    await this.telemetry.stop();
     await this.#history.close();
     await Promise.all(this.#servers.map((server) => server.stop()));
   }
@@ -130,7 +148,10 @@ function concernsServers(batch: Batch): boolean {
   if (batch.overflow) return true;
   return batch.events.some(
     ({ kind, action, object, previous }) =>
-      kind === 'NODE' && (action !== 'updated' || object.manager?.address !== previous?.manager?.address),
+      kind === 'NODE' &&
+      (action !== 'updated' ||
+        object.spec.role !== previous?.spec.role ||
+        object.manager?.address !== previous?.manager?.address),
   );
 }
 

@@ -1,6 +1,7 @@
 import { statfs } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
+  AckPolicy,
   connect,
   DeliverPolicy,
   DiscardPolicy,
@@ -14,7 +15,8 @@ import {
 } from 'nats';
 import { newId, untilAborted, type Log } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { historyBytesMax, historyUser } from './server-config.ts';
+import { historyUser } from './server-config.ts';
+import { streams, type StreamName } from './streams.ts';
 
 export interface HistoryOptions {
   readonly directory: string;
@@ -30,11 +32,9 @@ export interface ReadOptions {
   readonly signal?: AbortSignal;
 }
 
-type StreamName = 'LOGS' | 'CURSORS';
-
 const messagesPerPull = 200;
-const ageMax = nanos(30 * 24 * 3600_000);
 const reconnectWaitMs = 250;
+const readerPauseMsMax = 3600_000;
 const openTimeoutMs = 5000;
 const storeDelayMsMax = 3000;
 const checkPeriodMs = 2000;
@@ -45,11 +45,12 @@ const freeBytesMin = 4 * 1024 * 1024;
 const publishBytesMax = 1024 * 1024;
 const noMessageFound = 10037;
 
-/** This manager's connection to its history server, which stores logs and events and passes on what the manager publishes. */
+/** This manager's connection to its history server, which stores logs and passes on what the manager publishes. */
 export class History {
   /** Changes whenever the server may have lost its latest writes. */
   epoch = newId();
   readonly #options: HistoryOptions;
+  readonly #opened = Promise.withResolvers<NatsConnection>();
   #connection: NatsConnection | undefined;
   /** Set while the server is connected and has its streams. */
   #manager: JetStreamManager | undefined;
@@ -60,15 +61,22 @@ export class History {
 
   constructor(options: HistoryOptions) {
     this.#options = options;
-    this.#open().catch((error: unknown) =>
-      options.log.warn({ err: error }, 'the event bus is unreachable; continuing without it'),
-    );
+    this.#open().catch((error: unknown) => {
+      if (!this.#closed) options.log.warn({ err: error }, 'the event bus is unreachable; continuing without it');
+    });
   }
 
   /** Drops the message while there is no connection, or if it is too large. */
   publish(subject: string, data: Uint8Array): void {
     if (this.#connection?.isClosed() === false && data.length <= publishBytesMax)
       this.#connection.publish(subject, data);
+  }
+
+  /** Lasts across reconnects. Messages published while there is no connection are lost. */
+  subscribe(subject: string, listener: (subject: string, data: Uint8Array) => void): void {
+    void this.#opened.promise.then((connection) =>
+      connection.subscribe(subject, { callback: (error, message) => error ?? listener(message.subject, message.data) }),
+    );
   }
 
   /**
@@ -103,10 +111,9 @@ export class History {
   async *read(stream: StreamName, subject: string, options: ReadOptions): AsyncGenerator<JsMsg | undefined> {
     const signal = AbortSignal.any([this.#connected.signal, ...(options.signal === undefined ? [] : [options.signal])]);
     const opened = this.#consume(stream, subject, options.sinceMs ?? 0);
-    // The client would go on trying for minutes.
     const deadline = AbortSignal.any([signal, AbortSignal.timeout(openTimeoutMs)]);
-    const { messages, pending } = await untilAborted(opened, deadline).catch((error: unknown) => {
-      opened.then((late) => late.messages.stop()).catch(() => undefined);
+    const { messages, pending, close } = await untilAborted(opened, deadline).catch((error: unknown) => {
+      opened.then((late) => late.close()).catch(() => undefined);
       throw unavailable(error);
     });
     const stop = (): void => messages.stop();
@@ -117,9 +124,11 @@ export class History {
         if (message === undefined && options.follow !== true) return;
       }
       if (options.signal?.aborted !== true) throw unavailable();
+    } catch (error) {
+      throw unavailable(error);
     } finally {
       signal.removeEventListener('abort', stop);
-      messages.stop();
+      close();
     }
   }
 
@@ -135,18 +144,29 @@ export class History {
     return this.#manager;
   }
 
+  /** Not the client's ordered consumer, which retries for 15 minutes on a closed connection and reads ahead without a limit. */
   async #consume(
     stream: StreamName,
     subject: string,
     sinceMs: number,
-  ): Promise<{ messages: ConsumerMessages; pending: number }> {
-    const consumer = await this.#ready.jetstream().consumers.get(stream, {
-      filterSubjects: subject,
+  ): Promise<{ messages: ConsumerMessages; pending: number; close: () => void }> {
+    const manager = this.#ready;
+    const info = await manager.consumers.add(stream, {
+      name: newId(),
+      filter_subject: subject,
       deliver_policy: DeliverPolicy.StartTime,
       opt_start_time: new Date(sinceMs).toISOString(),
+      ack_policy: AckPolicy.None,
+      mem_storage: true,
+      inactive_threshold: nanos(readerPauseMsMax),
     });
-    const { num_pending: pending } = await consumer.info();
-    return { messages: await consumer.consume({ max_messages: messagesPerPull }), pending };
+    const consumer = manager.jetstream().consumers.getPullConsumerFor(info);
+    const messages = await consumer.consume({ max_messages: messagesPerPull, abort_on_missing_resource: true });
+    const close = (): void => {
+      messages.stop();
+      consumer.delete().catch(() => undefined);
+    };
+    return { messages, pending: info.num_pending, close };
   }
 
   async #open(): Promise<void> {
@@ -155,7 +175,11 @@ export class History {
       user: historyUser,
       pass: this.#options.password,
       maxReconnectAttempts: -1,
-      reconnectTimeWait: reconnectWaitMs,
+      reconnectDelayHandler: () => {
+        // Nothing else ends a client that waits for its first connection.
+        if (this.#closed) throw unavailable();
+        return reconnectWaitMs;
+      },
       waitOnFirstConnect: true,
       ignoreClusterUpdates: true,
       // The previous manager process's server may answer for a moment.
@@ -163,6 +187,7 @@ export class History {
     });
     if (this.#closed) return connection.close();
     this.#connection = connection;
+    this.#opened.resolve(connection);
     void this.#check(connection);
     for await (const { type } of connection.status()) {
       if (type === Events.Disconnect) {
@@ -196,12 +221,8 @@ export class History {
   /** Runs at every connection, because the disk may have been replaced or written by an earlier release. */
   async #createStreams(connection: NatsConnection): Promise<JetStreamManager> {
     const manager = await connection.jetstreamManager();
-    const { logs, events, cursors } = historyBytesMax;
-    const streams = {
-      LOGS: { subjects: ['ts.log.>'], max_bytes: logs, max_age: ageMax },
-      EVENTS: { subjects: ['ts.event.>'], max_bytes: events, max_age: ageMax },
-      CURSORS: { subjects: ['ts.cursor.>'], max_bytes: cursors, max_msgs_per_subject: 1 },
-    };
+    // Format version 1 stored events, which nothing reads, with unencrypted join tokens and specs.
+    if ((await manager.streams.names().next()).includes('EVENTS')) await manager.streams.delete('EVENTS');
     for (const [name, limits] of Object.entries(streams)) {
       const config = { ...limits, discard: DiscardPolicy.Old, no_ack: true };
       await manager.streams.add({ name, ...config }).catch(() => manager.streams.update(name, config));

@@ -1,5 +1,7 @@
 import type { Node } from '../../proto/model/index.ts';
+import { resendSubject } from '../../proto/model/telemetry.ts';
 import { serverName } from '../../proto/rpc/index.ts';
+import { streamBytesMax } from './streams.ts';
 
 export interface BusPorts {
   /** Agents and managers, by mTLS. */
@@ -32,12 +34,8 @@ export interface ServerPlan {
 }
 
 export const historyUser = 'history';
-/** Bytes on disk for the container logs and events of the whole cluster; the oldest go first. */
-export const historyBytesMax = {
-  logs: 512 * 1024 * 1024,
-  events: 32 * 1024 * 1024,
-  cursors: 16 * 1024 * 1024,
-} as const;
+/** A log batch can hold a line of the maximum length from each stream. */
+export const historyPayloadBytesMax = 4 * 1024 * 1024;
 const logFileBytesMax = 4 * 1024 * 1024;
 
 /** `10.0.0.5:2377` -> `10.0.0.5`; `[fd00::5]:2377` -> `[fd00::5]`. */
@@ -61,6 +59,8 @@ export function renderServer(plan: ServerPlan, nodes: readonly Node[]): string {
     server_name: nodeId,
     listen: `${listenHost}:${ports.client}`,
     tls,
+    // After a network cut, a new connection is much quicker than TCP's retransmission backoff.
+    ping_interval: '10s',
     accounts: { cluster: { users: usersOf(plan.clusterId, nodes) } },
     cluster: {
       name: plan.clusterId,
@@ -81,28 +81,32 @@ export function renderServer(plan: ServerPlan, nodes: readonly Node[]): string {
 }
 
 /**
- * The server that keeps logs and events for this manager. Each manager has all of them, so any one suffices, and no
+ * The server that keeps logs for this manager. Each manager has all of them, so any one suffices, and no
  * quorum of servers has to agree, which JetStream in a cluster would ask for.
  */
-export function renderHistory({ ports, nodeId, directory, password }: ServerPlan): string {
+export function renderHistory({
+  ports,
+  nodeId,
+  directory,
+  password,
+}: Pick<ServerPlan, 'ports' | 'nodeId' | 'directory' | 'password'>): string {
   const login = { user: historyUser, password };
   return render({
     server_name: `${nodeId}-history`,
     listen: `127.0.0.1:${ports.history}`,
     authorization: login,
-    // A batch can hold a line of the maximum length from each stream.
-    max_payload: 4 * 1024 * 1024,
+    max_payload: historyPayloadBytesMax,
     jetstream: {
       store_dir: `${directory}/history`,
       max_memory_store: 16 * 1024 * 1024,
-      max_file_store: historyBytesMax.logs + historyBytesMax.events + historyBytesMax.cursors + 32 * 1024 * 1024,
+      max_file_store: streamBytesMax + 32 * 1024 * 1024,
     },
     leafnodes: {
       remotes: [
         {
           url: `nats-leaf://${historyUser}:${password}@127.0.0.1:${ports.leaf}`,
           // The other managers get their own copies from the agents.
-          deny_exports: ['ts.log.>', 'ts.cursor.>'],
+          deny_exports: ['ts.log.>', 'ts.cursor.>', 'ts.history.>'],
         },
       ],
     },
@@ -118,17 +122,23 @@ function logTo(path: string): object {
   return { log_file: path, logfile_size_limit: logFileBytesMax };
 }
 
-/** Certificates name their owners: managers by their common host name, each worker by its subject. */
+/** Each user is a certificate subject. A manager's certificate outlives its role, so it counts only while the node has that role. */
 function usersOf(clusterId: string, nodes: readonly Node[]): object[] {
   const workers = nodes.map(({ id }) => ({
     user: `CN=${id},OU=worker,O=${clusterId}`,
     permissions: {
       publish: [`ts.log.${id}.>`, `ts.stat.${id}`, `ts.flow.${id}.>`],
       // Not _INBOX.>: by it managers get the container logs that they read.
-      subscribe: ['ts.net.>'],
+      subscribe: [resendSubject(id)],
     },
   }));
-  return [{ user: serverName }, ...workers];
+  const managers = nodes.filter(({ spec, manager }) => spec.role === 'MANAGER' || manager !== undefined);
+  // With no user at all, as before a new manager has the node list, the server would not map certificates.
+  return [
+    { user: 'nobody' },
+    ...managers.map(({ id }) => ({ user: `CN=${id},OU=manager,O=${clusterId}` })),
+    ...workers,
+  ];
 }
 
 function render(config: object): string {

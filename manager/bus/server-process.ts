@@ -71,7 +71,7 @@ export class ServerProcess {
     // The server dies with this process, so that the next tsmanager finds its ports free. A request to reload must not
     // end it while it starts.
     const command = ['--pdeathsig', 'TERM', 'nohup', 'nats-server', '-c', configFile];
-    const child = spawn('setpriv', command, { stdio: 'ignore' });
+    const child = spawn('setpriv', command, { stdio: descriptorsFor(configFile) });
     this.#child = child;
     const onEnd = (reason: string): void => {
       if (this.#child !== child) return;
@@ -85,4 +85,10 @@ export class ServerProcess {
     child.once('exit', (code, signal) => onEnd(signal ?? `exit code ${code}`));
     child.once('error', (error) => onEnd(error.message));
   }
+}
+
+/** A path through one of this process's descriptors works in the server only if it inherits that descriptor under the same number. */
+function descriptorsFor(path: string): 'ignore' | ('ignore' | number)[] {
+  const held = Number(/^\/proc\/self\/fd\/(\d+)\//.exec(path)?.[1]);
+  return Number.isNaN(held) ? 'ignore' : [...Array.from({ length: held }, () => 'ignore' as const), held];
 }

@@ -7,6 +7,7 @@ import { AppError, type CallContext, type Implementation } from '../../proto/rpc
 import type { Store } from '../store/index.ts';
 import { RateLimit } from './rate-limit.ts';
 import { provenIdentity } from './renewal.ts';
+import { readRoots } from './roots.ts';
 import { roleOfToken } from './token.ts';
 
 const certificateLifetimeMs = 90 * 24 * 3600_000;
@@ -31,8 +32,9 @@ export function createAuthority(options: AuthorityOptions): Implementation<'Cert
     const cluster = clusterOf(store);
     // Who is demoted still has a vote until Raft lets it go, which may take just that vote.
     const role = node.manager === undefined ? node.spec.role : 'MANAGER';
+    const { signer, trusted } = readRoots(store.view(), cluster);
     const certificate = await issueCertificate({
-      root: { key: cluster.rootKey, certificate: cluster.rootCertificate },
+      root: signer,
       signingRequest: request.signingRequest,
       nodeId: node.id,
       role: role === 'MANAGER' ? 'manager' : 'worker',
@@ -40,17 +42,20 @@ export function createAuthority(options: AuthorityOptions): Implementation<'Cert
       nowMs: options.now(),
       lifetimeMs: cluster.spec.certificateLifetimeMs ?? certificateLifetimeMs,
     });
-    return { certificate, rootCertificate: cluster.rootCertificate, nodeId: node.id, clusterId: cluster.id, role };
+    return { certificate, rootCertificate: trusted, nodeId: node.id, clusterId: cluster.id, role };
   };
 
   return {
-    async GetRoot() {
-      return { certificate: clusterOf(store).rootCertificate };
+    async GetRoot({ trustDigest }) {
+      const cluster = clusterOf(store);
+      const { updates } = readRoots(store.view(), cluster);
+      const first = updates.findIndex(({ previousDigest }) => previousDigest === trustDigest);
+      return { certificate: cluster.rootCertificate, updates: first === -1 ? [] : updates.slice(first) };
     },
     async Issue(request, context) {
       checkShare(limit, context);
       if (request.token === '') {
-        const { nodeId } = provenIdentity(clusterOf(store), request);
+        const { nodeId } = provenIdentity(store.view(), clusterOf(store), request);
         // Without a quorum the answer rests on what this manager knows: expired managers could else never find together again.
         await options.refresh().catch(() => undefined);
         return answer(request, memberNode(store, nodeId));

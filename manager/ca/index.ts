@@ -7,3 +7,4 @@ export {
   listCredentials,
   revokeCredential,
 } from './client-credentials.ts';
+export { startRootRotation } from './rotation.ts';

@@ -1,20 +1,26 @@
-import { verify, X509Certificate } from 'node:crypto';
+import { createPublicKey, verify, X509Certificate } from 'node:crypto';
 import type { IssueRequest } from '../../proto/gen/tallship/v1/IssueRequest.ts';
-import type { Cluster } from '../../proto/model/index.ts';
+import type { Cluster, Node } from '../../proto/model/index.ts';
 import { AppError, identityOf, type Identity } from '../../proto/rpc/index.ts';
+import { isIssuedBy } from '../../proto/rpc/trust.ts';
+import type { View } from '../store/index.ts';
+import { readRoots } from './roots.ts';
+
+const proofsMax = 8;
 
 /**
- * Who asks for a renewal: the owner of a certificate that this cluster's root has signed, as the signature by its key proves. When the
- * certificate ran out does not matter: a node that was off for months comes back by itself.
+ * Who requests a renewal: the holder of a certificate from a trusted root, even an expired one. A certificate from a retired
+ * root proves nothing, because that root's key may have leaked. Such a node must sign with the key that it last reported.
  */
-export function provenIdentity(cluster: Cluster, request: IssueRequest): Identity {
+export function provenIdentity(view: View, cluster: Cluster, request: IssueRequest): Identity {
   const certificate = parse(request.previousCertificate);
-  const root = new X509Certificate(cluster.rootCertificate);
   const identity = identityOf(certificate.raw);
-  if (identity === undefined || identity.clusterId !== cluster.id || !certificate.verify(root.publicKey)) {
+  const isKnown = ({ nodeId }: Identity): boolean =>
+    isIssuedBy(certificate.raw, readRoots(view, cluster).trusted) || hasReportedKey(view.get('NODE', nodeId), request);
+  if (identity === undefined || identity.clusterId !== cluster.id || !isKnown(identity)) {
     throw new AppError(
       'unauthenticated',
-      'the current certificate was not issued by this cluster; join again with a token',
+      'the current certificate was not issued by this cluster, or its node was removed; join again with a token',
     );
   }
   if (identity.role === 'operator') throw new AppError('forbidden', 'only the certificates of nodes can be renewed');
@@ -22,6 +28,14 @@ export function provenIdentity(cluster: Cluster, request: IssueRequest): Identit
     throw new AppError('unauthenticated', 'the renewal request is not signed by the key of the current certificate');
   }
   return identity;
+}
+
+function hasReportedKey(node: Node | undefined, { signingRequest, proof, earlierProofs }: IssueRequest): boolean {
+  const reported = node?.description.trust?.publicKey ?? '';
+  if (reported === '') return false;
+  const key = createPublicKey({ key: Buffer.from(reported, 'base64'), type: 'spki', format: 'der' });
+  const proofs = [proof, ...earlierProofs].slice(0, proofsMax);
+  return proofs.some((signature) => verify('sha256', Buffer.from(signingRequest), key, signature));
 }
 
 function parse(pem: string): X509Certificate {

@@ -92,6 +92,7 @@ export function diffAssignmentSets(before: AssignmentSet, now: AssignmentSet): A
 /** The statuses of tasks come from the agent itself: it need not hear them again. */
 function isSameOrder(a: Task, b: Task): boolean {
   if (a === b) return true;
+  if (a.reload?.sequence !== b.reload?.sequence) return false;
   return a.desiredState === b.desiredState && isEqual(a.endpointIds, b.endpointIds) && isEqual(a.spec, b.spec);
 }
 

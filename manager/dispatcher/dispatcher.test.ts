@@ -27,7 +27,6 @@ describe('the dispatcher over gRPC', () => {
     store,
     clock,
     log,
-    publish: () => undefined,
     busAddresses: () => ['bus:4222'],
   };
   const clients: { close(): void }[] = [];

@@ -1,10 +1,12 @@
 import { follow, newId, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import { runInSlices } from '../../proto/base/steps.ts';
 import type { AgentMessage } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { Hello } from '../../proto/gen/tallship/v1/Hello.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { isEqual } from '../../proto/model/index.ts';
-import { AppError, encode, NotLeaderError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
+import { AppError, NotLeaderError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
 import type { Batch, ChangeEvent, Store } from '../store/index.ts';
+import { Broadcaster } from './broadcaster.ts';
 import { relayContent } from './content-relay.ts';
 import { ContentReplicator } from './content-replicator.ts';
 import { Drains } from './drains.ts';
@@ -13,8 +15,11 @@ import { Leases, type LeaseOptions } from './leases.ts';
 import { Liveness } from './liveness.ts';
 import { NetworkStateCache } from './network-state-cache.ts';
 import { IngressState } from './ingress-state.ts';
+import { refuseUnencryptedAgent } from './node-encryption.ts';
 import { isHostAlive } from './reachable.ts';
-import { AgentSession, type AgentStream } from './session.ts';
+import { sessionTiming } from './session-timing.ts';
+import { SessionIndex } from './session-index.ts';
+import { AgentSession, type AgentStream, type Sources } from './session.ts';
 import { HeartbeatMonitor } from './heartbeat-monitor.ts';
 import { StatusWriter } from './status-writer.ts';
 import { Tunnels, type Tunnel } from './tunnels.ts';
@@ -23,8 +28,6 @@ export interface DispatcherOptions extends Pick<LeaseOptions, 'confirmTerm'> {
   readonly store: Store;
   readonly clock: Clock;
   readonly log: Log;
-  /** Puts a message on the bus; it may get lost. */
-  readonly publish: (subject: string, data: Uint8Array) => void;
   /** Where agents find the bus, `host:port`. */
   readonly busAddresses: () => readonly string[];
   readonly newId?: () => string;
@@ -32,7 +35,6 @@ export interface DispatcherOptions extends Pick<LeaseOptions, 'confirmTerm'> {
   readonly isHostAlive?: (address: string) => Promise<boolean>;
 }
 
-const heartbeatPeriodMsDefault = 1000;
 const drainReviewMs = 100;
 
 /** Talks to the agents: tells them what to run, hears how it goes, notices when one falls silent. Runs on the leader, for one term. */
@@ -62,17 +64,21 @@ export class Dispatcher implements Running {
   };
 
   readonly #options: DispatcherOptions;
-  readonly #sessions = new Map<string, AgentSession>();
+  readonly #sessions: SessionIndex;
+  readonly #broadcaster: Broadcaster;
   readonly #statuses: StatusWriter;
   readonly #tunnels: Tunnels;
   readonly #content: ContentReplicator;
   readonly #liveness: Liveness;
   readonly #leases: Leases;
   readonly #running: Running;
-  #cache: NetworkStateCache;
-  #common: IngressState;
-  /** The version of the last change that the book knows. */
-  #version: number;
+  #cache = new NetworkStateCache();
+  #common = new IngressState();
+  #needsRebuild = true;
+  /** Sessions wait for the first build of the feeds. */
+  readonly #built = Promise.withResolvers<void>();
+  /** The version of the last change that the feeds reflect. */
+  #version = 0;
   #events: ChangeEvent[] = [];
   readonly #drains: Drains;
   readonly #silence: HeartbeatMonitor;
@@ -82,18 +88,18 @@ export class Dispatcher implements Running {
   constructor(options: DispatcherOptions) {
     const { store, clock, log } = options;
     this.#options = options;
+    this.#sessions = new SessionIndex(() => store.view());
+    this.#broadcaster = new Broadcaster(clock, (feed) => this.#sessions.usersOf(feed.name));
     const watcher = store.watch();
     const { view } = watcher;
-    const periodMs = (): number => this.#periodMs;
+    const periodMs = (): number => sessionTiming(store.view()).heartbeatPeriodMs;
     const ready = view.list('NODE').filter((node) => node.status.state === 'READY');
     this.#liveness = new Liveness(
       periodMs,
       ready.map((node) => node.id),
       clock.now(),
+      () => sessionTiming(store.view()).reconnectSpreadMs,
     );
-    this.#cache = NetworkStateCache.of(view);
-    this.#common = IngressState.of(view);
-    this.#version = view.version;
     this.#statuses = new StatusWriter(options);
     this.#leases = new Leases(options);
     this.#tunnels = new Tunnels(clock, options.newId ?? newId);
@@ -122,23 +128,12 @@ export class Dispatcher implements Running {
     });
   }
 
-  get #periodMs(): number {
-    return this.#options.store.view().cluster()?.spec.heartbeatPeriodMs ?? heartbeatPeriodMsDefault;
-  }
-
   /**
    * The version of a network that all hosts which need it have in their kernels; 0 while some node's word is missing, Infinity when no
    * node needs it.
    */
   acknowledgedVersion(networkId: string): number {
-    let lowest = Infinity;
-    for (const node of this.#options.store.view().list('NODE')) {
-      if (node.status.state !== 'READY') continue;
-      const session = this.#sessions.get(node.id);
-      if (session === undefined) return 0;
-      lowest = Math.min(lowest, session.acknowledgedVersion(networkId) ?? Infinity);
-    }
-    return lowest;
+    return this.#sessions.acknowledgedVersion(networkId);
   }
 
   /** A byte stream to a node's own API (empty address), or to `task:<task id>:<port>`. */
@@ -153,6 +148,7 @@ export class Dispatcher implements Running {
   async stop(): Promise<void> {
     this.#isStopped = true;
     this.#silence.stop();
+    this.#broadcaster.stop();
     this.#leases.stop();
     this.#content.stop();
     this.#cancelReview();
@@ -162,46 +158,49 @@ export class Dispatcher implements Running {
   }
 
   #note(batch: Batch): void {
-    if (!batch.overflow) {
-      for (const event of batch.events) this.#events.push(event);
-      return;
-    }
-    this.#events = [];
-    this.#cache = NetworkStateCache.of(batch.view);
-    this.#common = IngressState.of(batch.view);
-    this.#version = batch.version;
-    this.#refresh(() => true);
-    for (const nodeId of this.#sessions.keys()) this.#endIfGone(nodeId);
+    this.#needsRebuild ||= batch.overflow;
+    for (const event of batch.events) this.#events.push(event);
   }
 
-  #passOn(): undefined {
+  async #rebuild(): Promise<void> {
+    const view = this.#options.store.view();
+    const cache = await runInSlices(NetworkStateCache.build(view));
+    this.#common = await runInSlices(IngressState.build(view));
+    this.#cache = cache;
+    this.#version = view.version;
+    this.#needsRebuild = false;
+    this.#built.resolve();
+    for (const { id } of view.list('NODE')) this.#sessions.noteNode(id);
+    for (const { nodeId } of this.#sessions.values()) this.#endIfGone(nodeId);
+    this.#broadcaster.add([], this.#sessions.values());
+  }
+
+  async #passOn(): Promise<undefined> {
+    if (this.#needsRebuild) await this.#rebuild();
     const view = this.#options.store.view();
     const events = this.#events.filter((event) => event.version > this.#version);
     this.#events = [];
     const touched = new AffectedObjects();
     for (const event of events) touched.note(event, view, this.#cache);
-    const common = { nodes: this.#common.nodes, published: this.#common.published };
-    touched.update(view, this.#cache, this.#common);
-    // The view may be newer than the events: a higher number would promise what the book does not know yet.
+    const feeds = touched.update(view, this.#cache, this.#common);
+    // The view may be newer than the events, and its version would promise changes that the feeds lack.
     this.#version = events.at(-1)?.version ?? this.#version;
-    for (const change of this.#cache.flush(this.#version)) {
-      this.#options.publish(`ts.net.${change.networkId}`, encode('NetworkState', change));
+    for (const feed of feeds) feed.version = this.#version;
+    this.#broadcaster.add(feeds, this.#sessionsAffectedBy(touched));
+    for (const nodeId of touched.places) {
+      this.#sessions.noteNode(nodeId);
+      this.#endIfGone(nodeId);
     }
-    const concernsAll =
-      touched.managers || common.nodes !== this.#common.nodes || common.published !== this.#common.published;
-    for (const session of this.#sessions.values()) {
-      const hasOwnNews = touched.nodes.has(session.nodeId) || usesAny(session, touched);
-      if (hasOwnNews || concernsAll) session.refresh(hasOwnNews);
-    }
-    for (const nodeId of touched.nodes) this.#endIfGone(nodeId);
     if (!touched.heartbeats) return;
     // Agents learn of it when they begin anew.
     for (const session of this.#sessions.values())
       session.end(new AppError('unavailable', 'the heartbeat period changed'));
   }
 
-  #refresh(concerns: (session: AgentSession) => boolean): void {
-    for (const session of this.#sessions.values()) if (concerns(session)) session.refresh();
+  #sessionsAffectedBy({ managers, nodes, dependencies }: AffectedObjects): Iterable<AgentSession> {
+    if (managers) return this.#sessions.values();
+    const users = [...dependencies].flatMap((id) => [...this.#sessions.usersOf(id)]);
+    return new Set([...[...nodes].flatMap((id) => this.#sessions.get(id) ?? []), ...users]);
   }
 
   /** Only a new session makes a node ready: one that was called down has to begin anew, even if it was heard since. */
@@ -222,29 +221,33 @@ export class Dispatcher implements Running {
     const first = await messages.next();
     const hello = first.done === true ? undefined : first.value.hello;
     if (hello === undefined) throw new AppError('invalid', 'the first message of a session must be hello');
+    await this.#built.promise;
     await this.#welcome(nodeId, hello);
     // Also where the lead was lost while the node's state was on its way: nobody would end this session any more.
     if (this.#isStopped) throw new NotLeaderError('this manager is no longer the leader');
     const view = (): ReturnType<Store['view']> => this.#options.store.view();
-    const session = new AgentSession(nodeId, stream, {
+    const sources: Sources = {
       view,
       common: () => this.#common,
       isHeld: (task) => this.#drains.isHeld(task, view()),
-    });
+      network: (id) => this.#cache.feed(id),
+      onMore: () => this.#broadcaster.requeue(session),
+      onUse: (id, isUsed) => this.#sessions.setUse(session, id, isUsed),
+    };
+    const session = new AgentSession(nodeId, stream, sources, hello.feeds);
     this.#sessions.get(nodeId)?.end(new AppError('cancelled', 'the node opened a newer session'));
-    this.#sessions.set(nodeId, session);
+    this.#sessions.add(session);
     this.#content.disconnect(nodeId);
     try {
       const busAddresses = [...this.#options.busAddresses()];
+      const { heartbeatPeriodMs } = sessionTiming(view(), 0);
       const clusterId = view().cluster()?.id ?? '';
-      await session.write({ welcome: { heartbeatPeriodMs: this.#periodMs, clusterId, busAddresses } });
-      session.refresh();
+      await session.write({ welcome: { heartbeatPeriodMs, clusterId, busAddresses } });
+      session.flush();
       await Promise.race([this.#listen(messages, session), session.ended, untilAborted(context.signal)]);
     } finally {
-      if (this.#sessions.get(nodeId) === session) {
-        this.#sessions.delete(nodeId);
-        this.#content.disconnect(nodeId);
-      }
+      session.end(new AppError('cancelled', 'the session has ended'));
+      if (this.#sessions.delete(session)) this.#content.disconnect(nodeId);
     }
   }
 
@@ -254,6 +257,7 @@ export class Dispatcher implements Running {
     await this.#options.store.update((tx) => {
       const node = tx.get('NODE', nodeId);
       if (node === undefined) throw removedError(nodeId);
+      refuseUnencryptedAgent({ ...node, description }, tx.view.cluster());
       const next: Partial<Node> = {
         description,
         status: { state: 'READY', message: '', address },
@@ -289,7 +293,7 @@ export class Dispatcher implements Running {
     }
     if (message.heartbeat !== undefined) {
       session.acknowledge(message.heartbeat.networks);
-      await session.answerHeartbeat((networkId) => this.#cache.versionOf(networkId));
+      session.answerHeartbeat();
     }
     const { description } = message;
     if (description !== undefined) {
@@ -305,12 +309,12 @@ export class Dispatcher implements Running {
     context: CallContext,
   ): ReturnType<Implementation<'Dispatcher'>['GetNetworkState']> {
     const session = this.#sessions.get(nodeIdOf(context));
-    const state = this.#cache.state(networkId);
-    if (state === undefined) throw new AppError('notFound', `network ${networkId} not found`);
-    if (session?.uses('networks', networkId) !== true) {
+    const feed = this.#cache.feed(networkId);
+    if (feed === undefined) throw new AppError('notFound', `network ${networkId} not found`);
+    if (session?.usedIds.has(networkId) !== true) {
       throw new AppError('forbidden', `no task on this node is attached to network ${networkId}`);
     }
-    return state;
+    return { networkId, version: feed.version, endpoints: feed.list('endpoints'), services: feed.list('services') };
   }
 
   /** Lets stops through that were held back, for as long as there are any; see Drains. */
@@ -318,18 +322,15 @@ export class Dispatcher implements Running {
     this.#cancelReview();
     if (this.#isStopped) return;
     this.#cancelReview = this.#options.clock.after(drainReviewMs, () => {
-      const mesh = { version: this.#common.version, upTo: this.#version };
+      const mesh = { version: this.#common.published.version, upTo: this.#version };
       const nodeIds = this.#drains.review(this.#options.store.view(), (id) => this.acknowledgedVersion(id), mesh);
-      this.#refresh((session) => nodeIds.has(session.nodeId));
+      this.#broadcaster.add(
+        [],
+        [...nodeIds].flatMap((id) => this.#sessions.get(id) ?? []),
+      );
       if (!this.#drains.isEmpty) this.#reviewDrains();
     });
   }
-}
-
-function usesAny(session: AgentSession, { networks, secrets, configs }: AffectedObjects): boolean {
-  const uses = (kind: 'networks' | 'secrets' | 'configs', ids: ReadonlySet<string>): boolean =>
-    [...ids].some((id) => session.uses(kind, id));
-  return uses('networks', networks) || uses('secrets', secrets) || uses('configs', configs);
 }
 
 function removedError(nodeId: string): AppError {

@@ -1,12 +1,6 @@
-import {
-  compareTaskStates,
-  isFinal,
-  type Endpoint,
-  type Node,
-  type Service,
-  type Task,
-} from '../../proto/model/index.ts';
+import { compareTaskStates, isFinal, type Endpoint, type Node, type Task } from '../../proto/model/index.ts';
 import type { ChangeEvent, View } from '../store/index.ts';
+import type { Feed } from './feed.ts';
 import type { NetworkStateCache } from './network-state-cache.ts';
 import type { IngressState } from './ingress-state.ts';
 
@@ -20,9 +14,8 @@ export class AffectedObjects {
   readonly tasks = new Set<string>();
   /** Nodes that have to be told something of their own. */
   readonly nodes = new Set<string>();
-  readonly networks = new Set<string>();
-  readonly secrets = new Set<string>();
-  readonly configs = new Set<string>();
+  /** Networks, secrets and configs. */
+  readonly dependencies = new Set<string>();
   managers = false;
   /** How often agents are to be heard. */
   heartbeats = false;
@@ -35,32 +28,35 @@ export class AffectedObjects {
       case 'ENDPOINT':
         return this.#endpoint(event.object, action, cache);
       case 'SERVICE':
-        return this.#service(event.object, event.previous, cache);
+        this.services.add(object.id);
+        return;
       case 'NODE':
         return this.#node(event.object, event.previous, view);
       case 'NETWORK':
         if (action === 'removed') cache.forgetNetwork(object.id);
         else cache.addNetwork(object.id, event.version);
-        this.networks.add(object.id);
+        this.dependencies.add(object.id);
         return;
       case 'SECRET':
-        this.secrets.add(object.id);
-        return;
       case 'CONFIG':
-        this.configs.add(object.id);
+        this.dependencies.add(object.id);
         return;
       case 'CLUSTER':
+        // Node addresses carry the encryption settings.
+        for (const { id } of view.list('NODE')) this.places.add(id);
         this.heartbeats ||= event.previous?.spec.heartbeatPeriodMs !== event.object.spec.heartbeatPeriodMs;
         return;
     }
   }
 
-  /** Looks again at all that was touched. */
-  update(view: View, cache: NetworkStateCache, common: IngressState): void {
+  /** Updates the feeds, and returns those that changed. */
+  update(view: View, cache: NetworkStateCache, common: IngressState): Feed[] {
     for (const id of this.endpoints) cache.lookAtEndpoint(id, view);
     for (const id of this.services) cache.lookAtService(id, view);
-    common.lookAtNodes(this.places, view);
-    common.lookAtPublished(this.services, this.tasks, view);
+    const changed = cache.takeChanged();
+    if (common.lookAtNodes(this.places, view)) changed.push(common.nodes);
+    if (common.lookAtPublished(this.services, this.tasks, view)) changed.push(common.published);
+    return changed;
   }
 
   #task(task: Task, previous: Task | undefined): void {
@@ -73,12 +69,7 @@ export class AffectedObjects {
 
   #endpoint(endpoint: Endpoint, action: ChangeEvent['action'], cache: NetworkStateCache): void {
     this.endpoints.add(endpoint.id);
-    if (endpoint.released || action === 'removed') cache.touch(endpoint.networkId, 'endpoints', endpoint.id);
-  }
-
-  #service(service: Service, previous: Service | undefined, cache: NetworkStateCache): void {
-    this.services.add(service.id);
-    for (const { networkId } of previous?.virtualAddresses ?? []) cache.touch(networkId, 'services', service.id);
+    if (endpoint.released || action === 'removed') cache.removeEndpoint(endpoint);
   }
 
   #node(node: Node, previous: Node | undefined, view: View): void {
@@ -102,6 +93,7 @@ function concernsAgent(task: Task, previous: Task | undefined): boolean {
     !wasAssigned ||
     previous.desiredState !== task.desiredState ||
     previous.evictedAtMs !== task.evictedAtMs ||
+    previous.reload?.sequence !== task.reload?.sequence ||
     isFinal(previous.status.state) !== isFinal(task.status.state) ||
     task.status.state === 'ORPHANED'
   );

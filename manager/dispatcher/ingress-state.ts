@@ -1,7 +1,11 @@
+import type { Steps } from '../../proto/base/steps.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
-import { isEqual } from '../../proto/model/index.ts';
+import { meshNetworkId, type Node, type Task } from '../../proto/model/index.ts';
+import { nodesFeed } from '../../proto/rpc/feed-page.ts';
 import type { View } from '../store/index.ts';
+import { Feed } from './feed.ts';
+import { nodeEncryption } from './node-encryption.ts';
 import { isServing } from './readiness.ts';
 
 interface Place {
@@ -9,50 +13,56 @@ interface Place {
   readonly nodeId: string;
 }
 
-/** What all nodes hear alike: which services answer on published ports and where, and how nodes reach each other. */
+/** What every node receives: which services answer on published ports and where, and how nodes reach each other. */
 export class IngressState {
-  /** Replaced, never changed: a session compares it with what it sent last. */
-  published: ReadonlyMap<string, PublishedService> = new Map();
-  /** The store's version with which `published` came about. It grows across leaders. */
-  version = 0;
-  nodes: ReadonlyMap<string, NodeAddress> = new Map();
+  readonly published = new Feed(meshNetworkId, 0);
+  readonly nodes = new Feed(nodesFeed, 0);
   /** Serving tasks, and how many of them each node has per service: one task more or less costs the same however many there are. */
   readonly #serving = new Map<string, Place>();
   readonly #counts = new Map<string, Map<string, number>>();
 
-  static of(view: View): IngressState {
+  static *build(view: View): Steps<IngressState> {
     const common = new IngressState();
-    const idsOf = (kind: 'SERVICE' | 'TASK' | 'NODE'): string[] => view.list(kind).map((object) => object.id);
-    common.lookAtPublished(idsOf('SERVICE'), idsOf('TASK'), view);
+    const idsOf = (kind: 'SERVICE' | 'NODE'): string[] => view.list(kind).map((object) => object.id);
+    for (const task of view.list('TASK')) {
+      common.#lookAtTask(task.id, task, view);
+      yield;
+    }
+    common.lookAtPublished(idsOf('SERVICE'), [], view);
     common.lookAtNodes(idsOf('NODE'), view);
+    for (const feed of [common.published, common.nodes]) {
+      feed.version = view.version;
+      feed.seal();
+    }
     return common;
   }
 
-  lookAtPublished(serviceIds: Iterable<string>, taskIds: Iterable<string>, view: View): void {
+  /** Returns whether the feed changed. */
+  lookAtPublished(serviceIds: Iterable<string>, taskIds: Iterable<string>, view: View): boolean {
     const changed = new Set(serviceIds);
     for (const id of taskIds) {
-      const task = view.get('TASK', id);
-      const before = this.#serving.get(id);
-      const isNow = task !== undefined && isServing(task, view.get('NODE', task.nodeId));
-      if (isNow === (before !== undefined)) continue;
-      const place = before ?? { serviceId: task?.serviceId ?? '', nodeId: task?.nodeId ?? '' };
-      if (isNow) this.#serving.set(id, place);
-      else this.#serving.delete(id);
-      if (this.#count(place, isNow ? 1 : -1)) changed.add(place.serviceId);
+      const serviceId = this.#lookAtTask(id, view.get('TASK', id), view);
+      if (serviceId !== undefined) changed.add(serviceId);
     }
-    const published = revise(this.published, changed, (id) => this.#describePublished(id, view));
-    if (published !== this.published || this.version === 0) this.version = view.version;
-    this.published = published;
+    return (
+      [...changed].filter((id) => this.published.set('published', id, this.#describePublished(id, view))).length > 0
+    );
   }
 
-  lookAtNodes(ids: Iterable<string>, view: View): void {
-    this.nodes = revise(this.nodes, ids, (id) => {
-      const node = view.get('NODE', id);
-      // Without a tunnel end nobody can send anything there.
-      if (node === undefined || node.network.vtepAddress === '' || node.network.number === 0) return undefined;
-      const { hostname, addresses } = node.description;
-      return { nodeId: id, hostname, addresses, network: node.network };
-    });
+  /** Returns whether the feed changed. */
+  lookAtNodes(ids: Iterable<string>, view: View): boolean {
+    return [...ids].filter((id) => this.nodes.set('nodes', id, describeNode(view.get('NODE', id), view))).length > 0;
+  }
+
+  /** Returns the task's service if its set of serving nodes has changed. */
+  #lookAtTask(id: string, task: Task | undefined, view: View): string | undefined {
+    const before = this.#serving.get(id);
+    const isNow = task !== undefined && isServing(task, view.get('NODE', task.nodeId));
+    if (isNow === (before !== undefined)) return undefined;
+    const place = before ?? { serviceId: task?.serviceId ?? '', nodeId: task?.nodeId ?? '' };
+    if (isNow) this.#serving.set(id, place);
+    else this.#serving.delete(id);
+    return this.#count(place, isNow ? 1 : -1) ? place.serviceId : undefined;
   }
 
   /** Whether the node began or ceased to serve. */
@@ -75,19 +85,15 @@ export class IngressState {
   }
 }
 
-/** The same map when nothing is different. */
-function revise<T>(
-  known: ReadonlyMap<string, T>,
-  ids: Iterable<string>,
-  describe: (id: string) => T | undefined,
-): ReadonlyMap<string, T> {
-  let revised: Map<string, T> | undefined;
-  for (const id of ids) {
-    const next = describe(id);
-    if (isEqual((revised ?? known).get(id), next)) continue;
-    revised ??= new Map(known);
-    if (next === undefined) revised.delete(id);
-    else revised.set(id, next);
-  }
-  return revised ?? known;
+function describeNode(node: Node | undefined, view: View): NodeAddress | undefined {
+  // A node without a VTEP is unreachable.
+  if (node === undefined || node.network.vtepAddress === '' || node.network.number === 0) return undefined;
+  const { hostname, addresses } = node.description;
+  return {
+    nodeId: node.id,
+    hostname,
+    addresses,
+    network: node.network,
+    encryption: nodeEncryption(node, view.cluster()),
+  };
 }

@@ -2,6 +2,8 @@
 const missedMax = 3;
 /** Heartbeats that a new leader waits for in addition: agents have to find it first. */
 const graceBeats = 3;
+/** Likewise, in windows of `reconnectSpreadMs`: an agent may need several attempts. */
+const graceSpreads = 3;
 /** An agent that ended on a host that lives may take so long to start again before its tasks go elsewhere. */
 const restartMsMax = 15_000;
 
@@ -14,19 +16,29 @@ interface Silence {
 export class Liveness {
   readonly #nodes = new Map<string, Silence>();
   readonly #periodMs: () => number;
+  readonly #spreadMs: () => number;
+  /** Nodes that have yet to find this leader. */
+  readonly #awaited: Set<string>;
+  /** None of them is silent before this, which advances while others are still arriving. */
+  #awaitedUntilMs = 0;
 
-  constructor(periodMs: () => number, nodeIds: readonly string[], nowMs: number) {
+  constructor(periodMs: () => number, nodeIds: readonly string[], nowMs: number, spreadMs = (): number => 0) {
+    this.#spreadMs = spreadMs;
+    this.#awaited = new Set(nodeIds);
     this.#periodMs = periodMs;
-    for (const id of nodeIds)
-      this.#nodes.set(id, { heardMs: nowMs, deadlineMs: nowMs + (missedMax + graceBeats) * periodMs() });
+    const deadlineMs = nowMs + (missedMax + graceBeats) * periodMs() + graceSpreads * spreadMs();
+    for (const id of nodeIds) this.#nodes.set(id, { heardMs: nowMs, deadlineMs });
   }
 
   heard(nodeId: string, nowMs: number): void {
+    if (this.#awaited.delete(nodeId) && this.#spreadMs() > 0)
+      this.#awaitedUntilMs = nowMs + graceSpreads * this.#spreadMs();
     this.#nodes.set(nodeId, { heardMs: nowMs, deadlineMs: nowMs + missedMax * this.#periodMs() });
   }
 
   /** This manager itself stood still, and nobody could be heard, or its date was set (negative: back): nobody is to blame. */
   excuse(durationMs: number, nowMs: number): void {
+    if (this.#awaitedUntilMs > 0) this.#awaitedUntilMs += durationMs;
     for (const [id, { heardMs, deadlineMs }] of this.#nodes) {
       // Heard since the date was set back.
       if (durationMs < 0 && heardMs <= nowMs) continue;
@@ -37,7 +49,7 @@ export class Liveness {
   /** The host lives, only its agent is away: waits for one more heartbeat. False when that has gone on for too long. */
   wait(nodeId: string, nowMs: number): boolean {
     const silence = this.#nodes.get(nodeId);
-    if (silence === undefined || nowMs - silence.heardMs > restartMsMax) return false;
+    if (silence === undefined || nowMs - silence.heardMs > restartMsMax + graceSpreads * this.#spreadMs()) return false;
     this.#nodes.set(nodeId, { ...silence, deadlineMs: nowMs + this.#periodMs() });
     return true;
   }
@@ -51,9 +63,11 @@ export class Liveness {
 
   forget(nodeId: string): void {
     this.#nodes.delete(nodeId);
+    this.#awaited.delete(nodeId);
   }
 
   isSilent(nodeId: string, nowMs: number): boolean {
+    if (this.#awaited.has(nodeId) && nowMs < this.#awaitedUntilMs) return false;
     const silence = this.#nodes.get(nodeId);
     return silence !== undefined && silence.deadlineMs < nowMs;
   }

@@ -1,18 +1,22 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import fc from 'fast-check';
-import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
+import { runAtOnce } from '../../proto/base/steps.ts';
+import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
+import { decodeFeedPage } from '../../proto/rpc/feed-page.ts';
 import { createMemoryStore, type Transaction } from '../store/index.ts';
 import { AffectedObjects } from './events.ts';
+import type { Page } from './feed.ts';
 import { NetworkStateCache } from './network-state-cache.ts';
 import { IngressState } from './ingress-state.ts';
 
 type Known = Map<string, { id: string }>;
 
 /** What an agent has that follows the increments. */
-function follow(known: Known, change: NetworkState): void {
+function follow(known: Known, page: Page): void {
+  const change = decodeFeedPage(page(), known as Map<string, NetworkEndpoint>);
   for (const item of [...change.endpoints, ...change.services]) known.set(item.id, item);
-  for (const id of [...change.removedEndpointIds, ...change.removedServiceIds]) known.delete(id);
+  for (const id of change.removedIds) known.delete(id);
 }
 
 const byId = (a: { id: string }, b: { id: string }): number => a.id.localeCompare(b.id);
@@ -50,7 +54,7 @@ const steps: Readonly<Record<string, (tx: Transaction, id: string) => void>> = {
   },
 };
 
-describe('the network book', () => {
+describe('NetworkStateCache', () => {
   it('gives increments that add up to the state, whatever happens', async () => {
     const step = fc.tuple(fc.constantFrom(...Object.keys(steps)), fc.constantFrom(...ids));
     await fc.assert(
@@ -62,9 +66,10 @@ describe('the network book', () => {
           tx.create('SERVICE', { id: 's', spec: { name: 'web', task: { networks: [{ network: 'net' }] } } });
         });
         const watcher = store.watch();
-        const cache = NetworkStateCache.of(store.view());
-        const known: Known = new Map(cache.state('net')?.services.map((service) => [service.id, service]));
-        let version = cache.versionOf('net');
+        const cache = runAtOnce(NetworkStateCache.build(store.view()));
+        const feed = cache.feed('net');
+        assert.ok(feed);
+        const known: Known = new Map(feed.list('services').map((service) => [service.id, service]));
         for (const [name, id] of plan) {
           const before = store.view().version;
           await store.update((tx) => steps[name]?.(tx, id));
@@ -72,23 +77,19 @@ describe('the network book', () => {
           const { value: batch } = await watcher.next();
           const touched = new AffectedObjects();
           for (const event of batch?.events ?? []) touched.note(event, store.view(), cache);
-          touched.update(store.view(), cache, new IngressState());
-          for (const change of cache.flush(store.view().version)) {
-            assert.equal(change.baseVersion, version);
-            version = change.version;
-            follow(known, change);
-          }
-          const state = cache.state('net');
+          const changed = touched.update(store.view(), cache, new IngressState());
+          const { digest } = feed.sealed;
+          for (const one of changed) one.seal();
+          for (const page of feed.pagesSince(digest).pages) follow(known, page);
+          const rebuilt = runAtOnce(NetworkStateCache.build(store.view())).feed('net');
+          assert.ok(rebuilt);
           assert.deepEqual(
             [...known.values()].toSorted(byId),
-            [...(state?.endpoints ?? []), ...(state?.services ?? [])].toSorted(byId),
+            [...rebuilt.list('endpoints'), ...rebuilt.list('services')].toSorted(byId),
           );
-          assert.deepEqual(
-            NetworkStateCache.of(store.view()).state('net')?.endpoints.toSorted(byId),
-            state?.endpoints.toSorted(byId),
-          );
+          assert.equal(rebuilt.sealed.digest, feed.sealed.digest);
           if (name === 'release' && store.view().get('ENDPOINT', `e${id}`) !== undefined) {
-            assert.equal(version, store.view().version, 'hosts can acknowledge that the address was given back');
+            assert.ok(changed.includes(feed), 'hosts can acknowledge that the address was given back');
           }
         }
         watcher.close();

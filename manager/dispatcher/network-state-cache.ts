@@ -1,148 +1,81 @@
+import type { Steps } from '../../proto/base/steps.ts';
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
-import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
-import { isEqual, type Endpoint, type Service, type Task } from '../../proto/model/index.ts';
+import type { Endpoint, Service, Task } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
+import { Feed } from './feed.ts';
 import { isServing, isStarting } from './readiness.ts';
 
 const stackLabel = 'com.docker.stack.namespace';
 const shortIdLength = 12;
 
-interface Entry {
-  version: number;
-  readonly endpoints: Map<string, NetworkEndpoint>;
-  readonly services: Map<string, NetworkService>;
-  /** What changed since `version`. */
-  readonly dirty: { readonly endpoints: Set<string>; readonly services: Set<string> };
-}
-
 /**
- * What every host must know of each network, kept by looking again at single endpoints and services. Versions are the store's, so they
- * grow across leaders: a new one begins with the version of its first view, which is above all that were given out before.
+ * What hosts must program for each network, updated one endpoint or service at a time. Versions come from the store, so they increase
+ * across leaders: a new leader starts at the version of its first view.
  */
 export class NetworkStateCache {
-  readonly #networks = new Map<string, Entry>();
-  /** Where an endpoint or service stands now, to take it out when its object is gone. */
-  readonly #places = new Map<string, Set<string>>();
+  readonly #networks = new Map<string, Feed>();
+  readonly #changed = new Set<Feed>();
+  /** The networks that list each service. */
+  readonly #serviceNetworks = new Map<string, readonly string[]>();
 
-  static of(view: View): NetworkStateCache {
+  static *build(view: View): Steps<NetworkStateCache> {
     const cache = new NetworkStateCache();
     for (const network of view.list('NETWORK')) cache.addNetwork(network.id, view.version);
     for (const service of view.list('SERVICE')) cache.lookAtService(service.id, view);
-    for (const endpoint of view.list('ENDPOINT')) cache.lookAtEndpoint(endpoint.id, view);
-    for (const entry of cache.#networks.values()) {
-      entry.version = view.version;
-      entry.dirty.endpoints.clear();
-      entry.dirty.services.clear();
-    }
+    for (const endpoint of view.list('ENDPOINT')) yield cache.lookAtEndpoint(endpoint.id, view);
+    cache.#changed.clear();
+    for (const feed of cache.#networks.values()) yield* feed.sealInSteps();
     return cache;
   }
 
-  /** Undefined for networks that do not exist. */
-  state(networkId: string): NetworkState | undefined {
-    const entry = this.#networks.get(networkId);
-    if (entry === undefined) return undefined;
-    const lists = { endpoints: [...entry.endpoints.values()], services: [...entry.services.values()] };
-    return { ...emptyState, ...lists, networkId, version: entry.version };
-  }
-
-  versionOf(networkId: string): number {
-    return this.#networks.get(networkId)?.version ?? 0;
+  feed(networkId: string): Feed | undefined {
+    return this.#networks.get(networkId);
   }
 
   lookAtEndpoint(id: string, view: View): void {
     const endpoint = view.get('ENDPOINT', id);
-    const isKnown = endpoint !== undefined && !endpoint.released && endpoint.nodeId !== '';
-    const described = isKnown ? { [endpoint.networkId]: describeEndpoint(endpoint, view) } : {};
-    this.#put('endpoints', id, described);
+    if (endpoint === undefined) return;
+    const described = endpoint.released || endpoint.nodeId === '' ? undefined : describeEndpoint(endpoint, view);
+    if (this.feed(endpoint.networkId)?.set('endpoints', id, described) === true) this.#touch(endpoint.networkId);
+  }
+
+  /** Always gives the network a new version, which hosts must acknowledge before the address is reused. */
+  removeEndpoint({ id, networkId }: Endpoint): void {
+    this.feed(networkId)?.set('endpoints', id, undefined);
+    this.#touch(networkId);
   }
 
   lookAtService(id: string, view: View): void {
     const service = view.get('SERVICE', id);
-    const networks = service === undefined || service.removing ? [] : service.spec.task.networks;
-    const described = networks.flatMap(({ network }) =>
-      service === undefined ? [] : [[network, describeService(service, network)] as const],
-    );
-    this.#put('services', id, Object.fromEntries(described));
+    const attached = service?.removing === false ? service.spec.task.networks.map(({ network }) => network) : [];
+    for (const networkId of new Set([...(this.#serviceNetworks.get(id) ?? []), ...attached])) {
+      const described = service && attached.includes(networkId) ? describeService(service, networkId) : undefined;
+      if (this.feed(networkId)?.set('services', id, described) === true) this.#touch(networkId);
+    }
+    if (attached.length === 0) this.#serviceNetworks.delete(id);
+    else this.#serviceNetworks.set(id, attached);
   }
 
-  /**
-   * Makes a new version though nothing may look different, because somebody gave addresses back and waits until hosts have acknowledged
-   * a version from then on.
-   */
-  touch(networkId: string, kind: 'endpoints' | 'services', id: string): void {
-    this.#networks.get(networkId)?.dirty[kind].add(id);
+  #touch(networkId: string): void {
+    const feed = this.feed(networkId);
+    if (feed !== undefined) this.#changed.add(feed);
   }
 
   addNetwork(id: string, version: number): void {
-    if (this.#networks.has(id)) return;
-    const dirty = { endpoints: new Set<string>(), services: new Set<string>() };
-    this.#networks.set(id, { version, endpoints: new Map(), services: new Map(), dirty });
+    if (!this.#networks.has(id)) this.#networks.set(id, new Feed(id, version));
   }
 
   forgetNetwork(id: string): void {
     this.#networks.delete(id);
   }
 
-  /** Closes a version: gives each changed network's difference to the last one. */
-  flush(version: number): NetworkState[] {
-    const changes: NetworkState[] = [];
-    for (const [networkId, entry] of this.#networks) {
-      const { dirty } = entry;
-      if (dirty.endpoints.size + dirty.services.size === 0) continue;
-      changes.push({
-        ...emptyState,
-        networkId,
-        version,
-        incremental: true,
-        baseVersion: entry.version,
-        endpoints: present(dirty.endpoints, entry.endpoints),
-        services: present(dirty.services, entry.services),
-        removedEndpointIds: [...dirty.endpoints].filter((id) => !entry.endpoints.has(id)),
-        removedServiceIds: [...dirty.services].filter((id) => !entry.services.has(id)),
-      });
-      entry.version = version;
-      dirty.endpoints.clear();
-      dirty.services.clear();
-    }
-    return changes;
+  /** Returns the feeds that have changed since the last call. */
+  takeChanged(): Feed[] {
+    const changed = [...this.#changed];
+    this.#changed.clear();
+    return changed;
   }
-
-  #put<Kind extends 'endpoints' | 'services'>(
-    kind: Kind,
-    id: string,
-    described: Readonly<Record<string, NetworkEndpoint | NetworkService>>,
-  ): void {
-    const places = new Set([...(this.#places.get(id) ?? []), ...Object.keys(described)]);
-    for (const networkId of places) {
-      const entry = this.#networks.get(networkId);
-      if (entry === undefined) continue;
-      const known = entry[kind] as Map<string, unknown>;
-      const next = described[networkId];
-      if (isEqual(known.get(id), next)) continue;
-      if (next === undefined) known.delete(id);
-      else known.set(id, next);
-      entry.dirty[kind].add(id);
-    }
-    const now = new Set(Object.keys(described));
-    if (now.size === 0) this.#places.delete(id);
-    else this.#places.set(id, now);
-  }
-}
-
-const emptyState: NetworkState = {
-  networkId: '',
-  version: 0,
-  endpoints: [],
-  services: [],
-  incremental: false,
-  baseVersion: 0,
-  removedEndpointIds: [],
-  removedServiceIds: [],
-};
-
-function present<T>(ids: ReadonlySet<string>, known: ReadonlyMap<string, T>): T[] {
-  return [...ids].flatMap((id) => known.get(id) ?? []);
 }
 
 function describeEndpoint(endpoint: Endpoint, view: View): NetworkEndpoint {

@@ -1,12 +1,18 @@
 import type { AgentMessage } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { AssignmentsInput } from '../../proto/gen/tallship/v1/Assignments.ts';
+import type { FeedDigests } from '../../proto/gen/tallship/v1/FeedDigests.ts';
 import type { ManagerMessageInput } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
 import type { NetworkVersion } from '../../proto/gen/tallship/v1/NetworkVersion.ts';
-import { isEqual, meshNetworkId, type Task } from '../../proto/model/index.ts';
+import { isEqual, type Task } from '../../proto/model/index.ts';
+import { isFenced } from '../../proto/model/outage.ts';
 import type { Duplex } from '../../proto/rpc/index.ts';
 import type { View } from '../store/index.ts';
 import { diffAssignmentSets, assignmentSetOf, emptyAssignmentSet, type AssignmentSet } from './assignment-set.ts';
+import { FeedSender } from './feed-sender.ts';
+import type { Feed } from './feed.ts';
 import type { IngressState } from './ingress-state.ts';
+import { LegacySender } from './legacy-sender.ts';
+import { sessionTiming } from './session-timing.ts';
 
 export type AgentStream = Duplex<AgentMessage, ManagerMessageInput>;
 
@@ -14,6 +20,11 @@ export type AgentStream = Duplex<AgentMessage, ManagerMessageInput>;
 export interface Sources {
   readonly view: () => View;
   readonly common: () => IngressState;
+  readonly network: (networkId: string) => Feed | undefined;
+  /** The node has started or stopped using a network, secret or config. */
+  readonly onUse: (id: string, isUsed: boolean) => void;
+  /** The last message was full; `flush` sends the next. */
+  readonly onMore: () => void;
   /** Whether the agent must not hear yet that the task is to stop. */
   readonly isHeld: (task: Task) => boolean;
 }
@@ -21,23 +32,29 @@ export interface Sources {
 /** The leader's side of one agent's session: knows what the agent was told, and tells it the difference. */
 export class AgentSession {
   readonly nodeId: string;
+  /** The networks, secrets and configs that the node's tasks use. */
+  usedIds: ReadonlySet<string> = new Set();
+  readonly #feeds: FeedSender | LegacySender;
   readonly #stream: AgentStream;
   readonly #sources: Sources;
   readonly #ended = Promise.withResolvers<never>();
   /** Versions that the host has in its kernel. */
   readonly #acknowledged = new Map<string, number>();
   #needs: AssignmentSet = emptyAssignmentSet;
-  #nodes: IngressState['nodes'] = new Map();
-  #published: IngressState['published'] | undefined;
   #managers: readonly string[] = [];
   #nodeVersion = 0;
   #sequence = 0;
+  #spreadMs = 0;
+  #hasFencedTasks = false;
   #isStale = false;
   #hasOwnNews = true;
   #isTelling = false;
   #isAnswerDue = false;
+  #hasSentSinceHeartbeat = false;
+  #isEnded = false;
 
-  constructor(nodeId: string, stream: AgentStream, sources: Sources) {
+  constructor(nodeId: string, stream: AgentStream, sources: Sources, feeds: FeedDigests | undefined) {
+    this.#feeds = feeds === undefined ? new LegacySender() : new FeedSender(feeds.digests);
     this.nodeId = nodeId;
     this.#stream = stream;
     this.#sources = sources;
@@ -50,7 +67,12 @@ export class AgentSession {
     return this.#ended.promise;
   }
 
+  get hasAssignments(): boolean {
+    return this.#sequence > 0;
+  }
+
   end(reason: Error): void {
+    this.#isEnded = true;
     this.#ended.reject(reason);
   }
 
@@ -63,13 +85,15 @@ export class AgentSession {
     this.write(message).catch((error: Error) => this.end(error));
   }
 
-  /**
-   * Tells the agent what is new. While it is slow to read, changes come together into one message. Without `hasOwnNews`
-   * only what all agents hear alike is looked at, so that such a change costs nothing for each task of the cluster.
-   */
-  refresh(hasOwnNews = true): void {
+  /** Like `flush`, after a change to the node's own assignments. */
+  refresh(): void {
+    this.#hasOwnNews = true;
+    this.flush();
+  }
+
+  /** Sends what has changed. Changes are coalesced while the agent reads slowly. */
+  flush(): void {
     this.#isStale = true;
-    this.#hasOwnNews ||= hasOwnNews;
     if (this.#isTelling) return;
     this.#isTelling = true;
     this.#tell().catch((error: unknown) => this.end(error instanceof Error ? error : new Error(String(error))));
@@ -80,48 +104,70 @@ export class AgentSession {
     for (const { networkId, version } of versions) this.#acknowledged.set(networkId, version);
   }
 
-  /** Undefined when the node does not need the network; 0 while it has not programmed it, or heard what it needs. */
-  acknowledgedVersion(networkId: string): number | undefined {
-    if (this.#sequence === 0) return 0;
-    const isNeeded = networkId === meshNetworkId || this.#needs.networks.has(networkId);
-    return isNeeded ? (this.#acknowledged.get(networkId) ?? 0) : undefined;
+  /** 0 until the node has programmed the network. */
+  acknowledgedVersion(networkId: string): number {
+    return this.#acknowledged.get(networkId) ?? 0;
   }
 
-  /**
-   * Gives the newest versions of the node's networks. An agent that has them all only needs a sign of life, and takes
-   * its leader for gone after four heartbeats without one: every second answer will do.
-   */
-  async answerHeartbeat(versionOf: (networkId: string) => number): Promise<void> {
-    const networks = [...this.#needs.networks.keys()].map((id) => ({ networkId: id, version: versionOf(id) }));
-    const isBehind = networks.some(({ networkId, version }) => (this.#acknowledged.get(networkId) ?? 0) < version);
-    this.#isAnswerDue = isBehind || !this.#isAnswerDue;
-    if (this.#isAnswerDue) await this.write({ heartbeat: { networks } });
-  }
-
-  uses(kind: 'networks' | 'secrets' | 'configs', id: string): boolean {
-    return this.#needs[kind].has(id);
+  /** An agent gives up on its leader after four periods without any message, so every second heartbeat needs one. */
+  answerHeartbeat(): void {
+    this.#isAnswerDue ||= !this.#hasSentSinceHeartbeat;
+    this.#hasSentSinceHeartbeat = false;
+    if (this.#isAnswerDue) this.flush();
   }
 
   async #tell(): Promise<void> {
-    while (this.#isStale) {
+    while (this.#isStale && !this.#isEnded) {
       this.#isStale = false;
       const message = this.#nextMessage();
-      if (Object.keys(message).length > 0) await this.#stream.write(message);
+      if (Object.keys(message).length === 0) continue;
+      // An agent without feeds relies on the versions in the answers.
+      this.#hasSentSinceHeartbeat ||= this.#feeds instanceof FeedSender || message.heartbeat !== undefined;
+      await this.#stream.write(message);
     }
     this.#isTelling = false;
   }
 
   #nextMessage(): ManagerMessageInput {
-    const view = this.#sources.view();
+    const message = this.#hasOwnNews ? this.#ownChanges(this.#sources.view()) : {};
+    this.#hasOwnNews = false;
+    const { nodes, published } = this.#sources.common();
+    const networks = [...this.#needs.networks.keys()].flatMap((id) => this.#sources.network(id) ?? []);
+    const changes = { ...message.assignments, ...this.#feeds.next({ nodes, published, networks }) };
+    if (Object.keys(changes).length > 0) {
+      this.#sequence += 1;
+      message.assignments = { ...changes, complete: this.#sequence === 1, sequence: this.#sequence };
+    }
+    if (this.#feeds instanceof FeedSender) {
+      if (this.#feeds.hasMore) this.#sources.onMore();
+      if (this.#isAnswerDue) message.heartbeat = {};
+    } else if (this.#isAnswerDue || this.#feeds.hasNewVersions) {
+      message.heartbeat = { networks: networks.map(({ name, version }) => ({ networkId: name, version })) };
+    }
+    this.#isAnswerDue = false;
+    return { ...message, ...this.#timingChange() };
+  }
+
+  #timingChange(): ManagerMessageInput {
+    // A lease could expire during a large cluster's longer waits.
+    const timing = sessionTiming(this.#sources.view(), this.#hasFencedTasks ? 0 : undefined);
+    if (timing.reconnectSpreadMs === this.#spreadMs) return {};
+    this.#spreadMs = timing.reconnectSpreadMs;
+    return timing;
+  }
+
+  #ownChanges(view: View): ManagerMessageInput {
+    // The node's tasks need its own entry in the node list, which cannot wait for the next broadcast.
+    this.#sources.common().nodes.seal();
     const message: ManagerMessageInput = {};
-    const assignments = this.#nextAssignments(view);
+    const assignments = this.#assignmentChanges(view);
     if (assignments !== undefined) message.assignments = assignments;
     const node = view.get('NODE', this.nodeId);
     if (node !== undefined && node.version !== this.#nodeVersion) {
       message.node = node;
       this.#nodeVersion = node.version;
     }
-    const managers = managersOf(view);
+    const managers = view.managers().flatMap(({ manager }) => manager?.address || []);
     if (!isEqual(managers, this.#managers)) {
       message.managers = managers;
       this.#managers = managers;
@@ -129,34 +175,15 @@ export class AgentSession {
     return message;
   }
 
-  #nextAssignments(view: View): AssignmentsInput | undefined {
-    const complete = this.#sequence === 0;
-    const needs = this.#hasOwnNews ? assignmentSetOf(view, this.nodeId, this.#sources.isHeld) : this.#needs;
-    this.#hasOwnNews = false;
-    const { nodes, published, version } = this.#sources.common();
-    const changes: AssignmentsInput = {
-      ...(needs === this.#needs ? {} : diffAssignmentSets(this.#needs, needs)),
-      ...(nodes === this.#nodes ? {} : diffNodes(this.#nodes, nodes)),
-      ...(published === this.#published ? {} : { published: { services: [...published.values()], version } }),
-    };
+  #assignmentChanges(view: View): AssignmentsInput | undefined {
+    const needs = assignmentSetOf(view, this.nodeId, this.#sources.isHeld);
+    const changes = diffAssignmentSets(this.#needs, needs);
+    const used = new Set([...needs.networks.keys(), ...needs.secrets.keys(), ...needs.configs.keys()]);
+    for (const id of used.symmetricDifference(this.usedIds)) this.#sources.onUse(id, used.has(id));
+    for (const id of changes?.removedNetworkIds ?? []) this.#feeds.forget(id);
+    this.usedIds = used;
     this.#needs = needs;
-    this.#nodes = nodes;
-    this.#published = published;
-    if (!complete && Object.keys(changes).length === 0) return undefined;
-    this.#sequence += 1;
-    return { ...changes, complete, sequence: this.#sequence };
+    this.#hasFencedTasks = needs.tasks.values().some(isFenced);
+    return changes;
   }
-}
-
-function diffNodes(before: IngressState['nodes'], now: IngressState['nodes']): AssignmentsInput {
-  const nodes = [...now.values()].filter((node) => before.get(node.nodeId) !== node);
-  return { nodes, removedNodeIds: [...before.keys()].filter((id) => !now.has(id)) };
-}
-
-/** Addresses of the managers' API, in a stable order. */
-export function managersOf(view: View): string[] {
-  return view
-    .list('NODE')
-    .flatMap((node) => node.manager?.address ?? [])
-    .filter((address) => address !== '');
 }

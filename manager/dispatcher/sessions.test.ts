@@ -64,7 +64,6 @@ describe('a session with an agent', () => {
       clock,
       log,
       isHostAlive,
-      publish: () => undefined,
       busAddresses: () => [],
     });
   });

@@ -15,20 +15,22 @@ export interface DesiredSlots {
 export function replicatedSlots(service: Service, slots: readonly Slot[], claimed?: readonly number[]): DesiredSlots {
   const { replicas } = service.spec;
   // A slot whose tasks were all told to go is no longer one of the service's.
-  const present = slots.filter((slot) => slot.tasks.some((task) => task.desiredState !== 'REMOVE'));
-  const leaving = slots.filter((slot) => !present.includes(slot));
+  const { present = [], leaving = [] } = Object.groupBy(slots, (slot) =>
+    slot.tasks.some((task) => task.desiredState !== 'REMOVE') ? 'present' : 'leaving',
+  );
   if (present.length > replicas) {
     const ranked = claimed === undefined ? rankForKeeping(present) : rankByClaim(present, claimed);
     return { slots: ranked.slice(0, replicas), surplus: [...ranked.slice(replicas), ...leaving] };
   }
   const taken = new Set(present.map((slot) => slot.number));
+  const reusable = new Map(leaving.map((slot) => [slot.number, slot]));
   const added: Slot[] = [];
   for (const number of slotNumbers(claimed ?? [])) {
     if (present.length + added.length >= replicas) break;
-    if (!taken.has(number)) added.push(leaving.find((slot) => slot.number === number) ?? emptySlot(number, ''));
+    if (!taken.has(number)) added.push(reusable.get(number) ?? emptySlot(number, ''));
     taken.add(number);
   }
-  return { slots: [...present, ...added], surplus: leaving.filter((slot) => !added.includes(slot)) };
+  return { slots: [...present, ...added], surplus: leaving.filter((slot) => !taken.has(slot.number)) };
 }
 
 function* slotNumbers(first: readonly number[]): Generator<number> {

@@ -1,5 +1,5 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
-import { isEqual, isFinal, isGlobal, type Node, type Task } from '../../proto/model/index.ts';
+import { isEqual, isFinal, isJob, type Node, type Task } from '../../proto/model/index.ts';
 import { claimedSlots, type Batch, type ChangeEvent, type Store, type View } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { applyAction } from './apply.ts';
@@ -10,6 +10,12 @@ import { isGood } from './slot.ts';
 const taskHistoryDefault = 5;
 /** A large service is planned less often, so that thousands of tasks that report one by one cost no more than they must. */
 const tasksPlannedPerMs = 100;
+/** On a slow or busy leader, a service also rests for a multiple of the time that planning it took. */
+const slowRest = { factor: 10, msMax: 2000 };
+/** In a service this large, a task that merely starts leads to a plan only after the delay. */
+const routine = { replicasMin: 1000, delayMs: 10_000 };
+/** Further services wait for the next pass: a longer one would block the event loop and overflow the watch. */
+const passTasksMax = 5000;
 
 export interface OrchestratorOptions {
   readonly store: Store;
@@ -33,7 +39,7 @@ export function startOrchestrator({ store, clock, log }: OrchestratorOptions): R
         const nowMs = clock.now();
         const due = services.takeDue(nowMs);
         try {
-          await store.updateMany(planAll(due, view, nowMs, services), (tx, { service, action }) =>
+          await store.updateMany(planAll(due, view, clock, services), (tx, { service, action }) =>
             applyAction(tx, service, action, clock.now()),
           );
         } catch (error) {
@@ -55,20 +61,29 @@ function serviceOf(view: View, id: string): ReturnType<typeof view.get<'SERVICE'
   return view.get('SERVICE', id);
 }
 
-function planAll(ids: readonly string[], view: View, nowMs: number, services: DirtyServices): Step[] {
+function planAll(ids: readonly string[], view: View, clock: Clock, services: DirtyServices): Step[] {
   const historyMax = view.cluster()?.spec.taskHistory ?? taskHistoryDefault;
   const findNode = (id: string): Node | undefined => view.get('NODE', id);
   const outage = new OutageFacts(view);
+  let planned = 0;
   return ids.flatMap((id) => {
+    const nowMs = clock.now();
+    if (planned >= passTasksMax) {
+      services.wakeAt(id, nowMs);
+      return [];
+    }
     const service = serviceOf(view, id);
     if (service === undefined) return [];
     const tasks = view.tasksOfService(id);
-    services.rest(id, nowMs + Math.floor(tasks.length / tasksPlannedPerMs));
     const claimed = claimedSlots(view, service);
     const plan = planService(
       { service, tasks, findNode, nodes: () => view.list('NODE'), historyMax, claimed, outage },
       nowMs,
     );
+    const restMs = Math.floor(tasks.length / tasksPlannedPerMs);
+    const slowMs = Math.min(slowRest.factor * (clock.now() - nowMs), slowRest.msMax);
+    if (restMs > 0) services.rest(id, nowMs + Math.max(restMs, slowMs));
+    planned += tasks.length + plan.actions.length;
     if (plan.wakeAtMs !== undefined) services.wakeAt(id, plan.wakeAtMs);
     return plan.actions.map((action) => ({ service, action }));
   });
@@ -77,6 +92,7 @@ function planAll(ids: readonly string[], view: View, nowMs: number, services: Di
 /** Which services have to be planned, now or at a later time. */
 class DirtyServices {
   readonly #now = new Set<string>();
+  readonly #routine = new Set<string>();
   readonly #later = new Map<string, number>();
   readonly #resting = new Map<string, number>();
   #lastMs = 0;
@@ -111,9 +127,12 @@ class DirtyServices {
       this.#resting.clear();
     }
     this.#lastMs = nowMs;
-    for (const [id, atMs] of this.#later) if (atMs <= nowMs) this.#now.add(id);
+    for (const id of this.#routine) this.wakeAt(id, Math.min(this.#later.get(id) ?? Infinity, nowMs + routine.delayMs));
+    this.#routine.clear();
+    // These come first, so that busy services cannot starve those that an earlier pass left out.
+    const woken = [...this.#later].filter(([, atMs]) => atMs <= nowMs).map(([id]) => id);
     const due: string[] = [];
-    for (const id of this.#now) {
+    for (const id of new Set([...woken, ...this.#now])) {
       const untilMs = this.#resting.get(id) ?? 0;
       if (untilMs > nowMs) {
         this.#later.set(id, untilMs);
@@ -134,11 +153,15 @@ class DirtyServices {
 
   #observeOne(event: ChangeEvent, view: View): void {
     if (event.kind === 'SERVICE') this.#now.add(event.object.id);
-    if (event.kind === 'TASK' && matters(event.previous, event.object)) this.#now.add(event.object.serviceId);
+    if (event.kind === 'TASK' && matters(event.previous, event.object)) {
+      const { serviceId } = event.object;
+      if (event.action === 'removed' || !isRoutineStart(event.object, view)) this.#now.add(serviceId);
+      else this.#routine.add(serviceId);
+    }
     if (event.kind === 'CLUSTER') this.addAll(view);
     if (event.kind === 'NODE' && (event.action !== 'updated' || nodeChanged(event.previous, event.object))) {
       for (const task of view.tasksOfNode(event.object.id)) this.#now.add(task.serviceId);
-      for (const service of view.list('SERVICE')) if (isGlobal(service.spec.mode)) this.#now.add(service.id);
+      for (const service of view.globalServices()) this.#now.add(service.id);
     }
   }
 }
@@ -156,6 +179,15 @@ function matters(previous: Task | undefined, task: Task): boolean {
     previous.leaving !== task.leaving ||
     previous.storage?.stopFirst !== task.storage?.stopFirst
   );
+}
+
+/** The first task of its slot is starting, and no update or job waits for it. */
+function isRoutineStart(task: Task, view: View): boolean {
+  const service = view.get('SERVICE', task.serviceId);
+  if (service === undefined || service.spec.replicas < routine.replicasMin || isJob(service.spec.mode)) return false;
+  if (service.update.state === 'UPDATING' || service.update.state === 'ROLLING_BACK') return false;
+  const isStarting = task.desiredState === 'RUNNING' && !isFinal(task.status.state) && !task.leaving;
+  return isStarting && task.specVersion === service.specVersion && view.tasksOfSlot(service.id, task).length === 1;
 }
 
 function nodeChanged(previous: Node | undefined, node: Node): boolean {

@@ -1,21 +1,32 @@
-import { readdir, rm } from 'node:fs/promises';
+import { readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { Cipher } from '../../proto/base/cipher.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { emptySnapshot, type HardState, type Message, type Snapshot, type SnapshotMetadata } from './core/index.ts';
+import { syncDirectory } from './files.ts';
 import { LogCache } from './log-cache.ts';
 import { openLog, type OpenedLog } from './log/open-log.ts';
 import type { LogFile } from './log/log-file.ts';
 import type { LogContents, LogRecord, Position } from './log/record.ts';
 import type { LogKept, MemberDisk } from './ports.ts';
-import { retainSnapshot } from './old-snapshots.ts';
+import { reencryptRetained, retainSnapshot } from './old-snapshots.ts';
+import { Pausable } from './pausable.ts';
 import type { Roster } from './roster.ts';
-import { adoptSnapshot, findSnapshot, readWholeState, writeSnapshot, type SnapshotFile } from './snapshot-file.ts';
+import {
+  adoptSnapshot,
+  findSnapshot,
+  readWholeState,
+  reencryptSnapshot,
+  writeSnapshot,
+  type SnapshotFile,
+} from './snapshot-file.ts';
 
 export interface DiskOptions {
   readonly directory: string;
   readonly segmentBytes: number;
   /** Bytes of the log's end that stay in memory. */
   readonly cacheBytes: number;
+  readonly cipher?: Cipher | undefined;
   readonly onFull: (full: boolean) => void;
 }
 
@@ -25,10 +36,19 @@ export class Disk implements MemberDisk {
   readonly memory: LogCache;
   readonly #directory: string;
   readonly #file: LogFile;
+  readonly #cipher: Cipher | undefined;
+  readonly #writes = new Pausable();
+  readonly #snapshots = new Pausable();
   #latest: SnapshotFile | undefined;
 
-  private constructor(directory: string, memory: LogCache, file: LogFile, latest: SnapshotFile | undefined) {
+  private constructor(
+    { directory, cipher }: DiskOptions,
+    memory: LogCache,
+    file: LogFile,
+    latest: SnapshotFile | undefined,
+  ) {
     this.#directory = directory;
+    this.#cipher = cipher;
     this.memory = memory;
     this.#file = file;
     this.#latest = latest;
@@ -36,14 +56,47 @@ export class Disk implements MemberDisk {
 
   /**
    * Reads everything and makes the directory ready for writing. Rejects with `failedPrecondition` on damage that no
-   * crash explains.
+   * crash explains, or on a missing key. Files without the current key are encrypted one by one; any mixture can be opened.
    */
   static async open(options: DiskOptions): Promise<{ readonly disk: Disk; readonly tornBytes: number }> {
     const { latest, log, memory, restart } = await readDisk(options);
     const file = await log.start();
     const hardState = memory.initialState().hardState;
     if (restart !== undefined) await file.write([{ restart, entries: [], hardState }]);
-    return { disk: new Disk(options.directory, memory, file, latest), tornBytes: log.tornBytes };
+    const { tornBytes } = log;
+    const disk = new Disk(options, memory, file, latest);
+    const hasChanged = await disk.#reencrypt().catch(async (error: unknown) => {
+      await file.close();
+      throw error;
+    });
+    if (!hasChanged) return { disk, tornBytes };
+    // Encryption has moved the frames.
+    await file.close();
+    return { ...(await Disk.open(options)), tornBytes };
+  }
+
+  async useKey(key: string): Promise<void> {
+    const cipher = this.#cipher;
+    if (cipher === undefined) throw new AppError('failedPrecondition', 'this manager was started without a data key');
+    await this.#writes.pause(async () => {
+      await this.#file.finishSegment();
+      cipher.use(key);
+    });
+    await this.#reencrypt();
+  }
+
+  /** Returns whether the log or the latest snapshot was rewritten. */
+  async #reencrypt(): Promise<boolean> {
+    const cipher = this.#cipher;
+    if (cipher === undefined) return false;
+    let hasChanged = await this.#file.reencrypt(cipher);
+    await this.#snapshots.pause(async () => {
+      if (this.#latest !== undefined && (await reencryptSnapshot(this.#latest.path, cipher))) hasChanged = true;
+      await reencryptRetained(this.#directory, cipher);
+    });
+    // A power failure must not bring back a deleted file whose key is gone.
+    await syncDirectory(this.#directory);
+    return hasChanged;
   }
 
   get latest(): SnapshotFile | undefined {
@@ -61,10 +114,24 @@ export class Disk implements MemberDisk {
    * index that rises and nothing else waits for the next write: a member that forgets it finds it again. Tells whether
    * there was a sync.
    */
-  async write(messages: readonly Message[]): Promise<boolean> {
+  write(messages: readonly Message[]): Promise<boolean> {
     const received = messages.findLast((message) => message.snapshot !== undefined)?.snapshot;
+    const write = (): Promise<boolean> => this.#writes.run(() => this.#write(messages, received));
+    return received === undefined ? write() : this.#snapshots.run(write);
+  }
+
+  async #adopt(received: Snapshot): Promise<SnapshotFile> {
+    if (this.#cipher === undefined) return adoptSnapshot(this.#directory, this.receivedPath(received));
+    // The key may have changed since the transfer began. The rename keeps another transfer from replacing the file.
+    const draft = join(this.#directory, 'snapshot-received.new');
+    await rename(this.receivedPath(received), draft);
+    await reencryptSnapshot(draft, this.#cipher);
+    return adoptSnapshot(this.#directory, draft, this.#cipher);
+  }
+
+  async #write(messages: readonly Message[], received: Snapshot | undefined): Promise<boolean> {
     // The snapshot first: a log that goes on behind it must not be all there is.
-    const adopted = received && (await adoptSnapshot(this.#directory, this.receivedPath(received)));
+    const adopted = received && (await this.#adopt(received));
     const mustSync = messages.some((message) => this.#mustSync(message));
     if (mustSync) await this.#file.write(this.#recordsOf(messages));
     for (const message of messages) show(this.memory, message);
@@ -78,7 +145,7 @@ export class Disk implements MemberDisk {
    * Otherwise `write` has to do it.
    */
   tryWriteSync(message: Message): boolean {
-    if (message.snapshot !== undefined) return false;
+    if (message.snapshot !== undefined || this.#writes.isPaused) return false;
     const mustSync = this.#mustSync(message);
     if (mustSync && !(isAwaited(message) && this.#file.tryWriteSync(this.#recordsOf([message])))) return false;
     show(this.memory, message);
@@ -96,14 +163,18 @@ export class Disk implements MemberDisk {
     return [late, ...messages.map(recordOf)];
   }
 
-  async takeSnapshot(
+  takeSnapshot(...request: Parameters<MemberDisk['takeSnapshot']>): Promise<void> {
+    return this.#snapshots.run(() => this.#takeSnapshot(...request));
+  }
+
+  async #takeSnapshot(
     metadata: SnapshotMetadata,
     roster: Roster,
     state: AsyncIterable<Uint8Array>,
     kept: LogKept,
   ): Promise<void> {
     if (this.#latest !== undefined) await retainSnapshot(this.#latest.path, kept.snapshots ?? 0);
-    const taken = await writeSnapshot(this.#directory, metadata, roster, state);
+    const taken = await writeSnapshot(this.#directory, metadata, roster, state, this.#cipher);
     // A leader's snapshot may have overtaken this one.
     if (metadata.index <= (this.#latest?.snapshot.metadata.index ?? 0)) {
       await rm(taken.path, { force: true });
@@ -142,7 +213,7 @@ export class Disk implements MemberDisk {
 
   async close(): Promise<void> {
     // The commit index that still waits spares the next start a little work; a full or broken disk does not matter here.
-    await this.#file.write(this.#recordsOf([])).catch(() => undefined);
+    await this.#writes.run(() => this.#file.write(this.#recordsOf([]))).catch(() => undefined);
     await this.#file.close();
   }
 }
@@ -177,7 +248,7 @@ interface ReadDisk {
 
 /** Snapshot and log put together. Changes nothing but leftovers. */
 async function readDisk(options: DiskOptions): Promise<ReadDisk> {
-  const latest = await findSnapshot(options.directory);
+  const latest = await findSnapshot(options.directory, options.cipher);
   const log = await openLog(options);
   const snapshot = latest?.snapshot ?? emptySnapshot;
   const { index, term } = snapshot.metadata;

@@ -12,6 +12,13 @@ export async function syncDirectory(path: string): Promise<void> {
   }
 }
 
+/** Zeros where the file has no bytes. */
+export async function readPart(file: FileHandle, position: number, length: number): Promise<Buffer> {
+  const buffer = Buffer.alloc(length);
+  if (position >= 0) await file.read(buffer, 0, length, position);
+  return buffer;
+}
+
 /** For the few places that cannot wait. Shorter than `length` where the file ends. */
 export function readChunkSync(path: string, start: number, length: number): Buffer {
   const file = openSync(path, 'r');
@@ -50,12 +57,20 @@ export async function writeAll(file: FileHandle, buffers: readonly Uint8Array[],
 }
 
 /** Replaces a file so that a crash leaves either the old or the new content. */
-export async function replaceFile(path: string, content: string | Uint8Array): Promise<void> {
-  const draft = `${path}.new`;
+export function replaceFile(path: string, content: string | Uint8Array): Promise<void> {
+  return replaceFileWith(path, `${path}.new`, (file) => file.writeFile(content));
+}
+
+/** The same, with the content that `write` puts into the file `draft`. */
+export async function replaceFileWith(
+  path: string,
+  draft: string,
+  write: (file: FileHandle) => Promise<void>,
+): Promise<void> {
   try {
     const file = await open(draft, 'w', 0o600);
     try {
-      await file.writeFile(content);
+      await write(file);
       await file.sync();
     } finally {
       await file.close();

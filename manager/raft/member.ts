@@ -504,6 +504,11 @@ export class Member implements RaftNode {
     await this.#snapshotter.take();
   }
 
+  async useKey(key: string): Promise<void> {
+    this.#checkAlive();
+    await this.#options.disk.useKey(key);
+  }
+
   status(): RaftStatus {
     return describeStatus({
       self: this.#options.self,

@@ -91,11 +91,11 @@ async function makeIdentity(options: RaftOptions): Promise<RaftIdentity> {
 const firstRaftId = 1;
 
 /** A cluster begins with a snapshot of what its first member holds already. */
-async function writeFirstSnapshot({ directory, nodeId, address, stateMachine }: RaftOptions): Promise<void> {
+async function writeFirstSnapshot({ directory, nodeId, address, stateMachine, cipher }: RaftOptions): Promise<void> {
   const member = { raftId: firstRaftId, nodeId, address, joining: false };
   const roster: Roster = { members: new Map([[member.raftId, member]]), highestId: member.raftId };
   const confState = { ...emptyConfState, voters: [member.raftId] };
-  await writeSnapshot(directory, { index: 1, term: 1, confState }, roster, stateMachine.capture());
+  await writeSnapshot(directory, { index: 1, term: 1, confState }, roster, stateMachine.capture(), cipher);
 }
 
 /** Parts of snapshots that never were finished. */
@@ -110,7 +110,7 @@ async function openMember(options: RaftOptions, identity: RaftIdentity): Promise
   const tuning = { ...defaultTuning, ...options.tuning };
   const owner: { member?: Member } = {};
   const onFull = (isFull: boolean): void => owner.member?.noteDiskFull(isFull);
-  const { disk, tornBytes } = await openDisk({ ...tuning, directory, onFull });
+  const { disk, tornBytes } = await openDisk({ ...tuning, directory, cipher: options.cipher, onFull });
   if (tornBytes > 0) log.warn(`truncated ${tornBytes} bytes of a torn write from the Raft log`);
   if (disk.latest !== undefined) await stateMachine.restore(disk.readState());
   const { raftId, epoch } = identity;

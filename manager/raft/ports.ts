@@ -36,6 +36,8 @@ export interface MemberDisk {
   ): Promise<void>;
   /** The state in `latest`; the iteration throws if it is damaged. */
   readState(): AsyncIterable<Uint8Array>;
+  /** See `RaftNode.useKey`. */
+  useKey(key: string): Promise<void>;
   /** A write that waits for room, now or later, rejects instead. */
   stopWaiting(): void;
   /** After the last write. */

@@ -1,4 +1,5 @@
 import { randomInt } from 'node:crypto';
+import type { Cipher } from '../../proto/base/cipher.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import {
   appendThread,
@@ -37,10 +38,10 @@ export interface Recovery {
  * Rejects with `notFound` if the directory holds no member, with `failedPrecondition` if it is damaged or the member
  * was removed before.
  */
-export async function recoverRaft(directory: string): Promise<Recovery> {
+export async function recoverRaft(directory: string, cipher?: Cipher): Promise<Recovery> {
   const identity = await readIdentity(directory);
   if (identity === undefined) throw new AppError('notFound', `${directory} contains no manager state`);
-  const { disk } = await Disk.open({ ...defaultTuning, directory, onFull: () => undefined });
+  const { disk } = await Disk.open({ ...defaultTuning, directory, cipher, onFull: () => undefined });
   try {
     const before = readMembership(disk.memory);
     const changes = planRecovery(before, identity.raftId);

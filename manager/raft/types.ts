@@ -1,4 +1,5 @@
 import type { Registry } from 'prom-client';
+import type { Cipher } from '../../proto/base/cipher.ts';
 import type { Log } from '../../proto/base/index.ts';
 import type { Credentials, Implementation } from '../../proto/rpc/index.ts';
 import type { ProgressState, Role } from './core/index.ts';
@@ -95,6 +96,8 @@ export interface RaftOptions {
   readonly isManager?: (nodeId: string) => boolean;
   /** Log, snapshots and identity of this member; made if missing. Used by nobody else. */
   readonly directory: string;
+  /** Encrypts the log and snapshots, including existing ones. Without it, encrypted files are refused. */
+  readonly cipher?: Cipher | undefined;
   readonly clusterId: string;
   /** This node's id, as its certificate says. */
   readonly nodeId: string;
@@ -208,6 +211,8 @@ export interface RaftNode {
 
   /** Takes a snapshot now and drops the log before it. Resolves when it is on disk. */
   snapshot(): Promise<void>;
+  /** Re-encrypts the log and snapshots while the member runs. Until this resolves, a restart needs both keys. */
+  useKey(key: string): Promise<void>;
   /** Hands over the lead if it has it (unless told not to), writes what waits, and ends all streams and timers. */
   stop(options?: { readonly handOver?: boolean }): Promise<void>;
 }

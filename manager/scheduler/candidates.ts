@@ -1,4 +1,5 @@
 import { isUpToDate, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import { isEncrypted, wireguardCapability } from '../../proto/model/encryption.ts';
 import type { View } from '../store/index.ts';
 import { permanentRejection, temporaryRejection, Reasons, type Requirements } from './filters.ts';
 import type { SchedulerModel } from './model.ts';
@@ -19,8 +20,9 @@ export interface Candidates {
 
 /** What a task asks of a node today. */
 export function requirementsOf(task: Task, service: Service | undefined, view: View): Requirements {
-  const drivers = task.spec.networks.map((attachment) => view.get('NETWORK', attachment.network)?.spec.driver);
-  const capabilities = [...new Set(drivers.flatMap((driver) => capabilityOf[driver ?? ''] ?? []))];
+  const networks = task.spec.networks.flatMap((attachment) => view.get('NETWORK', attachment.network) ?? []);
+  const capabilities = [...new Set(networks.flatMap(({ spec }) => capabilityOf[spec.driver] ?? []))];
+  if (networks.some((network) => isEncrypted(network, view.cluster()))) capabilities.push(wireguardCapability);
   // A new placement alone makes no new tasks: it counts for those that wait. One that was started again with an old spec keeps that spec's.
   const isCurrent = service !== undefined && isUpToDate(task, service);
   return { task, placement: isCurrent ? service.spec.task.placement : task.spec.placement, capabilities };

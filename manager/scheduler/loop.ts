@@ -12,7 +12,7 @@ export interface SchedulerOptions {
 
 /** Gives every task that has its addresses a node. Runs on the leader, for one term. */
 export function startScheduler({ store, clock, log }: SchedulerOptions): Running {
-  const projection = new Projection(store, (view) => SchedulerModel.of(view));
+  const projection = new Projection(store, (view) => SchedulerModel.build(view));
   return follow({
     source: store.watch(),
     clock,
@@ -20,7 +20,7 @@ export function startScheduler({ store, clock, log }: SchedulerOptions): Running
     follower: {
       observe: (batch: Batch) => projection.note(batch),
       async work() {
-        const model = projection.current();
+        const model = await projection.current();
         try {
           const view = store.view();
           const nowMs = clock.now();

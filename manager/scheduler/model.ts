@@ -1,3 +1,4 @@
+import { runAtOnce, type Steps } from '../../proto/base/steps.ts';
 import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
 import type { ChangeEvent, Model, View } from '../store/index.ts';
 import { DataModel } from './data/model.ts';
@@ -30,9 +31,13 @@ export class SchedulerModel implements Model {
   }
 
   static of(view: View): SchedulerModel {
+    return runAtOnce(SchedulerModel.build(view));
+  }
+
+  static *build(view: View): Steps<SchedulerModel> {
     const model = new SchedulerModel(view);
     for (const node of view.list('NODE')) model.#load(node.id).node = node;
-    for (const task of view.list('TASK')) model.setTask(task);
+    for (const task of view.list('TASK')) yield model.setTask(task);
     return model;
   }
 

@@ -1,7 +1,7 @@
 import type { StoreAction } from '../../proto/gen/tallship/v1/StoreAction.ts';
 import { unwrap, type KnownKind, type ObjectOfKind } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { freeze } from './freeze.ts';
+import type { Edit } from './sorted-map.ts';
 import { put, take, takenKey, type Table } from './table.ts';
 import { View, type Tables } from './view.ts';
 
@@ -31,6 +31,7 @@ export interface Applied {
 export function applyActions(view: View, actions: readonly StoreAction[]): Applied {
   const version = view.version + 1;
   const tables: Record<KnownKind, unknown> = { ...view.tables };
+  const edit = Symbol('transaction');
   const events: ChangeEvent[] = [];
   for (const action of actions) {
     const content = unwrap(action.object);
@@ -40,7 +41,7 @@ export function applyActions(view: View, actions: readonly StoreAction[]): Appli
       expectPresent(table, content.object.id);
       continue;
     }
-    const step = applyOne(table, action.kind, content.object, version);
+    const step = applyOne(table, action.kind, content.object, { version, edit });
     tables[content.kind] = step.table;
     events.push(step.event);
   }
@@ -72,20 +73,20 @@ function applyOne(
   table: Table<KnownKind>,
   action: StoreAction['kind'],
   wanted: ObjectOfKind[KnownKind],
-  version: number,
+  { version, edit }: { readonly version: number; readonly edit: Edit },
 ): { table: Table<KnownKind>; event: ChangeEvent } {
   const previous = table.byId.get(wanted.id);
   expectVersion(table.kind, action, wanted, previous);
   if (action === 'STORE_REMOVE') {
     const event = { version, action: 'removed', kind: table.kind, object: previous, previous } as ChangeEvent;
-    return { table: take(table, wanted.id), event };
+    return { table: take(table, wanted.id, edit), event };
   }
   const object = stamp(wanted, version);
   const taken = takenKey(table, object);
   if (taken !== undefined) throw new AppError('alreadyExists', describeTaken(table, taken));
   const kind = previous === undefined ? 'created' : 'updated';
   return {
-    table: put(table, object),
+    table: put(table, object, edit),
     event: { version, action: kind, kind: table.kind, object, previous } as ChangeEvent,
   };
 }
@@ -109,7 +110,7 @@ function expectVersion(
 /** A service whose `specVersion` is 0 has a new spec: it gets the number of this very transaction. */
 function stamp(wanted: ObjectOfKind[KnownKind], version: number): ObjectOfKind[KnownKind] {
   const specVersion = 'specVersion' in wanted && wanted.specVersion === 0 ? { specVersion: version } : {};
-  return freeze({ ...wanted, version, ...specVersion });
+  return Object.freeze({ ...wanted, version, ...specVersion });
 }
 
 function describeTaken(table: Table<KnownKind>, { key, owner }: { key: string; owner: string }): string {

@@ -1,11 +1,12 @@
-import type { KnownKind, ObjectOfKind, Service, Task } from '../../proto/model/index.ts';
+import { isGlobal, type KnownKind, type ObjectOfKind, type Service, type Task } from '../../proto/model/index.ts';
+import { countersOf } from '../../proto/model/task-counts.ts';
 
 /**
  * By which keys objects are found. A lookup key may be shared by many objects, a unique key belongs to one: the store refuses a
  * transaction that would give it to a second. Parts are joined by NUL, which no id or name contains.
  */
 export function joinKey(...parts: readonly string[]): string {
-  return parts.map((part) => `${part}\0`).join('');
+  return [...parts, ''].join('\0');
 }
 
 /** The replica number, or the node for global services, so that either names the slot. */
@@ -17,13 +18,19 @@ type KeysOfKind = { readonly [K in KnownKind]?: (object: ObjectOfKind[K]) => str
 
 const lookupKeys: KeysOfKind = {
   TASK: (task) => [joinKey('slot', task.serviceId, slotKey(task)), joinKey('node', task.nodeId)],
-  ENDPOINT: (endpoint) => [
-    joinKey('network', endpoint.networkId),
-    joinKey('task', endpoint.taskId),
-    joinKey('node', endpoint.nodeId),
+  ENDPOINT: (endpoint) => [joinKey('network', endpoint.networkId), joinKey('task', endpoint.taskId)],
+  SERVICE: (service) => [
+    ...(service.removing ? [] : referencesOf(service).map((id) => joinKey('uses', id))),
+    ...(isGlobal(service.spec.mode) ? [joinKey('global')] : []),
   ],
-  SERVICE: (service) => (service.removing ? [] : referencesOf(service).map((id) => joinKey('uses', id))),
-  NODE: (node) => [joinKey('hostname', node.description.hostname)],
+  NODE: (node) => [
+    joinKey('hostname', node.description.hostname),
+    ...(node.manager === undefined ? [] : [joinKey('manager')]),
+  ],
+};
+
+const counterKeys: KeysOfKind = {
+  TASK: (task) => countersOf(task).map((counter) => joinKey(task.serviceId, counter)),
 };
 
 const uniqueKeys: KeysOfKind = {
@@ -51,6 +58,10 @@ function portKeys(service: Service): string[] {
 
 export function lookupKeysOf<K extends KnownKind>(kind: K, object: ObjectOfKind[K]): string[] {
   return lookupKeys[kind]?.(object) ?? [];
+}
+
+export function counterKeysOf<K extends KnownKind>(kind: K, object: ObjectOfKind[K]): string[] {
+  return counterKeys[kind]?.(object) ?? [];
 }
 
 export function uniqueKeysOf<K extends KnownKind>(kind: K, object: ObjectOfKind[K]): string[] {

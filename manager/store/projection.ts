@@ -1,3 +1,4 @@
+import { runInSlices, type Steps } from '../../proto/base/steps.ts';
 import type { ChangeEvent } from './apply.ts';
 import type { Store } from './store.ts';
 import type { View } from './view.ts';
@@ -14,11 +15,11 @@ export interface Model {
  */
 export class Projection<M extends Model> {
   readonly #store: Store;
-  readonly #build: (view: View) => M;
+  readonly #build: (view: View) => Steps<M>;
   #waiting: ChangeEvent[] = [];
   #model: { readonly value: M; readonly version: number } | undefined;
 
-  constructor(store: Store, build: (view: View) => M) {
+  constructor(store: Store, build: (view: View) => Steps<M>) {
     this.#store = store;
     this.#build = build;
   }
@@ -30,12 +31,12 @@ export class Projection<M extends Model> {
   }
 
   /** The index after everything noted so far. */
-  current(): M {
+  async current(): Promise<M> {
     const events = this.#waiting;
     this.#waiting = [];
     if (this.#model === undefined) {
       const view = this.#store.view();
-      this.#model = { value: this.#build(view), version: view.version };
+      this.#model = { value: await runInSlices(this.#build(view)), version: view.version };
     }
     const { value, version } = this.#model;
     try {

@@ -6,7 +6,6 @@ import { fieldOfKind, unwrap, type KnownKind } from '../../proto/model/index.ts'
 import { AppError, encode } from '../../proto/rpc/index.ts';
 import { readSnapshot, type SnapshotOptions } from '../../proto/rpc/snapshot.ts';
 import { asField, varint } from './frame.ts';
-import { freeze } from './freeze.ts';
 import { put, type Table } from './table.ts';
 import { kinds, View, type Tables } from './view.ts';
 
@@ -60,13 +59,14 @@ function frame(record: SnapshotRecordInput, objects: readonly Buffer[] = []): Bu
 /** Reads what `encodeView` wrote. Throws `invalid` when the bytes are cut off or damaged. */
 export async function decodeView(chunks: AsyncIterable<Uint8Array>, options?: SnapshotOptions): Promise<View> {
   const tables: Record<KnownKind, unknown> = { ...View.empty().tables };
+  const edit = Symbol('restore');
   let version = 0;
   for await (const { storeVersion, objects } of readSnapshot(chunks, options)) {
     version = storeVersion;
     for (const stored of objects) {
       const content = unwrap(stored);
       if (content === undefined) throw new AppError('invalid', 'the snapshot contains an object of an unknown kind');
-      tables[content.kind] = put(tables[content.kind] as Table<KnownKind>, freeze(content.object));
+      tables[content.kind] = put(tables[content.kind] as Table<KnownKind>, content.object, edit);
     }
   }
   return new View(version, tables as Tables);

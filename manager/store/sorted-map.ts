@@ -1,26 +1,28 @@
 /** Entries of one leaf before it is split: small enough to copy on every write, large enough to keep the list of leaves short. */
 const leafEntriesMax = 64;
 
+/** Identifies a batch of writes. Whatever the batch has already copied, it changes in place. */
+export type Edit = symbol;
+
 interface Leaf<V> {
-  readonly keys: readonly string[];
-  readonly values: readonly V[];
+  readonly edit: Edit;
+  readonly keys: string[];
+  readonly values: V[];
 }
 
 /**
- * An immutable map in the order of its keys. `set` and `delete` give a new map that shares all but one leaf with the old one, so that a
- * snapshot of the store costs nothing and never changes. Equal content iterates equally, however it came about.
+ * A copy-on-write map in the order of its keys. `set` and `delete` never change a map from an earlier edit: they return one that shares
+ * its untouched leaves, so a snapshot of the store costs nothing. Equal content iterates equally, however it came about.
  */
 export class SortedMap<V> {
-  readonly #leaves: readonly Leaf<V>[];
-  readonly size: number;
+  #edit: Edit | undefined;
+  #leaves: Leaf<V>[] = [];
+  /** The lowest key that belongs to each leaf after the first. */
+  #bounds: string[] = [];
+  #size = 0;
 
-  private constructor(leaves: readonly Leaf<V>[], size: number) {
-    this.#leaves = leaves;
-    this.size = size;
-  }
-
-  static empty<V>(): SortedMap<V> {
-    return new SortedMap<V>([], 0);
+  get size(): number {
+    return this.#size;
   }
 
   get(key: string): V | undefined {
@@ -30,26 +32,38 @@ export class SortedMap<V> {
     return leaf.keys[at] === key ? leaf.values[at] : undefined;
   }
 
-  set(key: string, value: V): SortedMap<V> {
+  set(key: string, value: V, edit: Edit): SortedMap<V> {
+    if (this.#edit !== edit) return this.#copy(edit).set(key, value, edit);
     const index = this.#leafOf(key);
-    const leaf = this.#leaves[index] ?? { keys: [], values: [] };
-    const at = firstNotBelow(leaf.keys, key);
-    if (leaf.keys[at] === key) {
-      const changed = { keys: leaf.keys, values: leaf.values.with(at, value) };
-      return new SortedMap(this.#leaves.with(index, changed), this.size);
+    const { keys, values } = this.#ownLeaf(index, edit);
+    const at = firstNotBelow(keys, key);
+    if (keys[at] === key) {
+      values[at] = value;
+      return this;
     }
-    const grown = { keys: leaf.keys.toSpliced(at, 0, key), values: leaf.values.toSpliced(at, 0, value) };
-    return new SortedMap(this.#leaves.toSpliced(index, 1, ...split(grown)), this.size + 1);
+    keys.splice(at, 0, key);
+    values.splice(at, 0, value);
+    this.#size += 1;
+    if (keys.length <= leafEntriesMax) return this;
+    const half = keys.length >>> 1;
+    this.#bounds.splice(index, 0, keys[half] ?? '');
+    this.#leaves.splice(index + 1, 0, { edit, keys: keys.splice(half), values: values.splice(half) });
+    return this;
   }
 
-  delete(key: string): SortedMap<V> {
+  delete(key: string, edit: Edit): SortedMap<V> {
+    if (this.#edit !== edit) return this.#copy(edit).delete(key, edit);
     const index = this.#leafOf(key);
-    const leaf = this.#leaves[index];
-    const at = leaf === undefined ? 0 : firstNotBelow(leaf.keys, key);
-    if (leaf === undefined || leaf.keys[at] !== key) return this;
-    const shrunk = { keys: leaf.keys.toSpliced(at, 1), values: leaf.values.toSpliced(at, 1) };
-    const rest = shrunk.keys.length === 0 ? [] : [shrunk];
-    return new SortedMap(this.#leaves.toSpliced(index, 1, ...rest), this.size - 1);
+    const { keys, values } = this.#ownLeaf(index, edit);
+    const at = firstNotBelow(keys, key);
+    if (keys[at] !== key) return this;
+    keys.splice(at, 1);
+    values.splice(at, 1);
+    this.#size -= 1;
+    if (keys.length > 0) return this;
+    this.#leaves.splice(index, 1);
+    this.#bounds.splice(Math.max(0, index - 1), 1);
+    return this;
   }
 
   /** All values in the order of their keys. */
@@ -68,17 +82,26 @@ export class SortedMap<V> {
     }
   }
 
-  /** The last leaf that begins at or before the key; the first one when all begin after it. */
   #leafOf(key: string): number {
-    let low = 0;
-    let high = this.#leaves.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const first = this.#leaves[middle]?.keys[0] ?? '';
-      if (first <= key) low = middle + 1;
-      else high = middle;
-    }
-    return Math.max(0, low - 1);
+    const at = firstNotBelow(this.#bounds, key);
+    return this.#bounds[at] === key ? at + 1 : at;
+  }
+
+  #copy(edit: Edit): SortedMap<V> {
+    const copy = new SortedMap<V>();
+    copy.#edit = edit;
+    copy.#leaves = this.#leaves.slice();
+    copy.#bounds = this.#bounds.slice();
+    copy.#size = this.#size;
+    return copy;
+  }
+
+  #ownLeaf(index: number, edit: Edit): Leaf<V> {
+    const leaf = this.#leaves[index];
+    if (leaf?.edit === edit) return leaf;
+    const own = { edit, keys: leaf?.keys.slice() ?? [], values: leaf?.values.slice() ?? [] };
+    this.#leaves[index] = own;
+    return own;
   }
 }
 
@@ -91,13 +114,4 @@ function firstNotBelow(keys: readonly string[], key: string): number {
     else high = middle;
   }
   return low;
-}
-
-function split<V>(leaf: Leaf<V>): Leaf<V>[] {
-  if (leaf.keys.length <= leafEntriesMax) return [leaf];
-  const half = leaf.keys.length >>> 1;
-  return [
-    { keys: leaf.keys.slice(0, half), values: leaf.values.slice(0, half) },
-    { keys: leaf.keys.slice(half), values: leaf.values.slice(half) },
-  ];
 }

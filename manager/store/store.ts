@@ -1,6 +1,7 @@
 import { formatVersion, newerFormatMessage } from '../../proto/model/format.ts';
 import { newId } from '../../proto/base/index.ts';
-import { AppError, decode, toAppError } from '../../proto/rpc/index.ts';
+import { AppError, toAppError } from '../../proto/rpc/index.ts';
+import { decodeFrozen } from '../../proto/rpc/protocol.ts';
 import { applyActions } from './apply.ts';
 import type { SnapshotOptions } from '../../proto/rpc/snapshot.ts';
 import { decodeView, encodeView } from './snapshot.ts';
@@ -149,7 +150,7 @@ export class Store {
   }
 
   #applyOne(data: Uint8Array): void {
-    const { id, actions, actor, formatVersion: found } = decode('Transaction', data);
+    const { id, actions, actor, formatVersion: found } = decodeFrozen('Transaction', data);
     if (found > formatVersion) throw new Error(newerFormatMessage('the Raft log', found));
     const pending = this.#pending.get(id);
     try {

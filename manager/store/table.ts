@@ -1,8 +1,8 @@
 import type { KnownKind, ObjectOfKind } from '../../proto/model/index.ts';
-import { lookupKeysOf, uniqueKeysOf } from './keys.ts';
-import { SortedMap } from './sorted-map.ts';
+import { counterKeysOf, lookupKeysOf, uniqueKeysOf } from './keys.ts';
+import { SortedMap, type Edit } from './sorted-map.ts';
 
-/** All objects of one kind with their indexes. Immutable: a write gives a new table. */
+/** All objects of one kind with their indexes. A write returns a new table, and leaves those of earlier edits unchanged. */
 export interface Table<K extends KnownKind> {
   readonly kind: K;
   readonly byId: SortedMap<ObjectOfKind[K]>;
@@ -10,10 +10,12 @@ export interface Table<K extends KnownKind> {
   readonly lookup: SortedMap<string>;
   /** `key` -> id. */
   readonly unique: SortedMap<string>;
+  /** `key` -> number of objects. */
+  readonly counters: SortedMap<number>;
 }
 
 export function emptyTable<K extends KnownKind>(kind: K): Table<K> {
-  return { kind, byId: SortedMap.empty(), lookup: SortedMap.empty(), unique: SortedMap.empty() };
+  return { kind, byId: new SortedMap(), lookup: new SortedMap(), unique: new SortedMap(), counters: new SortedMap() };
 }
 
 /** A unique key that the object would take from another; undefined when there is none. */
@@ -28,51 +30,41 @@ export function takenKey<K extends KnownKind>(
   return undefined;
 }
 
-export function put<K extends KnownKind>(table: Table<K>, object: ObjectOfKind[K]): Table<K> {
-  const previous = table.byId.get(object.id);
-  const { kind } = table;
-  return {
-    kind,
-    byId: table.byId.set(object.id, object),
-    lookup: reindex(
-      table.lookup,
-      object.id,
-      previous && lookupKeysOf(kind, previous),
-      lookupKeysOf(kind, object),
-      true,
-    ),
-    unique: reindex(
-      table.unique,
-      object.id,
-      previous && uniqueKeysOf(kind, previous),
-      uniqueKeysOf(kind, object),
-      false,
-    ),
-  };
+export function put<K extends KnownKind>(table: Table<K>, object: ObjectOfKind[K], edit: Edit): Table<K> {
+  return replace(table, object.id, object, edit);
 }
 
-export function take<K extends KnownKind>(table: Table<K>, id: string): Table<K> {
-  const previous = table.byId.get(id);
-  if (previous === undefined) return table;
-  const { kind } = table;
-  return {
-    kind,
-    byId: table.byId.delete(id),
-    lookup: reindex(table.lookup, id, lookupKeysOf(kind, previous), [], true),
-    unique: reindex(table.unique, id, uniqueKeysOf(kind, previous), [], false),
-  };
+export function take<K extends KnownKind>(table: Table<K>, id: string, edit: Edit): Table<K> {
+  return replace(table, id, undefined, edit);
 }
 
-function reindex(
-  index: SortedMap<string>,
+function replace<K extends KnownKind>(
+  table: Table<K>,
   id: string,
-  before: readonly string[] = [],
-  after: readonly string[],
-  shared: boolean,
-): SortedMap<string> {
-  const entry = (key: string): string => (shared ? key + id : key);
-  let changed = index;
-  for (const key of before) if (!after.includes(key)) changed = changed.delete(entry(key));
-  for (const key of after) if (!before.includes(key)) changed = changed.set(entry(key), id);
-  return changed;
+  object: ObjectOfKind[K] | undefined,
+  edit: Edit,
+): Table<K> {
+  const { kind } = table;
+  let { lookup, unique, counters } = table;
+  const previous = table.byId.get(id);
+  const reindex = (keysOf: typeof lookupKeysOf, change: (key: string, isAdded: boolean) => void): void => {
+    const before = previous === undefined ? [] : keysOf(kind, previous);
+    const after = object === undefined ? [] : keysOf(kind, object);
+    for (const key of before) if (!after.includes(key)) change(key, false);
+    for (const key of after) if (!before.includes(key)) change(key, true);
+  };
+  reindex(lookupKeysOf, (key, isAdded) => {
+    // Unlike `+`, `join` makes a flat string, which is smaller and faster to compare.
+    const entry = [key, id].join('');
+    lookup = isAdded ? lookup.set(entry, id, edit) : lookup.delete(entry, edit);
+  });
+  reindex(uniqueKeysOf, (key, isAdded) => {
+    unique = isAdded ? unique.set(key, id, edit) : unique.delete(key, edit);
+  });
+  reindex(counterKeysOf, (key, isAdded) => {
+    const count = (counters.get(key) ?? 0) + (isAdded ? 1 : -1);
+    counters = count === 0 ? counters.delete(key, edit) : counters.set(key, count, edit);
+  });
+  const byId = object === undefined ? table.byId.delete(id, edit) : table.byId.set(id, object, edit);
+  return { kind, byId, lookup, unique, counters };
 }

@@ -2,8 +2,8 @@ import { formatVersion } from '../../proto/model/format.ts';
 import type { ObjectInput } from '../../proto/gen/tallship/v1/Object.ts';
 import type { StoreActionKind } from '../../proto/gen/tallship/v1/StoreActionKind.ts';
 import { fieldOfKind, type KnownKind, type ObjectOfKind } from '../../proto/model/index.ts';
-import { AppError, decode, encode } from '../../proto/rpc/index.ts';
-import { asField } from './frame.ts';
+import { AppError, encode } from '../../proto/rpc/index.ts';
+import { decodeFrozen } from '../../proto/rpc/protocol.ts';
 import type { View } from './view.ts';
 
 /** What may be given for a new object: fields left out take their defaults. */
@@ -15,9 +15,6 @@ interface PlannedAction {
   readonly object: ObjectOfKind[KnownKind];
   bytes?: Buffer;
 }
-
-/** `Transaction.actions` in the proto. */
-const actionsField = 2;
 
 export interface TransactionContext {
   readonly now: () => number;
@@ -115,7 +112,7 @@ export class Transaction {
 
   /** For the store: the log entry, with the changes in the order in which objects were first touched. */
   encode(id: string, actor?: string): Buffer {
-    const actions = [...this.#planned.values()].flatMap((planned) => asField(actionsField, bytesOf(planned)));
+    const actions = [...this.#planned.values()].map(bytesOf);
     return Buffer.concat([encode('Transaction', { id, formatVersion, ...(actor && { actor }) }), ...actions]);
   }
 
@@ -143,20 +140,20 @@ export class Transaction {
   }
 }
 
-/** Encoded once, whether only its length is asked for or all of it. */
+/** A transaction of this one action, encoded once. Concatenating protobuf messages merges them. */
 function bytesOf(planned: PlannedAction): Buffer {
   if (planned.bytes !== undefined) return planned.bytes;
   const { kind, action, object } = planned;
   // Of these only the id and the version matter.
   const isNamed = action === 'STORE_REMOVE' || action === 'STORE_EXPECT';
   const content = isNamed ? { id: object.id, version: object.version } : object;
-  planned.bytes = encode('StoreAction', { kind: action, object: { [fieldOfKind[kind]]: content } });
+  planned.bytes = encode('Transaction', { actions: [{ kind: action, object: { [fieldOfKind[kind]]: content } }] });
   return planned.bytes;
 }
 
 function complete<K extends KnownKind>(kind: K, content: NewObject<K>): ObjectOfKind[K] {
   const field = fieldOfKind[kind];
-  const filled = decode('Object', encode('Object', { [field]: content } as ObjectInput))[field];
+  const filled = decodeFrozen('Object', encode('Object', { [field]: content } as ObjectInput))[field];
   if (filled === undefined) throw new AppError('internal', `a ${field} was not encoded`);
   return filled as ObjectOfKind[K];
 }

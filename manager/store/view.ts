@@ -1,3 +1,4 @@
+import type { TaskCounts } from '../../proto/gen/tallship/v1/TaskCounts.ts';
 import {
   fieldOfKind,
   type Cluster,
@@ -7,6 +8,7 @@ import {
   type Service,
   type Task,
 } from '../../proto/model/index.ts';
+import { taskCountsOf } from '../../proto/model/task-counts.ts';
 import { joinKey, slotKey } from './keys.ts';
 import { emptyTable, type Table } from './table.ts';
 
@@ -58,7 +60,8 @@ export class View {
 
   /** The one cluster; undefined only before the first transaction of a new cluster. */
   cluster(): Cluster | undefined {
-    return this.list('CLUSTER')[0];
+    const [cluster] = this.tables.CLUSTER.byId.values();
+    return cluster;
   }
 
   /** All tasks of a service, also finished ones, ordered by slot. */
@@ -84,8 +87,12 @@ export class View {
     return this.#lookup('ENDPOINT', joinKey('task', taskId));
   }
 
-  endpointsOfNode(nodeId: string): Endpoint[] {
-    return this.#lookup('ENDPOINT', joinKey('node', nodeId));
+  taskCounts(service: Service): TaskCounts {
+    return taskCountsOf(service, (counter) => this.tables.TASK.counters.get(joinKey(service.id, counter)) ?? 0);
+  }
+
+  globalServices(): Service[] {
+    return this.#lookup('SERVICE', joinKey('global'));
   }
 
   /** Services whose present spec names this network, secret or config by id; not those that are being removed. */
@@ -95,6 +102,11 @@ export class View {
 
   nodesWithHostname(hostname: string): ObjectOfKind['NODE'][] {
     return this.#lookup('NODE', joinKey('hostname', hostname));
+  }
+
+  /** The nodes that are Raft members. */
+  managers(): ObjectOfKind['NODE'][] {
+    return this.#lookup('NODE', joinKey('manager'));
   }
 
   #lookup<K extends KnownKind>(kind: K, prefix: string): ObjectOfKind[K][] {

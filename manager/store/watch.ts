@@ -15,8 +15,8 @@ export type Batch =
 
 /** The queue between the store and one reader. */
 export class Watcher implements AsyncIterable<Batch>, AsyncIterator<Batch, undefined> {
-  /** The state on which the first event follows. */
-  readonly view: View;
+  /** The state on which the next batch follows. It advances, so that replaced objects can be freed. */
+  view: View;
   readonly #newest: () => View;
   readonly #onClose: (watcher: Watcher) => void;
   #waiting: ChangeEvent[] = [];
@@ -73,9 +73,10 @@ export class Watcher implements AsyncIterable<Batch>, AsyncIterator<Batch, undef
   }
 
   #take(): Batch {
+    const view = this.#newest();
+    this.view = view;
     if (this.#overflow) {
       this.#overflow = false;
-      const view = this.#newest();
       return { overflow: true, version: view.version, events: [], view };
     }
     const events = this.#waiting;

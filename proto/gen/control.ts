@@ -16,6 +16,7 @@ import type { ContainerSpecInput as _tallship_v1_ContainerSpecInput, ContainerSp
 import type { ControlClient as _tallship_v1_ControlClient, ControlDefinition as _tallship_v1_ControlDefinition } from './tallship/v1/Control.ts';
 import type { CreateCredentialRequestInput as _tallship_v1_CreateCredentialRequestInput, CreateCredentialRequest as _tallship_v1_CreateCredentialRequest } from './tallship/v1/CreateCredentialRequest.ts';
 import type { CredentialListInput as _tallship_v1_CredentialListInput, CredentialList as _tallship_v1_CredentialList } from './tallship/v1/CredentialList.ts';
+import type { DataRotationInput as _tallship_v1_DataRotationInput, DataRotation as _tallship_v1_DataRotation } from './tallship/v1/DataRotation.ts';
 import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from './tallship/v1/DataSpec.ts';
 import type { DeviceRateInput as _tallship_v1_DeviceRateInput, DeviceRate as _tallship_v1_DeviceRate } from './tallship/v1/DeviceRate.ts';
 import type { DeviceWeightInput as _tallship_v1_DeviceWeightInput, DeviceWeight as _tallship_v1_DeviceWeight } from './tallship/v1/DeviceWeight.ts';
@@ -23,10 +24,13 @@ import type { DnsConfigInput as _tallship_v1_DnsConfigInput, DnsConfig as _talls
 import type { EndpointInput as _tallship_v1_EndpointInput, Endpoint as _tallship_v1_Endpoint } from './tallship/v1/Endpoint.ts';
 import type { FileReferenceInput as _tallship_v1_FileReferenceInput, FileReference as _tallship_v1_FileReference } from './tallship/v1/FileReference.ts';
 import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from './tallship/v1/GenericResource.ts';
+import type { GetKeySettingsRequestInput as _tallship_v1_GetKeySettingsRequestInput, GetKeySettingsRequest as _tallship_v1_GetKeySettingsRequest } from './tallship/v1/GetKeySettingsRequest.ts';
 import type { GetRequestInput as _tallship_v1_GetRequestInput, GetRequest as _tallship_v1_GetRequest } from './tallship/v1/GetRequest.ts';
 import type { HealthCheckInput as _tallship_v1_HealthCheckInput, HealthCheck as _tallship_v1_HealthCheck } from './tallship/v1/HealthCheck.ts';
 import type { HookInput as _tallship_v1_HookInput, Hook as _tallship_v1_Hook } from './tallship/v1/Hook.ts';
+import type { KeySettingsInput as _tallship_v1_KeySettingsInput, KeySettings as _tallship_v1_KeySettings } from './tallship/v1/KeySettings.ts';
 import type { ListCredentialsRequestInput as _tallship_v1_ListCredentialsRequestInput, ListCredentialsRequest as _tallship_v1_ListCredentialsRequest } from './tallship/v1/ListCredentialsRequest.ts';
+import type { ListFilterInput as _tallship_v1_ListFilterInput, ListFilter as _tallship_v1_ListFilter } from './tallship/v1/ListFilter.ts';
 import type { ListRequestInput as _tallship_v1_ListRequestInput, ListRequest as _tallship_v1_ListRequest } from './tallship/v1/ListRequest.ts';
 import type { ListStackRevisionsRequestInput as _tallship_v1_ListStackRevisionsRequestInput, ListStackRevisionsRequest as _tallship_v1_ListStackRevisionsRequest } from './tallship/v1/ListStackRevisionsRequest.ts';
 import type { ListVolumesRequestInput as _tallship_v1_ListVolumesRequestInput, ListVolumesRequest as _tallship_v1_ListVolumesRequest } from './tallship/v1/ListVolumesRequest.ts';
@@ -49,6 +53,7 @@ import type { NodeDescriptionInput as _tallship_v1_NodeDescriptionInput, NodeDes
 import type { NodeNetworkInput as _tallship_v1_NodeNetworkInput, NodeNetwork as _tallship_v1_NodeNetwork } from './tallship/v1/NodeNetwork.ts';
 import type { NodeSpecInput as _tallship_v1_NodeSpecInput, NodeSpec as _tallship_v1_NodeSpec } from './tallship/v1/NodeSpec.ts';
 import type { NodeStatusInput as _tallship_v1_NodeStatusInput, NodeStatus as _tallship_v1_NodeStatus } from './tallship/v1/NodeStatus.ts';
+import type { NodeTrustInput as _tallship_v1_NodeTrustInput, NodeTrust as _tallship_v1_NodeTrust } from './tallship/v1/NodeTrust.ts';
 import type { ObjectInput as _tallship_v1_ObjectInput, Object as _tallship_v1_Object } from './tallship/v1/Object.ts';
 import type { ObjectListInput as _tallship_v1_ObjectListInput, ObjectList as _tallship_v1_ObjectList } from './tallship/v1/ObjectList.ts';
 import type { PlacementInput as _tallship_v1_PlacementInput, Placement as _tallship_v1_Placement } from './tallship/v1/Placement.ts';
@@ -60,11 +65,14 @@ import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPo
 import type { RebalanceAnswerInput as _tallship_v1_RebalanceAnswerInput, RebalanceAnswer as _tallship_v1_RebalanceAnswer } from './tallship/v1/RebalanceAnswer.ts';
 import type { RebalanceRequestInput as _tallship_v1_RebalanceRequestInput, RebalanceRequest as _tallship_v1_RebalanceRequest } from './tallship/v1/RebalanceRequest.ts';
 import type { RecordStackRevisionRequestInput as _tallship_v1_RecordStackRevisionRequestInput, RecordStackRevisionRequest as _tallship_v1_RecordStackRevisionRequest } from './tallship/v1/RecordStackRevisionRequest.ts';
+import type { ReloadStatusInput as _tallship_v1_ReloadStatusInput, ReloadStatus as _tallship_v1_ReloadStatus } from './tallship/v1/ReloadStatus.ts';
 import type { ResourcesInput as _tallship_v1_ResourcesInput, Resources as _tallship_v1_Resources } from './tallship/v1/Resources.ts';
 import type { RestartPolicyInput as _tallship_v1_RestartPolicyInput, RestartPolicy as _tallship_v1_RestartPolicy } from './tallship/v1/RestartPolicy.ts';
 import type { RestoreStackRevisionRequestInput as _tallship_v1_RestoreStackRevisionRequestInput, RestoreStackRevisionRequest as _tallship_v1_RestoreStackRevisionRequest } from './tallship/v1/RestoreStackRevisionRequest.ts';
 import type { RestoreStackRevisionResponseInput as _tallship_v1_RestoreStackRevisionResponseInput, RestoreStackRevisionResponse as _tallship_v1_RestoreStackRevisionResponse } from './tallship/v1/RestoreStackRevisionResponse.ts';
 import type { RevokeCredentialRequestInput as _tallship_v1_RevokeCredentialRequestInput, RevokeCredentialRequest as _tallship_v1_RevokeCredentialRequest } from './tallship/v1/RevokeCredentialRequest.ts';
+import type { RotateKeysRequestInput as _tallship_v1_RotateKeysRequestInput, RotateKeysRequest as _tallship_v1_RotateKeysRequest } from './tallship/v1/RotateKeysRequest.ts';
+import type { RotateKeysResponseInput as _tallship_v1_RotateKeysResponseInput, RotateKeysResponse as _tallship_v1_RotateKeysResponse } from './tallship/v1/RotateKeysResponse.ts';
 import type { RotateTokenRequestInput as _tallship_v1_RotateTokenRequestInput, RotateTokenRequest as _tallship_v1_RotateTokenRequest } from './tallship/v1/RotateTokenRequest.ts';
 import type { SecretInput as _tallship_v1_SecretInput, Secret as _tallship_v1_Secret } from './tallship/v1/Secret.ts';
 import type { ServiceInput as _tallship_v1_ServiceInput, Service as _tallship_v1_Service } from './tallship/v1/Service.ts';
@@ -73,12 +81,15 @@ import type { SnapshotChunkInput as _tallship_v1_SnapshotChunkInput, SnapshotChu
 import type { SnapshotRequestInput as _tallship_v1_SnapshotRequestInput, SnapshotRequest as _tallship_v1_SnapshotRequest } from './tallship/v1/SnapshotRequest.ts';
 import type { StackHistoryInput as _tallship_v1_StackHistoryInput, StackHistory as _tallship_v1_StackHistory } from './tallship/v1/StackHistory.ts';
 import type { StackRevisionInput as _tallship_v1_StackRevisionInput, StackRevision as _tallship_v1_StackRevision } from './tallship/v1/StackRevision.ts';
+import type { StateEncryptionClient as _tallship_v1_StateEncryptionClient, StateEncryptionDefinition as _tallship_v1_StateEncryptionDefinition } from './tallship/v1/StateEncryption.ts';
 import type { StorageEntryInput as _tallship_v1_StorageEntryInput, StorageEntry as _tallship_v1_StorageEntry } from './tallship/v1/StorageEntry.ts';
 import type { StorageInventoryInput as _tallship_v1_StorageInventoryInput, StorageInventory as _tallship_v1_StorageInventory } from './tallship/v1/StorageInventory.ts';
 import type { StorageRequestInput as _tallship_v1_StorageRequestInput, StorageRequest as _tallship_v1_StorageRequest } from './tallship/v1/StorageRequest.ts';
 import type { SubnetInput as _tallship_v1_SubnetInput, Subnet as _tallship_v1_Subnet } from './tallship/v1/Subnet.ts';
 import type { TaskInput as _tallship_v1_TaskInput, Task as _tallship_v1_Task } from './tallship/v1/Task.ts';
+import type { TaskCountsInput as _tallship_v1_TaskCountsInput, TaskCounts as _tallship_v1_TaskCounts } from './tallship/v1/TaskCounts.ts';
 import type { TaskMoveInput as _tallship_v1_TaskMoveInput, TaskMove as _tallship_v1_TaskMove } from './tallship/v1/TaskMove.ts';
+import type { TaskReloadInput as _tallship_v1_TaskReloadInput, TaskReload as _tallship_v1_TaskReload } from './tallship/v1/TaskReload.ts';
 import type { TaskSpecInput as _tallship_v1_TaskSpecInput, TaskSpec as _tallship_v1_TaskSpec } from './tallship/v1/TaskSpec.ts';
 import type { TaskStatusInput as _tallship_v1_TaskStatusInput, TaskStatus as _tallship_v1_TaskStatus } from './tallship/v1/TaskStatus.ts';
 import type { TaskStorageInput as _tallship_v1_TaskStorageInput, TaskStorage as _tallship_v1_TaskStorage } from './tallship/v1/TaskStorage.ts';
@@ -87,6 +98,8 @@ import type { TunnelTargetInput as _tallship_v1_TunnelTargetInput, TunnelTarget 
 import type { UlimitInput as _tallship_v1_UlimitInput, Ulimit as _tallship_v1_Ulimit } from './tallship/v1/Ulimit.ts';
 import type { UpdatePolicyInput as _tallship_v1_UpdatePolicyInput, UpdatePolicy as _tallship_v1_UpdatePolicy } from './tallship/v1/UpdatePolicy.ts';
 import type { UpdateStatusInput as _tallship_v1_UpdateStatusInput, UpdateStatus as _tallship_v1_UpdateStatus } from './tallship/v1/UpdateStatus.ts';
+import type { UseDataKeyRequestInput as _tallship_v1_UseDataKeyRequestInput, UseDataKeyRequest as _tallship_v1_UseDataKeyRequest } from './tallship/v1/UseDataKeyRequest.ts';
+import type { UseDataKeyResponseInput as _tallship_v1_UseDataKeyResponseInput, UseDataKeyResponse as _tallship_v1_UseDataKeyResponse } from './tallship/v1/UseDataKeyResponse.ts';
 import type { VirtualAddressInput as _tallship_v1_VirtualAddressInput, VirtualAddress as _tallship_v1_VirtualAddress } from './tallship/v1/VirtualAddress.ts';
 import type { VolumeCopyInput as _tallship_v1_VolumeCopyInput, VolumeCopy as _tallship_v1_VolumeCopy } from './tallship/v1/VolumeCopy.ts';
 import type { VolumeCopyRequestInput as _tallship_v1_VolumeCopyRequestInput, VolumeCopyRequest as _tallship_v1_VolumeCopyRequest } from './tallship/v1/VolumeCopyRequest.ts';
@@ -123,6 +136,7 @@ export interface ProtoGrpcType {
       Control: SubtypeConstructor<typeof grpc.Client, _tallship_v1_ControlClient> & { service: _tallship_v1_ControlDefinition }
       CreateCredentialRequest: MessageTypeDefinition<_tallship_v1_CreateCredentialRequestInput, _tallship_v1_CreateCredentialRequest>
       CredentialList: MessageTypeDefinition<_tallship_v1_CredentialListInput, _tallship_v1_CredentialList>
+      DataRotation: MessageTypeDefinition<_tallship_v1_DataRotationInput, _tallship_v1_DataRotation>
       DataSpec: MessageTypeDefinition<_tallship_v1_DataSpecInput, _tallship_v1_DataSpec>
       DeviceRate: MessageTypeDefinition<_tallship_v1_DeviceRateInput, _tallship_v1_DeviceRate>
       DeviceWeight: MessageTypeDefinition<_tallship_v1_DeviceWeightInput, _tallship_v1_DeviceWeight>
@@ -132,11 +146,14 @@ export interface ProtoGrpcType {
       FailureAction: EnumTypeDefinition
       FileReference: MessageTypeDefinition<_tallship_v1_FileReferenceInput, _tallship_v1_FileReference>
       GenericResource: MessageTypeDefinition<_tallship_v1_GenericResourceInput, _tallship_v1_GenericResource>
+      GetKeySettingsRequest: MessageTypeDefinition<_tallship_v1_GetKeySettingsRequestInput, _tallship_v1_GetKeySettingsRequest>
       GetRequest: MessageTypeDefinition<_tallship_v1_GetRequestInput, _tallship_v1_GetRequest>
       HealthCheck: MessageTypeDefinition<_tallship_v1_HealthCheckInput, _tallship_v1_HealthCheck>
       Hook: MessageTypeDefinition<_tallship_v1_HookInput, _tallship_v1_Hook>
+      KeySettings: MessageTypeDefinition<_tallship_v1_KeySettingsInput, _tallship_v1_KeySettings>
       Kind: EnumTypeDefinition
       ListCredentialsRequest: MessageTypeDefinition<_tallship_v1_ListCredentialsRequestInput, _tallship_v1_ListCredentialsRequest>
+      ListFilter: MessageTypeDefinition<_tallship_v1_ListFilterInput, _tallship_v1_ListFilter>
       ListRequest: MessageTypeDefinition<_tallship_v1_ListRequestInput, _tallship_v1_ListRequest>
       ListStackRevisionsRequest: MessageTypeDefinition<_tallship_v1_ListStackRevisionsRequestInput, _tallship_v1_ListStackRevisionsRequest>
       ListVolumesRequest: MessageTypeDefinition<_tallship_v1_ListVolumesRequestInput, _tallship_v1_ListVolumesRequest>
@@ -165,6 +182,7 @@ export interface ProtoGrpcType {
       NodeSpec: MessageTypeDefinition<_tallship_v1_NodeSpecInput, _tallship_v1_NodeSpec>
       NodeState: EnumTypeDefinition
       NodeStatus: MessageTypeDefinition<_tallship_v1_NodeStatusInput, _tallship_v1_NodeStatus>
+      NodeTrust: MessageTypeDefinition<_tallship_v1_NodeTrustInput, _tallship_v1_NodeTrust>
       Object: MessageTypeDefinition<_tallship_v1_ObjectInput, _tallship_v1_Object>
       ObjectList: MessageTypeDefinition<_tallship_v1_ObjectListInput, _tallship_v1_ObjectList>
       Placement: MessageTypeDefinition<_tallship_v1_PlacementInput, _tallship_v1_Placement>
@@ -179,12 +197,15 @@ export interface ProtoGrpcType {
       RebalanceAnswer: MessageTypeDefinition<_tallship_v1_RebalanceAnswerInput, _tallship_v1_RebalanceAnswer>
       RebalanceRequest: MessageTypeDefinition<_tallship_v1_RebalanceRequestInput, _tallship_v1_RebalanceRequest>
       RecordStackRevisionRequest: MessageTypeDefinition<_tallship_v1_RecordStackRevisionRequestInput, _tallship_v1_RecordStackRevisionRequest>
+      ReloadStatus: MessageTypeDefinition<_tallship_v1_ReloadStatusInput, _tallship_v1_ReloadStatus>
       Resources: MessageTypeDefinition<_tallship_v1_ResourcesInput, _tallship_v1_Resources>
       RestartCondition: EnumTypeDefinition
       RestartPolicy: MessageTypeDefinition<_tallship_v1_RestartPolicyInput, _tallship_v1_RestartPolicy>
       RestoreStackRevisionRequest: MessageTypeDefinition<_tallship_v1_RestoreStackRevisionRequestInput, _tallship_v1_RestoreStackRevisionRequest>
       RestoreStackRevisionResponse: MessageTypeDefinition<_tallship_v1_RestoreStackRevisionResponseInput, _tallship_v1_RestoreStackRevisionResponse>
       RevokeCredentialRequest: MessageTypeDefinition<_tallship_v1_RevokeCredentialRequestInput, _tallship_v1_RevokeCredentialRequest>
+      RotateKeysRequest: MessageTypeDefinition<_tallship_v1_RotateKeysRequestInput, _tallship_v1_RotateKeysRequest>
+      RotateKeysResponse: MessageTypeDefinition<_tallship_v1_RotateKeysResponseInput, _tallship_v1_RotateKeysResponse>
       RotateTokenRequest: MessageTypeDefinition<_tallship_v1_RotateTokenRequestInput, _tallship_v1_RotateTokenRequest>
       Secret: MessageTypeDefinition<_tallship_v1_SecretInput, _tallship_v1_Secret>
       Service: MessageTypeDefinition<_tallship_v1_ServiceInput, _tallship_v1_Service>
@@ -194,13 +215,19 @@ export interface ProtoGrpcType {
       SnapshotRequest: MessageTypeDefinition<_tallship_v1_SnapshotRequestInput, _tallship_v1_SnapshotRequest>
       StackHistory: MessageTypeDefinition<_tallship_v1_StackHistoryInput, _tallship_v1_StackHistory>
       StackRevision: MessageTypeDefinition<_tallship_v1_StackRevisionInput, _tallship_v1_StackRevision>
+      /**
+       * Encryption at rest. An agent holds its manager's data keys, and calls this service on the local socket.
+       */
+      StateEncryption: SubtypeConstructor<typeof grpc.Client, _tallship_v1_StateEncryptionClient> & { service: _tallship_v1_StateEncryptionDefinition }
       StorageEntry: MessageTypeDefinition<_tallship_v1_StorageEntryInput, _tallship_v1_StorageEntry>
       StorageInventory: MessageTypeDefinition<_tallship_v1_StorageInventoryInput, _tallship_v1_StorageInventory>
       StorageRequest: MessageTypeDefinition<_tallship_v1_StorageRequestInput, _tallship_v1_StorageRequest>
       StorageState: EnumTypeDefinition
       Subnet: MessageTypeDefinition<_tallship_v1_SubnetInput, _tallship_v1_Subnet>
       Task: MessageTypeDefinition<_tallship_v1_TaskInput, _tallship_v1_Task>
+      TaskCounts: MessageTypeDefinition<_tallship_v1_TaskCountsInput, _tallship_v1_TaskCounts>
       TaskMove: MessageTypeDefinition<_tallship_v1_TaskMoveInput, _tallship_v1_TaskMove>
+      TaskReload: MessageTypeDefinition<_tallship_v1_TaskReloadInput, _tallship_v1_TaskReload>
       TaskSpec: MessageTypeDefinition<_tallship_v1_TaskSpecInput, _tallship_v1_TaskSpec>
       TaskState: EnumTypeDefinition
       TaskStatus: MessageTypeDefinition<_tallship_v1_TaskStatusInput, _tallship_v1_TaskStatus>
@@ -212,6 +239,8 @@ export interface ProtoGrpcType {
       UpdatePolicy: MessageTypeDefinition<_tallship_v1_UpdatePolicyInput, _tallship_v1_UpdatePolicy>
       UpdateState: EnumTypeDefinition
       UpdateStatus: MessageTypeDefinition<_tallship_v1_UpdateStatusInput, _tallship_v1_UpdateStatus>
+      UseDataKeyRequest: MessageTypeDefinition<_tallship_v1_UseDataKeyRequestInput, _tallship_v1_UseDataKeyRequest>
+      UseDataKeyResponse: MessageTypeDefinition<_tallship_v1_UseDataKeyResponseInput, _tallship_v1_UseDataKeyResponse>
       VirtualAddress: MessageTypeDefinition<_tallship_v1_VirtualAddressInput, _tallship_v1_VirtualAddress>
       VolumeCopy: MessageTypeDefinition<_tallship_v1_VolumeCopyInput, _tallship_v1_VolumeCopy>
       VolumeCopyRequest: MessageTypeDefinition<_tallship_v1_VolumeCopyRequestInput, _tallship_v1_VolumeCopyRequest>

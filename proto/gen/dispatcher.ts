@@ -12,12 +12,16 @@ import type { ConfigInput as _tallship_v1_ConfigInput, Config as _tallship_v1_Co
 import type { ContainerSpecInput as _tallship_v1_ContainerSpecInput, ContainerSpec as _tallship_v1_ContainerSpec } from './tallship/v1/ContainerSpec.ts';
 import type { ContentCommandInput as _tallship_v1_ContentCommandInput, ContentCommand as _tallship_v1_ContentCommand } from './tallship/v1/ContentCommand.ts';
 import type { ContentReportInput as _tallship_v1_ContentReportInput, ContentReport as _tallship_v1_ContentReport } from './tallship/v1/ContentReport.ts';
+import type { DataRotationInput as _tallship_v1_DataRotationInput, DataRotation as _tallship_v1_DataRotation } from './tallship/v1/DataRotation.ts';
 import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from './tallship/v1/DataSpec.ts';
 import type { DeviceRateInput as _tallship_v1_DeviceRateInput, DeviceRate as _tallship_v1_DeviceRate } from './tallship/v1/DeviceRate.ts';
 import type { DeviceWeightInput as _tallship_v1_DeviceWeightInput, DeviceWeight as _tallship_v1_DeviceWeight } from './tallship/v1/DeviceWeight.ts';
 import type { DispatcherClient as _tallship_v1_DispatcherClient, DispatcherDefinition as _tallship_v1_DispatcherDefinition } from './tallship/v1/Dispatcher.ts';
 import type { DnsConfigInput as _tallship_v1_DnsConfigInput, DnsConfig as _tallship_v1_DnsConfig } from './tallship/v1/DnsConfig.ts';
 import type { EndpointInput as _tallship_v1_EndpointInput, Endpoint as _tallship_v1_Endpoint } from './tallship/v1/Endpoint.ts';
+import type { FeedDigestsInput as _tallship_v1_FeedDigestsInput, FeedDigests as _tallship_v1_FeedDigests } from './tallship/v1/FeedDigests.ts';
+import type { FeedPageInput as _tallship_v1_FeedPageInput, FeedPage as _tallship_v1_FeedPage } from './tallship/v1/FeedPage.ts';
+import type { FeedUpdateInput as _tallship_v1_FeedUpdateInput, FeedUpdate as _tallship_v1_FeedUpdate } from './tallship/v1/FeedUpdate.ts';
 import type { FetchContentRequestInput as _tallship_v1_FetchContentRequestInput, FetchContentRequest as _tallship_v1_FetchContentRequest } from './tallship/v1/FetchContentRequest.ts';
 import type { FileReferenceInput as _tallship_v1_FileReferenceInput, FileReference as _tallship_v1_FileReference } from './tallship/v1/FileReference.ts';
 import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from './tallship/v1/GenericResource.ts';
@@ -48,9 +52,11 @@ import type { NetworkWishInput as _tallship_v1_NetworkWishInput, NetworkWish as 
 import type { NodeInput as _tallship_v1_NodeInput, Node as _tallship_v1_Node } from './tallship/v1/Node.ts';
 import type { NodeAddressInput as _tallship_v1_NodeAddressInput, NodeAddress as _tallship_v1_NodeAddress } from './tallship/v1/NodeAddress.ts';
 import type { NodeDescriptionInput as _tallship_v1_NodeDescriptionInput, NodeDescription as _tallship_v1_NodeDescription } from './tallship/v1/NodeDescription.ts';
+import type { NodeEncryptionInput as _tallship_v1_NodeEncryptionInput, NodeEncryption as _tallship_v1_NodeEncryption } from './tallship/v1/NodeEncryption.ts';
 import type { NodeNetworkInput as _tallship_v1_NodeNetworkInput, NodeNetwork as _tallship_v1_NodeNetwork } from './tallship/v1/NodeNetwork.ts';
 import type { NodeSpecInput as _tallship_v1_NodeSpecInput, NodeSpec as _tallship_v1_NodeSpec } from './tallship/v1/NodeSpec.ts';
 import type { NodeStatusInput as _tallship_v1_NodeStatusInput, NodeStatus as _tallship_v1_NodeStatus } from './tallship/v1/NodeStatus.ts';
+import type { NodeTrustInput as _tallship_v1_NodeTrustInput, NodeTrust as _tallship_v1_NodeTrust } from './tallship/v1/NodeTrust.ts';
 import type { ObjectInput as _tallship_v1_ObjectInput, Object as _tallship_v1_Object } from './tallship/v1/Object.ts';
 import type { PlacementInput as _tallship_v1_PlacementInput, Placement as _tallship_v1_Placement } from './tallship/v1/Placement.ts';
 import type { PlanVolumesRequestInput as _tallship_v1_PlanVolumesRequestInput, PlanVolumesRequest as _tallship_v1_PlanVolumesRequest } from './tallship/v1/PlanVolumesRequest.ts';
@@ -60,6 +66,7 @@ import type { ProjectSourceInput as _tallship_v1_ProjectSourceInput, ProjectSour
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from './tallship/v1/PublishedPort.ts';
 import type { PublishedServiceInput as _tallship_v1_PublishedServiceInput, PublishedService as _tallship_v1_PublishedService } from './tallship/v1/PublishedService.ts';
 import type { PublishedServicesInput as _tallship_v1_PublishedServicesInput, PublishedServices as _tallship_v1_PublishedServices } from './tallship/v1/PublishedServices.ts';
+import type { ReloadStatusInput as _tallship_v1_ReloadStatusInput, ReloadStatus as _tallship_v1_ReloadStatus } from './tallship/v1/ReloadStatus.ts';
 import type { ReplicateContentRequestInput as _tallship_v1_ReplicateContentRequestInput, ReplicateContentRequest as _tallship_v1_ReplicateContentRequest } from './tallship/v1/ReplicateContentRequest.ts';
 import type { ReplicationStatusInput as _tallship_v1_ReplicationStatusInput, ReplicationStatus as _tallship_v1_ReplicationStatus } from './tallship/v1/ReplicationStatus.ts';
 import type { ResourcesInput as _tallship_v1_ResourcesInput, Resources as _tallship_v1_Resources } from './tallship/v1/Resources.ts';
@@ -74,6 +81,8 @@ import type { StorageInventoryInput as _tallship_v1_StorageInventoryInput, Stora
 import type { StorageRequestInput as _tallship_v1_StorageRequestInput, StorageRequest as _tallship_v1_StorageRequest } from './tallship/v1/StorageRequest.ts';
 import type { SubnetInput as _tallship_v1_SubnetInput, Subnet as _tallship_v1_Subnet } from './tallship/v1/Subnet.ts';
 import type { TaskInput as _tallship_v1_TaskInput, Task as _tallship_v1_Task } from './tallship/v1/Task.ts';
+import type { TaskCountsInput as _tallship_v1_TaskCountsInput, TaskCounts as _tallship_v1_TaskCounts } from './tallship/v1/TaskCounts.ts';
+import type { TaskReloadInput as _tallship_v1_TaskReloadInput, TaskReload as _tallship_v1_TaskReload } from './tallship/v1/TaskReload.ts';
 import type { TaskReportInput as _tallship_v1_TaskReportInput, TaskReport as _tallship_v1_TaskReport } from './tallship/v1/TaskReport.ts';
 import type { TaskSpecInput as _tallship_v1_TaskSpecInput, TaskSpec as _tallship_v1_TaskSpec } from './tallship/v1/TaskSpec.ts';
 import type { TaskStatusInput as _tallship_v1_TaskStatusInput, TaskStatus as _tallship_v1_TaskStatus } from './tallship/v1/TaskStatus.ts';
@@ -110,6 +119,7 @@ export interface ProtoGrpcType {
       ContainerSpec: MessageTypeDefinition<_tallship_v1_ContainerSpecInput, _tallship_v1_ContainerSpec>
       ContentCommand: MessageTypeDefinition<_tallship_v1_ContentCommandInput, _tallship_v1_ContentCommand>
       ContentReport: MessageTypeDefinition<_tallship_v1_ContentReportInput, _tallship_v1_ContentReport>
+      DataRotation: MessageTypeDefinition<_tallship_v1_DataRotationInput, _tallship_v1_DataRotation>
       DataSpec: MessageTypeDefinition<_tallship_v1_DataSpecInput, _tallship_v1_DataSpec>
       DeviceRate: MessageTypeDefinition<_tallship_v1_DeviceRateInput, _tallship_v1_DeviceRate>
       DeviceWeight: MessageTypeDefinition<_tallship_v1_DeviceWeightInput, _tallship_v1_DeviceWeight>
@@ -122,6 +132,9 @@ export interface ProtoGrpcType {
       Endpoint: MessageTypeDefinition<_tallship_v1_EndpointInput, _tallship_v1_Endpoint>
       EndpointMode: EnumTypeDefinition
       FailureAction: EnumTypeDefinition
+      FeedDigests: MessageTypeDefinition<_tallship_v1_FeedDigestsInput, _tallship_v1_FeedDigests>
+      FeedPage: MessageTypeDefinition<_tallship_v1_FeedPageInput, _tallship_v1_FeedPage>
+      FeedUpdate: MessageTypeDefinition<_tallship_v1_FeedUpdateInput, _tallship_v1_FeedUpdate>
       FetchContentRequest: MessageTypeDefinition<_tallship_v1_FetchContentRequestInput, _tallship_v1_FetchContentRequest>
       FileReference: MessageTypeDefinition<_tallship_v1_FileReferenceInput, _tallship_v1_FileReference>
       GenericResource: MessageTypeDefinition<_tallship_v1_GenericResourceInput, _tallship_v1_GenericResource>
@@ -157,11 +170,13 @@ export interface ProtoGrpcType {
       Node: MessageTypeDefinition<_tallship_v1_NodeInput, _tallship_v1_Node>
       NodeAddress: MessageTypeDefinition<_tallship_v1_NodeAddressInput, _tallship_v1_NodeAddress>
       NodeDescription: MessageTypeDefinition<_tallship_v1_NodeDescriptionInput, _tallship_v1_NodeDescription>
+      NodeEncryption: MessageTypeDefinition<_tallship_v1_NodeEncryptionInput, _tallship_v1_NodeEncryption>
       NodeNetwork: MessageTypeDefinition<_tallship_v1_NodeNetworkInput, _tallship_v1_NodeNetwork>
       NodeRole: EnumTypeDefinition
       NodeSpec: MessageTypeDefinition<_tallship_v1_NodeSpecInput, _tallship_v1_NodeSpec>
       NodeState: EnumTypeDefinition
       NodeStatus: MessageTypeDefinition<_tallship_v1_NodeStatusInput, _tallship_v1_NodeStatus>
+      NodeTrust: MessageTypeDefinition<_tallship_v1_NodeTrustInput, _tallship_v1_NodeTrust>
       Object: MessageTypeDefinition<_tallship_v1_ObjectInput, _tallship_v1_Object>
       Placement: MessageTypeDefinition<_tallship_v1_PlacementInput, _tallship_v1_Placement>
       PlanVolumesRequest: MessageTypeDefinition<_tallship_v1_PlanVolumesRequestInput, _tallship_v1_PlanVolumesRequest>
@@ -174,6 +189,7 @@ export interface ProtoGrpcType {
       PublishedService: MessageTypeDefinition<_tallship_v1_PublishedServiceInput, _tallship_v1_PublishedService>
       PublishedServices: MessageTypeDefinition<_tallship_v1_PublishedServicesInput, _tallship_v1_PublishedServices>
       Reachability: EnumTypeDefinition
+      ReloadStatus: MessageTypeDefinition<_tallship_v1_ReloadStatusInput, _tallship_v1_ReloadStatus>
       ReplicateContentRequest: MessageTypeDefinition<_tallship_v1_ReplicateContentRequestInput, _tallship_v1_ReplicateContentRequest>
       ReplicationStatus: MessageTypeDefinition<_tallship_v1_ReplicationStatusInput, _tallship_v1_ReplicationStatus>
       Resources: MessageTypeDefinition<_tallship_v1_ResourcesInput, _tallship_v1_Resources>
@@ -191,6 +207,8 @@ export interface ProtoGrpcType {
       StorageState: EnumTypeDefinition
       Subnet: MessageTypeDefinition<_tallship_v1_SubnetInput, _tallship_v1_Subnet>
       Task: MessageTypeDefinition<_tallship_v1_TaskInput, _tallship_v1_Task>
+      TaskCounts: MessageTypeDefinition<_tallship_v1_TaskCountsInput, _tallship_v1_TaskCounts>
+      TaskReload: MessageTypeDefinition<_tallship_v1_TaskReloadInput, _tallship_v1_TaskReload>
       TaskReport: MessageTypeDefinition<_tallship_v1_TaskReportInput, _tallship_v1_TaskReport>
       TaskSpec: MessageTypeDefinition<_tallship_v1_TaskSpecInput, _tallship_v1_TaskSpec>
       TaskState: EnumTypeDefinition

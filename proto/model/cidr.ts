@@ -15,14 +15,20 @@ export interface Cidr {
   readonly prefix: number;
 }
 
+const plainIpv4 = /^(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)$/;
+
 export function bitsOf(family: Family): number {
   return family === 4 ? 32 : 128;
 }
 
 /** `10.0.0.7` or `fd00::7`, without prefix length; undefined when it is neither. */
 export function parseAddress(text: string): Address | undefined {
-  if (text.includes('/') || text.includes('%')) return undefined;
-  if (Address4.isValid(text)) return { family: 4, value: new Address4(text).bigInt() };
+  // The library is slow, above all when it rejects a text, and every task's addresses pass here several times.
+  const octets = plainIpv4.exec(text)?.slice(1).map(Number);
+  if (octets?.every((octet) => octet < 256))
+    return { family: 4, value: BigInt(octets.reduce((sum, octet) => sum * 256 + octet)) };
+  if (text === '' || text.includes('/') || text.includes('%')) return undefined;
+  if (!text.includes(':') && Address4.isValid(text)) return { family: 4, value: new Address4(text).bigInt() };
   return Address6.isValid(text) ? { family: 6, value: new Address6(text).bigInt() } : undefined;
 }
 

@@ -1,5 +1,6 @@
 import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
 import type { TaskSpecInput } from '../gen/tallship/v1/TaskSpec.ts';
+import { parseEncryptedOption } from './encryption.ts';
 import { needsUpgrade } from './format.ts';
 import type { Node } from './objects.ts';
 
@@ -39,8 +40,11 @@ export function newTaskFeatures(task: TaskSpecInput | null | undefined): string[
   ];
 }
 
-export function newFeatures({ object }: ChangeInput): string[] {
+export function newFeatures({ action, object }: ChangeInput): string[] {
+  const isCreated = action !== 'UPDATE' && action !== 'DELETE';
   return [
+    ...(isCreated && parseEncryptedOption(object?.network?.spec?.driverOptions) === true ? ['encrypted networks'] : []),
+    ...(action === 'ROTATE' ? ['rotation'] : []),
     ...newTaskFeatures(object?.service?.spec?.task),
     ...addedFields((object?.secret ?? object?.config)?.spec, version1.data),
     ...addedFields(object?.cluster?.spec, version1.cluster),
@@ -50,6 +54,7 @@ export function newFeatures({ object }: ChangeInput): string[] {
 const featureNames: Readonly<Record<string, string>> = {
   imageContent: 'built images',
   project: 'project files',
+  forceRotate: 'root CA rotation',
   generic: 'generic resources',
 };
 

@@ -1,5 +1,7 @@
 export * from './objects.ts';
 export type * from './observation.ts';
+export type * from './diagnosis.ts';
+export type { PathHealth } from './path-health.ts';
 export { compareTaskStates, isFinal } from './task-state.ts';
 export * from './cidr.ts';
 export { architectureOf, attributeOf, parseConstraint, unmetConstraints } from './constraint.ts';

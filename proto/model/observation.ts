@@ -1,4 +1,7 @@
-/** What hosts tell of their network as their kernels have it: the answers of `/tallship/network` in the API of each agent. */
+import type { ObservedEncryption } from './encryption.ts';
+import type { PathHealth } from './path-health.ts';
+
+/** A host's network as its kernel has it: the response to `/tallship/network` in the agent's API. */
 export interface Observation {
   readonly nodeId: string;
   /** This host's tunnel end; empty outside of a cluster. */
@@ -10,6 +13,13 @@ export interface Observation {
   readonly publishedPorts: readonly ObservedPort[];
   /** Absent where an agent has not been upgraded yet. */
   readonly poorPaths?: readonly DegradedPath[];
+  /** Measured paths to peers; in a large cluster, a sample. Absent for older agents, which also lack the requests in diagnosis.ts. */
+  readonly paths?: readonly PathHealth[];
+  /** Addresses of the host's own interfaces. */
+  readonly addresses?: readonly string[];
+  /** Its addresses in the routing mesh. */
+  readonly ingressAddresses?: readonly string[];
+  readonly encryption?: ObservedEncryption;
   /** In words: what the kernel lacks, has wrong or too much. */
   readonly differences: readonly string[];
 }
@@ -20,6 +30,7 @@ export interface ObservedNetwork {
   readonly driver: string;
   readonly vni: number;
   readonly subnets: readonly string[];
+  readonly internal?: boolean;
   /** Devices that are in the network's bridge. */
   readonly ports: readonly string[];
   /** Endpoints on other hosts, as the kernel would reach them. */
@@ -32,6 +43,8 @@ export interface ObservedContainer {
   readonly id: string;
   readonly name: string;
   readonly devices: readonly ObservedDevice[];
+  /** Addresses that were added inside the container rather than assigned to it. */
+  readonly unassignedAddresses?: readonly string[];
 }
 
 export interface ObservedDevice {
@@ -70,6 +83,9 @@ export interface HopObservation {
   readonly way: 'there' | 'back';
   /** It was inside another packet, on its way between hosts. */
   readonly tunnelled: boolean;
+  /** The destination of requests or the source of replies at this point. DNAT changes it. */
+  readonly target?: string;
+  readonly packets?: number;
 }
 
 /** `…/probe`: what became of an attempt to reach an address from inside a container. */
@@ -78,6 +94,15 @@ export interface ProbeResult {
   readonly tookMs: number;
   /** From which the connection went out; 0 for an echo. */
   readonly localPort: number;
+  /** Present if it was requested and the address answers ICMP echo requests. */
+  readonly quality?: PathQuality;
+}
+
+export interface PathQuality extends Pick<PathHealth, 'sent' | 'loss' | 'rttMs'> {
+  /** The largest IP packet that passed. Absent if the test was inconclusive. */
+  readonly mtu?: number;
+  /** Present for an MTU black hole: the size that the sender believes it can use. */
+  readonly droppedBytes?: number;
 }
 
 /** `…/listeners`: a TCP port that a program in a container listens on. */

@@ -1,6 +1,7 @@
 import type { NetworkSpec } from '../gen/tallship/v1/NetworkSpec.ts';
 import type { Subnet } from '../gen/tallship/v1/Subnet.ts';
 import { bitsOf, containsAddress, formatAddress, overlaps, parseAddress, parseCidr, type Cidr } from './cidr.ts';
+import { problemsOfEncryptedOption } from './encryption.ts';
 import { problemsOfLabels, problemsOfName } from './validate-name.ts';
 
 /** Drivers that a cluster network may have. `host` and `none` exist once and are made with the cluster. */
@@ -14,6 +15,7 @@ export function problemsOfNetwork(spec: NetworkSpec): string[] {
     ...problemsOfName('network', spec.name),
     ...problemsOfLabels(spec.labels),
     ...problemsOfDriver(spec),
+    ...problemsOfEncryptedOption(spec),
     ...spec.subnets.flatMap(problemsOfSubnet),
     ...ownOverlaps(spec.subnets),
   ];
@@ -25,11 +27,6 @@ function problemsOfDriver({ name, driver, driverOptions }: NetworkSpec): string[
   }
   if (!drivers.some((known) => known === driver)) {
     return [`network ${name} has unsupported driver "${driver}"; use one of ${drivers.join(', ')}`];
-  }
-  if ((driverOptions['encrypted'] ?? 'false') !== 'false') {
-    return [
-      `network ${name}: overlay encryption is not supported; remove the encrypted option and connect the nodes over a VPN`,
-    ];
   }
   if (driver === 'macvlan' && (driverOptions['parent'] ?? '') === '') {
     return [`macvlan network ${name} needs a parent interface: set a driver option such as parent=eth0`];

@@ -52,13 +52,12 @@ function serialNumber(): string {
   return bytes.toString('hex');
 }
 
-/** A new root for a new cluster. */
-export async function createRoot(clusterId: string, nowMs: number): Promise<KeyAndCertificate> {
+export async function createRoot(clusterId: string, nowMs: number, name = 'tallship-root'): Promise<KeyAndCertificate> {
   const x509 = await library();
   const keys = await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify']);
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     serialNumber: serialNumber(),
-    name: `CN=tallship-root,O=${clusterId}`,
+    name: `CN=${name},O=${clusterId}`,
     notBefore: new Date(nowMs - clockSkewMs),
     notAfter: new Date(nowMs + rootLifetimeMs),
     signingAlgorithm: algorithm,

@@ -4,9 +4,11 @@ import { protocolKey, protocolVersion } from '../model/format.ts';
 import type { CertificateAuthorityClient } from '../gen/tallship/v1/CertificateAuthority.ts';
 import type { ControlClient } from '../gen/tallship/v1/Control.ts';
 import type { DispatcherClient } from '../gen/tallship/v1/Dispatcher.ts';
+import type { StateEncryptionClient } from '../gen/tallship/v1/StateEncryption.ts';
 import type { ImageRetentionClient } from '../gen/tallship/v1/ImageRetention.ts';
 import type { LogStoreClient } from '../gen/tallship/v1/LogStore.ts';
 import type { RaftTransportClient } from '../gen/tallship/v1/RaftTransport.ts';
+import type { TelemetryClient } from '../gen/tallship/v1/Telemetry.ts';
 import { actorHeader } from './actor.ts';
 import { isDirect } from './direct.ts';
 import { callDirectly, type DirectCall } from './direct-client.ts';
@@ -22,7 +24,9 @@ interface ClientsByService {
   Dispatcher: DispatcherClient;
   CertificateAuthority: CertificateAuthorityClient;
   RaftTransport: RaftTransportClient;
+  Telemetry: TelemetryClient;
   LogStore: LogStoreClient;
+  StateEncryption: StateEncryptionClient;
   ImageRetention: ImageRetentionClient;
 }
 

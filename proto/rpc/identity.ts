@@ -1,4 +1,4 @@
-import { constants, X509Certificate } from 'node:crypto';
+import { constants, hash, X509Certificate } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
 
 /** Who is at the other end of a connection, as its certificate says: CN = node id, OU = role, O = cluster id. */
@@ -32,9 +32,19 @@ function subjectPart(certificate: X509Certificate, name: string): string {
   return line?.slice(name.length + 1) ?? '';
 }
 
+/** Parsing is slow, and a connection's certificate is looked at again for every call. */
+const parsed = new Map<string, Identity | undefined>();
+const parsedMax = 4096;
+
 /** The identity in a peer's certificate; TLS has verified it already. Undefined when it names no role. */
 export function identityOf(raw: Uint8Array): Identity | undefined {
-  const certificate = new X509Certificate(raw);
+  const key = hash('sha256', raw);
+  if (parsed.size === parsedMax) parsed.clear();
+  if (!parsed.has(key)) parsed.set(key, parseIdentity(new X509Certificate(raw)));
+  return parsed.get(key);
+}
+
+function parseIdentity(certificate: X509Certificate): Identity | undefined {
   const role = roles.find((name) => name === subjectPart(certificate, 'OU'));
   const nodeId = subjectPart(certificate, 'CN');
   if (role === undefined || nodeId === '') return undefined;

@@ -1,15 +1,18 @@
 import { fileURLToPath } from 'node:url';
-import type { MethodDefinition, ServiceDefinition } from '@grpc/proto-loader';
-import { loadSync } from '@grpc/proto-loader';
+import type { MethodDefinition } from '@grpc/grpc-js';
+import protobuf from 'protobufjs';
 import type { ProtoGrpcType as CaTypes } from '../gen/ca.ts';
 import type { ProtoGrpcType as ControlTypes } from '../gen/control.ts';
 import type { ProtoGrpcType as DispatcherTypes } from '../gen/dispatcher.ts';
 import type { ProtoGrpcType as RaftTypes } from '../gen/raft.ts';
 import type { ProtoGrpcType as StoreTypes } from '../gen/store.ts';
-import { createFillers } from './codec.ts';
+import type { ProtoGrpcType as TelemetryTypes } from '../gen/telemetry.ts';
+import { Decoders } from './decoder.ts';
+import { encoderOf } from './encoder.ts';
 import { decodeMessages, encodeMessages } from './raft-batch.ts';
+import { Writer } from './writer.ts';
 
-type V1 = (CaTypes & ControlTypes & DispatcherTypes & RaftTypes & StoreTypes)['tallship']['v1'];
+type V1 = (CaTypes & ControlTypes & DispatcherTypes & RaftTypes & StoreTypes & TelemetryTypes)['tallship']['v1'];
 
 /** Names of all message types, with what `encode` takes and `decode` gives. */
 type MessageName = { [Name in keyof V1]: V1[Name] extends { deserialize: unknown } ? Name : never }[keyof V1];
@@ -21,35 +24,50 @@ export type ServiceName =
   | 'Dispatcher'
   | 'CertificateAuthority'
   | 'RaftTransport'
+  | 'Telemetry'
+  | 'StateEncryption'
   | 'LogStore'
   | 'ImageRetention';
 
 const packageName = 'tallship.v1';
-const files = ['ca', 'control', 'dispatcher', 'raft', 'store'].map((name) => `tallship/v1/${name}.proto`);
-const includeDirs = [fileURLToPath(new URL('..', import.meta.url))];
-const definitions = loadSync(files, { includeDirs, longs: Number, enums: String, defaults: true });
-const fillerOf = createFillers(definitions, packageName);
+const files = ['ca', 'control', 'dispatcher', 'raft', 'store', 'telemetry'].map((name) => `tallship/v1/${name}.proto`);
+const root = new protobuf.Root();
+root.resolvePath = (_, file) => fileURLToPath(new URL(`../${file}`, import.meta.url));
+export const schema = root.loadSync(files).define(packageName);
+const plain = new Decoders({ isFrozen: false });
+const frozen = new Decoders({ isFrozen: true });
 
-interface Coder {
-  serialize: (value: object) => Buffer;
-  deserialize: (bytes: Buffer) => Record<string, unknown>;
+function typeOf(name: string): protobuf.Type {
+  const type = schema.get(name);
+  if (!(type instanceof protobuf.Type)) throw new Error(`unknown message type ${name}`);
+  return type;
 }
 
-function coderOf(name: string): Coder {
-  const definition = definitions[`${packageName}.${name}`];
-  if (definition === undefined || !('serialize' in definition)) throw new Error(`unknown message type ${name}`);
-  return definition as unknown as Coder;
+function write(name: string, value: object): Buffer {
+  return encoderOf(typeOf(name))(value, new Writer()).finish();
+}
+
+function read(decoders: Decoders, name: string, bytes: Uint8Array): object {
+  return decoders.of(typeOf(name))(protobuf.Reader.create(asBuffer(bytes)), bytes.length);
+}
+
+function asBuffer(bytes: Uint8Array): Buffer {
+  return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
 /** The protobuf bytes of a message; absent fields take their defaults. */
 export function encode<Name extends MessageName>(name: Name, value: Encodable<Name>): Buffer {
-  return coderOf(name).serialize(value as object);
+  return write(name, value as object);
 }
 
 /** Throws when the bytes are not such a message. Unknown fields are dropped. */
 export function decode<Name extends MessageName>(name: Name, bytes: Uint8Array): Decoded<Name> {
-  const buffer = Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  return fillerOf(name)(coderOf(name).deserialize(buffer)) as Decoded<Name>;
+  return read(plain, name, bytes) as Decoded<Name>;
+}
+
+/** For messages that are kept: the result is deeply frozen, and shares equal parts with others. */
+export function decodeFrozen<Name extends MessageName>(name: Name, bytes: Uint8Array): Decoded<Name> {
+  return read(frozen, name, bytes) as Decoded<Name>;
 }
 
 export type Method = MethodDefinition<object, object>;
@@ -57,15 +75,16 @@ export type Method = MethodDefinition<object, object>;
 /** Of any message, in both directions. */
 export const messageBytesMax = 32 * 1024 * 1024;
 
-function filled(method: Method): Method {
-  const through = (type: object, deserialize: (bytes: Buffer) => object): ((bytes: Buffer) => object) => {
-    const fill = fillerOf((type as { name: string }).name);
-    return (bytes) => fill({ ...deserialize(bytes) });
-  };
+function methodOf(service: ServiceName, method: protobuf.Method): Method {
+  const { name, requestType, responseType, requestStream = false, responseStream = false } = method;
   return {
-    ...method,
-    requestDeserialize: through(method.requestType.type, method.requestDeserialize),
-    responseDeserialize: through(method.responseType.type, method.responseDeserialize),
+    path: `/${packageName}.${service}/${name}`,
+    requestStream,
+    responseStream,
+    requestSerialize: (value) => write(requestType, value),
+    requestDeserialize: (bytes) => read(plain, requestType, bytes),
+    responseSerialize: (value) => write(responseType, value),
+    responseDeserialize: (bytes) => read(plain, responseType, bytes),
   };
 }
 
@@ -73,12 +92,11 @@ function filled(method: Method): Method {
 export const raftStreamPath = '/tallship.v1.RaftTransport/Stream';
 
 /** A service's methods for gRPC, by their names in the proto. */
-export function serviceDefinition(name: ServiceName): ServiceDefinition {
-  const service = definitions[`${packageName}.${name}`] as ServiceDefinition;
+export function serviceDefinition(name: ServiceName): Record<string, Method> {
   return Object.fromEntries(
-    Object.entries(service).map(([method, definition]) => {
-      const made = filled(definition);
-      return [method, definition.path === raftStreamPath ? withQuickBatches(made) : made];
+    schema.lookupService(name).methodsArray.map((method) => {
+      const made = methodOf(name, method);
+      return [method.name, made.path === raftStreamPath ? withQuickBatches(made) : made];
     }),
   );
 }

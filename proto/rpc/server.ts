@@ -5,9 +5,11 @@ import { protocolKey, protocolVersion } from '../model/format.ts';
 import type { CertificateAuthorityHandlers } from '../gen/tallship/v1/CertificateAuthority.ts';
 import type { ControlHandlers } from '../gen/tallship/v1/Control.ts';
 import type { DispatcherHandlers } from '../gen/tallship/v1/Dispatcher.ts';
+import type { StateEncryptionHandlers } from '../gen/tallship/v1/StateEncryption.ts';
 import type { ImageRetentionHandlers } from '../gen/tallship/v1/ImageRetention.ts';
 import type { LogStoreHandlers } from '../gen/tallship/v1/LogStore.ts';
 import type { RaftTransportHandlers } from '../gen/tallship/v1/RaftTransport.ts';
+import type { TelemetryHandlers } from '../gen/tallship/v1/Telemetry.ts';
 import { directProtocol, isDirect } from './direct.ts';
 import { serveDirectly, type DirectService } from './direct-server.ts';
 import { AppError } from './error.ts';
@@ -54,7 +56,9 @@ interface HandlersByService {
   Dispatcher: DispatcherHandlers;
   CertificateAuthority: CertificateAuthorityHandlers;
   RaftTransport: RaftTransportHandlers;
+  Telemetry: TelemetryHandlers;
   LogStore: LogStoreHandlers;
+  StateEncryption: StateEncryptionHandlers;
   ImageRetention: ImageRetentionHandlers;
 }
 
@@ -108,7 +112,9 @@ const callers: Readonly<Record<ServiceName, readonly Identity['role'][] | undefi
   Control: ['manager', 'operator'],
   Dispatcher: ['manager', 'worker'],
   RaftTransport: ['manager'],
+  Telemetry: ['manager', 'operator'],
   LogStore: ['manager', 'worker'],
+  StateEncryption: ['manager', 'operator'],
   ImageRetention: ['manager', 'worker'],
 };
 

@@ -3,7 +3,7 @@ import { formatVersion, newerFormatMessage } from '../model/format.ts';
 import type { SnapshotEnd } from '../gen/tallship/v1/SnapshotEnd.ts';
 import type { SnapshotRecord } from '../gen/tallship/v1/SnapshotRecord.ts';
 import { AppError } from './error.ts';
-import { decode } from './protocol.ts';
+import { decodeFrozen } from './protocol.ts';
 
 const lengthBytesMax = 5;
 
@@ -71,7 +71,7 @@ async function* framesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Fram
 
 function parse(body: Buffer): SnapshotRecord {
   try {
-    return decode('SnapshotRecord', body);
+    return decodeFrozen('SnapshotRecord', body);
   } catch (error) {
     throw damaged(error);
   }

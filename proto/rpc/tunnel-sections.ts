@@ -1,9 +1,9 @@
 /** Divides a tunnel into sections, each closed by a frame with `end`. */
-import { text as readText } from 'node:stream/consumers';
 import type { TunnelFrame, TunnelFrameInput } from '../gen/tallship/v1/TunnelFrame.ts';
 import { AppError } from './error.ts';
 
 const frameBytesMax = 256 * 1024;
+const textBytesMax = 128 << 20;
 
 /** Throws `failedPrecondition` with the other side's error, and `unavailable` if the tunnel breaks. */
 export async function* readSection(frames: AsyncIterator<TunnelFrame>): AsyncGenerator<Uint8Array> {
@@ -17,7 +17,15 @@ export async function* readSection(frames: AsyncIterator<TunnelFrame>): AsyncGen
 }
 
 export async function readTextSection(frames: AsyncIterator<TunnelFrame>): Promise<string> {
-  return readText(readSection(frames));
+  const chunks: Uint8Array[] = [];
+  let bytes = 0;
+  for await (const data of readSection(frames)) {
+    bytes += data.length;
+    if (bytes > textBytesMax)
+      throw new AppError('invalid', `a node sent a message larger than ${textBytesMax >> 20} MiB`);
+    chunks.push(data);
+  }
+  return Buffer.concat(chunks).toString();
 }
 
 export async function writeTextSection(

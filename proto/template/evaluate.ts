@@ -1,5 +1,6 @@
 import { AppError } from '../rpc/error.ts';
 import { functions, isTrue, textOf } from './functions.ts';
+import { Budget, stepCost } from './limits.ts';
 import type { Expression, Part } from './parse.ts';
 import { fieldAt, MissingFieldError } from './fields.ts';
 
@@ -11,6 +12,7 @@ export interface TemplateOptions {
 }
 
 interface Scope extends TemplateOptions {
+  readonly budget: Budget;
   /** What `.` stands for. */
   readonly dot: unknown;
   /** By name; `''` is `$`, the value that the template began with. */
@@ -19,19 +21,26 @@ interface Scope extends TemplateOptions {
 
 /** The text of a parsed template for one value. */
 export function evaluate(parts: readonly Part[], value: unknown, options: TemplateOptions = {}): string {
-  return textOfParts(parts, { dot: value, variables: new Map([['', value]]), ...options });
+  return textOfParts(parts, { dot: value, variables: new Map([['', value]]), budget: new Budget(), ...options });
 }
 
 function textOfParts(parts: readonly Part[], scope: Scope): string {
-  return parts.map((part) => textOfPart(part, scope)).join('');
+  // Entering a block copies the variables.
+  scope.budget.step(scope.variables.size * stepCost);
+  return parts.reduce((text, part) => text + textOfPart(part, scope), '');
 }
 
 function textOfPart(part: Part, scope: Scope): string {
   switch (part.kind) {
     case 'text':
+      scope.budget.step(part.text.length);
       return part.text;
-    case 'print':
-      return textOf(valueOf(part.value, scope));
+    case 'print': {
+      const value = valueOf(part.value, scope);
+      const text = textOf(value);
+      if (text !== value) scope.budget.step(text.length);
+      return text;
+    }
     case 'set':
       scope.variables.set(part.name, valueOf(part.value, scope));
       return '';
@@ -81,6 +90,20 @@ function entriesOf(value: unknown): (readonly [unknown, unknown])[] {
 }
 
 function valueOf(expression: Expression, scope: Scope): unknown {
+  const value = compute(expression, scope);
+  // A list in the data may be indexed once for each of its items.
+  const isDataList = Array.isArray(value) && expression.kind === 'field' && expression.path.length > 0;
+  scope.budget.step(isDataList ? 0 : sizeOf(value));
+  return value;
+}
+
+/** Strings and lists of them are all that a template can build. */
+function sizeOf(value: unknown): number {
+  if (Array.isArray(value)) return value.reduce((sum: number, item) => sum + 1 + sizeOf(item), 0);
+  return typeof value === 'string' ? value.length : 0;
+}
+
+function compute(expression: Expression, scope: Scope): unknown {
   switch (expression.kind) {
     case 'value':
       return expression.value;

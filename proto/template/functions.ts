@@ -1,20 +1,18 @@
 import { AppError } from '../rpc/error.ts';
 import { withoutBytes } from './bytes.ts';
 import { isRecord, keyOf } from './fields.ts';
+import { checkLength, limits, stepCost } from './limits.ts';
 
 /** Functions that templates may call: Go's own and Docker's. */
 export const functions: Readonly<Record<string, (...args: readonly unknown[]) => unknown>> = {
   json: (value) => JSON.stringify(value ?? null, withoutBytes),
-  join: (list, separator) =>
-    itemsOf(list)
-      .map(textOf)
-      .join(textOf(separator ?? '')),
-  split: (text, separator) => textOf(text).split(textOf(separator)),
+  join: (list, separator) => join(itemsOf(list), textOf(separator ?? '')),
+  split: (text, separator) => split(textOf(text), textOf(separator)),
   lower: (text) => textOf(text).toLowerCase(),
   upper: (text) => textOf(text).toUpperCase(),
   title: (text) => textOf(text).replace(/\b\w/g, (char) => char.toUpperCase()),
   truncate: (text, length) => textOf(text).slice(0, Number(length)),
-  pad: (text, before, after) => ' '.repeat(Number(before)) + textOf(text) + ' '.repeat(Number(after)),
+  pad: (text, before, after) => spaces(before) + textOf(text) + spaces(after),
   len: (value) => (typeof value === 'string' ? Buffer.byteLength(value) : itemsOf(value).length),
   index: (value, ...keys) => keys.reduce(lookUp, value),
   slice: (value, from = 0, to) =>
@@ -30,6 +28,24 @@ export const functions: Readonly<Record<string, (...args: readonly unknown[]) =>
   ge: (a, b) => compare(a, b) >= 0,
   not: (value) => !isTrue(value),
 };
+
+function join(items: readonly unknown[], separator: string): string {
+  checkLength(items.length * separator.length);
+  return items.map(textOf).join(separator);
+}
+
+function split(text: string, separator: string): string[] {
+  const items = text.split(separator, limits.characters / stepCost + 1);
+  checkLength(items.length * stepCost);
+  return items;
+}
+
+function spaces(width: unknown): string {
+  const count = Number(width) || 0;
+  if (count < 0) throw new AppError('invalid', 'template: pad does not take a negative width');
+  checkLength(count);
+  return ' '.repeat(count);
+}
 
 function compare(a: unknown, b: unknown): number {
   if (typeof a === 'number' && typeof b === 'number') return a - b;
@@ -73,13 +89,20 @@ export function textOf(value: unknown): string {
 /** `%s`, `%d`, `%v`, `%q`, `%t`, `%.2f` with a width (`%-10s`). */
 function formatted(form: string, args: readonly unknown[]): string {
   let next = 0;
+  let widths = 0;
   return form.replace(/%(-?)(\d*)(?:\.(\d+))?([%a-z])/g, (whole, left: string, width: string, digits, verb: string) => {
     if (verb === '%') return '%';
-    if (!'sdvqtf'.includes(verb)) throw new AppError('invalid', `template: printf does not support ${whole}`);
+    if (!'sdvqtf'.includes(verb) || (verb === 'f' && Number(digits) > 100))
+      throw new AppError('invalid', `template: printf does not support ${whole}`);
+    checkLength((widths += Number(width) + stepCost));
     const value = args[next];
     next += 1;
     const text =
-      verb === 'q' ? JSON.stringify(value) : verb === 'f' ? Number(value).toFixed(Number(digits ?? 6)) : textOf(value);
+      verb === 'q'
+        ? JSON.stringify(value ?? null)
+        : verb === 'f'
+          ? Number(value).toFixed(Number(digits ?? 6))
+          : textOf(value);
     return left === '' ? text.padStart(Number(width)) : text.padEnd(Number(width));
   });
 }

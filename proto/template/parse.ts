@@ -1,4 +1,5 @@
 import { AppError } from '../rpc/error.ts';
+import { limits } from './limits.ts';
 import { tokensOf, type Token } from './tokens.ts';
 
 /** The part of Go's text/template that people use with `--format`. */
@@ -32,12 +33,14 @@ export function parseTemplate(source: string): readonly Part[] {
   return parts;
 }
 
-const actionPattern = /\{\{(- )?((?:"(?:[^"\\]|\\.)*"|`[^`]*`|[^"`])*?)( -)?\}\}/g;
+/** Sticky: a search would scan the rest of the text again for every unclosed `{{`. */
+const actionPattern = /\{\{(- )?((?:"(?:[^"\\]|\\.)*"|`[^`]*`|[^"`])*?)( -)?\}\}/y;
 
 class Parser {
   /** Texts and actions by turns, in order. */
   readonly #pieces: readonly ({ text: string } | { action: string })[];
   #next = 0;
+  #depth = 0;
   /** The `end` or `else …` at which the last run of parts stopped. */
   ended: string | undefined;
 
@@ -73,6 +76,9 @@ class Parser {
   }
 
   #block(kind: 'if' | 'with' | 'range', names: readonly string[], value: Expression): Part {
+    if (++this.#depth > limits.blockDepth) {
+      throw new AppError('invalid', `template: blocks are nested more than ${limits.blockDepth} deep`);
+    }
     const body = this.parts();
     let otherwise: Part[] = [];
     const stopped = this.#stopOf(kind);
@@ -84,6 +90,7 @@ class Parser {
       this.#stopOf(kind);
     }
     this.ended = undefined;
+    this.#depth -= 1;
     return { kind, names, value, body, otherwise };
   }
 
@@ -100,10 +107,14 @@ function piecesOf(source: string): ({ text: string } | { action: string })[] {
   const addText = (text: string, trimEnd: boolean): void => {
     const start = trim ? text.trimStart() : text;
     const trimmed = trimEnd ? start.trimEnd() : start;
-    if (trimmed.includes('{{')) throw new AppError('invalid', `template: '{{' is never closed in '${trimmed}'`);
     if (trimmed !== '') pieces.push({ text: trimmed });
   };
-  for (const match of source.matchAll(actionPattern)) {
+  for (let start = source.indexOf('{{'); start >= 0; start = source.indexOf('{{', from)) {
+    actionPattern.lastIndex = start;
+    const match = actionPattern.exec(source);
+    if (match === null) {
+      throw new AppError('invalid', `template: '{{' is never closed in '${source.slice(start, start + 40)}'`);
+    }
     const [whole, trimBefore, action = '', trimAfter] = match;
     addText(source.slice(from, match.index), trimBefore !== undefined);
     pieces.push({ action: action.trim() });

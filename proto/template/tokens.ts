@@ -1,4 +1,5 @@
 import { AppError } from '../rpc/error.ts';
+import { limits } from './limits.ts';
 
 export type Token =
   | {
@@ -27,6 +28,9 @@ export function tokensOf(source: string): Token[] {
     const token = tokenOf(groups, !blankBefore);
     blankBefore = token === undefined;
     if (token !== undefined) tokens.push(token);
+    if (tokens.length > limits.actionTokens) {
+      throw new AppError('invalid', `template: an action has more than ${limits.actionTokens} tokens`);
+    }
   }
   return tokens;
 }
@@ -39,7 +43,7 @@ function tokenOf(groups: Record<string, string | undefined>, attached: boolean):
   if (field !== undefined) return { kind: 'field', text: field, attached };
   if (mark !== undefined) return { kind: 'mark', text: mark };
   if (name === undefined) return undefined;
-  const word = words[name];
+  const word = Object.hasOwn(words, name) ? words[name] : undefined;
   return word === undefined ? { kind: 'name', text: name } : { kind: 'word', text: name, value: word };
 }
 

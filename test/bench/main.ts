@@ -1,11 +1,12 @@
 /**
- * `npm run bench -- [NAME [PART…]]…`: measures the project beside its peers and prints figures and ratios. Without
+ * `npm run bench -- [NAME [PART…] [OPTION=VALUE…]]…`: measures the project beside its peers and prints figures and ratios. Without
  * a name it runs all benches, and without parts the whole of one.
  */
 
 interface Bench {
   readonly parts?: readonly string[];
-  readonly run: (parts: readonly string[]) => unknown;
+  readonly options?: readonly string[];
+  readonly run: (parts: readonly string[], options: ReadonlyMap<string, string>) => unknown;
 }
 
 const benches: Readonly<Record<string, () => Promise<Bench>>> = {
@@ -14,8 +15,12 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   scheduler: () => import('./scheduler.ts'),
   compose: () => import('./compose.ts'),
   cluster: () => import('./cluster.ts'),
+  scale: () => import('./scale.ts'),
   failover: () => import('./failover.ts'),
+  flows: () => import('./flows.ts'),
   network: () => import('./network.ts'),
+  'network-scale': () => import('./network-scale.ts'),
+  encryption: () => import('./encryption.ts'),
   runtime: () => import('./runtime.ts'),
   'volume-move': () => import('./volume-move.ts'),
 };
@@ -24,6 +29,7 @@ interface Selection {
   readonly name: string;
   readonly bench: Bench;
   readonly parts: string[];
+  readonly options: Map<string, string>;
 }
 
 async function parseSelections(words: readonly string[]): Promise<Selection[]> {
@@ -31,8 +37,10 @@ async function parseSelections(words: readonly string[]): Promise<Selection[]> {
   for (const word of words) {
     const bench = await benches[word]?.();
     const last = selections.at(-1);
-    if (bench !== undefined) selections.push({ name: word, bench, parts: [] });
+    const [, option = '', value = ''] = /^(\w+)=(.*)$/.exec(word) ?? [];
+    if (bench !== undefined) selections.push({ name: word, bench, parts: [], options: new Map() });
     else if (last?.bench.parts?.includes(word) === true) last.parts.push(word);
+    else if (last?.bench.options?.includes(option) === true) last.options.set(option, value);
     else {
       const parts = last?.bench.parts === undefined ? '' : `; parts of ${last.name} are ${last.bench.parts.join(', ')}`;
       console.error(`unknown benchmark ${word}: choose from ${Object.keys(benches).join(', ')}${parts}`);
@@ -42,11 +50,11 @@ async function parseSelections(words: readonly string[]): Promise<Selection[]> {
   return selections;
 }
 
-for (const { name, bench, parts } of await parseSelections(
+for (const { name, bench, parts, options } of await parseSelections(
   process.argv.length > 2 ? process.argv.slice(2) : Object.keys(benches),
 )) {
   console.log(`\n${name}`);
-  const results = await bench.run(parts);
+  const results = await bench.run(parts, options);
   // Small benchmarks return their results instead of printing them.
   if (Array.isArray(results)) console.table(results);
 }

@@ -7,6 +7,7 @@ import {
   type RaftStart,
   type StateMachine,
 } from '../../manager/raft/index.ts';
+import { cipherOf } from '../../proto/base/cipher.ts';
 import { createLog } from '../../proto/base/index.ts';
 import { serve, TlsListener, type Credentials } from '../../proto/rpc/index.ts';
 import { decodePair, encodePair, serveKv } from './raft-kv.ts';
@@ -20,6 +21,7 @@ export interface MemberConfig {
   readonly directory: string;
   readonly address: string;
   readonly clientAddress: string;
+  readonly dataKeys?: readonly string[];
   readonly start: RaftStart;
   readonly credentials: Credentials;
 }
@@ -69,6 +71,7 @@ async function main(file: string): Promise<void> {
   const pairs = new Pairs();
   const raft = await openRaft({
     ...config,
+    cipher: cipherOf(config.dataKeys),
     clusterId: 'bench',
     stateMachine: pairs,
     credentials: () => config.credentials,

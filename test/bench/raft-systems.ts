@@ -6,6 +6,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { freeAddress } from '../../manager/raft/testing/address.ts';
+import { createKey } from '../../proto/base/cipher.ts';
 import {
   createRoot,
   createSigningRequest,
@@ -68,14 +69,15 @@ async function bundleMember(folder: string): Promise<string> {
   return program;
 }
 
-export async function startOurs(folder: string): Promise<System> {
+export async function startOurs(folder: string, disk: 'encrypted' | 'clear' = 'encrypted'): Promise<System> {
   const program = await bundleMember(folder);
   const root = await createRoot('bench', Date.now());
   const leads = new Map<string, number>();
   const members: Member[] = [];
   let first: string | undefined;
   for (let number = 1; number <= size; number += 1) {
-    const config = await configure(root, `ours-${number}`, folder, first);
+    const dataKeys = disk === 'encrypted' ? [createKey()] : [];
+    const config = { ...(await configure(root, `${disk}-${number}`, folder, first)), dataKeys };
     first ??= config.address;
     members.push(memberOf(config.clientAddress, () => startMember(program, config, leads)));
     // The next one joins through it.

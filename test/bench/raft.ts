@@ -9,6 +9,7 @@ import { quantile } from './samples.ts';
 /**
  * Compares the Raft library over a plain map with Debian's etcd. One client alternates between them, so both see the same machine load.
  * Prints medians of throughput, latency, the write gap after `kill -9` of the leader, and memory. Takes about two minutes.
+ * The part `at-rest` compares the library with itself on an unencrypted log.
  */
 
 interface Load {
@@ -116,24 +117,50 @@ async function measure(systems: readonly System[]): Promise<readonly Measurement
   return pairs.map(({ figures }) => figures);
 }
 
-function print([ours = new Map(), etcd = new Map()]: readonly Measurements[]): void {
+function print(titles: readonly string[], [ours = new Map(), peer = new Map()]: readonly Measurements[]): void {
   const line = (...cells: readonly string[]): void =>
     console.log(cells.map((cell, at) => (at === 0 ? cell.padEnd(28) : cell.padStart(10))).join(''));
-  console.log("Tallship's Raft library over a plain in-memory map, against a complete etcd server; 3 members each.");
-  console.log("This does not measure the managers' store or API. etcd also maintains its on-disk MVCC database.");
-  line('', 'Raft+map', 'etcd', 'ratio');
+  line('', ...titles, 'ratio');
   for (const [name, values] of ours) {
-    const [own, other] = [quantile(values, 0.5), quantile(etcd.get(name) ?? [], 0.5)];
+    const [own, other] = [quantile(values, 0.5), quantile(peer.get(name) ?? [], 0.5)];
     line(name, own.toFixed(1), other.toFixed(1), (own / other).toFixed(2));
   }
 }
 
-export async function run(): Promise<void> {
+/** Alternates the order too, because the expected difference is small. */
+async function measureWrites(systems: readonly System[]): Promise<readonly Measurements[]> {
+  const pairs = systems.map((system) => ({ system, figures: new Map<string, number[]>() }));
+  for (const system of systems) await ask((await waitForLeader(system)).clientAddress, warmUp);
+  for (const load of loads.filter(({ call }) => call === 'Put')) {
+    for (let round = 0; round < rounds.load; round += 1) {
+      for (const { system, figures } of round % 2 === 0 ? pairs : pairs.toReversed())
+        await measureLoad(system, load, figures);
+    }
+  }
+  return pairs.map(({ figures }) => figures);
+}
+
+export const parts: readonly string[] = ['etcd', 'at-rest'];
+
+export async function run(selected: readonly string[]): Promise<void> {
+  const wanted = selected.length === 0 ? parts : selected;
+  if (wanted.includes('etcd')) {
+    console.log("Tallship's Raft library over a plain in-memory map, against a complete etcd server; 3 members each.");
+    console.log("This does not measure the managers' store or API. etcd also maintains its on-disk MVCC database.");
+    print(['Raft+map', 'etcd'], await compareWith(startEtcd, measure));
+  }
+  if (wanted.includes('at-rest')) {
+    console.log("Tallship's Raft library with and without encryption at rest; 3 members each.");
+    print(['encrypted', 'clear'], await compareWith((directory) => startOurs(directory, 'clear'), measureWrites));
+  }
+}
+
+async function compareWith(startPeer: typeof startEtcd, measureBoth: typeof measure): ReturnType<typeof measure> {
   const folder = mkdtempSync(join(tmpdir(), 'ts-bench-raft-'));
   const systems: System[] = [];
   try {
-    for (const start of [startOurs, startEtcd]) systems.push(await start(folder));
-    print(await measure(systems));
+    for (const start of [startOurs, startPeer]) systems.push(await start(folder));
+    return await measureBoth(systems);
   } finally {
     for (const member of systems.flatMap(({ members }) => members)) member.kill();
     await sleep(200);

@@ -86,6 +86,8 @@ const steps: readonly Step[] = [
   ['version', /^tsagent \d/m],
   ['machine cloud-init', /^#cloud-config/],
   ['doctor', /^h1 +reachability +ok/m],
+  // dashboard.test.ts runs it from the bundle.
+  ['dashboard --help', /--port/],
   ['quickstart --help', /sample cluster/],
   ['completion bash', /complete -F/],
 ];
@@ -104,10 +106,15 @@ const samples: Record<string, string> = {
 const extraArguments: Readonly<Record<string, string>> = {
   events: '--since 10m --until 0s',
   stats: '--no-stream all',
+  'service stats': '--no-stream all_web',
+  'node stats': '--no-stream',
   deploy: 'all',
   diff: 'all',
   rollback: '1',
 };
+
+/** Their rows come from periodic reports, so there may be none for a template to print. */
+const mayBeEmpty = new Set(['network flows', 'network outages', 'service stats', 'node stats']);
 
 const isObject = (value: unknown): boolean => typeof value === 'object' && Object.keys(value ?? {}).length > 0;
 const isJsonLines = (out: string): boolean =>
@@ -124,6 +131,7 @@ const formatChecks: Readonly<Record<string, (out: string) => boolean>> = {
   '-o picture': isText,
   '-o dot': (out) => /^(di)?graph /.test(out),
   '-o json': (out) => typeof JSON.parse(out) === 'object',
+  '-o report': (out) => JSON.parse(out).passed === true,
   '-o docker': (out) => /"I[Dd]": "/.test(out) && isObject(JSON.parse(out)),
   '-o yaml': (out) => isText(out) && isObject(parse(out)),
   '--format json': (out) => isObject(JSON.parse(out)),
@@ -188,12 +196,12 @@ describe('the bundled tsctl', { skip }, () => {
         .filter(({ required }) => required)
         .map((one) => samples[one.name()] ?? 'all');
       const check = async (format: string): Promise<void> => {
-        const line = [path, format, ...args, extraArguments[command.name()] ?? ''].join(' ');
+        const line = [path, format, ...args, extraArguments[path] ?? extraArguments[command.name()] ?? ''].join(' ');
         const out = await run(line);
         assert.ok(formatChecks[format]?.(out), `tsctl ${line}:\n${out}`);
       };
       // Commands with the same set of formats share their printer, so only the first runs them all.
-      const formats = formatsOf(command);
+      const formats = mayBeEmpty.has(path) ? ['-o json'] : formatsOf(command);
       await Promise.all((seen.has(formats.join()) ? formats.slice(-1) : formats).map(check));
       seen.add(formats.join());
     }

@@ -43,10 +43,12 @@ describe('tsctl machine over SSH', { skip: skipUnless(findProgram('sshd'), 'sshd
   after(() => lab.down(hosts));
 
   it('creates a cluster with the given settings, and resumes when the client has recorded nothing', async () => {
-    await client('machine init --task-history-limit 7 root@h1');
+    assert.match(await client('machine init --autolock --task-history-limit 7 root@h1'), /SWMKEY-1-/);
     await on(lab.routerName, 'rm -r /run/home/.config');
     assert.match(await client('machine init root@h1'), /already a manager/);
-    assert.match(await client('cluster info -o json'), /"taskHistory": 7/);
+    const info = await client('cluster info -o json');
+    assert.match(info, /"taskHistory": 7/);
+    assert.match(info, /"dataPathEncryption": true/);
   });
 
   it('does not join a host that cannot reach the manager', async () => {

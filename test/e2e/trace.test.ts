@@ -38,7 +38,7 @@ test('a trace follows a connection from host to host, and names the place where 
   const closed = ['INPUT', '-p', 'udp', '--dport', '4789', '-j', 'DROP'];
   await onHost(cluster, 'h1', ['iptables', '-I', ...closed]);
   try {
-    assert.match(await ask('trace', 'way_client', 'server:80'), /^1: .*h1 drops incoming VXLAN packets/s);
+    assert.match(await ask('trace', 'way_client', 'server:80'), /^1: .*the firewall on h1 drops the packets/s);
     assert.match(await ask('check'), /^1: .*h4 way_client\.1 +h1 way_server\.1/s);
   } finally {
     await onHost(cluster, 'h1', ['iptables', '-D', ...closed]);

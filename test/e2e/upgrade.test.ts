@@ -9,6 +9,7 @@ import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { needsUpgrade } from '../../proto/model/format.ts';
 import { skipUnless } from '../../proto/testing/requirements.ts';
 import { converged, eventually, listNodes, onHost, openOwnCluster, type Cluster } from './cluster.ts';
+import { expectNoSecrets, findSecrets, registryLogin, secretData, secretsOf } from './find-secrets.ts';
 
 const release = 'c87447e';
 const project = resolve(import.meta.dirname, '../..');
@@ -95,8 +96,9 @@ describe(`an upgrade from ${release} under traffic`, { skip }, () => {
     await writeFile(join(work, 'compose.yaml'), JSON.stringify(compose));
     await shell(
       'h1',
-      `echo secret >password
-      $old stack deploy app
+      `echo ${secretData} >password; ${registryLogin}
+      $old stack deploy --with-registry-auth app
+      $old cluster token --rotate
       $old node update --label-add zone=a h4
       $old task exec app_db sh -c 'echo named >/data/row; echo anonymous >/anonymous/row'
       $old cluster snapshot old.snapshot`,
@@ -119,6 +121,15 @@ describe(`an upgrade from ${release} under traffic`, { skip }, () => {
     if (process.env['TALLSHIP_TEST_KEEP'] !== undefined) return;
     await lab.down(cluster.lab);
     await rm(work, { recursive: true });
+  });
+
+  it('starts from unencrypted state', async () => {
+    const secrets = await secretsOf(cluster);
+    const expected = [/raft\/log.*: secretData/, /raft\/snapshot.*: caKey/, /h4.*task: registryPassword/];
+    await eventually('the secrets are found', async () => {
+      const found = (await findSecrets(cluster, secrets)).join('\n');
+      return expected.every((pattern) => pattern.test(found));
+    });
   });
 
   it('holds new settings back until the nodes know them, and keeps connections open', async () => {
@@ -146,10 +157,14 @@ describe(`an upgrade from ${release} under traffic`, { skip }, () => {
     });
   });
 
+  it("leaves no secret in any node's data directory", async () => {
+    await expectNoSecrets(cluster, await secretsOf(cluster));
+  });
+
   it('keeps all data, and the old CLI still works', async () => {
     await shell('h1', '$old service update --env-add A=1 app_db');
     const files = await shell('h1', '$old task exec app_db cat /data/row /anonymous/row /run/secrets/password /site');
-    assert.equal(files, 'named\nanonymous\nsecret\nsite');
+    assert.equal(files, `named\nanonymous\n${secretData}\nsite`);
     assert.match(await shell('h1', '$new volume ls --cluster'), /app_data/);
     assert.match(await shell('h1', '$old service logs app_job'), /^.*job-ran$/);
     assert.match(await shell('h1', '$old node inspect h4'), /"zone": "a"/);
@@ -169,6 +184,7 @@ describe(`an upgrade from ${release} under traffic`, { skip }, () => {
 
   it('restores the old backup and a scheduled snapshot', async () => {
     await shell('h1', 'cp $(ls /var/lib/tallship/snapshots/*/*.snapshot | tail -n 1) scheduled.snapshot');
+    await shell('h1', 'cp /var/lib/tallship/snapshots/*/snapshot.key .');
     for (const host of ['h1', 'h2', 'h3']) await lab.powerOff(cluster.lab, host);
     for (const file of ['old.snapshot', 'scheduled.snapshot']) {
       await shell('h4', `$new cluster leave --force; $new cluster restore ${file}`);

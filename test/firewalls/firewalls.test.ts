@@ -28,7 +28,7 @@ const www = join(import.meta.dirname, '../e2e/box');
 const outside = 'http://192.168.91.1:8000/';
 const serveOnHost = 'mkdir /run/www; echo host to anyone >/run/www/index.html; busybox httpd -p 8000 -h /run/www';
 const engine = 'docker -H unix:///run/tallship/agent.sock';
-const clusterPorts = ['2377/tcp', '4222/tcp', '6222/tcp', '4789/udp'];
+const clusterPorts = ['2377/tcp', '4222/tcp', '6222/tcp', '4789/udp', '4790/udp'];
 const tasks: Replica[] = [];
 
 const shell = (script: string): Promise<string> => onHost(cluster, 'h1', ['sh', '-ec', script], { timeoutMs: 300_000 });
@@ -46,6 +46,14 @@ async function assertConnected(): Promise<void> {
   for (const address of cluster.hosts.flatMap(lab.addressesOf))
     for (const port of [8081, 8082])
       await assertReachable(`http://${address.includes(':') ? `[${address}]` : address}:${port}/`);
+}
+
+async function assertConnectedWhenEncrypted(reload: string): Promise<void> {
+  await shell('tsctl cluster update --data-path-encryption on');
+  await eventually('the VXLAN port closes', async () => (await shell('ss -Huln sport = :4789')) === '');
+  await shell(reload);
+  await assertConnected();
+  await shell('tsctl cluster update --data-path-encryption off');
 }
 
 async function assertHostIsFiltered(): Promise<void> {
@@ -82,6 +90,7 @@ test('containers stay connected when firewalld starts and reloads', async (t) =>
   await assertConnected();
   await shell('firewall-cmd --complete-reload');
   await assertConnected();
+  await assertConnectedWhenEncrypted('firewall-cmd --complete-reload');
   await shell(`${engine} network create -d bridge -o com.docker.network.bridge.name=custom0 later`);
   assert.match(await shell(`tsctl run --rm --network later ${cluster.image} wget -qO- ${outside}`), / to /);
   await shell(`${engine} network rm later`);
@@ -98,6 +107,7 @@ test('containers stay connected when ufw is enabled and reloaded', async (t) => 
   await assertConnected();
   await shell('ufw reload');
   await assertConnected();
+  await assertConnectedWhenEncrypted('ufw reload');
 });
 
 test('Docker and Tallship run containers on the same host', async () => {

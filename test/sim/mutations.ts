@@ -249,8 +249,8 @@ export const mutations: readonly Mutation[] = [
     name: 'the store reads the clock during apply',
     world: 'cluster',
     file: 'manager/store/apply.ts',
-    find: 'return freeze({ ...wanted, version, ...specVersion });',
-    replace: 'return freeze({ ...wanted, version, updatedAtMs: Date.now(), ...specVersion });',
+    find: 'return Object.freeze({ ...wanted, version, ...specVersion });',
+    replace: 'return Object.freeze({ ...wanted, version, updatedAtMs: Date.now(), ...specVersion });',
   },
   {
     name: 'a freed address is used again at once',

@@ -25,7 +25,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
   agent: [
     ['host'],
     ['runtime', 'image', 'build', 'network', 'dns', 'volume', 'logs', 'content'],
-    ['worker', 'engine-api', 'session', 'membership'],
+    ['worker', 'engine-api', 'session', 'telemetry', 'metrics', 'membership', 'encryption'],
   ],
 };
 

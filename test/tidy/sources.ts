@@ -51,7 +51,7 @@ function listByWalking(folder: string): string[] {
 /** All sources but the generated ones. */
 export function readSources(): SourceFile[] {
   return listFiles()
-    .filter((path) => path.endsWith('.ts') && !path.startsWith('proto/gen/'))
+    .filter((path) => /\.tsx?$/.test(path) && !path.startsWith('proto/gen/'))
     .map((path) => {
       const text = readFileSync(join(projectDirectory, path), 'utf8');
       return { path, text, imports: findImports(path, text) };

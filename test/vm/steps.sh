@@ -47,6 +47,10 @@ step_init() {
 }
 
 step_add() {
+  # The first attempt is killed, with its ssh processes, during the installation.
+  setsid tsctl machine add admin@vm2 admin@vm3 &
+  on vm2 "timeout 1200 sh -c 'until [ -e /var/log/tallship-install.log ]; do sleep 2; done'"
+  kill -9 -- -$!
   tsctl machine add admin@vm2 admin@vm3
   prints "$all_ready" nodes
   # sudo logs every command line.
@@ -99,8 +103,77 @@ containers() {
 }
 agent_pid() { on "$1" systemctl show -p MainPID --value tsagent; }
 
+in_tunnel() { on "$1" sudo nsenter --net=/run/tallship/network/namespaces/wireguard "${@:2}"; }
+vxlan_sockets() { for vm in vm1 vm2 vm3; do on $vm 'ss -Huln sport = :4789'; done | wc -l; }
+
+# Prints the paths on which a marker from vm1 to vm2 can be read on the wire.
+readable_paths() {
+  on vm1 'sudo systemctl stop capture 2>/dev/null; sudo rm -f /run/capture.pcap
+    sudo systemd-run -q --collect -u capture tcpdump -i cluster0 --immediate-mode -U -Z root -w /run/capture.pcap udp'
+  eventually on vm1 "echo capture-begins >/dev/udp/$1/9; sudo grep -q capture-begins /run/capture.pcap"
+  eventually tsctl task exec wire_sender wget -qO- -U marker-overlay http://receiver/etc/hostname
+  eventually prints HTTP/ on vm1 "exec 3<>/dev/tcp/127.0.0.1/8099 && printf 'GET /marker-mesh HTTP/1.0\r\n\r\n' >&3 && timeout 60 cat <&3"
+  eventually on vm1 "echo capture-ends >/dev/udp/$1/9; sudo grep -q capture-ends /run/capture.pcap"
+  on vm1 "sudo systemctl stop capture; sudo grep -aoE 'marker-(overlay|mesh)' /run/capture.pcap | sort -u | xargs"
+}
+
+step_encryption() {
+  local address key
+  address=$(tsctl node inspect -f '{{.Status.Addr}}' vm2)
+  tsctl stack deploy -c - wire <<'END'
+services:
+  sender:
+    build: .
+    entrypoint: [sleep, "86400"]
+    init: true
+    deploy: { placement: { constraints: [node.hostname == vm1] } }
+  receiver:
+    build: .
+    entrypoint: [httpd, -f, -p, "80"]
+    init: true
+    ports: ["8099:80"]
+    deploy: { placement: { constraints: [node.hostname == vm2] } }
+END
+  # machine init has turned encryption on.
+  for vm in vm1 vm2; do
+    prints ts-wg in_tunnel $vm ip link show type wireguard
+    prints 'flags owner.*drop' on $vm sudo nft list table inet tallship-mesh
+  done
+  prints '^$' readable_paths "$address"
+
+  tsctl cluster update --data-path-encryption off
+  eventually prints '^3$' vxlan_sockets
+  prints '^marker-mesh marker-overlay$' readable_paths "$address"
+
+  tsctl cluster update --data-path-encryption on
+  eventually prints '^0$' vxlan_sockets
+  key=$(in_tunnel vm2 wg show ts-wg public-key)
+  tsctl cluster update --rotate-data-path-keys
+  eventually in_tunnel vm2 "wg show ts-wg public-key | grep -vF $key"
+  prints tallship-mesh on vm2 'sudo systemctl stop tsagent; sudo nft flush ruleset; sudo nft list tables; sudo systemctl start tsagent'
+  eventually tsctl info --node vm2
+  prints '^$' readable_paths "$address"
+  eventually tsctl network check
+  tsctl stack rm wire
+  eventually prints '^4$' eval 'containers | wc -l'
+}
+
+# The image has no client for Unix sockets, so the host's Python enters the container's root.
+ping_mounted_socket() {
+  local pid
+  pid=$(tsctl container inspect --node "$1" -f '{{.State.Pid}}' "$(tsctl ps --node "$1" -q --filter name=shop_app)")
+  on "$1" sudo python3 - <<END
+import os, socket
+os.chroot('/proc/$pid/root')
+client = socket.socket(socket.AF_UNIX)
+client.connect('/var/run/docker.sock')
+client.send(b'GET /_ping HTTP/1.0\r\n\r\n')
+print(client.recv(100))
+END
+}
+
 step_upgrade() {
-  local before pids=() task
+  local before pids=()
   eventually prints 'shop_app .* 3/3' tsctl service ls
   before=$(containers)
   prints '^4$' wc -l <<<"$before"
@@ -109,15 +182,71 @@ step_upgrade() {
   prints snapshot find ~/.config/tallship/snapshots -type f -size +0 -perm 600
   for k in 1 2 3; do [ "$(agent_pid vm$k)" != "${pids[k]}" ] || fail "the agent on vm$k was not restarted"; done
   [ "$(containers)" = "$before" ] || fail 'the upgrade restarted a container'
-  before=$(tsctl service ps -q --filter desired-state=running shop_app)
-  for task in $before; do
-    prints '^OK$' tsctl task exec "$task" curl -sS --unix-socket /var/run/docker.sock http://localhost/_ping
-  done
+  for vm in vm1 vm2 vm3; do prints '200 OK' ping_mounted_socket $vm; done
   has_rows vm1
   prints 'Nothing to upgrade' tsctl machine upgrade
 }
 
+step_autolock() {
+  local key
+  tsctl cluster update --autolock
+  key=$(tsctl cluster unlock-key -q)
+  on vm1 sudo systemctl reboot || [ $? = 255 ]
+  eventually on vm1 sudo test -e /run/tallship/locked
+  eventually prints 'cluster unlock' refused tsctl node ls
+  tsctl cluster unlock <<<"$key"
+  eventually prints "$all_ready" nodes
+  eventually has_rows vm1
+  tsctl cluster update --autolock=false
+}
+
+step_deb() {
+  local before pid
+  before=$(containers)
+  pid=$(agent_pid vm1)
+  on vm1 'cat >/tmp/tallship.deb && sudo apt-get -qy install /tmp/tallship.deb' <"$VM_DIR/tallship.deb"
+  prints /lib/systemd/ on vm1 systemctl show -p FragmentPath tsagent
+  [ "$(agent_pid vm1)" != "$pid" ] || fail 'the package did not restart the agent'
+  eventually prints "$all_ready" nodes
+  eventually containers
+  [ "$(containers)" = "$before" ] || fail 'the package restarted a container'
+  eventually has_rows vm1
+}
+
 spare_worker() { if [ "$(nodes_of shop_db)" = vm2 ]; then echo vm3; else echo vm2; fi; }
+
+step_privileges() {
+  local vm image nnp boot label=/proc/self/attr/current
+  prints '^tallship-manager$' on vm1 'ps -o user:32= -C tsmanager,nats-server | sort -u'
+  on vm1 'sudo -u tallship-manager test ! -w /run/tallship/agent.sock'
+  for vm in vm1 vm2; do
+    image=$(tsctl container inspect --node $vm -f '{{.Image}}' "$(tsctl ps --node $vm -q --filter name=shop_app | sed -n 1p)")
+    local run=(tsctl run --node $vm --entrypoint sh --user 0 --no-healthcheck --network none)
+    prints apparmor tsctl info --node $vm
+    for nnp in false true; do
+      "${run[@]}" -d --name confined --security-opt no-new-privileges=$nnp "$image" -c 'trap "exit 7" TERM; while :; do sleep 1; done'
+      prints '^tallship-default$' tsctl container inspect --node $vm -f '{{.AppArmorProfile}}' confined
+      prints 'tallship-default.*tallship-default' tsctl exec --node $vm confined cat $label /proc/1/attr/current
+      tsctl exec --node $vm confined sh -ec 'readlink /proc/1/exe; echo log >/proc/1/fd/1; sleep 60 & kill $!'
+      tsctl kill --node $vm -s TERM confined
+      eventually prints '^7$' tsctl container inspect --node $vm -f '{{.State.ExitCode}}' confined
+      tsctl rm --node $vm confined
+    done
+    prints 'Permission denied' refused "${run[@]}" --rm --security-opt systempaths=unconfined "$image" -c 'echo h >/proc/sysrq-trigger'
+    prints unconfined "${run[@]}" --rm --privileged "$image" -c "cat $label"
+    prints unconfined "${run[@]}" --rm --security-opt apparmor=unconfined "$image" -c "cat $label"
+    prints 'not loaded' refused "${run[@]}" --rm --security-opt apparmor=absent "$image" -c true
+    on $vm 'echo "profile own flags=(attach_disconnected) { file, signal, }" | sudo apparmor_parser -rK'
+    prints 'own .enforce' "${run[@]}" --rm --security-opt apparmor=own "$image" -c "cat $label"
+  done
+  "${run[@]}" -d --name confined --init --restart always "$image" -c 'sleep 9999'
+  boot=$(on vm2 cat /proc/sys/kernel/random/boot_id)
+  on vm2 sudo systemctl reboot || [ $? = 255 ]
+  eventually on vm2 "! grep $boot /proc/sys/kernel/random/boot_id"
+  eventually prints tallship-default tsctl exec --node vm2 confined cat /proc/1/attr/current
+  tsctl rm -f --node vm2 confined
+  eventually has_rows vm2
+}
 
 step_faults() {
   local vm
@@ -154,7 +283,7 @@ step_cloud_init() {
 }
 
 [ "$(id -u)" != 0 ] || fail 'the steps must not run as root'
-for step in ${*:-create init add deploy scale topology reboot upgrade faults remove cloud_init}; do
+for step in ${*:-create init add deploy scale topology encryption reboot privileges upgrade deb autolock faults remove cloud_init}; do
   [ $# != 0 ] || [ ! -e ~/passed/"$step" ] || continue
   echo "=== $step"
   start=$SECONDS

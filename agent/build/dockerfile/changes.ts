@@ -17,7 +17,7 @@ export function applyInstructions(config: ContainerDefaults, lines: readonly str
     if (!allowed.includes(keyword)) throw source.error(position, `${keyword} is not a valid change command`);
     const variables = (name: string): string | undefined => valueIn(settings.config.Env, name);
     try {
-      settings = applySetting(settings, instruction, { escape, variables }) ?? settings;
+      settings = applySetting(settings, instruction, { escape, variables, budget: source.budget }) ?? settings;
     } catch (error) {
       throw source.error(position, error instanceof Error ? error.message : String(error), error);
     }

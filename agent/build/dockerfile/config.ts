@@ -12,6 +12,8 @@ export interface Settings {
   readonly ownCommand: boolean;
 }
 
+/** The memory that an exposed port takes, in characters. */
+const portCost = 32;
 const defaultShell = ['/bin/sh', '-c'];
 
 /** The command of RUN, CMD or ENTRYPOINT in either form. */
@@ -38,10 +40,11 @@ function namedValues(text: string, rules: WordRules): [string, string][] {
 
 export function withEnvironment(env: readonly string[], pairs: readonly (readonly [string, string])[]): string[] {
   const result = [...env];
+  const firstIndexes = new Map(env.map((line, index) => [line.split('=', 1)[0], index] as const).toReversed());
   for (const [name, value] of pairs) {
-    const index = result.findIndex((line) => line.startsWith(`${name}=`));
-    if (index < 0) result.push(`${name}=${value}`);
-    else result[index] = `${name}=${value}`;
+    const index = firstIndexes.get(name) ?? result.length;
+    firstIndexes.set(name, index);
+    result[index] = `${name}=${value}`;
   }
   return result;
 }
@@ -67,7 +70,12 @@ export function applySetting(settings: Settings, instruction: Instruction, rules
     case 'WORKDIR':
       return change({ WorkingDir: joinDirectory(config.WorkingDir, expandWord(text, rules)) });
     case 'EXPOSE':
-      return change({ ExposedPorts: { ...config.ExposedPorts, ...keysOf(expandWords(text, rules).flatMap(portsOf)) } });
+      return change({
+        ExposedPorts: {
+          ...config.ExposedPorts,
+          ...keysOf(expandWords(text, rules).flatMap((word) => portsOf(word, rules))),
+        },
+      });
     case 'VOLUME':
       return change({ Volumes: { ...config.Volumes, ...keysOf(volumesOf(text, rules)) } });
     case 'STOPSIGNAL':
@@ -110,11 +118,12 @@ function volumesOf(text: string, rules: WordRules): string[] {
 }
 
 /** `80`, `80/udp`, `7000-7010/tcp`, and Docker's `host:container` of which only the container's part counts. */
-function portsOf(word: string): string[] {
+function portsOf(word: string, { budget }: WordRules): string[] {
   const [, first = '', last = first, protocol = 'tcp'] =
     /^(?:.*:)?(\d+)(?:-(\d+))?(?:\/(tcp|udp|sctp))?$/i.exec(word) ?? [];
   const [from, to] = [Number(first), Number(last)];
   if (first === '' || from < 1 || to > 65535 || to < from) throw new Error(`invalid containerPort: ${word}`);
+  budget?.spend((to - from + 1) * portCost);
   return Array.from({ length: to - from + 1 }, (_, index) => `${from + index}/${protocol.toLowerCase()}`);
 }
 

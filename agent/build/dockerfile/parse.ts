@@ -1,3 +1,4 @@
+import { limits } from './limits.ts';
 import type { Position, Source } from './source.ts';
 import { execForm, splitWords } from './words.ts';
 
@@ -125,9 +126,12 @@ class Lines {
 
 function readInstruction(lines: Lines, { text, position }: Line): Instruction {
   const { source } = lines;
+  if (text.length > limits.instructionLength) {
+    throw source.error(position, `the instruction is longer than ${limits.instructionLength >> 20} MiB`);
+  }
   const [word = ''] = /^\S+/.exec(text) ?? [];
   const keyword = word.toUpperCase();
-  if (!keywords.has(keyword)) throw source.error(position, `unknown instruction: ${word}`);
+  if (!keywords.has(keyword)) throw source.error(position, `unknown instruction: ${word.slice(0, 200)}`);
   const value = text.slice(word.length).trim();
   const { flags, rest } = splitFlags(value, withFlags.has(keyword));
   if (rest === '') throw source.error(position, `${keyword} requires at least one argument`);

@@ -1,4 +1,5 @@
 import { AppError } from '../../../proto/rpc/error.ts';
+import { ExpansionBudget, limits } from './limits.ts';
 
 /** A place in a Dockerfile, counted from 1 as editors do. */
 export interface Position {
@@ -6,12 +7,19 @@ export interface Position {
   readonly column: number;
 }
 
+export function checkDockerfileSize(name: string, size: number): void {
+  if (size > limits.fileBytes) throw new AppError('invalid', `${name} is larger than ${limits.fileBytes >> 20} MiB`);
+}
+
 /** Text of a Dockerfile, for errors that show the line at fault. */
 export class Source {
   readonly name: string;
   readonly lines: readonly string[];
+  /** Shared by all instructions, because each can multiply what earlier ones have set. */
+  readonly budget = new ExpansionBudget();
 
   constructor(name: string, text: string) {
+    checkDockerfileSize(name, text.length);
     this.name = name;
     this.lines = text.split(/\r?\n/);
   }
@@ -20,7 +28,7 @@ export class Source {
   error({ line, column }: Position, message: string, cause?: unknown): AppError {
     const shown = (this.lines[line - 1] ?? '').slice(0, 200);
     const number = String(line);
-    const pointer = `${' '.repeat(number.length)} | ${' '.repeat(Math.max(0, column - 1))}^`;
+    const pointer = `${' '.repeat(number.length)} | ${' '.repeat(Math.min(shown.length, Math.max(0, column - 1)))}^`;
     const text = `${this.name}:${line}:${column}: dockerfile parse error on line ${line}: ${message}\n${number} | ${shown}\n${pointer}`;
     return new AppError('invalid', text, cause);
   }

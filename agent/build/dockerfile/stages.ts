@@ -1,7 +1,8 @@
+import { limits } from './limits.ts';
 import type { Instruction, ParsedDockerfile } from './parse.ts';
 import type { Position, Source } from './source.ts';
 import { expandWord, splitWords } from './words.ts';
-import type { Variables } from './words.ts';
+import type { Variables, WordRules } from './words.ts';
 
 /** One FROM with everything up to the next. */
 export interface Stage {
@@ -28,17 +29,18 @@ export interface StagePlan {
 export function planStages(source: Source, { instructions, escape }: ParsedDockerfile, given: Variables): StagePlan {
   const globalArgs = new Map<string, string>();
   const variables: Variables = (name) => globalArgs.get(name) ?? given(name);
+  const rules = { escape, variables, budget: source.budget };
   const stages: Stage[] = [];
   let own: Instruction[] = [];
   for (const instruction of instructions) {
     const { keyword, position } = instruction;
     if (keyword === 'FROM') {
       own = [];
-      stages.push(at(source, position, () => readStage(instruction, own, stages, { escape, variables })));
+      stages.push(at(source, position, () => readStage(instruction, own, stages, rules)));
     } else if (stages.length > 0) own.push(instruction);
     else if (keyword !== 'ARG') throw source.error(position, 'no build stage in current context');
     else
-      for (const [name, value] of at(source, position, () => readArgs(instruction.text, { escape, variables }, given)))
+      for (const [name, value] of at(source, position, () => readArgs(instruction.text, rules, given)))
         globalArgs.set(name, value ?? '');
   }
   if (stages.length === 0) throw source.error({ line: 1, column: 1 }, 'no build stage in current context');
@@ -54,17 +56,13 @@ function at<T>(source: Source, position: Position, work: () => T): T {
   }
 }
 
-interface Rules {
-  readonly escape: string;
-  readonly variables: Variables;
-}
-
 function readStage(
   instruction: Instruction,
   instructions: readonly Instruction[],
   earlier: readonly Stage[],
-  rules: Rules,
+  rules: WordRules,
 ): Stage {
+  if (earlier.length === limits.stages) throw new Error(`more than ${limits.stages} stages`);
   const [image = '', as, name = '', ...rest] = instruction.text.split(/\s+/);
   if (rest.length > 0 || (as !== undefined && (as.toUpperCase() !== 'AS' || name === ''))) {
     throw new Error('FROM requires either one or three arguments');
@@ -88,7 +86,7 @@ function readStage(
 }
 
 /** The names of an ARG with their values: what was given, else the default, else undefined. */
-export function readArgs(text: string, rules: Rules, given: Variables): [string, string | undefined][] {
+export function readArgs(text: string, rules: WordRules, given: Variables): [string, string | undefined][] {
   return splitWords(text, rules.escape).map((word) => {
     const equals = word.indexOf('=');
     const name = equals < 0 ? word : word.slice(0, equals);

@@ -1,3 +1,4 @@
+import { ExpansionBudget, limits } from './limits.ts';
 import { withReplaced, withoutPrefix, withoutSuffix } from './pattern.ts';
 
 /**
@@ -11,6 +12,8 @@ export interface WordRules {
   /** Backslash, or the backtick by a directive. */
   readonly escape: string;
   readonly variables: Variables;
+  /** Without it, each text has a budget of its own. */
+  readonly budget?: ExpansionBudget;
 }
 
 interface Piece {
@@ -72,11 +75,14 @@ export function splitWords(text: string, escape: string): string[] {
 class Expansion {
   readonly #text: string;
   readonly #rules: WordRules;
+  readonly #budget: ExpansionBudget;
   #index = 0;
+  #depth = 0;
 
   constructor(text: string, rules: WordRules) {
     this.#text = text;
     this.#rules = rules;
+    this.#budget = rules.budget ?? new ExpansionBudget();
   }
 
   pieces(until = ''): Piece[] {
@@ -131,7 +137,15 @@ class Expansion {
 
   #variable(): string {
     this.#index++;
-    if (this.#text[this.#index] === '{') return this.#braced();
+    if (++this.#depth > limits.variableDepth)
+      throw new Error(`variables are nested more than ${limits.variableDepth} deep`);
+    const value = this.#text[this.#index] === '{' ? this.#braced() : this.#bare();
+    this.#depth--;
+    this.#budget.spend(value.length);
+    return value;
+  }
+
+  #bare(): string {
     const name = this.#name();
     return name === '' ? '$' : (this.#rules.variables(name) ?? '');
   }
@@ -157,6 +171,9 @@ class Expansion {
     }
     const first = this.#argument(operator.startsWith('/') ? '/' : '}');
     const second = operator.startsWith('/') && this.#text[this.#index - 1] === '/' ? this.#argument('}') : '';
+    // At worst, the pattern is compared and the replacement is inserted at every position.
+    const costPerPosition = 1 + first.length + (operator === '//' ? second.length : 0);
+    if (/^[#%/]/.test(operator)) this.#budget.spend((value ?? '').length * costPerPosition);
     return applyModifier(name, value, operator, first, second);
   }
 

@@ -40,7 +40,7 @@ interface CopyFlags {
 export async function copyStep(context: MountContext, instruction: Instruction, step: number): Promise<StageState> {
   const { session, state } = context;
   const { keyword, original } = instruction;
-  const rules = { escape: session.escape, variables: variablesOf(state) };
+  const rules = { escape: session.escape, variables: variablesOf(state), budget: session.context.dockerfile.budget };
   const flags = readFlags(instruction, rules);
   const words = (execForm(instruction.text) ?? instruction.text.split(/\s+/))
     .filter((word) => !isHeredoc(word))

@@ -43,7 +43,11 @@ export interface MountContext {
 
 /** `request`: the value of `--mount`; `index`: its number among the step's mounts. Errors are plain `Error`s. */
 export async function planMount(context: MountContext, request: string, index: number): Promise<PlannedMount> {
-  const rules = { escape: context.session.escape, variables: variablesOf(context.state) };
+  const rules = {
+    escape: context.session.escape,
+    variables: variablesOf(context.state),
+    budget: context.session.context.dockerfile.budget,
+  };
   const { type, options } = readMountOptions(request, (value) => expandWord(value, rules));
   const text = JSON.stringify([type, ...options]);
   switch (type) {

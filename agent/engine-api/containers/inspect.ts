@@ -33,7 +33,7 @@ export function showContainer(
     Platform: 'linux',
     MountLabel: '',
     ProcessLabel: '',
-    AppArmorProfile: config.security?.apparmor ?? '',
+    AppArmorProfile: container.appArmorProfile ?? config.security?.apparmor ?? '',
     ExecIDs: container.execIds.length === 0 ? null : container.execIds,
     HostConfig,
     GraphDriver: { Name: context.host.storageDriver, Data: {} },

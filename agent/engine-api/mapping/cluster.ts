@@ -3,7 +3,7 @@ import type { ClusterSpec } from '../../../proto/gen/tallship/v1/ClusterSpec.ts'
 import type { DataSpec } from '../../../proto/gen/tallship/v1/DataSpec.ts';
 import type { NodeSpec } from '../../../proto/gen/tallship/v1/NodeSpec.ts';
 import { convert, fields, key, sparse } from './mapping.ts';
-import { choice, count, invalid, map, number, text, toMs, uint32, word } from './values.ts';
+import { choice, count, flag, invalid, map, number, text, toMs, uint32, word } from './values.ts';
 
 export const nodeSpec = fields<NodeSpec>({
   labels: key('Labels', map),
@@ -49,7 +49,11 @@ export const clusterSpec = fields<ClusterSpec>({
   logEntriesForSlowFollowers: sparse('Raft.LogEntriesForSlowFollowers', count, 10_000),
   heartbeatPeriodMs: key('Dispatcher.HeartbeatPeriod', period, 1e9),
   certificateLifetimeMs: key('CAConfig.NodeCertExpiry', period, 90 * 24 * 3600e9),
+  forceRotate: key('CAConfig.ForceRotate', count),
+  autolock: key('EncryptionConfig.AutoLockManagers', flag, false),
   // Tallship extensions, shown once they are set.
+  dataPathEncryption: key('DataPath.Encryption', flag),
+  dataPathKeyGeneration: key('DataPath.KeyGeneration', uint32),
   evictionDelayMs: key('Dispatcher.EvictionDelay', delay),
   massEvictionIntervalMs: key('Dispatcher.MassEvictionInterval', delay),
   fenceLeaseMs: key('Dispatcher.FenceLease', delay),

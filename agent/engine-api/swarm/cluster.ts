@@ -4,6 +4,7 @@ import type { ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
 import type { ListRequestInput } from '../../../proto/gen/tallship/v1/ListRequest.ts';
 import { fieldOfKind, type KnownKind, type ObjectOfKind } from '../../../proto/model/index.ts';
 import { AppError, connect, type Client } from '../../../proto/rpc/index.ts';
+import { listAll, listCountedServices, type CountedService } from '../../../proto/rpc/list.ts';
 import { currentActor } from '../actor.ts';
 
 /** This host's place in a cluster. */
@@ -18,6 +19,8 @@ export interface SwarmMember {
 export interface ClusterOptions {
   /** Undefined outside of a cluster. */
   readonly member: () => SwarmMember | undefined;
+  /** Undefined unless the node is locked. */
+  readonly lockReason?: () => string | undefined;
   /** Path of the socket on which this host's manager answers. */
   readonly managerSocket: string;
 }
@@ -65,8 +68,12 @@ export class Cluster {
     return this.#options.member();
   }
 
+  get lockReason(): string | undefined {
+    return this.#options.lockReason?.();
+  }
+
   get control(): Client<'Control'> {
-    if (this.member === undefined) throw new AppError('unavailable', refusals.outside);
+    if (this.member === undefined) throw new AppError('unavailable', this.lockReason ?? refusals.outside);
     if (this.member.role !== 'manager') throw new AppError('unavailable', refusals.worker);
     this.#client ??= connect('Control', {
       address: `unix:${this.#options.managerSocket}`,
@@ -106,8 +113,16 @@ export class Cluster {
     narrow: Omit<ListRequestInput, 'kind'> = {},
     { timeoutMs = answerTimeoutMs }: TimeoutOptions = {},
   ): Promise<ObjectOfKind[K][]> {
-    const { objects } = await this.#ask((control) => control.list({ ...narrow, kind }, { timeoutMs }), timeoutMs);
+    const objects = await this.#ask(
+      (control) => listAll((page) => control.list(page, { timeoutMs }), { ...narrow, kind }),
+      timeoutMs,
+    );
     return objects.flatMap((object) => object[fieldOfKind[kind]] ?? []) as ObjectOfKind[K][];
+  }
+
+  listCountedServices(narrow: ListRequestInput): Promise<CountedService[]> {
+    const timeoutMs = answerTimeoutMs;
+    return this.#ask((control) => listCountedServices((page) => control.list(page, { timeoutMs }), narrow), timeoutMs);
   }
 
   /** By id, name or start of an id. */

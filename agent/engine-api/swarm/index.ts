@@ -1,4 +1,5 @@
 import type { Availability } from '../../../proto/gen/tallship/v1/Availability.ts';
+import type { StateEncryption } from '../../encryption/index.ts';
 import { networkRoutes } from '../networks.ts';
 import type { OwnApi } from '../open-engine-api.ts';
 import type { Route } from '../router.ts';
@@ -18,12 +19,12 @@ export { object as swarmSpec } from '../schema.ts';
 export { refusedSwarmKeys, toClusterSpec } from './swarm-spec.ts';
 
 /** The swarm half of the Docker Engine API, over the cluster that this host is a manager of. */
-export function openSwarmApi(options: ClusterOptions, own: OwnApi): Route<Handler>[] {
+export function openSwarmApi(options: ClusterOptions, own: OwnApi, encryption: StateEncryption): Route<Handler>[] {
   const cluster = new Cluster(options);
   own.signal.addEventListener('abort', () => cluster.close(), { once: true });
   void publishEvents(cluster, own.context.events, own.signal);
   return [
-    ...swarmRoutes(cluster),
+    ...swarmRoutes(cluster, encryption),
     ...nodeRoutes(cluster),
     ...serviceRoutes(cluster),
     ...taskRoutes(cluster),

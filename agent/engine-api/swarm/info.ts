@@ -23,7 +23,8 @@ export function infoRoutes(cluster: Cluster, context: ApiContext): Route<Handler
   ];
 }
 
-function stateOf({ member }: Cluster): string {
+function stateOf({ member, lockReason }: Cluster): string {
+  if (lockReason !== undefined) return 'locked';
   if (member === undefined) return 'inactive';
   return `active/${member.role === 'manager' ? 'manager' : 'worker'}`;
 }
@@ -33,7 +34,11 @@ const waitLimitMs = 3000;
 
 /** The part `Swarm`; undefined outside of a cluster. */
 async function describe(cluster: Cluster): Promise<object | undefined> {
-  const { member } = cluster;
+  const { member, lockReason } = cluster;
+  if (lockReason !== undefined) {
+    const unknown = { NodeID: '', NodeAddr: '', ControlAvailable: false, RemoteManagers: null };
+    return { ...unknown, LocalNodeState: 'locked', Error: lockReason };
+  }
   if (member === undefined) return undefined;
   const base = {
     NodeID: member.nodeId,

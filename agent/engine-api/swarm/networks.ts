@@ -69,10 +69,6 @@ function fits(network: Network, filters: Filters, used: ReadonlySet<string>): bo
 async function create(cluster: Cluster, body: NetworkBody): Promise<string> {
   await cluster.ready();
   refuseKeys(body, { 'IPAM.Config.AuxiliaryAddresses': 'exclude the addresses from IPRange instead' });
-  // Docker's users set it without a value.
-  if ((body.Options ?? {})['encrypted'] !== undefined) {
-    throw new AppError('invalid', 'Options.encrypted is not supported: overlay networks are not encrypted');
-  }
   const name = body.Name ?? '';
   const subnets = (body.IPAM?.Config ?? []).map(({ Subnet, Gateway, IPRange }) => ({
     cidr: Subnet ?? '',

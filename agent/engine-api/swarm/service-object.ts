@@ -1,5 +1,6 @@
+import type { TaskCounts } from '../../../proto/gen/tallship/v1/TaskCounts.ts';
 import type { UpdateState } from '../../../proto/gen/tallship/v1/UpdateState.ts';
-import { isFinal, isGlobal, isJob, type Network, type Service, type Task } from '../../../proto/model/index.ts';
+import { isGlobal, isJob, type Network, type Service } from '../../../proto/model/index.ts';
 import { ports } from '../mapping/service.ts';
 import { ingressAddresses, ingressNetwork } from './ingress.ts';
 import { showServiceSpec } from './service-spec.ts';
@@ -85,13 +86,13 @@ function showUpdate(service: Service): object {
 }
 
 /** How many tasks run and how many should, as `docker service ls` shows them. */
-export function countTasks(service: Service, tasks: readonly Task[]): object {
-  const { mode, replicas } = service.spec;
-  const current = tasks.filter((task) => task.specVersion === service.specVersion);
-  const wanted = tasks.filter((task) => task.desiredState === 'RUNNING' || task.desiredState === 'TASK_READY');
+export function showTaskCounts(
+  { spec: { mode, replicas } }: Service,
+  { running, desired, completed }: TaskCounts,
+): object {
   return {
-    RunningTasks: wanted.filter((task) => task.status.state === 'RUNNING').length,
-    DesiredTasks: isGlobal(mode) ? wanted.filter((task) => !isFinal(task.status.state)).length : replicas,
-    CompletedTasks: isJob(mode) ? current.filter((task) => task.status.state === 'COMPLETE').length : 0,
+    RunningTasks: running,
+    DesiredTasks: isGlobal(mode) ? desired : replicas,
+    CompletedTasks: isJob(mode) ? completed : 0,
   };
 }

@@ -3,6 +3,7 @@ import type { Service } from '../../../proto/model/index.ts';
 import { isEqual, serviceModes } from '../../../proto/model/index.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { narrowByFilters } from '../../../proto/rpc/list.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Filters } from '../filters.ts';
 import type { Route } from '../router.ts';
@@ -11,7 +12,7 @@ import type { Handler } from '../server.ts';
 import type { Cluster } from './cluster.ts';
 import { sendLogs } from './logs.ts';
 import { credentialsOf, versionOf } from './request.ts';
-import { countTasks, showService } from './service-object.ts';
+import { showService, showTaskCounts } from './service-object.ts';
 import { refusedKeys, toServiceSpec, updateServiceSpec } from './service-spec.ts';
 import { contextOf } from './context.ts';
 
@@ -35,20 +36,20 @@ export function serviceRoutes(cluster: Cluster): Route<Handler>[] {
 
 async function list(cluster: Cluster, exchange: Exchange): Promise<void> {
   const filters = exchange.filters(['id', 'label', 'mode', 'name', 'runtime']);
-  const services = (await cluster.list('SERVICE')).filter((service) => !service.removing && fits(service, filters));
+  const narrow = narrowByFilters((key) => filters.get(key));
+  const listed = exchange.flag('status')
+    ? await cluster.listCountedServices(narrow)
+    : (await cluster.list('SERVICE', narrow)).map((service) => ({ service, counts: undefined }));
+  const rows = listed.filter(({ service }) => !service.removing && fits(service, filters));
   const context = await contextOf(
     cluster,
-    services.map(({ spec }) => spec.task),
+    rows.map(({ service }) => service.spec.task),
   );
-  const tasks =
-    exchange.flag('status') && services.length > 0
-      ? Map.groupBy(await cluster.list('TASK'), (task) => task.serviceId)
-      : undefined;
   exchange.send(
     200,
-    services.map((service) => ({
+    rows.map(({ service, counts }) => ({
       ...showService(service, context),
-      ...(tasks === undefined ? {} : { ServiceStatus: countTasks(service, tasks.get(service.id) ?? []) }),
+      ...(counts && { ServiceStatus: showTaskCounts(service, counts) }),
     })),
   );
 }

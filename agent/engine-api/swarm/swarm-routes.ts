@@ -1,16 +1,18 @@
 import { AppError } from '../../../proto/rpc/error.ts';
+import type { StateEncryption } from '../../encryption/index.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Route } from '../router.ts';
 import { object } from '../schema.ts';
 import type { Handler } from '../server.ts';
 import type { Cluster } from './cluster.ts';
+import { lockRoutes } from './lock-routes.ts';
 import { versionOf } from './request.ts';
 import { refusedSwarmKeys, showCluster, toClusterSpec } from './swarm-spec.ts';
 import { describeRoot } from './trust.ts';
 
 const metricsTimeoutMs = 5000;
 
-export function swarmRoutes(cluster: Cluster): Route<Handler>[] {
+export function swarmRoutes(cluster: Cluster, encryption: StateEncryption): Route<Handler>[] {
   return [
     {
       method: 'GET',
@@ -29,36 +31,22 @@ export function swarmRoutes(cluster: Cluster): Route<Handler>[] {
         exchange.stream('text/plain; version=0.0.4').end(text);
       },
     },
-    { method: 'POST', pattern: '/swarm/update', handler: (exchange) => update(cluster, exchange) },
-    {
-      method: 'GET',
-      pattern: '/swarm/unlockkey',
-      handler: async (exchange) => {
-        await cluster.ready();
-        // Docker's answer where managers do not lock themselves.
-        exchange.send(200, { UnlockKey: '' });
-      },
-    },
-    {
-      method: 'POST',
-      pattern: '/swarm/unlock',
-      handler: () => {
-        if (cluster.member === undefined) throw new AppError('unavailable', 'This node is not part of a swarm');
-        throw new AppError('failedPrecondition', 'swarm is not locked');
-      },
-    },
+    { method: 'POST', pattern: '/swarm/update', handler: (exchange) => update(cluster, encryption, exchange) },
+    ...lockRoutes(cluster, encryption),
   ];
 }
 
-async function update(cluster: Cluster, exchange: Exchange): Promise<void> {
+async function update(cluster: Cluster, encryption: StateEncryption, exchange: Exchange): Promise<void> {
   const { id, spec: present } = await cluster.find('CLUSTER', '');
   const version = versionOf(exchange, 'swarm');
-  if (exchange.flag('rotateManagerUnlockKey')) {
-    throw new AppError('invalid', 'rotateManagerUnlockKey is not supported: autolock is not available');
-  }
   const spec = toClusterSpec(await exchange.json(object, refusedSwarmKeys), present);
+  const unlockKey = exchange.flag('rotateManagerUnlockKey');
+  if (unlockKey && !spec.autolock)
+    throw new AppError('invalid', 'cannot rotate the unlock key: autolock is not turned on');
   await cluster.change('CLUSTER', spec.name, { action: 'UPDATE', object: { cluster: { id, version, spec } } });
   if (exchange.flag('rotateWorkerToken')) await cluster.control.rotateToken({ role: 'WORKER' });
   if (exchange.flag('rotateManagerToken')) await cluster.control.rotateToken({ role: 'MANAGER' });
+  if (unlockKey) await encryption.rotate({ unlockKey });
+  else if (spec.autolock !== present.autolock) await encryption.applyChange();
   exchange.send(200);
 }

@@ -1,6 +1,7 @@
 import type { ClusterSpec } from '../../../proto/gen/tallship/v1/ClusterSpec.ts';
 import { defaultDataPathPort } from '../../../proto/model/address-plan.ts';
 import type { Cluster } from '../../../proto/model/index.ts';
+import { isRootRotating } from '../../../proto/model/root-rotation.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { clusterSpec } from '../mapping/cluster.ts';
 import { key, merge, overlay, type Json } from '../mapping/mapping.ts';
@@ -12,11 +13,9 @@ import type { TlsInfo } from './trust.ts';
 
 export const refusedSwarmKeys: Readonly<Record<string, string>> = {
   Labels: '',
-  'EncryptionConfig.AutoLockManagers': 'store manager state on an encrypted disk',
   'CAConfig.ExternalCAs': 'certificates are issued by the built-in CA',
-  'CAConfig.SigningCACert': 'the root CA cannot be rotated',
-  'CAConfig.SigningCAKey': 'the root CA cannot be rotated',
-  'CAConfig.ForceRotate': 'the root CA cannot be rotated',
+  'CAConfig.SigningCACert': 'the managers generate the root CA themselves',
+  'CAConfig.SigningCAKey': 'the managers generate the root CA themselves',
   'TaskDefaults.LogDriver': 'set the log driver per service or in agent.yaml',
 };
 
@@ -25,7 +24,6 @@ const fixed = {
   Labels: {},
   Raft: { ElectionTick: 10, HeartbeatTick: 1 },
   TaskDefaults: {},
-  EncryptionConfig: { AutoLockManagers: false },
 } as const;
 
 /** Settings that the request omits or repeats keep their stored value. */
@@ -52,7 +50,7 @@ export function showCluster(cluster: Cluster, tls: TlsInfo): object {
     ...showMeta(cluster),
     Spec: showClusterSpec(cluster.spec),
     TLSInfo: tls,
-    RootRotationInProgress: false,
+    RootRotationInProgress: isRootRotating(cluster),
     DefaultAddrPool: pools.length === 0 ? ['10.0.0.0/8'] : pools.map(({ cidr }) => cidr),
     SubnetSize: pools[0]?.subnetPrefix ?? 24,
     DataPathPort: cluster.spec.dataPathPort || defaultDataPathPort,

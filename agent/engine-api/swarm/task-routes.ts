@@ -1,5 +1,7 @@
+import { pipeline } from 'node:stream/promises';
 import { isUpToDate, type Service, type Task } from '../../../proto/model/index.ts';
 import { nodesByAnyId, withCurrentNode } from '../../../proto/model/node-ids.ts';
+import { narrowByFilters } from '../../../proto/rpc/list.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Filters } from '../filters.ts';
 import type { Route } from '../router.ts';
@@ -8,6 +10,9 @@ import type { Cluster } from './cluster.ts';
 import { sendLogs } from './logs.ts';
 import { contextOf } from './context.ts';
 import { desiredStateOf, showTask } from './task-object.ts';
+
+/** Longer lists are streamed, because all tasks together can exceed the maximum length of a string. */
+const batchTasksMax = 1000;
 
 export function taskRoutes(cluster: Cluster): Route<Handler>[] {
   return [
@@ -45,12 +50,22 @@ async function list(cluster: Cluster, exchange: Exchange): Promise<void> {
   const services = await Promise.all(filters.get('service').map((reference) => cluster.find('SERVICE', reference)));
   const nodes = await Promise.all(filters.get('node').map((reference) => cluster.find('NODE', reference)));
   const tasks = await cluster.list('TASK', {
+    ...narrowByFilters((key) => filters.get(key)),
     serviceIds: services.map(({ id }) => id),
     nodeIds: nodes.map(({ id }) => id),
   });
   const fresh = filters.flag('_up-to-date') === true ? await freshTest(cluster, services) : (): boolean => true;
   const found = tasks.filter((task) => fits(task, filters) && fresh(task));
-  exchange.send(200, await show(cluster, found));
+  if (found.length <= batchTasksMax) exchange.send(200, await show(cluster, found));
+  else await pipeline(showInBatches(cluster, found), exchange.stream('application/json'));
+}
+
+async function* showInBatches(cluster: Cluster, tasks: readonly Task[]): AsyncGenerator<string> {
+  for (let start = 0; start < tasks.length; start += batchTasksMax) {
+    const shown = await show(cluster, tasks.slice(start, start + batchTasksMax));
+    yield (start === 0 ? '[' : ',') + JSON.stringify(shown).slice(1, -1);
+  }
+  yield ']\n';
 }
 
 async function freshTest(cluster: Cluster, known: readonly Service[]): Promise<(task: Task) => boolean> {
@@ -75,15 +90,15 @@ function fits(task: Task, filters: Filters): boolean {
 
 async function show(cluster: Cluster, tasks: readonly Task[]): Promise<object[]> {
   if (tasks.length === 0) return [];
-  const isAttached = tasks.some((task) => task.endpointIds.length > 0);
+  const endpointIds = tasks.flatMap((task) => task.endpointIds);
   const [context, services, nodes, endpoints] = await Promise.all([
     contextOf(
       cluster,
       tasks.map(({ spec }) => spec),
     ),
-    cluster.list('SERVICE'),
+    cluster.list('SERVICE', { ids: [...new Set(tasks.map((task) => task.serviceId))] }),
     cluster.list('NODE'),
-    isAttached ? cluster.list('ENDPOINT', { serviceIds: [...new Set(tasks.map((task) => task.serviceId))] }) : [],
+    endpointIds.length > 0 ? cluster.list('ENDPOINT', { ids: endpointIds }) : [],
   ]);
   const byId = new Map(endpoints.map((endpoint) => [endpoint.id, endpoint]));
   const owners = new Map(services.map((service) => [service.id, service]));

@@ -7,11 +7,16 @@ const getEntries = subsystem | 1;
 const deleteEntry = subsystem | 2;
 const tuple = { original: 1, reply: 2, addresses: 1, protocol: 2 };
 const part = { source: { ipv4: 1, ipv6: 3 }, destination: { ipv4: 2, ipv6: 4 }, protocol: 1, destinationPort: 3 };
+const tcp = 6;
 const udp = 17;
+const attribute = { status: 3, id: 12, statusMask: 26 };
+const seenReply = 2;
 
-/** Datagrams that the kernel treats alike, because they belong together. */
 export interface ConntrackEntry {
-  /** Where the first datagram was sent to. */
+  readonly id: number;
+  readonly isAnswered: boolean;
+  readonly source: string;
+  /** Where the first packet was sent to. */
   readonly destination: string;
   readonly port: number;
   /** Who got it in the end. */
@@ -28,23 +33,40 @@ export async function deleteConntrackEntries(
 ): Promise<void> {
   const entries = await netlink.dump(getEntries, Buffer.alloc(4));
   const chosen = entries.filter((entry) => {
-    const conntrackEntry = parseConntrackEntry(entry);
+    const conntrackEntry = parseConntrackEntry(entry, udp);
     return conntrackEntry !== undefined && choose(conntrackEntry);
   });
   await netlink.applyAll(chosen.map(removal), ['ENOENT']);
 }
 
+export async function readUdpEntries(netlink: Netlink): Promise<ConntrackEntry[]> {
+  return (await netlink.dump(getEntries, Buffer.alloc(4))).flatMap((entry) => parseConntrackEntry(entry, udp) ?? []);
+}
+
+/** TCP connections that have had no reply. Old kernels ignore the status filter and send every entry. */
+export async function listUnansweredConnections(netlink: Netlink): Promise<ConntrackEntry[]> {
+  const filter = encodeAttributes([
+    { type: attribute.status, value: Buffer.alloc(4) },
+    { type: attribute.statusMask, value: Buffer.from([0, 0, 0, seenReply]) },
+  ]);
+  const entries = await netlink.dump(getEntries, Buffer.concat([Buffer.alloc(4), filter]));
+  return entries.flatMap((entry) => parseConntrackEntry(entry, tcp) ?? []).filter(({ isAnswered }) => !isAnswered);
+}
+
 /** Undefined for other protocols. */
-function parseConntrackEntry({ body }: Message): ConntrackEntry | undefined {
+function parseConntrackEntry({ body }: Message, wanted: number): ConntrackEntry | undefined {
   const entry = decodeAttributes(body.subarray(4));
   const [original, reply] = [entry.get(tuple.original), entry.get(tuple.reply)].map(decodeAttributes);
   const protocol = decodeAttributes(original?.get(tuple.protocol));
-  if (protocol.get(part.protocol)?.[0] !== udp) return undefined;
+  if (protocol.get(part.protocol)?.[0] !== wanted) return undefined;
   const address = (end: Attributes | undefined, { ipv4, ipv6 }: { readonly ipv4: number; readonly ipv6: number }) => {
     const addresses = decodeAttributes(end?.get(tuple.addresses));
     return readAddress(addresses.get(ipv4) ?? addresses.get(ipv6));
   };
   return {
+    id: entry.get(attribute.id)?.readUInt32BE() ?? 0,
+    isAnswered: ((entry.get(attribute.status)?.readUInt32BE() ?? 0) & seenReply) !== 0,
+    source: address(original, part.source),
     destination: address(original, part.destination),
     port: protocol.get(part.destinationPort)?.readUInt16BE() ?? 0,
     answerer: address(reply, part.source),

@@ -33,6 +33,8 @@ export {
 } from './neighbour.ts';
 export type { ForwardingEntry, Neighbour } from './neighbour.ts';
 export type { Message } from './wire.ts';
-export { addressBytes } from './wire.ts';
+export { addressBytes, readAddress } from './wire.ts';
+export { listenToTraces, type TraceEvent } from './nftrace.ts';
 export * from './nftables.ts';
-export { deleteConntrackEntries } from './conntrack.ts';
+export { deleteConntrackEntries, listUnansweredConnections, readUdpEntries } from './conntrack.ts';
+export * from './nft-counters.ts';

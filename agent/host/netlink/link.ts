@@ -18,7 +18,7 @@ import type { Attribute, Attributes, Message } from './wire.ts';
 
 /** What makes a link the kind it is. Options that are absent have the kernel's defaults. */
 export type LinkKind =
-  | { readonly kind: 'bridge' }
+  | { readonly kind: 'bridge' | 'wireguard' }
   | { readonly kind: 'veth'; readonly peer: VethPeer }
   | { readonly kind: 'macvlan'; readonly parentIndex: number; readonly mode: keyof typeof macvlanModes }
   | { readonly kind: 'vlan'; readonly parentIndex: number; readonly vlanId: number }
@@ -119,6 +119,7 @@ function commonAttributes(link: Pick<NewLink, 'name' | 'mac' | 'mtu' | 'namespac
 function kindData(kind: LinkKind): Attribute[] {
   switch (kind.kind) {
     case 'bridge':
+    case 'wireguard':
       return [];
     case 'veth':
       return [{ type: 1, value: Buffer.concat([header({}), encodeAttributes(commonAttributes(kind.peer))]) }];
@@ -149,11 +150,14 @@ export interface LinkChange {
   /** 0 takes it out of its bridge. */
   readonly masterIndex?: number;
   readonly name?: string;
+  /** An open descriptor of the namespace to move it to. */
+  readonly namespace?: number;
 }
 
 export function changeLink(index: number, change: LinkChange, label = String(index)): KernelRequest {
   const attributes: Attribute[] = [
     ...(change.name === undefined ? [] : [{ type: attribute.name, value: text(change.name) }]),
+    ...(change.namespace === undefined ? [] : [{ type: attribute.namespace, value: u32(change.namespace) }]),
     ...(change.mac === undefined ? [] : [{ type: attribute.mac, value: macBytes(change.mac) }]),
     ...(change.mtu === undefined ? [] : [{ type: attribute.mtu, value: u32(change.mtu) }]),
     ...(change.masterIndex === undefined ? [] : [{ type: attribute.master, value: u32(change.masterIndex) }]),

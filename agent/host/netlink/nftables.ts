@@ -30,11 +30,12 @@ const message = {
   newRule: 6,
   deleteRule: 8,
   newSet: 9,
+  deleteSet: 11,
   newElements: 12,
   deleteElements: 14,
 } as const;
 const families = { ipv4: 2, ipv6: 10 } as const;
-const localOutput = 3;
+const hookNumbers = { input: 1, output: 3 } as const;
 const setFlag = { anonymous: 1, constant: 2, map: 8 };
 /** Kinds of values as the `nft` program shows them; the kernel looks at verdicts only. */
 const valueType = { number: 4, ipv4: 7, ipv6: 8, verdict: 0xffffff00 } as const;
@@ -49,7 +50,7 @@ function u32be(value: number): Buffer {
   return buffer;
 }
 
-function change(
+export function change(
   kind: keyof typeof message,
   { family, name }: NftTable,
   what: string,
@@ -74,9 +75,11 @@ export const deleteTable = (table: NftTable): KernelRequest =>
 export interface NftHook {
   readonly type: 'nat' | 'filter';
   readonly priority: number;
+  /** `output` by default. */
+  readonly at?: keyof typeof hookNumbers;
 }
 
-/** With a hook it sees all packets that programs of the namespace send. */
+/** With a hook it sees all packets that programs in the namespace send, or receive. */
 export function newChain({ table, name }: NftChain, hook?: NftHook): KernelRequest {
   const hooked: Attribute[] =
     hook === undefined
@@ -85,7 +88,7 @@ export function newChain({ table, name }: NftChain, hook?: NftHook): KernelReque
           {
             type: 4,
             value: [
-              { type: 1, value: u32be(localOutput) },
+              { type: 1, value: u32be(hookNumbers[hook.at ?? 'output']) },
               { type: 2, value: u32be(hook.priority) },
             ],
           },
@@ -153,10 +156,16 @@ const unnamed = '__map%d';
 
 /** An unnamed map from 0, 1, 2 ... to addresses, for one rule of the same transaction. */
 export function newNumberMap(table: NftTable, id: number, addresses: readonly Uint8Array[]): KernelRequest[] {
-  const set = change('newSet', table, 'a map', [
+  const map = { table, name: unnamed, id };
+  return [newSlotMap(map), ...addSlots(map, [...addresses.entries()])];
+}
+
+/** An empty map from numbers to addresses. */
+export function newSlotMap({ table, name, id = 0 }: NftSet): KernelRequest {
+  return change('newSet', table, 'a map', [
     { type: 1, value: text(table.name) },
-    { type: 2, value: text(unnamed) },
-    { type: 3, value: u32be(setFlag.anonymous | setFlag.constant | setFlag.map) },
+    { type: 2, value: text(name) },
+    { type: 3, value: u32be(setFlag.map | (name === unnamed ? setFlag.anonymous | setFlag.constant : 0)) },
     { type: 4, value: u32be(valueType.number) },
     { type: 5, value: u32be(4) },
     { type: 6, value: u32be(valueType[table.family]) },
@@ -164,13 +173,33 @@ export function newNumberMap(table: NftTable, id: number, addresses: readonly Ui
     { type: 10, value: u32be(id) },
     { type: 13, value: hostByteOrder },
   ]);
-  const numbered = addresses.map((address, index) => {
-    // The generated number stands in its register as the machine writes it.
-    const key = Buffer.alloc(4);
-    key.writeUInt32LE(index);
-    return { key, data: [{ type: 1, value: address }] };
-  });
-  return [set, ...elements('newElements', { table, name: unnamed, id }, numbered)];
+}
+
+/** Generated numbers are in host byte order. */
+const slotKey = (slot: number): Uint8Array => new Uint8Array(Uint32Array.of(slot).buffer);
+
+export const addSlots = (map: NftSet, slots: readonly (readonly [number, Uint8Array])[]): KernelRequest[] =>
+  elements(
+    'newElements',
+    map,
+    slots.map(([slot, value]) => ({ key: slotKey(slot), data: [{ type: 1, value }] })),
+  );
+
+export const removeSlots = (map: NftSet, slots: readonly number[]): KernelRequest[] =>
+  removeAddresses(map, slots.map(slotKey));
+
+export const deleteSet = ({ table, name }: NftSet): KernelRequest =>
+  change('deleteSet', table, `set ${name}`, [
+    { type: 1, value: text(table.name) },
+    { type: 2, value: text(name) },
+  ]);
+
+/** Loads a random one of a named map's `count` addresses. */
+export function loadRandom(map: string, count: number): NftExpression[] {
+  return [
+    expression('numgen', numbered([1, register], [2, count], [3, 1])),
+    expression('lookup', [{ type: 1, value: text(map) }, ...numbered([2, register], [3, register])]),
+  ];
 }
 
 interface Element {
@@ -231,14 +260,14 @@ export function addJump(map: NftSet, address: Uint8Array, chain: string): Kernel
   return elements('newElements', map, [{ key: address, data: verdict }]);
 }
 
-function expression(name: string, attributes: readonly Attribute[]): Attribute[] {
+export function expression(name: string, attributes: readonly Attribute[]): Attribute[] {
   return [
     { type: 1, value: text(name) },
     { type: 2, value: attributes },
   ];
 }
 
-const numbered = (...values: readonly (readonly [type: number, value: number])[]): Attribute[] =>
+export const numbered = (...values: readonly (readonly [type: number, value: number])[]): Attribute[] =>
   values.map(([type, value]) => ({ type, value: u32be(value) }));
 
 /** Loads the packet's destination address. */

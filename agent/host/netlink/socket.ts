@@ -149,6 +149,33 @@ export class Netlink implements Disposable {
     });
   }
 
+  /**
+   * Like `dump`, but on this thread, which costs a fraction. Only for dumps that the kernel serves without a lock, and whose reader
+   * tolerates concurrent changes.
+   */
+  dumpInline(type: number, body: Buffer): Promise<Message[]> {
+    return this.#exclusive(async () => {
+      const sequence = this.#sequence++;
+      const request = encodeMessage({ type, flags: requestFlag.request | requestFlag.dump, sequence }, body);
+      checked(send(this.#socket, request, request.length, 0), 'send a netlink message');
+      const messages: Message[] = [];
+      while (messages.length < inlineMessagesMax) {
+        const bytes = checked(
+          receive(this.#socket, inlineBuffer, inlineBuffer.length, doNotWait),
+          'read a netlink dump',
+        );
+        for (const message of decodeMessages(Buffer.from(inlineBuffer.subarray(0, bytes)))) {
+          if (message.sequence !== sequence) continue;
+          if (message.type === messageType.done) return messages;
+          const error = message.type === messageType.error ? refusal(message, 'read a netlink dump') : undefined;
+          if (error !== undefined) throw error;
+          messages.push(message);
+        }
+      }
+      throw new AppError('internal', 'a netlink dump is larger than expected');
+    });
+  }
+
   /** Sends one request and gives back the kernel's single answer, e.g. one link. */
   ask(request: KernelRequest): Promise<Message> {
     return this.#exclusive(async () => {
@@ -253,6 +280,9 @@ export class Netlink implements Disposable {
 /** Large, and needed for a moment by each answer: used again instead of left to the garbage collector. */
 const spareBuffers: Buffer[] = [];
 const spareBuffersMax = 8;
+/** The kernel sends dumps in datagrams of at most 32 KiB. */
+const inlineBuffer = Buffer.allocUnsafeSlow(64 << 10);
+const inlineMessagesMax = 128;
 
 function receiveWaiting(socket: number, buffer: Buffer): Promise<number> {
   return new Promise((resolve) => {

@@ -1,10 +1,10 @@
 import { blockSize } from './entry.ts';
 import type { ByteString, DataRange, EntryType, TarEntry } from './entry.ts';
-import { parseHeader } from './header.ts';
+import { numberField, parseHeader } from './header.ts';
 import type { RawHeader } from './header.ts';
 import { parsePax, paxAttributes, paxNumber } from './pax.ts';
 import type { PaxRecords } from './pax.ts';
-import { LeadingMap, checkedRanges, oldGnuRanges, paxRanges } from './sparse.ts';
+import { LeadingMap, checkedRanges, oldGnuRanges, paxRanges, rangesMax } from './sparse.ts';
 
 /** Gets what a `TarReader` finds, in the archive's order. Whatever it throws ends the reading. */
 export interface TarSink {
@@ -17,6 +17,10 @@ export interface TarSink {
 
 /** Extended headers are small; a larger one is an attack on the memory. */
 const extensionBytesMax = 1 << 20;
+/** Of all extended headers that apply to one entry, global ones included. */
+const entryExtensionBytesMax = 4 << 20;
+/** Global records are applied to every entry again. */
+const globalRecordsMax = 64;
 
 const types: Readonly<Record<string, EntryType>> = {
   '\0': 'file',
@@ -54,6 +58,9 @@ export class TarReader {
   #longName: ByteString | undefined;
   #longLink: ByteString | undefined;
   #extensionType = '';
+  #extensionBytes = 0;
+  /** What is still unchecked of the second zero block that ends an archive. */
+  #endBytes = blockSize;
   #sparseNumbers: number[] = [];
   #leadingMap = new LeadingMap();
   #ranges: readonly DataRange[] | undefined;
@@ -70,6 +77,9 @@ export class TarReader {
   write(chunk: Buffer): void {
     let offset = 0;
     while (offset < chunk.length && this.#state !== 'ended') offset += this.#step(chunk.subarray(offset));
+    const end = chunk.subarray(offset, offset + this.#endBytes);
+    this.#endBytes -= end.length;
+    if (end.some((byte) => byte !== 0)) throw new Error('has a zeroed header before its end');
   }
 
   /** Call it at the end of the input: throws when the archive stops in the middle of an entry. */
@@ -135,7 +145,11 @@ export class TarReader {
   }
 
   #startExtension(header: RawHeader): void {
-    if (header.size > extensionBytesMax) throw new Error('has an extended header that is too large');
+    if (header.size < 0) throw new Error('has an extended header with an invalid size');
+    this.#extensionBytes += header.size;
+    if (header.size > extensionBytesMax || this.#extensionBytes > entryExtensionBytesMax) {
+      throw new Error('has an extended header that is too large');
+    }
     this.#extensionType = header.typeFlag;
     this.#left = header.size;
     this.#padding = paddingOf(header.size);
@@ -150,6 +164,7 @@ export class TarReader {
     else if (this.#extensionType === 'K') this.#longLink = text();
     else if (this.#extensionType === 'g') parsePax(data, this.#globals, []);
     else parsePax(data, this.#records, this.#sparseRecords);
+    if (this.#globals.size > globalRecordsMax) throw new Error('has too many global extended header records');
   }
 
   #startEntry(raw: RawHeader, block: Buffer): void {
@@ -173,7 +188,7 @@ export class TarReader {
   #firstSparseBlock(block: Buffer): void {
     const { numbers, more } = oldGnuRanges(block, false);
     this.#sparseNumbers = numbers;
-    this.#position = Number.parseInt(block.toString('latin1', 483, 495), 8);
+    this.#position = numberField(block, 483, 12);
     if (more) this.#state = 'sparseBlocks';
     else this.#announce(numbers, this.#position);
   }
@@ -181,6 +196,7 @@ export class TarReader {
   #sparseBlock(block: Buffer): void {
     const { numbers, more } = oldGnuRanges(block, true);
     this.#sparseNumbers.push(...numbers);
+    if (this.#sparseNumbers.length > 2 * rangesMax) throw new Error('has a sparse file map that is too large');
     if (!more) this.#announce(this.#sparseNumbers, this.#position);
   }
 
@@ -196,11 +212,14 @@ export class TarReader {
     const entry = this.#makeEntry(sparseNumbers, sparseSize);
     this.#ranges = entry.ranges;
     const stored = entry.ranges?.reduce((sum, { length }) => sum + length, 0);
-    if (stored !== undefined && stored !== this.#left) throw new Error('has a corrupt sparse file map');
+    const fits = stored === undefined ? this.#left <= entry.size : stored === this.#left;
+    if (!fits) throw new Error('has a corrupt sparse file map');
     this.#rangeIndex = 0;
     this.#position = entry.ranges?.[0]?.offset ?? 0;
     this.#records = new Map();
     this.#sparseRecords = [];
+    this.#extensionBytes = 0;
+    for (const [keyword, value] of this.#globals) this.#extensionBytes += keyword.length + value.length;
     this.#longName = undefined;
     this.#longLink = undefined;
     this.#sink.entry(entry);
@@ -226,8 +245,8 @@ export class TarReader {
       path,
       linkPath: bytes('linkpath') ?? this.#longLink ?? header.linkName,
       mode: header.mode,
-      uid: paxNumber(records, 'uid', header.uid),
-      gid: paxNumber(records, 'gid', header.gid),
+      uid: checkedId(paxNumber(records, 'uid', header.uid)),
+      gid: checkedId(paxNumber(records, 'gid', header.gid)),
       size,
       mtime: paxNumber(records, 'mtime', header.mtime),
       deviceMajor: header.deviceMajor,
@@ -257,6 +276,11 @@ export class TarReader {
     this.#sink.end();
     this.#state = this.#padding === 0 ? 'header' : 'padding';
   }
+}
+
+function checkedId(id: number): number {
+  if (!Number.isInteger(id) || Math.abs(id) >= 2 ** 32) throw new Error(`has an entry with the invalid owner ${id}`);
+  return id;
 }
 
 function paddingOf(size: number): number {

@@ -2,7 +2,8 @@ import type { DataRange } from './entry.ts';
 import { numberField } from './header.ts';
 
 /** Keeps a hostile map from filling the memory. */
-const rangesMax = 1_000_000;
+export const rangesMax = 1_000_000;
+const digitsMax = 32;
 
 /** Checks that ranges are in order and inside the file, so that an unpacker can trust them. */
 export function checkedRanges(numbers: readonly number[], size: number): DataRange[] {
@@ -43,16 +44,17 @@ export function paxRanges(records: readonly [string, string][]): number[] | unde
  * a whole block. Fed block by block; `numbers` is there once the map is complete.
  */
 export class LeadingMap {
-  #text = '';
+  readonly #read: number[] = [];
+  #unfinished = '';
   numbers: number[] | undefined;
 
   add(block: Buffer): void {
-    this.#text += block.toString('latin1').replace(/\0+$/, '');
-    const lines = this.#text.split('\n');
-    const count = Number(lines[0]);
-    if (lines.length > 1 && !(Number.isInteger(count) && count >= 0 && count <= rangesMax)) {
-      throw new Error('has a corrupt sparse file map');
-    }
-    if (lines.length > 1 && lines.length >= 2 * count + 2) this.numbers = lines.slice(1, 2 * count + 1).map(Number);
+    const lines = (this.#unfinished + block.toString('latin1')).split('\n');
+    this.#unfinished = lines.pop() ?? '';
+    this.#read.push(...lines.map(Number));
+    const [count = 0] = this.#read;
+    if (!Number.isInteger(count) || count < 0 || count > rangesMax) throw new Error('has a corrupt sparse file map');
+    if (this.#read.length > 2 * count) this.numbers = this.#read.slice(1, 2 * count + 1);
+    else if (this.#unfinished.length > digitsMax) throw new Error('has a corrupt sparse file map');
   }
 }

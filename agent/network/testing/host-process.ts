@@ -1,6 +1,7 @@
 import { createInterface } from 'node:readline';
 import { createNameServers } from '../../dns/index.ts';
 import { openNetwork } from '../index.ts';
+import { wireguardDeviceOf } from './lab.ts';
 
 /**
  * One host of a test: the real network code in a process of its own, inside the host's network namespace. It takes calls as lines of JSON,
@@ -11,6 +12,7 @@ const [, , directory = ''] = process.argv;
 const network = await openNetwork({
   stateDirectory: `${directory}/state`,
   runDirectory: `${directory}/run`,
+  wireguardDevice: wireguardDeviceOf(directory),
   nameServers: createNameServers(),
   log: { warn: (details, message) => process.stderr.write(`${message} ${JSON.stringify(details)}\n`) },
 });

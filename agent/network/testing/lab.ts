@@ -47,6 +47,7 @@ type Methods =
   | 'applyNetwork'
   | 'applyPublished'
   | 'observe'
+  | 'publicKey'
   | 'destroy';
 
 export interface TestHost {
@@ -61,6 +62,9 @@ export interface TestHost {
   /** Starts it again on what it left. */
   start(): Promise<void>;
 }
+
+/** Unique on this machine, from the random part of a host's directory and its number. */
+export const wireguardDeviceOf = (directory: string): string => `ts-${directory.replace('/host', '').slice(-7)}`;
 
 export class TestLab {
   readonly directory = mkdtempSync(join(tmpdir(), 'ts-network-'));

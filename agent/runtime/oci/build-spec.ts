@@ -3,7 +3,8 @@ import { capabilityNames, capabilitySets } from './capabilities.ts';
 import { anyDevice, deviceRules, kernelMounts, maskedPaths, readonlyPaths } from './defaults.ts';
 import { toResources } from './resources.ts';
 import type { DeviceNumbers } from './resources.ts';
-import { resolveProfile, withoutSysAdmin } from './seccomp.ts';
+import { withDockerRestrictions } from './seccomp-defaults.ts';
+import { resolveProfile } from './seccomp.ts';
 import type { SeccompProfile } from './seccomp.ts';
 import type { OciDevice, OciDeviceRule, OciMount, OciNamespace, OciProcess, OciSeccomp, OciSpec } from './spec.ts';
 import type { ResolvedUser } from './user.ts';
@@ -31,6 +32,8 @@ export interface SpecContext {
   readonly seccomp: SeccompProfile | undefined;
   /** The profile is the distribution's, not one that the user wrote. */
   readonly seccompIsDefault: boolean;
+  /** Empty or `unconfined` for none. */
+  readonly appArmorProfile: string;
   /** What the agent may hand on. */
   readonly capabilities: readonly string[];
   readonly architecture: string;
@@ -69,7 +72,7 @@ export function buildSpec(config: ContainerConfig, host: SpecContext): OciSpec {
 /** Process 1, or with another config an exec'd one: both obey the same rules. */
 export function buildProcess(
   config: ContainerConfig,
-  host: Pick<SpecContext, 'args' | 'user' | 'hostname' | 'capabilities'>,
+  host: Pick<SpecContext, 'args' | 'user' | 'hostname' | 'capabilities' | 'appArmorProfile'>,
 ): OciProcess {
   const security = config.security ?? {};
   return {
@@ -82,9 +85,7 @@ export function buildProcess(
     capabilities: capabilitySets(capabilityNames(security, host.capabilities), host.user.uid),
     rlimits: rlimits(config.limits),
     noNewPrivileges: security.noNewPrivileges === true,
-    ...(security.apparmor === undefined || security.apparmor === 'unconfined'
-      ? {}
-      : { apparmorProfile: security.apparmor }),
+    ...(['', 'unconfined'].includes(host.appArmorProfile) ? {} : { apparmorProfile: host.appArmorProfile }),
     oomScoreAdj: config.oomScoreAdj ?? 0,
   };
 }
@@ -162,11 +163,10 @@ function rootPropagation(mounts: readonly OciMount[]): string {
 }
 
 function seccompOf(config: ContainerConfig, host: SpecContext): { seccomp?: OciSeccomp } {
-  if (host.seccomp === undefined || config.security?.privileged === true) return {};
+  if (host.seccomp === undefined) return {};
   const capabilities = capabilityNames(config.security ?? {}, host.capabilities);
   const resolved = resolveProfile(host.seccomp, { architecture: host.architecture, capabilities, kernel: host.kernel });
-  const open = !host.seccompIsDefault || capabilities.includes('CAP_SYS_ADMIN');
-  return { seccomp: open ? resolved : withoutSysAdmin(resolved) };
+  return { seccomp: host.seccompIsDefault ? withDockerRestrictions(resolved, capabilities) : resolved };
 }
 
 /** Those of a network namespace of its own have been set with it: process 1 may be in a user namespace without a right to them. */

@@ -1,29 +1,49 @@
+import * as z from 'zod';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { OciSeccomp, OciSyscall } from './spec.ts';
 
-/** A profile in Docker's JSON format: rules that apply only on some architectures or with some capabilities. */
-export interface SeccompProfile {
-  readonly defaultAction: string;
-  readonly defaultErrnoRet?: number;
-  readonly architectures?: readonly string[] | null;
-  readonly archMap?: readonly { readonly architecture: string; readonly subArchitectures?: readonly string[] | null }[];
-  readonly syscalls?: readonly ProfileRule[] | null;
-}
+const texts = z.array(z.string()).nullish();
+const action = z
+  .string()
+  .regex(/^SCMP_ACT_(ALLOW|ERRNO|KILL|KILL_PROCESS|KILL_THREAD|LOG|NOTIFY|TRACE|TRAP)$/, 'unknown action');
+const operator = z.string().regex(/^SCMP_CMP_(EQ|NE|LT|LE|GT|GE|MASKED_EQ)$/, 'unknown operator');
+const unsigned = z.number().min(0).default(0);
+const condition = z.object({ arches: texts, caps: texts, minKernel: z.string().nullish() }).nullish();
 
-interface ProfileRule {
-  readonly name?: string;
-  readonly names?: readonly string[] | null;
-  readonly action: string;
-  readonly errnoRet?: number;
-  readonly args?: OciSyscall['args'] | null;
-  readonly includes?: Condition;
-  readonly excludes?: Condition;
-}
+const ruleSchema = z
+  .object({
+    name: z.string().nullish(),
+    names: texts,
+    action,
+    errnoRet: z.int().nullish(),
+    args: z.array(z.object({ index: unsigned, value: unsigned, valueTwo: unsigned, op: operator })).nullish(),
+    includes: condition,
+    excludes: condition,
+  })
+  .refine(({ name, names }) => (name ? !names?.length : Boolean(names)), 'expected either name or names');
 
-interface Condition {
-  readonly arches?: readonly string[] | null;
-  readonly caps?: readonly string[] | null;
-  readonly minKernel?: string;
+const profileSchema = z.object({
+  defaultAction: action,
+  defaultErrnoRet: z.int().nullish(),
+  architectures: texts,
+  archMap: z.array(z.object({ architecture: z.string(), subArchitectures: texts })).nullish(),
+  flags: texts,
+  syscalls: z.array(ruleSchema).nullish(),
+});
+
+/** A profile in Docker's JSON format, whose rules may apply only on some architectures or with some capabilities. */
+export type SeccompProfile = z.infer<typeof profileSchema>;
+type ProfileRule = z.infer<typeof ruleSchema>;
+
+/** Throws `invalid` with the path of the first invalid field. */
+export function parseProfile(text: string): SeccompProfile {
+  try {
+    return profileSchema.parse(JSON.parse(text));
+  } catch (error) {
+    const issue = error instanceof z.ZodError ? error.issues[0] : undefined;
+    const reason = issue?.path.length ? `${issue.path.join('.')}: ${issue.message}` : 'not a JSON object';
+    throw new AppError('invalid', `decoding seccomp profile failed: ${reason}`, error);
+  }
 }
 
 export interface SeccompTarget {
@@ -44,8 +64,9 @@ export function resolveProfile(profile: SeccompProfile, target: SeccompTarget): 
   const rules = (profile.syscalls ?? []).filter((rule) => applies(rule, target));
   return {
     defaultAction: profile.defaultAction,
-    ...(profile.defaultErrnoRet === undefined ? {} : { defaultErrnoRet: profile.defaultErrnoRet }),
+    ...(typeof profile.defaultErrnoRet !== 'number' ? {} : { defaultErrnoRet: profile.defaultErrnoRet }),
     architectures: architecturesOf(profile, target),
+    ...(profile.flags ? { flags: profile.flags } : {}),
     syscalls: rules.map(toSyscall),
   };
 }
@@ -60,14 +81,16 @@ function architecturesOf(profile: SeccompProfile, target: SeccompTarget): string
   return [own, ...(entry?.subArchitectures ?? [])];
 }
 
-function applies({ includes = {}, excludes = {} }: ProfileRule, target: SeccompTarget): boolean {
+function applies(rule: ProfileRule, target: SeccompTarget): boolean {
+  const includes = rule.includes ?? {};
+  const excludes = rule.excludes ?? {};
   const arches = includes.arches ?? [];
   if (arches.length > 0 && !arches.includes(target.architecture)) return false;
   if ((excludes.arches ?? []).includes(target.architecture)) return false;
   if (!(includes.caps ?? []).every((name) => target.capabilities.includes(name))) return false;
   if ((excludes.caps ?? []).some((name) => target.capabilities.includes(name))) return false;
-  if (includes.minKernel !== undefined && older(target.kernel, includes.minKernel)) return false;
-  return excludes.minKernel === undefined || older(target.kernel, excludes.minKernel);
+  if (includes.minKernel && older(target.kernel, includes.minKernel)) return false;
+  return !excludes.minKernel || older(target.kernel, excludes.minKernel);
 }
 
 function older(kernel: string, than: string): boolean {
@@ -78,47 +101,9 @@ function older(kernel: string, than: string): boolean {
 
 function toSyscall(rule: ProfileRule): OciSyscall {
   return {
-    names: rule.names ?? (rule.name === undefined ? [] : [rule.name]),
+    names: rule.name ? [rule.name] : (rule.names ?? []),
     action: rule.action,
-    ...(rule.errnoRet === undefined ? {} : { errnoRet: rule.errnoRet }),
+    ...(typeof rule.errnoRet !== 'number' ? {} : { errnoRet: rule.errnoRet }),
     ...((rule.args ?? []).length === 0 ? {} : { args: rule.args ?? [] }),
-  };
-}
-
-/** What makes mounts and namespaces: the distribution's profile leaves these open, Docker ties them to CAP_SYS_ADMIN. */
-const administration =
-  `clone3 fsconfig fsmount fsopen fspick mount mount_setattr move_mount open_tree pivot_root quotactl quotactl_fd
-setdomainname sethostname setns syslog umount umount2 unshare`.split(/\s+/);
-
-const permissionDenied = 1;
-const noSuchCall = 38;
-/** Every CLONE_NEW* flag. */
-const cloneNamespaceFlags = 0x7e020000;
-
-/**
- * Closes the calls by which a container without CAP_SYS_ADMIN could make namespaces of its own, and reach kernel code meant for
- * administrators. clone3 passes its flags in memory, out of the filter's sight: programs fall back to clone when told it is missing.
- */
-export function withoutSysAdmin(seccomp: OciSeccomp): OciSeccomp {
-  const closed = new Set([...administration, 'clone']);
-  const rest = seccomp.syscalls
-    .map((rule) => ({ ...rule, names: rule.names.filter((name) => !closed.has(name)) }))
-    .filter(({ names }) => names.length > 0);
-  return {
-    ...seccomp,
-    syscalls: [
-      ...rest,
-      {
-        names: ['clone'],
-        action: 'SCMP_ACT_ALLOW',
-        args: [{ index: 0, value: cloneNamespaceFlags, valueTwo: 0, op: 'SCMP_CMP_MASKED_EQ' }],
-      },
-      { names: ['clone3'], action: 'SCMP_ACT_ERRNO', errnoRet: noSuchCall },
-      {
-        names: administration.filter((name) => name !== 'clone3'),
-        action: 'SCMP_ACT_ERRNO',
-        errnoRet: permissionDenied,
-      },
-    ],
   };
 }

@@ -1,3 +1,3 @@
 export { ImageCollector, type DiskOptions } from './collector.ts';
-export { DiskMonitor } from './monitor.ts';
+export { DiskMonitor, taskDirectories } from './monitor.ts';
 export { retainedImages } from './retained.ts';

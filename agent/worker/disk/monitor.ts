@@ -12,7 +12,7 @@ export interface DiskMonitorOptions extends Pick<DiskOptions, 'disk'> {
 }
 
 /** Below the state directory. Tasks write to each, and each may be a mount of its own. */
-const watched = ['', 'images', 'containers', 'volumes', 'content', 'projects'];
+export const taskDirectories: readonly string[] = ['', 'images', 'containers', 'volumes', 'content', 'projects'];
 const checkPeriodMs = 2000;
 const collectPeriodMs = { normal: 10 * 60_000, low: 15_000 } as const;
 
@@ -48,7 +48,7 @@ export class DiskMonitor {
   async #check(): Promise<void> {
     const { log, onChange } = this.#options;
     const margin = this.#pressure === undefined ? margins.pressure : margins.recovery;
-    const pressure = (await Promise.all(watched.map((name) => this.#shortage(name, margin)))).find(Boolean);
+    const pressure = (await Promise.all(taskDirectories.map((name) => this.#shortage(name, margin)))).find(Boolean);
     const periodMs = (await this.#isLow()) ? collectPeriodMs.low : collectPeriodMs.normal;
     if (this.#stopped.signal.aborted) return;
     if (pressure !== this.#pressure) {

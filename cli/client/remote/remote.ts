@@ -2,7 +2,7 @@ import type { Duplex } from 'node:stream';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { note, type Io } from '../../io.ts';
 import { formatEndpoint, type Endpoint } from '../endpoint.ts';
-import type { Target } from '../target.ts';
+import { saveRotatedRoot, type Target } from '../target.ts';
 import type { Link } from './link.ts';
 import { openSocketLink } from './socket-link.ts';
 import { openSshLink } from './ssh-link.ts';
@@ -98,7 +98,7 @@ export class Remote {
     if (endpoint.kind === 'unix') return openSocketLink(endpoint.path, signal);
     if (endpoint.kind === 'ssh') return openSshLink(endpoint, sshOptions, { env: this.#io.env, signal });
     if (credential === undefined) throw new AppError('invalid', 'a credential is required');
-    return openTlsLink(endpoint, credential, signal);
+    return openTlsLink(endpoint, credential, signal, (root) => saveRotatedRoot(this.#io, this.#target, root));
   }
 }
 

@@ -1,34 +1,58 @@
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { connect, type TLSSocket } from 'node:tls';
-import { AppError } from '../../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { identityOf, secureContextOf, serverName } from '../../../proto/rpc/identity.ts';
+import { applyTrustUpdates, splitRoots, trustDigest } from '../../../proto/rpc/trust.ts';
 import type { ClientCredential } from '../credential.ts';
-import type { TcpEndpoint } from '../endpoint.ts';
+import { formatEndpoint, type TcpEndpoint } from '../endpoint.ts';
 import type { Link } from './link.ts';
 
 const connectTimeoutMs = 10_000;
 
-/** Connects to a manager's API port with a client credential. */
+/** Connects to a manager's API port with a client credential. `onRotated` receives the root that has replaced the credential's. */
 export async function openTlsLink(
   endpoint: TcpEndpoint,
   credential: ClientCredential,
   signal: AbortSignal,
+  onRotated: (root: string) => void,
 ): Promise<Link> {
   const expiry = new Date(new X509Certificate(credential.certificate).validTo);
   if (expiry.getTime() < Date.now()) {
     throw new AppError('unauthenticated', `credential ${credential.name} expired at ${expiry.toISOString()}`);
   }
-  const first = await dial(endpoint, credential, signal);
+  let { root } = credential;
+  const open = async (): Promise<TLSSocket> => {
+    const trusted = root;
+    try {
+      return await dial(endpoint, { ...credential, root }, signal);
+    } catch (error) {
+      if (toAppError(error).code !== 'unauthenticated') throw error;
+      root = await currentRoots(endpoint, trusted, signal).catch(() => root);
+      if (root === trusted) throw error;
+      const socket = await dial(endpoint, { ...credential, root }, signal);
+      // A bundle from the middle of a rotation would keep the old root trusted for good.
+      if (splitRoots(root).length === 1) onRotated(root);
+      return socket;
+    }
+  };
+  const first = await open();
   const unused = [first];
   return {
     hasManager: true,
     agent: { nodeId: identityOf(first.getPeerCertificate().raw)?.nodeId ?? '' },
-    manager: async () => unused.pop() ?? dial(endpoint, credential, signal),
+    manager: async () => unused.pop() ?? open(),
     sendFile: () => Promise.reject(new AppError('unsupported', 'this command needs an ssh:// endpoint')),
     isClosed: () => false,
     close: () => void first.destroy(),
   };
+}
+
+async function currentRoots(endpoint: TcpEndpoint, trusted: string, signal: AbortSignal): Promise<string> {
+  const { fetchRoot } = await import('../../../proto/rpc/fetch-root.ts');
+  const address = formatEndpoint(endpoint).slice('tcp://'.length);
+  const { updates } = await fetchRoot(address, trustDigest(trusted), { signal, timeoutMs: connectTimeoutMs });
+  return applyTrustUpdates(trusted, updates);
 }
 
 async function dial(

@@ -7,7 +7,8 @@ import { canonicalRegistry, defaultRegistryKey, dockerHub } from '../../../proto
 import { AppError } from '../../../proto/rpc/error.ts';
 import { textOf } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
-import { isTerminal, note, print, type Io } from '../../io.ts';
+import { isTerminal, print, type Io } from '../../io.ts';
+import { readSecret } from '../../read-secret.ts';
 import { writeArchive } from '../container/copy.ts';
 import { repeated } from '../repeated.ts';
 import { authHeader, encodeAuth, eraseCredentials, storeCredentials } from './credentials.ts';
@@ -165,12 +166,10 @@ async function defaultLoginKey(context: Context): Promise<string> {
 async function ask(io: Io, question: string, isSecret: boolean): Promise<string> {
   if (!isTerminal(io.stdin))
     throw new AppError('invalid', 'specify the username with -u and the password with --password-stdin');
-  // Readline echoes what it gets through its output: a secret gets none.
-  if (isSecret) io.stderr.write(question);
-  const reader = createInterface({ input: io.stdin, ...(isSecret ? {} : { output: io.stderr }), terminal: true });
-  const answer = await reader.question(isSecret ? '' : question, { signal: io.signal });
+  if (isSecret) return readSecret(io, question);
+  const reader = createInterface({ input: io.stdin, output: io.stderr, terminal: true });
+  const answer = await reader.question(question, { signal: io.signal });
   reader.close();
-  if (isSecret) note(io, '');
   return answer;
 }
 

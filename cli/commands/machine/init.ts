@@ -15,6 +15,7 @@ import type { Login } from '../../machine/host.ts';
 import { Installer } from '../../machine/installer.ts';
 import { LoginStore, parseLogin } from '../../machine/logins.ts';
 import { addressArguments, preflight, prepareHost, tsctlLine, type Candidate } from '../../machine/provision.ts';
+import { fetchUnlockKey, unlockInstructions } from '../cluster-lock.ts';
 import { applySettings, withSettingFlags } from '../cluster-settings.ts';
 import { take } from '../flags.ts';
 import { repeated } from '../repeated.ts';
@@ -22,9 +23,11 @@ import { givenArguments, withSetupFlags, type SetupFlags } from './options.ts';
 
 interface InitFlags extends SetupFlags {
   readonly name?: string;
+  readonly autolock?: boolean;
   readonly defaultAddrPool?: string[];
   readonly meshSubnet?: string;
   readonly dataPathPort?: string;
+  readonly dataPathEncryption?: string;
 }
 
 export function initCommand(context: Context): Command {
@@ -44,6 +47,7 @@ export function initCommand(context: Context): Command {
         command,
         command.options.filter((option) => !own.includes(option)),
       );
+      if (flags.dataPathEncryption === undefined) settings.push('--data-path-encryption=on');
       return initialize(context, parseLogin(context.io, destination, flags.identity), flags, settings);
     });
 }
@@ -72,8 +76,10 @@ async function initialize(
     refuseSecondCluster(candidate, saved);
     await prepareHost(candidate, installer, report);
     if (nodeIdOf(facts) === undefined) report('creating the cluster');
-    const nodeId =
+    const output =
       nodeIdOf(facts) ?? (await host.run(tsctlLine('cluster', 'init', ...addressArguments(candidate), ...settings)));
+    // With autolock, the unlock key follows.
+    const [nodeId = ''] = output.split('\n');
     contexts.save(saved);
     new LoginStore(io).save({ ...login, nodeId, hostname: facts.hostname, context: name });
     report('connecting');
@@ -86,8 +92,15 @@ async function initialize(
   contexts.use(name);
   print(io, name);
   note(io, `The current context is now "${name}". Add hosts with \`tsctl machine add USER@HOST\`.`);
+  if (flags.autolock) await printUnlockKey(context, name);
   using next = reopen(context);
   if (next.target.name !== name) note(io, 'warning: a TALLSHIP_ environment variable overrides the current context');
+}
+
+async function printUnlockKey(context: Context, name: string): Promise<void> {
+  using created = reopen(context, { context: name });
+  const key = await fetchUnlockKey(await created.engine());
+  if (key !== '') print(context.io, `\n${unlockInstructions(key)}`);
 }
 
 function contextFor(contexts: ContextStore, name: string, login: Login): SavedContext {
@@ -112,7 +125,7 @@ function refuseSecondCluster({ facts }: Candidate, { name, endpoints }: SavedCon
   }
 }
 
-function plannedLayout({ defaultAddrPool = [], meshSubnet, dataPathPort }: InitFlags): Layout {
+function plannedLayout({ defaultAddrPool = [], meshSubnet, dataPathPort, dataPathEncryption }: InitFlags): Layout {
   const ranges = defaultAddrPool
     .flatMap((list) => list.split(','))
     .map((cidr) => ({ name: '--default-addr-pool', cidr, allocated: false }));
@@ -120,5 +133,6 @@ function plannedLayout({ defaultAddrPool = [], meshSubnet, dataPathPort }: InitF
   const invalid = ranges.find(({ cidr }) => parseCidr(cidr) === undefined);
   if (invalid !== undefined) throw new AppError('invalid', `${invalid.name}: "${invalid.cidr}" is not a subnet`);
   const port = take('--data-path-port', parseCount(dataPathPort ?? '0', { max: 65_535 }));
-  return { nodes: [], ranges, dataPathPort: port || emptyLayout.dataPathPort };
+  const encryption = dataPathEncryption === 'off' ? 'none' : 'all';
+  return { nodes: [], ranges, dataPathPort: port || emptyLayout.dataPathPort, encryption };
 }

@@ -1,11 +1,11 @@
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { Command } from 'commander';
 import { version } from '../../../proto/base/version.ts';
 import type { Node, Task } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
-import { note, print, type Io } from '../../io.ts';
+import { note, type Io } from '../../io.ts';
 import { isOlder } from '../../machine/checks.ts';
 import { clientPath } from '../../machine/client-path.ts';
 import { collectFacts, nodeIdOf, type Facts } from '../../machine/facts.ts';
@@ -16,12 +16,14 @@ import { Installer } from '../../machine/installer.ts';
 import { LoginStore, noLoginFor } from '../../machine/logins.ts';
 import { tsctlLine } from '../../machine/provision.ts';
 import { upgradeInTurn, type UpgradeCluster, type UpgradeTarget } from '../../machine/rolling-upgrade.ts';
-import { snapshotCommand } from '../cluster-backup.ts';
+import { backupSecret, withKeyFlags, type KeyFlags } from '../backup-key.ts';
+import { fetchSnapshot, saveSnapshot } from '../cluster-backup.ts';
+import { fetchUnlockKey } from '../cluster-lock.ts';
 import { localNodeId } from '../find-node.ts';
 import { requireCluster } from './add.ts';
 import { archiveOption, durationOption, identityOption } from './options.ts';
 
-interface UpgradeFlags {
+interface UpgradeFlags extends KeyFlags {
   readonly archive?: string;
   readonly identity?: string;
   readonly snapshot?: string;
@@ -31,7 +33,7 @@ interface UpgradeFlags {
 }
 
 export function upgradeCommand(context: Context): Command {
-  return new Command('upgrade')
+  return withKeyFlags(new Command('upgrade'), 'encrypt')
     .description('Take a snapshot, then upgrade machines one at a time while containers keep running')
     .argument('[machine...]', 'hostnames or SSH destinations (default: all nodes)')
     .addOption(archiveOption())
@@ -46,6 +48,7 @@ export function upgradeCommand(context: Context): Command {
 async function upgrade(context: Context, references: readonly string[], flags: UpgradeFlags): Promise<void> {
   const { io } = context;
   const snapshotFile = snapshotPath(io, flags.snapshot);
+  const secret = await backupSecret(io, flags, 'encrypt');
   using installer = new Installer(io, flags.archive);
   await using fleet = new Fleet(io);
   const hosts = (await loginsOf(context, references, flags)).map((login) => fleet.add(login));
@@ -57,12 +60,13 @@ async function upgrade(context: Context, references: readonly string[], flags: U
     const facts = await collectFacts(host);
     if (facts.isDebianPackage)
       throw new AppError('failedPrecondition', 'Tallship was installed from a .deb; upgrade it with apt');
+    if (facts.agent?.lockReason !== undefined) throw new AppError('failedPrecondition', facts.agent.lockReason);
     found.set(host, facts);
     if (!(await installer.isCurrent(facts)) || flags.reinstall) outdated.add(host);
     report(outdated.has(host) ? 'will be upgraded' : 'up to date');
   });
   const manager = context.hasManager ? undefined : hosts.find((host) => found.get(host)?.agent?.isManager);
-  const cluster = manager === undefined ? await throughContext(context) : throughHost(io, manager);
+  const cluster = manager === undefined ? await throughContext(context, secret) : throughHost(io, manager, secret);
   const nodes = await cluster.nodes();
   const targets = new Map<string, UpgradeTarget>();
   for (const [host, facts] of [...found].toSorted(([a], [b]) => hosts.indexOf(a) - hosts.indexOf(b))) {
@@ -125,30 +129,45 @@ function nodeOf(host: Host, facts: Facts, nodes: readonly Node[], { archive }: U
   );
 }
 
-async function throughContext(context: Context): Promise<UpgradeCluster> {
+/** An unencrypted snapshot would undo autolock, because it contains the unlock key and all that it protects. */
+function unlockKeyAsSecret(io: Io, unlockKey: string): Buffer | undefined {
+  if (unlockKey === '') return undefined;
+  note(io, "The snapshot's passphrase is the current unlock key.");
+  return Buffer.from(unlockKey);
+}
+
+async function throughContext(context: Context, secret: Buffer | undefined): Promise<UpgradeCluster> {
+  const { io } = context;
   const control = await requireCluster(context);
+  const unlockKey = async (): Promise<string> =>
+    (await control.list('CLUSTER'))[0]?.spec.autolock ? fetchUnlockKey(await context.managerEngine()) : '';
   return {
     nodes: () => control.list('NODE'),
     tasks: () => control.list('TASK'),
     ping: async (nodeId) => (await context.engine(nodeId)).json('GET', '/version'),
-    snapshot: (file) => snapshotCommand(context).parseAsync([file], { from: 'user' }),
+    snapshot: async (file) =>
+      saveSnapshot(io, file, fetchSnapshot(context), secret ?? unlockKeyAsSecret(io, await unlockKey())),
   };
 }
 
 /** Uses a manager's own tsctl, which also works on versions that predate contexts. */
-function throughHost(io: Io, host: Host): UpgradeCluster {
+function throughHost(io: Io, host: Host, secret: Buffer | undefined): UpgradeCluster {
+  const unlockKey = async (): Promise<string> =>
+    /"autolock": *true/.test(await host.run('tsctl cluster info -o json'))
+      ? (await host.run('tsctl cluster unlock-key -q')).trim()
+      : '';
+  async function* download(): AsyncGenerator<Buffer> {
+    // /run is in memory.
+    const encoded = await host.run(`directory=$(mktemp -d -p /run)
+      trap 'rm -rf "$directory"' EXIT
+      tsctl cluster snapshot "$directory/snapshot" >&2
+      base64 "$directory/snapshot"`);
+    yield Buffer.from(encoded, 'base64');
+  }
   return {
     nodes: async () => JSON.parse(await host.run('tsctl node ls -o json')) as Node[],
     tasks: async () => JSON.parse(await host.run('tsctl node ps -o json')) as Task[],
     ping: (nodeId) => host.run(tsctlLine('info', '--node', nodeId)),
-    snapshot: async (file) => {
-      const encoded = await host.run(`directory=$(mktemp -d)
-        trap 'rm -rf "$directory"' EXIT
-        tsctl cluster snapshot "$directory/snapshot" >&2
-        base64 "$directory/snapshot"`);
-      const snapshot = Buffer.from(encoded, 'base64');
-      writeFileSync(file, snapshot, { mode: 0o600, flush: true });
-      print(io, `${file}: ${snapshot.length} bytes`);
-    },
+    snapshot: async (file) => saveSnapshot(io, file, download(), secret ?? unlockKeyAsSecret(io, await unlockKey())),
   };
 }

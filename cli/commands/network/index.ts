@@ -10,6 +10,8 @@ import { inspectCommand } from './inspect.ts';
 import { pruneCommand } from '../prune.ts';
 import { checkCommand } from './check.ts';
 import { connectCommand, disconnectCommand } from './connect.ts';
+import { flowsCommand } from './flows.ts';
+import { outagesCommand } from './outages.ts';
 import { topologyCommand } from './topology.ts';
 import { traceCommand } from './trace.ts';
 import { forEachArgument } from '../for-each.ts';
@@ -27,6 +29,8 @@ export function networkCommand(context: Context): Command {
     .addCommand(disconnectCommand(context))
     .addCommand(pruneCommand(context, 'networks'))
     .addCommand(topologyCommand(context))
+    .addCommand(flowsCommand(context))
+    .addCommand(outagesCommand(context))
     .addCommand(traceCommand(context))
     .addCommand(checkCommand(context));
 }

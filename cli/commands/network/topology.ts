@@ -4,9 +4,10 @@ import { columnsOf, print } from '../../io.ts';
 import { yamlOf } from '../../output/list.ts';
 import { painterOf } from '../../output/paint.ts';
 import { dotOf } from '../../topology/dot.ts';
-import { problemsOf } from '../../topology/model.ts';
+import { problemsOf } from '../../topology/problems.ts';
 import { drawTopology } from '../../topology/picture.ts';
-import { observe } from './observe.ts';
+import { collectTopology } from '../../topology/collect.ts';
+import { readPastTopology } from './past-topology.ts';
 
 export function topologyCommand(context: Context): Command {
   return new Command('topology')
@@ -16,8 +17,9 @@ export function topologyCommand(context: Context): Command {
         .choices(['picture', 'json', 'yaml', 'dot'])
         .default('picture'),
     )
-    .action(async ({ output }: { output: string }) => {
-      const topology = await observe(context);
+    .option('--at <time>', 'show the recorded state at a time such as 03:12, 10m or a timestamp')
+    .action(async ({ output, at }: { output: string; at?: string }) => {
+      const topology = await (at === undefined ? collectTopology(context) : readPastTopology(context, at));
       const { io } = context;
       if (output === 'json') print(io, JSON.stringify(topology, undefined, 2));
       else if (output === 'yaml') print(io, await yamlOf(topology));

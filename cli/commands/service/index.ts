@@ -1,6 +1,7 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
 import { dockerObject, inspectObjectCommand } from '../inspect-object.ts';
+import { serviceStatsCommand } from '../stats/index.ts';
 import { createCommand } from './create.ts';
 import { logsCommand } from './logs.ts';
 import { rebalanceCommand } from './rebalance.ts';
@@ -28,5 +29,6 @@ export function serviceCommand(context: Context): Command {
     .addCommand(rollbackCommand(context))
     .addCommand(rebalanceCommand(context))
     .addCommand(logsCommand(context))
+    .addCommand(serviceStatsCommand(context))
     .addCommand(removeCommand(context));
 }

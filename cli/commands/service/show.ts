@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import type { ListRequestInput } from '../../../proto/gen/tallship/v1/ListRequest.ts';
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import {
   compareTaskStates,
@@ -12,22 +13,19 @@ import {
 } from '../../../proto/model/index.ts';
 import { nodesByAnyId } from '../../../proto/model/node-ids.ts';
 import { isAdoptable } from '../../../proto/model/outage.ts';
+import { listCountedServices, narrowByFilters, type CountedService } from '../../../proto/rpc/list.ts';
 import type { Context } from '../../context.ts';
 import { print } from '../../io.ts';
 import type { Listing } from '../../output/list.ts';
 import { withoutDigest } from '../image/names.ts';
-import { showList, withShowFlags, type ShowFlags, type View } from '../show-list.ts';
-import { completedTasks } from '../../converge/judge.ts';
+import { showList, withShowFlags, type ShowFlags } from '../show-list.ts';
 import { ago, shortId, shorten } from '../../output/units.ts';
 import { forEachArgument } from '../for-each.ts';
 import { findNode } from '../find-node.ts';
 
 /** Tables of services and of their tasks. */
 
-export interface ServiceRow {
-  readonly service: Service;
-  readonly tasks: readonly Task[];
-}
+export type ServiceRow = CountedService;
 
 export const serviceListing: Listing<ServiceRow> = {
   id: ({ service }, full) => shortId(service.id, full),
@@ -55,14 +53,10 @@ function hasMode(service: Service, mode: string): boolean {
   return modeOf(service).startsWith(mode) && !(isJob(service.spec.mode) && ['replicated', 'global'].includes(mode));
 }
 
-function replicasOf({ service, tasks }: ServiceRow): string {
-  const wanted = tasks.filter(
-    (task) => compareTaskStates(task.desiredState, 'RUNNING') <= 0 && !isFinal(task.status.state),
-  );
-  const running = wanted.filter(({ status }) => status.state === 'RUNNING').length;
+function replicasOf({ service, counts: { running, desired, completed } }: ServiceRow): string {
   const { mode, replicas } = service.spec;
-  const counts = `${running}/${isGlobal(mode) ? wanted.length : replicas}`;
-  return isJob(mode) ? `${counts} (${completedTasks(service, tasks).length} completed)` : counts;
+  const counts = `${running}/${isGlobal(mode) ? desired : replicas}`;
+  return isJob(mode) ? `${counts} (${completed} completed)` : counts;
 }
 
 export function portsOf({ ports, spec }: Service): string {
@@ -87,15 +81,16 @@ function updateOf({ update }: Service): string {
   return update.message === '' ? state : `${state}: ${update.message}`;
 }
 
-export async function loadServices(context: Context, labels: readonly string[] = []): Promise<ServiceRow[]> {
+export async function loadServices(context: Context, request: ListRequestInput): Promise<ServiceRow[]> {
   const control = await context.control();
-  const services = await control.list('SERVICE', { labels: [...labels] });
-  if (services.length === 0) return [];
-  const tasks = await control.list('TASK', { serviceIds: services.map(({ id }) => id) });
-  const byService = Map.groupBy(tasks, ({ serviceId }) => serviceId);
-  return services
-    .toSorted((a, b) => a.spec.name.localeCompare(b.spec.name))
-    .map((service) => ({ service, tasks: byService.get(service.id) ?? [] }));
+  const rows = await control.call((api, options) => listCountedServices((page) => api.list(page, options), request));
+  return rows.toSorted((a, b) => a.service.spec.name.localeCompare(b.service.spec.name));
+}
+
+function requestOf({ filter = [] }: ShowFlags): ListRequestInput {
+  return narrowByFilters((key) =>
+    filter.filter((text) => text.startsWith(`${key}=`)).map((text) => text.slice(key.length + 1)),
+  );
 }
 
 export interface TaskRow {
@@ -198,14 +193,14 @@ const unresolved: Readonly<Record<string, (row: TaskRow) => string>> = {
 
 export async function showTasks(
   context: Context,
-  tasks: () => Promise<readonly Task[]>,
+  tasks: (narrow: ListRequestInput) => Promise<readonly Task[]>,
   flags: TaskFlags,
 ): Promise<void> {
   const columns = flags.resolve
     ? taskListing.columns
     : taskListing.columns.map((column) => ({ ...column, value: unresolved[column.title] ?? column.value }));
   const filter = await Promise.all((flags.filter ?? []).map((text) => resolveNodeFilter(context, text)));
-  const load = async (): Promise<TaskRow[]> => taskRows(context, await tasks());
+  const load = async (): Promise<TaskRow[]> => taskRows(context, await tasks(requestOf(flags)));
   await showList(context, { listing: { ...taskListing, columns }, load, from: 'cluster' }, { ...flags, filter });
 }
 
@@ -220,9 +215,14 @@ async function resolveNodeFilter(context: Context, filter: string): Promise<stri
 }
 
 export function listCommand(context: Context): Command {
-  const view: View<ServiceRow> = { listing: serviceListing, load: () => loadServices(context), from: 'cluster' };
   const command = new Command('ls').alias('list').description('List services');
-  return withShowFlags(command).action((flags: ShowFlags) => showList(context, view, flags));
+  return withShowFlags(command).action((flags: ShowFlags) =>
+    showList(
+      context,
+      { listing: serviceListing, load: () => loadServices(context, requestOf(flags)), from: 'cluster' },
+      flags,
+    ),
+  );
 }
 
 export function tasksCommand(context: Context): Command {
@@ -231,7 +231,7 @@ export function tasksCommand(context: Context): Command {
     const control = await context.control();
     const services = await Promise.all(references.map((reference) => control.get('SERVICE', reference)));
     const serviceIds = services.map(({ id }) => id);
-    await showTasks(context, () => control.list('TASK', { serviceIds }), flags);
+    await showTasks(context, (narrow) => control.list('TASK', { ...narrow, serviceIds }), flags);
   });
 }
 

@@ -61,7 +61,7 @@ function listCommand(context: Context): Command {
 }
 
 async function servicesOf(context: Context, stack: string): Promise<ServiceRow[]> {
-  const services = await loadServices(context, [`${stackLabel}=${stack}`]);
+  const services = await loadServices(context, { labels: [`${stackLabel}=${stack}`] });
   if (services.length === 0) throw noStack(stack);
   return services;
 }
@@ -69,7 +69,14 @@ async function servicesOf(context: Context, stack: string): Promise<ServiceRow[]
 function tasksCommand(context: Context): Command {
   const command = new Command('ps').description('List the tasks of a stack').argument('<stack>');
   return withTaskFlags(command).action((stack: string, flags: TaskFlags) =>
-    showTasks(context, async () => (await servicesOf(context, stack)).flatMap(({ tasks }) => tasks), flags),
+    showTasks(
+      context,
+      async (narrow) => {
+        const serviceIds = (await servicesOf(context, stack)).map(({ service }) => service.id);
+        return (await context.control()).list('TASK', { ...narrow, serviceIds });
+      },
+      flags,
+    ),
   );
 }
 

@@ -2,7 +2,7 @@ import { buildOrder } from '../../compose/build-order.ts';
 import { planStack, type StackPlan, type StackSpecs } from '../../compose/diff.ts';
 import type { Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
-import { print } from '../../io.ts';
+import { note, print } from '../../io.ts';
 import type { WaitFlags } from '../service/create.ts';
 import { adaptToCluster } from './adapt.ts';
 import { waitOptionsOf } from './apply.ts';
@@ -51,6 +51,14 @@ export async function prepareStack(context: Context, flags: PlanFlags, report: R
   print(context.io, `stack ${project.name}`);
   for (const { name } of builds) print(context.io, `  * image ${name}: build; its services are updated if it changes`);
   for (const line of planLines(plan, prune)) print(context.io, line);
+  warnOfRotatedData(context, plan);
   await planVolumes(context, project.name, specs.services, dryRun);
   return { project, specs, planned };
+}
+
+function warnOfRotatedData({ io }: Context, { secrets, configs }: StackPlan): void {
+  for (const step of [...secrets, ...configs]) {
+    if (step.action === 'create' || step.action === 'extra' || step.stored.rotation === undefined) continue;
+    note(io, `warning: ${step.name} was rotated, and keeps that content until its source in the project changes`);
+  }
 }

@@ -1,6 +1,7 @@
 import type { NetworkSpecInput } from '../../../proto/gen/tallship/v1/NetworkSpec.ts';
 import type { SubnetInput } from '../../../proto/gen/tallship/v1/Subnet.ts';
 import { Fields } from '../fields.ts';
+import { problemsOfEncryptedOption } from '../../../proto/model/encryption.ts';
 import { stackLabel, type Conversion } from '../project.ts';
 import { tableOf, type Entry, type Table } from '../tree.ts';
 import { freeRange } from '../values/free-range.ts';
@@ -50,9 +51,6 @@ function convertOne(key: string, { at, value }: Entry, conversion: Conversion): 
     fields.refuse('driver', `unsupported driver '${driver}'; use bridge, overlay or macvlan`);
   }
   for (const option of Object.keys(fields.pairs('driver_opts'))) {
-    if (option === 'encrypted') {
-      conversion.warn(fields.positionOf('driver_opts'), `encrypted has no effect: traffic on ${name} is NOT encrypted`);
-    }
     if (!option.startsWith('com.docker.network.bridge.')) continue;
     conversion.warn(fields.positionOf('driver_opts'), `${option} has no effect: the network is an overlay`);
   }
@@ -66,6 +64,7 @@ function convertOne(key: string, { at, value }: Entry, conversion: Conversion): 
     ipv6: fields.parsed('enable_ipv6', parseFlag) ?? false,
     subnets: subnetsOf(fields.table('ipam')),
   };
+  for (const problem of problemsOfEncryptedOption(spec)) fields.refuse('driver_opts', problem);
   if (fields.parsed('enable_ipv4', parseFlag) === false)
     conversion.warn(fields.positionOf('enable_ipv4'), 'enable_ipv4: false has no effect: networks always have IPv4');
   fields.finish();

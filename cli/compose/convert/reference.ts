@@ -17,7 +17,7 @@ const notes: Readonly<Record<string, string>> = {
   'networks.*.driver':
     '`bridge` creates an attachable overlay. Drivers other than bridge, overlay and macvlan are refused',
   'networks.*.driver_opts':
-    '`com.docker.network.bridge.*` options are warned. `encrypted` is warned, and managers refuse to create such a network',
+    '`com.docker.network.bridge.*` options are warned. `encrypted` encrypts the network with WireGuard',
   'networks.*.enable_ipv4': '`false` is warned',
   'networks.*.ipam.config.aux_addresses': 'addresses are allocated from the largest block that excludes these',
   'networks.*.ipam.driver': 'anything but `default` is refused',

@@ -1,8 +1,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { rm } from 'node:fs/promises';
+import type { Cipher } from '../../../proto/base/cipher.ts';
 import type { HardState } from '../core/index.ts';
 import { isNoSpace, writeAll, writeAllSync } from '../files.ts';
 import { alignUp, encodeHeader, frameHeaderBytes } from './frame.ts';
+import { encryptPayload } from './payload.ts';
+import { reencryptSegment } from './reencrypt.ts';
 import { encodeRecords, type LogRecord } from './record.ts';
 import { createSegment, firstFrameAt, type Segment } from './segment.ts';
 import type { LogIndex } from './log-index.ts';
@@ -10,6 +13,7 @@ import type { LogIndex } from './log-index.ts';
 export interface LogFileOptions {
   readonly directory: string;
   readonly segmentBytes: number;
+  readonly cipher?: Cipher | undefined;
   /** The disk has no room for the next segment, or has room again. What is on its way still fits, mostly. */
   readonly onFull: (full: boolean) => void;
 }
@@ -52,7 +56,7 @@ export class LogFile {
   #old: OldSegment[];
   /** Made ahead, once the present segment is half full. */
   #next: Promise<Segment> | undefined;
-  #compacting: Promise<void> = Promise.resolve();
+  #compacting: Promise<unknown> = Promise.resolve();
   /**
    * A write has failed, and part of it may be on the disk. With something else over its beginning, the rest would look
    * like damage at the next start.
@@ -72,7 +76,12 @@ export class LogFile {
 
   /** Goes on in a segment of its own. Rejects when the disk has no room for one. */
   static async start(options: LogFileOptions, end: LogEnd): Promise<LogFile> {
-    const segment = await createSegment(options.directory, end.nextSegment, options.segmentBytes);
+    const segment = await createSegment(
+      options.directory,
+      end.nextSegment,
+      options.segmentBytes,
+      options.cipher !== undefined,
+    );
     return new LogFile(options, segment, end);
   }
 
@@ -122,16 +131,17 @@ export class LogFile {
   /** The first frame of a segment repeats the hard state, so that older segments may go. */
   #encode(records: readonly LogRecord[]): Buffer {
     const isFirst = this.#offset === firstFrameAt;
-    return encodeRecords(isFirst ? [{ entries: [], hardState: this.#hardState }, ...records] : records);
+    const payload = encodeRecords(isFirst ? [{ entries: [], hardState: this.#hardState }, ...records] : records);
+    return encryptPayload(payload, this.#sequence, this.#options.cipher);
   }
 
   #note(records: readonly LogRecord[], bytes: number, startMs: number): void {
     this.#usualMs += (performance.now() - startMs - this.#usualMs) * latestWeight;
     this.#sequence += 1;
-    const { path, salt } = this.#segment;
+    const { path, salt, isEncrypted } = this.#segment;
     const start = this.#offset;
     this.#offset = alignUp(start + bytes);
-    this.logIndex.note({ path, salt, start, end: this.#offset }, records);
+    this.logIndex.note({ path, salt, isEncrypted, start, end: this.#offset }, records);
     for (const { entries, hardState } of records) {
       this.#hardState = hardState ?? this.#hardState;
       this.#lastIndex = Math.max(this.#lastIndex, entries.at(-1)?.index ?? 0);
@@ -142,7 +152,7 @@ export class LogFile {
   #prepareNext(): void {
     const { directory, segmentBytes } = this.#options;
     const number = this.#segment.number + 1;
-    this.#next ??= this.#insist(() => createSegment(directory, number, segmentBytes));
+    this.#next ??= this.#insist(() => createSegment(directory, number, segmentBytes, this.#segment.isEncrypted));
     // Whoever needs the segment sees the error.
     this.#next.catch(() => undefined);
   }
@@ -174,6 +184,26 @@ export class LogFile {
         await sleep(fullRetryMs, undefined, { signal: this.#closing.signal, ref: false });
       }
     }
+  }
+
+  /** Continues in an empty segment. Not during a `write`. */
+  async finishSegment(): Promise<void> {
+    if (this.#isBroken || this.#closing.signal.aborted) throw new Error('the log no longer accepts writes');
+    if (this.#offset > firstFrameAt) await this.#rotate();
+  }
+
+  /** Rewrites finished segments under the current key, while writes go on. Returns whether any needed it. */
+  reencrypt(cipher: Cipher): Promise<boolean> {
+    const done = this.#compacting.then(async () => {
+      let hasChanged = false;
+      for (const { path } of this.#old) {
+        this.#closing.signal.throwIfAborted();
+        if (await reencryptSegment(path, cipher)) hasChanged = true;
+      }
+      return hasChanged;
+    });
+    this.#compacting = done.catch(() => undefined);
+    return done;
   }
 
   /** Removes the segments that hold nothing behind `index`. */

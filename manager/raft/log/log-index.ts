@@ -1,13 +1,13 @@
+import type { Cipher } from '../../../proto/base/cipher.ts';
 import type { Entry } from '../core/index.ts';
 import { readChunkSync } from '../files.ts';
 import { readFrame } from './frame.ts';
+import { decryptPayload } from './payload.ts';
 import { decodeRecords, replaceFrom, type LogRecord } from './record.ts';
-import { damaged } from './segment.ts';
+import { damaged, type SegmentFormat } from './segment.ts';
 
 /** Where in a segment entries lie. Reading goes from one stretch to the next, so each is of a size that is good for one read. */
-interface IndexRange {
-  readonly path: string;
-  readonly salt: number;
+interface IndexRange extends SegmentFormat {
   readonly start: number;
   end: number;
   /** Index of the first entry that counts. */
@@ -17,13 +17,18 @@ interface IndexRange {
 }
 
 /** Where a frame lies. */
-export type FrameLocation = Pick<IndexRange, 'path' | 'salt' | 'start' | 'end'>;
+export type FrameLocation = Omit<IndexRange, 'first' | 'next'>;
 
 const stretchBytes = 256 * 1024;
 
 /** Finds entries on disk again, so that not all of the log must stay in memory. */
 export class LogIndex {
+  readonly #cipher: Cipher | undefined;
   #logIndex: IndexRange[] = [];
+
+  constructor(cipher: Cipher | undefined) {
+    this.#cipher = cipher;
+  }
 
   /** A frame was written, or found at the start. */
   note(place: FrameLocation, records: readonly LogRecord[]): void {
@@ -50,7 +55,7 @@ export class LogIndex {
   read(index: number): readonly Entry[] {
     const stretch = this.#logIndex.findLast(({ first }) => first <= index);
     if (stretch === undefined || index >= stretch.next) throw new Error(`entry ${index} is not in the log index`);
-    const entries = readStretch(stretch);
+    const entries = readStretch(stretch, this.#cipher);
     const from = index - (entries[0]?.index ?? 0);
     const found = entries.slice(from, from + stretch.next - index);
     if (found[0]?.index !== index) throw damaged(stretch.path, stretch.start, `entry ${index} is missing`);
@@ -82,12 +87,14 @@ function entriesOf(records: readonly LogRecord[]): Entry[] {
   return entries;
 }
 
-function readStretch({ path, salt, start, end }: IndexRange): readonly Entry[] {
+function readStretch(range: IndexRange, cipher: Cipher | undefined): readonly Entry[] {
+  const { path, salt, start, end } = range;
   const bytes = readChunkSync(path, start, end - start);
   const records: LogRecord[] = [];
   for (let offset = 0; offset < bytes.length;) {
     const frame = readFrame(bytes, offset, salt);
-    const found = frame && decodeRecords(frame.payload);
+    const payload = frame && decryptPayload(frame, range, cipher);
+    const found = payload && decodeRecords(payload);
     if (frame === undefined || found === undefined) throw damaged(path, start + offset, 'the stored frame is corrupt');
     for (const record of found) records.push(record);
     offset = frame.end;

@@ -2,6 +2,7 @@ import { open, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { findFrame, isCorrupt, readFrame } from './frame.ts';
 import { LogFile, type LogFileOptions, type OldSegment } from './log-file.ts';
+import { decryptPayload } from './payload.ts';
 import { applyRecord, decodeRecords, type LogContents } from './record.ts';
 import { damaged, firstFrameAt, readSegment, segmentName, segmentNumber } from './segment.ts';
 import { LogIndex, type FrameLocation } from './log-index.ts';
@@ -45,9 +46,9 @@ export async function openLog(options: LogFileOptions): Promise<OpenedLog> {
     contents: { ...emptyLog, start: isWhole ? emptyLog.start : undefined, entries: [] },
     sequence: isWhole ? 1 : undefined,
     segments: [],
-    logIndex: new LogIndex(),
+    logIndex: new LogIndex(options.cipher),
   };
-  for (const number of numbers) replay.segments.push(await playSegment(options.directory, number, replay));
+  for (const number of numbers) replay.segments.push(await playSegment(options, number, replay));
   return {
     contents: replay.contents,
     logIndex: replay.logIndex,
@@ -56,13 +57,18 @@ export async function openLog(options: LogFileOptions): Promise<OpenedLog> {
   };
 }
 
-async function playSegment(directory: string, number: number, replay: Replay): Promise<ReadSegment> {
+async function playSegment(
+  { directory, cipher }: LogFileOptions,
+  number: number,
+  replay: Replay,
+): Promise<ReadSegment> {
   const path = join(directory, segmentName(number));
   const before = replay.segments.at(-1);
   if (before !== undefined && before.number !== number - 1) {
     throw damaged(join(directory, segmentName(before.number + 1)), 0, 'the file is missing');
   }
-  const { bytes, salt } = await readSegment(path, number);
+  const { bytes, ...format } = await readSegment(path, number);
+  const { salt } = format;
   let offset = firstFrameAt;
   let frames = 0;
   let lastIndex = 0;
@@ -71,7 +77,8 @@ async function playSegment(directory: string, number: number, replay: Replay): P
       const place = frames === 0 && before !== undefined ? before : { path, end: offset };
       throw damaged(place.path, place.end, `writes ${replay.sequence} to ${frame.sequence - 1} are missing`);
     }
-    lastIndex = Math.max(lastIndex, playFrame(replay, frame.payload, { path, salt, start: offset, end: frame.end }));
+    const payload = decryptPayload(frame, format, cipher);
+    lastIndex = Math.max(lastIndex, playFrame(replay, payload, { ...format, start: offset, end: frame.end }));
     replay.sequence = frame.sequence + 1;
     offset = frame.end;
     frames += 1;
@@ -83,12 +90,11 @@ async function playSegment(directory: string, number: number, replay: Replay): P
 }
 
 /** Returns the highest index in the frame. */
-function playFrame(replay: Replay, payload: Buffer, place: FrameLocation): number {
+function playFrame(replay: Replay, payload: Buffer | undefined, place: FrameLocation): number {
   const { path, start: offset } = place;
-  // A copy: entries live on, and would keep the whole file in memory.
-  const records = decodeRecords(Buffer.from(payload));
+  if (payload === undefined) throw damaged(path, offset, 'the frame fails authentication');
+  const records = decodeRecords(payload);
   if (records === undefined) throw damaged(path, offset, 'unsupported format version');
-  replay.logIndex.note(place, records);
   let lastIndex = 0;
   for (const record of records) {
     const result = applyRecord(replay.contents, record);
@@ -96,6 +102,7 @@ function playFrame(replay: Replay, payload: Buffer, place: FrameLocation): numbe
     replay.contents = result;
     lastIndex = Math.max(lastIndex, record.entries.at(-1)?.index ?? 0);
   }
+  replay.logIndex.note(place, records);
   return lastIndex;
 }
 

@@ -11,18 +11,23 @@ import { alignUp } from './frame.ts';
  * One file of the log: a header, then frames, then zeros. It is filled with zeros before its first use, so that a write
  * changes neither its size nor its place on the disk, and a sync has only data to wait for.
  *
- * Header: text "TsRaft1\n", segment number u64, salt u32, crc u32.
+ * Header: text "TsRaft2\n" (encrypted frames) or "TsRaft1\n", segment number u64, salt u32, crc u32.
  */
 
-const format = Buffer.from('TsRaft1\n');
+const formats = { clear: 'TsRaft1\n', encrypted: 'TsRaft2\n' };
 const headerBytes = 24;
 export const firstFrameAt = alignUp(headerBytes);
 const zerosBytes = 1024 * 1024;
 
-export interface Segment {
-  readonly number: number;
+/** What it takes to read a segment's frames. */
+export interface SegmentFormat {
   readonly path: string;
   readonly salt: number;
+  readonly isEncrypted: boolean;
+}
+
+export interface Segment extends SegmentFormat {
+  readonly number: number;
   readonly bytes: number;
   readonly file: FileHandle;
 }
@@ -38,17 +43,22 @@ export function segmentNumber(name: string): number | undefined {
 }
 
 /** Makes a segment that is ready to be written. On a full disk nothing is left behind. */
-export async function createSegment(directory: string, number: number, bytes: number): Promise<Segment> {
+export async function createSegment(
+  directory: string,
+  number: number,
+  bytes: number,
+  isEncrypted: boolean,
+): Promise<Segment> {
   const path = join(directory, segmentName(number));
   const draft = `${path}.new`;
   const salt = randomBytes(4).readUInt32LE();
   try {
-    await writeZeros(draft, encodeHeader(number, salt), bytes);
+    await writeZeros(draft, encodeSegmentHeader(number, salt, isEncrypted), bytes);
     await rename(draft, path);
     await syncDirectory(directory);
     // O_DSYNC: a write returns when its data are durable, which saves a second trip through the thread pool.
     const file = await open(path, constants.O_RDWR | constants.O_DSYNC);
-    return { number, path, salt, bytes, file };
+    return { number, path, salt, isEncrypted, bytes, file };
   } catch (error) {
     await rm(draft, { force: true });
     throw error;
@@ -69,9 +79,9 @@ async function writeZeros(path: string, header: Buffer, bytes: number): Promise<
   }
 }
 
-function encodeHeader(number: number, salt: number): Buffer {
+export function encodeSegmentHeader(number: number, salt: number, isEncrypted: boolean): Buffer {
   const header = Buffer.alloc(headerBytes);
-  format.copy(header);
+  header.write(isEncrypted ? formats.encrypted : formats.clear);
   header.writeBigUInt64LE(BigInt(number), 8);
   header.writeUInt32LE(salt, 16);
   header.writeUInt32LE(crc32(header.subarray(0, 20)), 20);
@@ -79,15 +89,16 @@ function encodeHeader(number: number, salt: number): Buffer {
 }
 
 /** Reads a whole segment. Its name only exists once its header is on disk, so a damaged header is damage. */
-export async function readSegment(path: string, number: number): Promise<{ bytes: Buffer; salt: number }> {
+export async function readSegment(path: string, number: number): Promise<SegmentFormat & { bytes: Buffer }> {
   const bytes = await readFile(path);
   const header = bytes.subarray(0, headerBytes);
   if (header.length < headerBytes || crc32(header.subarray(0, 20)) !== header.readUInt32LE(20)) {
     throw damaged(path, 0, 'corrupt header');
   }
-  if (!header.subarray(0, format.length).equals(format)) throw damaged(path, 0, 'unsupported format version');
+  const format = header.toString('latin1', 0, formats.clear.length);
+  if (!Object.values(formats).includes(format)) throw damaged(path, 0, 'unsupported format version');
   if (Number(header.readBigUInt64LE(8)) !== number) throw damaged(path, 0, 'the file was renamed');
-  return { bytes, salt: header.readUInt32LE(16) };
+  return { path, bytes, salt: header.readUInt32LE(16), isEncrypted: format === formats.encrypted };
 }
 
 /** Why a member refuses to start, and what to do. */

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import type { Cipher } from '../../../proto/base/cipher.ts';
 import { AppError, type Implementation } from '../../../proto/rpc/index.ts';
 import type { Message, Snapshot } from '../core/index.ts';
 import type { MemberTransport, TransportHooks } from '../ports.ts';
@@ -14,6 +15,7 @@ export type { Self } from './peer-authorizer.ts';
 
 export interface TransportOptions extends NetworkOptions, TransportHooks {
   readonly directory: string;
+  readonly cipher?: Cipher | undefined;
   readonly admitsUnknown: AdmitsUnknown;
   readonly receivedPath: (snapshot: Snapshot) => string;
 }
@@ -30,7 +32,7 @@ export class Transport implements MemberTransport {
   constructor(options: TransportOptions) {
     const { self, roster } = options;
     this.#network = new Network(options);
-    this.#receiver = new SnapshotReceiver(join(options.directory, 'incoming-snapshot'));
+    this.#receiver = new SnapshotReceiver(join(options.directory, 'incoming-snapshot'), options.cipher);
     const gate = new PeerAuthorizer(self, roster, options.admitsUnknown);
     const refusals = new Refusals(options.log, options.metrics.refusals);
     this.service = createService({

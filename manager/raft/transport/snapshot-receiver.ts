@@ -1,17 +1,10 @@
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
-import { crc32 } from 'node:zlib';
+import type { Cipher } from '../../../proto/base/cipher.ts';
 import type { RaftSnapshotChunk } from '../../../proto/gen/tallship/v1/RaftSnapshotChunk.ts';
 import type { Snapshot } from '../core/index.ts';
-import { writeAll } from '../files.ts';
 import { finishSnapshot, type SnapshotContent } from '../snapshot-file.ts';
+import { StateWriter } from '../snapshot-state.ts';
 import type { Reader } from './reader.ts';
-
-/** What of a snapshot is here. It stays when the stream breaks. */
-interface Partial {
-  readonly key: string;
-  bytes: number;
-  crc: number;
-}
 
 export interface ReceiveResult {
   readonly reason: string;
@@ -21,12 +14,15 @@ export interface ReceiveResult {
 /** Takes the state of one snapshot after the other from the network to a file. */
 export class SnapshotReceiver {
   readonly #draft: string;
-  #partial: Partial | undefined;
+  readonly #cipher: Cipher | undefined;
+  /** The part of a snapshot that has arrived. It stays when the stream breaks. */
+  #partial: { readonly key: string; readonly state: StateWriter } | undefined;
   /** Ends the transfer that is under way: a newer one has come. */
   #current: { readonly chunks: Reader<RaftSnapshotChunk>; readonly done: Promise<unknown> } | undefined;
 
   /** `draft`: where the bytes gather. */
-  constructor(draft: string) {
+  constructor(draft: string, cipher: Cipher | undefined) {
+    this.#cipher = cipher;
     this.#draft = draft;
   }
 
@@ -63,7 +59,7 @@ export class SnapshotReceiver {
       if (partial.bytes < content.stateBytes) return { reason: 'incomplete snapshot', offset: partial.bytes };
       this.#partial = undefined;
       if (partial.crc !== content.stateCrc) return { reason: 'snapshot corrupted in transit', offset: 0 };
-      await finishSnapshot(file, snapshot, content.stateBytes);
+      await finishSnapshot(file, snapshot, partial);
     } finally {
       await file.close();
     }
@@ -71,10 +67,10 @@ export class SnapshotReceiver {
     return { reason: '', offset: content.stateBytes };
   }
 
-  #find({ metadata }: Snapshot, content: SnapshotContent): Partial {
+  #find({ metadata }: Snapshot, content: SnapshotContent): StateWriter {
     const key = [metadata.index, metadata.term, content.stateBytes, content.stateCrc].join(' ');
-    if (this.#partial?.key !== key) this.#partial = { key, bytes: 0, crc: 0 };
-    return this.#partial;
+    if (this.#partial?.key !== key) this.#partial = { key, state: new StateWriter(this.#cipher) };
+    return this.#partial.state;
   }
 
   async clear(): Promise<void> {
@@ -86,7 +82,7 @@ export class SnapshotReceiver {
 
 async function gather(
   file: FileHandle,
-  partial: Partial,
+  partial: StateWriter,
   content: SnapshotContent,
   chunks: Reader<RaftSnapshotChunk>,
 ): Promise<void> {
@@ -96,8 +92,6 @@ async function gather(
     const { offset, data } = next;
     // Not what was asked for: keep what is good.
     if (offset !== partial.bytes || partial.bytes + data.length > content.stateBytes) return;
-    await writeAll(file, [data], partial.bytes);
-    partial.crc = crc32(data, partial.crc);
-    partial.bytes += data.length;
+    await partial.append(file, data);
   }
 }

@@ -86,7 +86,7 @@ export class DataModel {
   #observeNode(node: Node, previous: Node | undefined): void {
     for (const source of this.#records.affectedBy(node, previous)) this.#dirtySources.add(source);
     if (changedEntries(node, previous).some(isBindSource)) this.#dirtyNodes.add(node.id);
-    this.#requests.invalidate();
+    this.#requests.nodeChanged(node);
   }
 
   #observeRecord(config: Config, previous: Config | undefined, isRemoved: boolean): boolean {

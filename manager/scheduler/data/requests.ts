@@ -15,8 +15,8 @@ export class StorageRequests {
   readonly #removedServices = new Set<string>();
   #isStale = true;
 
-  invalidate(): void {
-    this.#isStale = true;
+  nodeChanged({ storageRequest }: Node): void {
+    this.#isStale ||= this.#probes.size > 0 || storageRequest !== undefined;
   }
 
   probe(user: User, source: string, nodes: readonly Node[]): void {
@@ -24,13 +24,13 @@ export class StorageRequests {
     probe.services.add(user.spec.name);
     for (const { id } of nodes) probe.nodeIds.add(id);
     this.#probes.set(source, probe);
-    this.invalidate();
+    this.#isStale = true;
   }
 
   /** Only an observed removal deletes data. A service that is merely unknown may be missing from a restored backup. */
   serviceRemoved(serviceId: string): void {
     this.#removedServices.add(serviceId);
-    this.invalidate();
+    this.#isStale = true;
   }
 
   takeChanges({ locations, users }: DataContext): { nodeId: string; storageRequest: StorageRequest }[] {

@@ -27,6 +27,7 @@ async function shell(script: string): Promise<string> {
 
 async function expectInstalled(unit: RegExp): Promise<void> {
   assert.equal(await shell('tsctl --version'), version);
+  assert.equal(await shell('id -u tallship-manager; id -Gn tallship-manager'), '65523\ntallship-manager');
   assert.match(await shell(`readlink -e ${unitLink}`), unit);
   await shell(`test -e "$(dirname "$(readlink -e ${unitLink})")/tallship-shutdown.service"`);
   assert.match(await shell('cat /run/systemctl.log'), /restart tsagent/);

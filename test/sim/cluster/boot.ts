@@ -17,8 +17,6 @@ export interface WholeProgram extends Program {
 export interface BootOptions {
   /** The first transaction of the very first manager. */
   readonly seed: (store: Store) => Promise<void>;
-  /** The bus: everybody may hear it, nobody can rely on it. */
-  readonly publish: (subject: string) => void;
   readonly runMoveSteps: RunMoveSteps;
   readonly onStore: (store: Store) => void;
 }
@@ -29,7 +27,7 @@ export interface BootOptions {
  */
 export async function bootManager(
   life: ProgramContext,
-  { seed, publish, onStore, runMoveSteps }: BootOptions,
+  { seed, onStore, runMoveSteps }: BootOptions,
 ): Promise<WholeProgram> {
   const { options, watch } = life;
   const opened: { raft?: RaftNode } = {};
@@ -46,7 +44,7 @@ export async function bootManager(
     log: createLog({ component: 'terms' }),
     onFailure: options.onFailure,
     start: () => {
-      const term = startLeading({ store, raft, runMoveSteps, bus: { publish, addresses: () => [] } });
+      const term = startLeading({ store, raft, runMoveSteps, bus: { publish: () => undefined, addresses: () => [] } });
       dispatcher = term.dispatcher;
       return term.running;
     },

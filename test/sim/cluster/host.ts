@@ -55,10 +55,6 @@ export class Host {
     this.do((agent) => agent.powerOn());
   }
 
-  hear(networkId: string): void {
-    this.do((agent) => agent.hear(networkId));
-  }
-
   /** What the agent takes for its manager: calls that go to the leader, as far as anybody knows it. */
   #createService(): Implementation<'Dispatcher'> {
     return {

@@ -39,7 +39,6 @@ export class WholeCluster {
       boot: async (life): Promise<WholeProgram> =>
         bootManager(life, {
           seed: (store) => this.#seed(store),
-          publish: (subject) => this.#publish(life.options.nodeId, subject),
           runMoveSteps: this.#moveSteps(),
           onStore: (store) => {
             this.#stores.set(life.options.nodeId, store);
@@ -109,17 +108,6 @@ export class WholeCluster {
         spec: { name: 'net', driver: 'overlay', subnets: [{ cidr: '10.9.0.0/27' }, { cidr: 'fd09::/123' }] },
       });
     });
-  }
-
-  /** News of networks reach most hosts, after a while. */
-  #publish(from: string, subject: string): void {
-    const { world, network, managers } = this.managers;
-    const sender = managers.find(({ machine }) => machine.name === from);
-    if (sender === undefined || !subject.startsWith('ts.net.')) return;
-    for (const host of this.hosts) {
-      if (world.chance(0.05) || network.line(sender.machine, host.machine).isCut) continue;
-      world.after(world.between(0.2, 5), () => host.hear(subject.slice('ts.net.'.length)));
-    }
   }
 
   linesOf(host: Host): Line[] {

@@ -1,4 +1,5 @@
 import { Metadata } from '@grpc/grpc-js';
+import { digestsOf, FeedReplica } from '../../../agent/worker/feed-replica.ts';
 import { renewLease } from '../../../agent/worker/task-lease.ts';
 import type { Clock, Random } from '../../../proto/base/index.ts';
 import type { AgentMessage } from '../../../proto/gen/tallship/v1/AgentMessage.ts';
@@ -52,10 +53,13 @@ export class SimulatedAgent {
   readonly endpoints = new Map<string, Endpoint>();
   /** What the kernel of this host has of each network; version 0 before the first programming. */
   readonly networks = new Map<string, NetworkState>();
-  /** Networks whose state was fetched since the session began. */
+  /** Networks whose state has arrived since the session began. */
   readonly upToDate = new Set<string>();
   capabilities = ['vxlan', 'macvlan', contentCapability, fenceCapability, formatCapability];
   readonly #options: AgentOptions;
+  /** Every third host speaks the protocol without feeds. */
+  readonly #hasFeeds: boolean;
+  readonly #replicas = new Map<string, FeedReplica>();
   /** Lease deadlines by task id; 0 until the first grant. */
   readonly #deadlines = new Map<string, number>();
   #stream: { readonly up: Pipe<AgentMessage>; readonly abort: AbortController } | undefined;
@@ -73,6 +77,7 @@ export class SimulatedAgent {
     this.nodeId = options.nodeId;
     this.address = options.address;
     this.#options = options;
+    this.#hasFeeds = Number(options.address.split('.').at(-1)) % 3 !== 0;
   }
 
   powerOn(): void {
@@ -117,11 +122,6 @@ export class SimulatedAgent {
     return [...this.tasks.values()].filter((task) => task.status.state === 'RUNNING');
   }
 
-  /** The bus says that a network has changed. */
-  hear(networkId: string): void {
-    if (this.isReachable && this.networks.has(networkId)) this.#fetch(networkId);
-  }
-
   /** New connections to the task's addresses may still begin here. */
   sendsTo(task: Task): boolean {
     const known = [...this.networks.values()].flatMap((network) => network.endpoints);
@@ -155,7 +155,8 @@ export class SimulatedAgent {
     this.#options.dispatcher().Session(stream, context).then(reconnect, reconnect);
     const { address } = this.#options;
     this.#described = this.#describe();
-    this.#send({ hello: { address, vtepAddress: address, description: this.#described } });
+    const feeds = this.#hasFeeds ? { feeds: { digests: digestsOf(this.#replicas) } } : {};
+    this.#send({ hello: { address, vtepAddress: address, description: this.#described, ...feeds } });
     void this.#read(down);
   }
 
@@ -251,24 +252,43 @@ export class SimulatedAgent {
 
   #program(state: NetworkState): void {
     const known = this.networks.get(state.networkId);
-    if (this.#isCut || known === undefined || known.version > state.version) return;
+    if (known === undefined || known.version > state.version) return;
     this.networks.set(state.networkId, state);
     this.upToDate.add(state.networkId);
   }
 
+  #receiveFeeds({ feeds }: Assignments): void {
+    const session = this.#stream;
+    for (const id of this.#replicas.keys()) if (!this.networks.has(id)) this.#replicas.delete(id);
+    for (const update of feeds.filter(({ feed }) => this.networks.has(feed))) {
+      const replica = this.#replicas.get(update.feed) ?? new FeedReplica();
+      this.#replicas.set(update.feed, replica);
+      replica.receive(update);
+      const state = replica.toNetworkState(update.feed);
+      this.#later(this.#options.random() * programMsMax, () => {
+        if (session === this.#stream && this.#replicas.get(update.feed) === replica) this.#program(state);
+      });
+    }
+  }
+
   #assign(assignments: Assignments): void {
-    const { complete, tasks, removedTaskIds, networks, removedNetworkIds, published } = assignments;
+    const { complete, tasks, removedTaskIds, networks, removedNetworkIds, feeds } = assignments;
+    const published = assignments.published ?? feeds.find(({ feed }) => feed === meshNetworkId);
     if (published !== undefined) {
-      this.#later(this.#options.random() * programMsMax, () => (this.#meshVersion = published.version));
+      this.#later(
+        this.#options.random() * programMsMax,
+        () => (this.#meshVersion = Math.max(this.#meshVersion, published.version)),
+      );
     }
     for (const endpoint of assignments.endpoints) this.endpoints.set(endpoint.id, endpoint);
     for (const { id } of networks) {
       if (!this.networks.has(id)) this.networks.set(id, copyState({ networkId: id }));
-      this.#fetch(id);
+      if (!this.#hasFeeds) this.#fetch(id);
     }
     const named = new Set([...tasks, ...networks].map(({ id }) => id));
     const unnamed = (known: Iterable<string>): string[] => [...known].filter((id) => complete && !named.has(id));
     for (const id of [...removedNetworkIds, ...unnamed(this.networks.keys())]) this.networks.delete(id);
+    this.#receiveFeeds(assignments);
     for (const id of [...removedTaskIds, ...unnamed(this.tasks.keys())]) this.tasks.delete(id);
     for (const task of tasks) {
       const known = this.tasks.get(task.id);

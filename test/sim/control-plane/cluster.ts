@@ -81,9 +81,6 @@ export class SimulatedCluster {
       store,
       clock,
       log,
-      publish: (subject) => {
-        for (const agent of this.agents) agent.hear(subject.replace('ts.net.', ''));
-      },
       busAddresses: () => [],
       isHostAlive: async (address) => this.agents.some((agent) => agent.address === address && agent.isReachable),
     });

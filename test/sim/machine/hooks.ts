@@ -10,7 +10,7 @@ const redirects: readonly { readonly from: RegExp; readonly name: RegExp; readon
   { from: /^manager\/raft\/files\.ts$/, name: /^node:fs$/, to: 'fs' },
   { from: /^(manager|proto\/base)\/(?!.*virtual-clock)/, name: /^node:timers\/promises$/, to: 'timers-promises' },
   {
-    from: /^(manager\/raft\/log\/segment|manager\/raft\/recover|manager\/state|proto\/base\/id)\.ts$/,
+    from: /^(manager\/raft\/log\/segment|manager\/raft\/recover|manager\/state|proto\/base\/(id|cipher))\.ts$/,
     name: /^node:crypto$/,
     to: 'crypto',
   },

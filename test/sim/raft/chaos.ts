@@ -6,6 +6,7 @@ import { ManagerCluster } from './cluster.ts';
 import { chooseFaults, type FaultName } from './faults.ts';
 import type { ProgramContext, Program } from './manager.ts';
 import { RegisterTable } from './registers.ts';
+import { withRotatingKeys } from './rotating-keys.ts';
 
 export interface ChaosOptions {
   readonly seed: number;
@@ -14,6 +15,7 @@ export interface ChaosOptions {
   readonly troubleMs?: number;
   /** The faults that there are, instead of a random choice. */
   readonly only?: readonly FaultName[];
+  readonly isEncrypted?: boolean;
 }
 
 export interface Outcome {
@@ -44,9 +46,20 @@ function chooseSize(seed: number): number {
 }
 
 /** A cluster's life full of trouble, and a happy end. Which faults there are, and how many, is part of its character. */
-export async function runChaos({ seed, listener, only, troubleMs = 40_000 }: ChaosOptions): Promise<Outcome> {
+export async function runChaos({
+  seed,
+  listener,
+  only,
+  isEncrypted,
+  troubleMs = 40_000,
+}: ChaosOptions): Promise<Outcome> {
   const managers = chooseSize(seed);
-  const cluster = new ManagerCluster({ seed, managers, boot, ...(listener && { listener }) });
+  const cluster = new ManagerCluster({
+    seed,
+    managers,
+    boot: isEncrypted ? withRotatingKeys(boot) : boot,
+    ...(listener && { listener }),
+  });
   const { world } = cluster;
   await cluster.begin();
   cluster.clients.start(only === undefined ? clientCount : 3 * clientCount);

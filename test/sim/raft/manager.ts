@@ -5,6 +5,7 @@ import {
   type RaftStart,
   type RaftStatus,
 } from '../../../manager/raft/index.ts';
+import { cipherOf } from '../../../proto/base/cipher.ts';
 import { createLog } from '../../../proto/base/index.ts';
 import { toAppError, type Implementations } from '../../../proto/rpc/index.ts';
 import type { Machine } from '../machine/machine.ts';
@@ -25,6 +26,8 @@ export interface Program {
 /** What a program is given: everything for `openRaft` but the state machine, and who watches that. */
 export interface ProgramContext {
   readonly options: Omit<RaftOptions, 'stateMachine'>;
+  /** The host's keyring, which outlasts the process; empty without encryption. */
+  readonly dataKeys: string[];
   readonly watch: (state: HashedState) => Witnessed;
 }
 
@@ -57,6 +60,7 @@ export class Manager {
   isCorrupt = false;
   /** The others are lost for good: before it starts again, it is made the only member. */
   isSurvivor = false;
+  readonly #dataKeys: string[] = [];
   #port = 2377;
   /** Counts its disks: each is another member. */
   #disks = 1;
@@ -115,7 +119,7 @@ export class Manager {
   #recover(process: SimProcess): void {
     const { machine } = this;
     process.run(() => {
-      recoverRaft(directory).then(
+      recoverRaft(directory, cipherOf(this.#dataKeys)).then(
         ({ epoch }) => {
           this.isSurvivor = false;
           machine.world.tell(machine.name, `is the only member now, in epoch ${epoch}`);
@@ -145,6 +149,7 @@ export class Manager {
         },
         tuning,
       },
+      dataKeys: this.#dataKeys,
       watch: (state) => (this.state = new Witnessed(state, ledger.witness(machine.name))),
     };
   }

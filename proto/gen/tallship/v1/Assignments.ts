@@ -8,6 +8,7 @@ import type { NetworkInput as _tallship_v1_NetworkInput, Network as _tallship_v1
 import type { NodeAddressInput as _tallship_v1_NodeAddressInput, NodeAddress as _tallship_v1_NodeAddress } from '../../tallship/v1/NodeAddress.ts';
 import type { PublishedServicesInput as _tallship_v1_PublishedServicesInput, PublishedServices as _tallship_v1_PublishedServices } from '../../tallship/v1/PublishedServices.ts';
 import type { EndpointInput as _tallship_v1_EndpointInput, Endpoint as _tallship_v1_Endpoint } from '../../tallship/v1/Endpoint.ts';
+import type { FeedUpdateInput as _tallship_v1_FeedUpdateInput, FeedUpdate as _tallship_v1_FeedUpdate } from '../../tallship/v1/FeedUpdate.ts';
 import type { Long } from '@grpc/proto-loader';
 
 /**
@@ -41,6 +42,10 @@ export interface AssignmentsInput {
    * Endpoints of the tasks in `tasks`.
    */
   'endpoints'?: (_tallship_v1_EndpointInput)[];
+  /**
+   * If the complete assignments have any, feeds replace `nodes`, `removed_node_ids`, `published` and GetNetworkState for the session.
+   */
+  'feeds'?: (_tallship_v1_FeedUpdateInput)[];
 }
 
 /**
@@ -74,4 +79,8 @@ export interface Assignments {
    * Endpoints of the tasks in `tasks`.
    */
   'endpoints': (_tallship_v1_Endpoint)[];
+  /**
+   * If the complete assignments have any, feeds replace `nodes`, `removed_node_ids`, `published` and GetNetworkState for the session.
+   */
+  'feeds': (_tallship_v1_FeedUpdate)[];
 }

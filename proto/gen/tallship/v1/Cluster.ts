@@ -24,6 +24,10 @@ export interface ClusterInput {
    * Raised by `cluster recover`: members of an older epoch are refused.
    */
   'epoch'?: (number);
+  /**
+   * The `spec.force_rotate` of the last completed root rotation.
+   */
+  'completedForceRotate'?: (number | string | Long);
 }
 
 export interface Cluster {
@@ -46,4 +50,8 @@ export interface Cluster {
    * Raised by `cluster recover`: members of an older epoch are refused.
    */
   'epoch': (number);
+  /**
+   * The `spec.force_rotate` of the last completed root rotation.
+   */
+  'completedForceRotate'?: (number);
 }

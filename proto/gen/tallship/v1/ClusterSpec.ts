@@ -54,6 +54,22 @@ export interface ClusterSpecInput {
    * How long a fenced task runs without contact to the leader; 30000 when absent.
    */
   'fenceLeaseMs'?: (number | string | Long);
+  /**
+   * Managers need the unlock key after a reboot. An update without this field keeps the setting.
+   */
+  'autolock'?: (boolean);
+  /**
+   * Encrypts all overlay networks and the routing mesh. An update without it keeps the stored value.
+   */
+  'dataPathEncryption'?: (boolean);
+  /**
+   * Nodes replace their WireGuard keys when this changes. An update without it keeps the stored value.
+   */
+  'dataPathKeyGeneration'?: (number);
+  /**
+   * Changing this number rotates the root CA.
+   */
+  'forceRotate'?: (number | string | Long);
 }
 
 export interface ClusterSpec {
@@ -106,4 +122,20 @@ export interface ClusterSpec {
    * How long a fenced task runs without contact to the leader; 30000 when absent.
    */
   'fenceLeaseMs'?: (number);
+  /**
+   * Managers need the unlock key after a reboot. An update without this field keeps the setting.
+   */
+  'autolock'?: (boolean);
+  /**
+   * Encrypts all overlay networks and the routing mesh. An update without it keeps the stored value.
+   */
+  'dataPathEncryption'?: (boolean);
+  /**
+   * Nodes replace their WireGuard keys when this changes. An update without it keeps the stored value.
+   */
+  'dataPathKeyGeneration'?: (number);
+  /**
+   * Changing this number rotates the root CA.
+   */
+  'forceRotate'?: (number);
 }

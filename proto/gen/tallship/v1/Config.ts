@@ -2,6 +2,7 @@
 // Original file: objects.proto
 
 import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from '../../tallship/v1/DataSpec.ts';
+import type { DataRotationInput as _tallship_v1_DataRotationInput, DataRotation as _tallship_v1_DataRotation } from '../../tallship/v1/DataRotation.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface ConfigInput {
@@ -10,6 +11,7 @@ export interface ConfigInput {
   'createdAtMs'?: (number | string | Long);
   'updatedAtMs'?: (number | string | Long);
   'spec'?: (_tallship_v1_DataSpecInput);
+  'rotation'?: (_tallship_v1_DataRotationInput);
 }
 
 export interface Config {
@@ -18,4 +20,5 @@ export interface Config {
   'createdAtMs': (number);
   'updatedAtMs': (number);
   'spec': (_tallship_v1_DataSpec);
+  'rotation'?: (_tallship_v1_DataRotation);
 }

@@ -46,14 +46,14 @@ export interface DispatcherClient extends grpc.Client {
   fetchContent(argument: _tallship_v1_FetchContentRequestInput, options?: grpc.CallOptions): grpc.ClientReadableStream<_tallship_v1_TunnelFrame>;
   
   /**
-   * Complete state of one network, for an agent that learned by version that it is behind.
+   * Complete state of one network, for an agent without feeds. The node must have a task in the network.
    */
   GetNetworkState(argument: _tallship_v1_NetworkStateRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_NetworkState>): grpc.ClientUnaryCall;
   GetNetworkState(argument: _tallship_v1_NetworkStateRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_NetworkState>): grpc.ClientUnaryCall;
   GetNetworkState(argument: _tallship_v1_NetworkStateRequestInput, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_NetworkState>): grpc.ClientUnaryCall;
   GetNetworkState(argument: _tallship_v1_NetworkStateRequestInput, callback: grpc.requestCallback<_tallship_v1_NetworkState>): grpc.ClientUnaryCall;
   /**
-   * Complete state of one network, for an agent that learned by version that it is behind.
+   * Complete state of one network, for an agent without feeds. The node must have a task in the network.
    */
   getNetworkState(argument: _tallship_v1_NetworkStateRequestInput, metadata: grpc.Metadata, options: grpc.CallOptions, callback: grpc.requestCallback<_tallship_v1_NetworkState>): grpc.ClientUnaryCall;
   getNetworkState(argument: _tallship_v1_NetworkStateRequestInput, metadata: grpc.Metadata, callback: grpc.requestCallback<_tallship_v1_NetworkState>): grpc.ClientUnaryCall;
@@ -135,7 +135,7 @@ export interface DispatcherHandlers extends grpc.UntypedServiceImplementation {
   FetchContent: grpc.handleServerStreamingCall<_tallship_v1_FetchContentRequest, _tallship_v1_TunnelFrameInput>;
   
   /**
-   * Complete state of one network, for an agent that learned by version that it is behind.
+   * Complete state of one network, for an agent without feeds. The node must have a task in the network.
    */
   GetNetworkState: grpc.handleUnaryCall<_tallship_v1_NetworkStateRequest, _tallship_v1_NetworkStateInput>;
   

@@ -3,7 +3,15 @@
 
 
 export interface GetRootRequestInput {
+  /**
+   * Digest of the root certificates that the caller trusts.
+   */
+  'trustDigest'?: (string);
 }
 
 export interface GetRootRequest {
+  /**
+   * Digest of the root certificates that the caller trusts.
+   */
+  'trustDigest'?: (string);
 }

@@ -5,14 +5,14 @@ import type { NetworkVersionInput as _tallship_v1_NetworkVersionInput, NetworkVe
 
 export interface HeartbeatAnswerInput {
   /**
-   * The newest versions of the networks on this host.
+   * The newest versions of the networks on this host. Empty in sessions with feeds.
    */
   'networks'?: (_tallship_v1_NetworkVersionInput)[];
 }
 
 export interface HeartbeatAnswer {
   /**
-   * The newest versions of the networks on this host.
+   * The newest versions of the networks on this host. Empty in sessions with feeds.
    */
   'networks': (_tallship_v1_NetworkVersion)[];
 }

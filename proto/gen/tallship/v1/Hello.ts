@@ -2,6 +2,7 @@
 // Original file: dispatcher.proto
 
 import type { NodeDescriptionInput as _tallship_v1_NodeDescriptionInput, NodeDescription as _tallship_v1_NodeDescription } from '../../tallship/v1/NodeDescription.ts';
+import type { FeedDigestsInput as _tallship_v1_FeedDigestsInput, FeedDigests as _tallship_v1_FeedDigests } from '../../tallship/v1/FeedDigests.ts';
 
 export interface HelloInput {
   'description'?: (_tallship_v1_NodeDescriptionInput);
@@ -10,6 +11,10 @@ export interface HelloInput {
    */
   'address'?: (string);
   'vtepAddress'?: (string);
+  /**
+   * Present if the agent understands feeds.
+   */
+  'feeds'?: (_tallship_v1_FeedDigestsInput);
 }
 
 export interface Hello {
@@ -19,4 +24,8 @@ export interface Hello {
    */
   'address': (string);
   'vtepAddress': (string);
+  /**
+   * Present if the agent understands feeds.
+   */
+  'feeds'?: (_tallship_v1_FeedDigests);
 }

@@ -21,6 +21,10 @@ export interface IssueRequestInput {
    */
   'previousCertificate'?: (string);
   'proof'?: (Buffer | Uint8Array | string);
+  /**
+   * The same signature by the node's last few keys, in case the managers have not recorded its current one.
+   */
+  'earlierProofs'?: (Buffer | Uint8Array | string)[];
 }
 
 export interface IssueRequest {
@@ -41,4 +45,8 @@ export interface IssueRequest {
    */
   'previousCertificate': (string);
   'proof': (Buffer);
+  /**
+   * The same signature by the node's last few keys, in case the managers have not recorded its current one.
+   */
+  'earlierProofs': (Buffer)[];
 }

@@ -21,6 +21,14 @@ export interface ManagerMessageInput {
    * Managers to dial when this session ends, `host:port`.
    */
   'managers'?: (string)[];
+  /**
+   * When the leader is lost, the agent waits a random part of this before it dials the next. Sent when it changes; initially 0.
+   */
+  'reconnectSpreadMs'?: (number);
+  /**
+   * Replaces the period of the welcome.
+   */
+  'heartbeatPeriodMs'?: (number);
   'content'?: (_tallship_v1_ContentCommandInput);
 }
 
@@ -37,5 +45,13 @@ export interface ManagerMessage {
    * Managers to dial when this session ends, `host:port`.
    */
   'managers': (string)[];
+  /**
+   * When the leader is lost, the agent waits a random part of this before it dials the next. Sent when it changes; initially 0.
+   */
+  'reconnectSpreadMs'?: (number);
+  /**
+   * Replaces the period of the welcome.
+   */
+  'heartbeatPeriodMs'?: (number);
   'content'?: (_tallship_v1_ContentCommand);
 }

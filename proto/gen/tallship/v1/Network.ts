@@ -27,6 +27,10 @@ export interface NetworkInput {
    * Set when the network was removed while stopping tasks still use it. Nothing may attach, and it is deleted after the last task.
    */
   'removing'?: (boolean);
+  /**
+   * The `encrypted` driver option is in effect. Absent on networks of format version 1, which ignored it. Never cleared.
+   */
+  'encrypted'?: (boolean);
 }
 
 export interface Network {
@@ -51,4 +55,8 @@ export interface Network {
    * Set when the network was removed while stopping tasks still use it. Nothing may attach, and it is deleted after the last task.
    */
   'removing': (boolean);
+  /**
+   * The `encrypted` driver option is in effect. Absent on networks of format version 1, which ignored it. Never cleared.
+   */
+  'encrypted'?: (boolean);
 }

@@ -6,7 +6,7 @@ import type { NetworkServiceInput as _tallship_v1_NetworkServiceInput, NetworkSe
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * Everything that a host must program for one overlay network. Also what the bus publishes on `ts.net.<network id>`.
+ * Everything that a host must program for one overlay network.
  */
 export interface NetworkStateInput {
   'networkId'?: (string);
@@ -14,7 +14,7 @@ export interface NetworkStateInput {
   'endpoints'?: (_tallship_v1_NetworkEndpointInput)[];
   'services'?: (_tallship_v1_NetworkServiceInput)[];
   /**
-   * True on the bus when the lists hold only what changed since `base_version`.
+   * Only leaders without feeds set the remaining fields, in the increments that they publish on the bus.
    */
   'incremental'?: (boolean);
   'baseVersion'?: (number | string | Long);
@@ -23,7 +23,7 @@ export interface NetworkStateInput {
 }
 
 /**
- * Everything that a host must program for one overlay network. Also what the bus publishes on `ts.net.<network id>`.
+ * Everything that a host must program for one overlay network.
  */
 export interface NetworkState {
   'networkId': (string);
@@ -31,7 +31,7 @@ export interface NetworkState {
   'endpoints': (_tallship_v1_NetworkEndpoint)[];
   'services': (_tallship_v1_NetworkService)[];
   /**
-   * True on the bus when the lists hold only what changed since `base_version`.
+   * Only leaders without feeds set the remaining fields, in the increments that they publish on the bus.
    */
   'incremental': (boolean);
   'baseVersion': (number);

@@ -32,6 +32,10 @@ export interface NodeInput {
    * has been promoted again since.
    */
   'retiredRaftId'?: (number | string | Long);
+  /**
+   * Digest of the root certificates that the node should trust. Absent until its first root rotation.
+   */
+  'desiredTrustDigest'?: (string);
 }
 
 export interface Node {
@@ -57,4 +61,8 @@ export interface Node {
    * has been promoted again since.
    */
   'retiredRaftId'?: (number);
+  /**
+   * Digest of the root certificates that the node should trust. Absent until its first root rotation.
+   */
+  'desiredTrustDigest'?: (string);
 }

@@ -2,6 +2,7 @@
 // Original file: dispatcher.proto
 
 import type { NodeNetworkInput as _tallship_v1_NodeNetworkInput, NodeNetwork as _tallship_v1_NodeNetwork } from '../../tallship/v1/NodeNetwork.ts';
+import type { NodeEncryptionInput as _tallship_v1_NodeEncryptionInput, NodeEncryption as _tallship_v1_NodeEncryption } from '../../tallship/v1/NodeEncryption.ts';
 
 export interface NodeAddressInput {
   'nodeId'?: (string);
@@ -11,6 +12,10 @@ export interface NodeAddressInput {
    * As in the node's description.
    */
   'addresses'?: (string)[];
+  /**
+   * Absent from managers of format version 1.
+   */
+  'encryption'?: (_tallship_v1_NodeEncryptionInput);
 }
 
 export interface NodeAddress {
@@ -21,4 +26,8 @@ export interface NodeAddress {
    * As in the node's description.
    */
   'addresses': (string)[];
+  /**
+   * Absent from managers of format version 1.
+   */
+  'encryption'?: (_tallship_v1_NodeEncryption);
 }

@@ -4,6 +4,7 @@
 import type { PlatformInput as _tallship_v1_PlatformInput, Platform as _tallship_v1_Platform } from '../../tallship/v1/Platform.ts';
 import type { ResourcesInput as _tallship_v1_ResourcesInput, Resources as _tallship_v1_Resources } from '../../tallship/v1/Resources.ts';
 import type { StorageInventoryInput as _tallship_v1_StorageInventoryInput, StorageInventory as _tallship_v1_StorageInventory } from '../../tallship/v1/StorageInventory.ts';
+import type { NodeTrustInput as _tallship_v1_NodeTrustInput, NodeTrust as _tallship_v1_NodeTrust } from '../../tallship/v1/NodeTrust.ts';
 
 export interface NodeDescriptionInput {
   'hostname'?: (string);
@@ -35,6 +36,11 @@ export interface NodeDescriptionInput {
    * Says which file system is nearly full. While it is set, the node gets no new tasks.
    */
   'diskPressure'?: (string);
+  /**
+   * WireGuard public key, in base64.
+   */
+  'wireguardKey'?: (string);
+  'trust'?: (_tallship_v1_NodeTrustInput);
 }
 
 export interface NodeDescription {
@@ -67,4 +73,9 @@ export interface NodeDescription {
    * Says which file system is nearly full. While it is set, the node gets no new tasks.
    */
   'diskPressure'?: (string);
+  /**
+   * WireGuard public key, in base64.
+   */
+  'wireguardKey'?: (string);
+  'trust'?: (_tallship_v1_NodeTrust);
 }

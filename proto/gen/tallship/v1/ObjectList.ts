@@ -5,8 +5,16 @@ import type { ObjectInput as _tallship_v1_ObjectInput, Object as _tallship_v1_Ob
 
 export interface ObjectListInput {
   'objects'?: (_tallship_v1_ObjectInput)[];
+  /**
+   * Absent on the last page. Valid once, for a minute, under the same leader; otherwise the call fails with `unavailable`.
+   */
+  'nextPageToken'?: (string);
 }
 
 export interface ObjectList {
   'objects': (_tallship_v1_Object)[];
+  /**
+   * Absent on the last page. Valid once, for a minute, under the same leader; otherwise the call fails with `unavailable`.
+   */
+  'nextPageToken'?: (string);
 }

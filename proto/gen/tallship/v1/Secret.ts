@@ -2,6 +2,7 @@
 // Original file: objects.proto
 
 import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from '../../tallship/v1/DataSpec.ts';
+import type { DataRotationInput as _tallship_v1_DataRotationInput, DataRotation as _tallship_v1_DataRotation } from '../../tallship/v1/DataRotation.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface SecretInput {
@@ -13,6 +14,7 @@ export interface SecretInput {
    * The API never gives `spec.data` back.
    */
   'spec'?: (_tallship_v1_DataSpecInput);
+  'rotation'?: (_tallship_v1_DataRotationInput);
 }
 
 export interface Secret {
@@ -24,4 +26,5 @@ export interface Secret {
    * The API never gives `spec.data` back.
    */
   'spec': (_tallship_v1_DataSpec);
+  'rotation'?: (_tallship_v1_DataRotation);
 }

@@ -5,6 +5,7 @@ import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as 
 import type { UpdateStatusInput as _tallship_v1_UpdateStatusInput, UpdateStatus as _tallship_v1_UpdateStatus } from '../../tallship/v1/UpdateStatus.ts';
 import type { VirtualAddressInput as _tallship_v1_VirtualAddressInput, VirtualAddress as _tallship_v1_VirtualAddress } from '../../tallship/v1/VirtualAddress.ts';
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from '../../tallship/v1/PublishedPort.ts';
+import type { TaskCountsInput as _tallship_v1_TaskCountsInput, TaskCounts as _tallship_v1_TaskCounts } from '../../tallship/v1/TaskCounts.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface ServiceInput {
@@ -39,6 +40,10 @@ export interface ServiceInput {
    * The spec is newer than the last scheduled run, so none of its tasks has started.
    */
   'waits'?: (boolean);
+  /**
+   * Never stored; set in a list that asks for it.
+   */
+  'taskCounts'?: (_tallship_v1_TaskCountsInput);
 }
 
 export interface Service {
@@ -73,4 +78,8 @@ export interface Service {
    * The spec is newer than the last scheduled run, so none of its tasks has started.
    */
   'waits': (boolean);
+  /**
+   * Never stored; set in a list that asks for it.
+   */
+  'taskCounts'?: (_tallship_v1_TaskCounts);
 }

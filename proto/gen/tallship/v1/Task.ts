@@ -7,6 +7,7 @@ import type { TaskStatusInput as _tallship_v1_TaskStatusInput, TaskStatus as _ta
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from '../../tallship/v1/PublishedPort.ts';
 import type { TaskStorageInput as _tallship_v1_TaskStorageInput, TaskStorage as _tallship_v1_TaskStorage } from '../../tallship/v1/TaskStorage.ts';
 import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from '../../tallship/v1/GenericResource.ts';
+import type { TaskReloadInput as _tallship_v1_TaskReloadInput, TaskReload as _tallship_v1_TaskReload } from '../../tallship/v1/TaskReload.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface TaskInput {
@@ -65,6 +66,10 @@ export interface TaskInput {
    * desired state may return to RUNNING.
    */
   'evictedAtMs'?: (number | string | Long);
+  /**
+   * Set when secrets or configs in `spec` were replaced after the task was created.
+   */
+  'reload'?: (_tallship_v1_TaskReloadInput);
 }
 
 export interface Task {
@@ -123,4 +128,8 @@ export interface Task {
    * desired state may return to RUNNING.
    */
   'evictedAtMs'?: (number);
+  /**
+   * Set when secrets or configs in `spec` were replaced after the task was created.
+   */
+  'reload'?: (_tallship_v1_TaskReload);
 }

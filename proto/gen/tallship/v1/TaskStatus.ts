@@ -3,6 +3,7 @@
 
 import type { TaskStateInput as _tallship_v1_TaskStateInput, TaskState as _tallship_v1_TaskState } from '../../tallship/v1/TaskState.ts';
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from '../../tallship/v1/PublishedPort.ts';
+import type { ReloadStatusInput as _tallship_v1_ReloadStatusInput, ReloadStatus as _tallship_v1_ReloadStatus } from '../../tallship/v1/ReloadStatus.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface TaskStatusInput {
@@ -28,6 +29,7 @@ export interface TaskStatusInput {
    * When the leader first saw the task running and healthy; 0: never. Updates watch a task from then on.
    */
   'goodSinceMs'?: (number | string | Long);
+  'reload'?: (_tallship_v1_ReloadStatusInput);
 }
 
 export interface TaskStatus {
@@ -53,4 +55,5 @@ export interface TaskStatus {
    * When the leader first saw the task running and healthy; 0: never. Updates watch a task from then on.
    */
   'goodSinceMs': (number);
+  'reload'?: (_tallship_v1_ReloadStatus);
 }

@@ -10,6 +10,10 @@ export interface WatchRequestInput {
   'kinds'?: (_tallship_v1_KindInput)[];
   'serviceIds'?: (string)[];
   'nodeIds'?: (string)[];
+  /**
+   * Omits the objects that already exist.
+   */
+  'changesOnly'?: (boolean);
 }
 
 export interface WatchRequest {
@@ -19,4 +23,8 @@ export interface WatchRequest {
   'kinds': (_tallship_v1_Kind)[];
   'serviceIds': (string)[];
   'nodeIds': (string)[];
+  /**
+   * Omits the objects that already exist.
+   */
+  'changesOnly'?: (boolean);
 }

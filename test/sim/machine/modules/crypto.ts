@@ -1,7 +1,11 @@
 import * as real from 'node:crypto';
 import { currentProcess } from '../process.ts';
 
+export { createCipheriv, createDecipheriv, createSecretKey, hkdfSync } from 'node:crypto';
+
 /** Chance that the seed decides. Nothing in a simulated world is secret. */
+
+export const { hash } = real;
 
 export function randomBytes(count: number): Buffer {
   const random = currentProcess()?.machine.world.random;

@@ -1,0 +1,173 @@
+import { existsSync } from 'node:fs';
+import { open, readFile, rename, rm, symlink } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import * as z from 'zod';
+import { Cipher, cipherOf, createKey } from '../../proto/base/cipher.ts';
+import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import type { KeySettings } from '../../proto/gen/tallship/v1/KeySettings.ts';
+import { lockedMessage } from '../../proto/model/autolock.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { fsyncDirectory, writeFileAtomic } from '../host/index.ts';
+
+const schema = z.object({
+  generation: z.number(),
+  unlockKey: z.string(),
+  /** Newest first. More than one means that a rotation is unfinished. */
+  dataKeys: z.tuple([z.string()], z.string()),
+  /** Scheduled snapshots may need these until the rotation is finished. */
+  earlierUnlockKeys: z.array(z.string()),
+});
+type Keys = z.infer<typeof schema>;
+
+export interface KeyringOptions {
+  readonly stateDirectory: string;
+  /** In memory: what is there outlasts the agent, but not a reboot. */
+  readonly runDirectory: string;
+}
+
+/** A key is needed that the node does not have. */
+export class LockedError extends AppError {
+  constructor(message: string) {
+    super('unavailable', message);
+  }
+}
+
+/**
+ * The data keys of this node's manager, in one file that autolock encrypts with the unlock key. A key is durable before its first use,
+ * and stays until no file needs it.
+ */
+export class Keyring {
+  readonly #path: string;
+  readonly #inMemory: { readonly unlockKeys: string; readonly tlsKey: string };
+  readonly #lock = new KeyedLock();
+  #keys: Keys | undefined;
+
+  constructor({ stateDirectory, runDirectory }: KeyringOptions) {
+    this.#path = join(stateDirectory, 'agent/keyring.json');
+    this.#inMemory = { unlockKeys: join(runDirectory, 'unlock-keys'), tlsKey: join(runDirectory, 'unlocked-node.key') };
+  }
+
+  /** Undefined on a worker and while locked. */
+  get keys(): Readonly<Keys> | undefined {
+    return this.#keys;
+  }
+
+  /** Reads the file, with the given unlock key or the one that was used since the last boot. Throws `LockedError`. */
+  async load(unlockKey?: string): Promise<void> {
+    if (!existsSync(this.#path)) return;
+    const candidates = unlockKey ?? (await readFile(this.#inMemory.unlockKeys, 'utf8').catch(() => ''));
+    const cipher = cipherOf(candidates.split('\n'));
+    const text = await readFile(this.#path, 'utf8');
+    const message = messageOf(text);
+    if (message !== undefined && cipher?.hasKeyFor(message) !== true) throw new LockedError(lockedMessage);
+    const keys = schema.safeParse(parseJson(message === undefined ? text : cipher?.decrypt(message, 'keyring'))).data;
+    if (keys === undefined) throw this.#lost('is damaged');
+    await this.#remember(keys);
+    this.#keys = keys;
+  }
+
+  /** Creates the first key if there is none. */
+  dataKeys(): Promise<readonly string[]> {
+    return this.#lock.run('', async () => {
+      if (this.#keys === undefined) await this.load();
+      const keys = this.#keys ?? { generation: 0, unlockKey: '', dataKeys: [createKey()], earlierUnlockKeys: [] };
+      if (this.#keys === undefined) await this.#save(keys);
+      return keys.dataKeys;
+    });
+  }
+
+  /** Adds a data key if the settings are newer. A manager that replays its log reports older ones for a moment. */
+  beginRotation({ generation, unlockKey }: KeySettings): Promise<void> {
+    return this.#lock.run('', async () => {
+      const before = this.#keys;
+      if (before === undefined || generation <= before.generation) return;
+      const earlierUnlockKeys = [before.unlockKey, ...before.earlierUnlockKeys].filter((key) => key !== '');
+      await this.#save({ generation, unlockKey, dataKeys: [createKey(), ...before.dataKeys], earlierUnlockKeys });
+    });
+  }
+
+  /** Drops the earlier keys, once everything is encrypted with `dataKey`. */
+  finishRotation(dataKey: string): Promise<void> {
+    return this.#lock.run('', async () => {
+      if (this.#keys?.dataKeys[0] === dataKey)
+        await this.#save({ ...this.#keys, dataKeys: [dataKey], earlierUnlockKeys: [] });
+    });
+  }
+
+  /** Only after the manager's state has been deleted. */
+  forget(): Promise<void> {
+    return this.#lock.run('', async () => {
+      this.#keys = undefined;
+      if (!existsSync(this.#path)) return;
+      for (const path of [this.#path, ...Object.values(this.#inMemory)]) await rm(path, { force: true });
+      await fsyncDirectory(dirname(this.#path));
+    });
+  }
+
+  /** With a manager's TLS key, anyone could fetch the state from the other managers, so autolock covers it too. */
+  encryptCredentials(text: string): string {
+    return this.#keys?.unlockKey ? encryptText(this.#keys.dataKeys[0], text, 'credentials') : text;
+  }
+
+  /** Throws `LockedError`. */
+  decryptCredentials(text: string): string {
+    const message = messageOf(text);
+    if (message === undefined) return text;
+    const clear = cipherOf(this.#keys?.dataKeys)?.decrypt(message, 'credentials');
+    if (clear === undefined) throw this.#lost("is missing or does not match this node's credentials");
+    return clear.toString();
+  }
+
+  /** With autolock, `path` becomes a link to a file in memory. */
+  async writeTlsKey(path: string, pem: string): Promise<void> {
+    if (!this.#keys?.unlockKey) return writeFileAtomic(path, pem);
+    await writeFileAtomic(this.#inMemory.tlsKey, pem);
+    await rm(`${path}.tmp`, { force: true });
+    await symlink(this.#inMemory.tlsKey, `${path}.tmp`);
+    await rename(`${path}.tmp`, path);
+    await fsyncDirectory(dirname(path));
+  }
+
+  async #save(keys: Keys): Promise<void> {
+    await this.#remember(keys);
+    const text = JSON.stringify(keys);
+    await using replaced = existsSync(this.#path) ? await open(this.#path, 'r+') : undefined;
+    await writeFileAtomic(this.#path, keys.unlockKey === '' ? text : encryptText(keys.unlockKey, text, 'keyring'));
+    this.#keys = keys;
+    // Earlier keys in the disk's free blocks would open the deleted log segments there.
+    const { size = 0, nlink } = (await replaced?.stat()) ?? {};
+    if (nlink !== 0) return;
+    await replaced?.write(Buffer.alloc(size));
+    await replaced?.sync();
+  }
+
+  async #remember({ unlockKey, earlierUnlockKeys }: Keys): Promise<void> {
+    const text = [unlockKey, ...earlierUnlockKeys].join('\n');
+    const path = this.#inMemory.unlockKeys;
+    await (text === '' ? rm(path, { force: true }) : writeFileAtomic(path, text));
+  }
+
+  #lost(problem: string): LockedError {
+    return new LockedError(
+      `${this.#path} ${problem}; put it back and restart the agent, or run \`tsctl cluster leave --force\` and rejoin or restore a snapshot`,
+    );
+  }
+}
+
+function encryptText(key: string, text: string, context: string): string {
+  return JSON.stringify({ encrypted: new Cipher(key).encrypt(Buffer.from(text), context).toString('base64') });
+}
+
+/** Undefined for a file that is not encrypted. */
+function messageOf(text: string): Buffer | undefined {
+  const { data } = z.object({ encrypted: z.string() }).safeParse(parseJson(text));
+  return data && Buffer.from(data.encrypted, 'base64');
+}
+
+function parseJson(text: Buffer | string = ''): unknown {
+  try {
+    return JSON.parse(text.toString());
+  } catch {
+    return undefined;
+  }
+}

@@ -1,0 +1,192 @@
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Log } from '../../proto/base/index.ts';
+import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import { lockedFileName, lockedMessage } from '../../proto/model/autolock.ts';
+import { decryptFile } from '../../proto/rpc/encrypted-backup.ts';
+import { AppError, type Client } from '../../proto/rpc/index.ts';
+import type { Membership } from '../membership/index.ts';
+import { LockedError, type Keyring, type KeyringOptions } from './keyring.ts';
+import { SnapshotDirectory } from './snapshot-directory.ts';
+
+export interface StateEncryptionOptions extends KeyringOptions {
+  readonly keyring: Keyring;
+  readonly membership: Pick<Membership, 'member' | 'resume' | 'rewriteCredentials' | 'discard'>;
+  /** Connects to this host's manager. */
+  readonly connect: () => Client<'StateEncryption'>;
+  /** Removes what else a locked node has from its cluster. */
+  readonly onDiscard?: () => Promise<void>;
+  readonly log: Log;
+}
+
+const pollMs = 1000;
+const retryMs = 30_000;
+const callOptions = { timeoutMs: 30_000 };
+
+/** Keeps a locked node out of its cluster, and makes a manager's keys follow the cluster's settings. */
+export class StateEncryption {
+  readonly #options: StateEncryptionOptions;
+  readonly #queue = new KeyedLock();
+  #lockReason: string | undefined;
+  #client: Client<'StateEncryption'> | undefined;
+  #timer: NodeJS.Timeout | undefined;
+
+  private constructor(options: StateEncryptionOptions) {
+    this.#options = options;
+  }
+
+  /** Before the API answers: a locked node must never look like one that is free to join a cluster. */
+  static async open(options: StateEncryptionOptions): Promise<StateEncryption> {
+    const encryption = new StateEncryption(options);
+    await encryption.#orLock(() => options.keyring.load());
+    return encryption;
+  }
+
+  /** Undefined unless the node is locked. */
+  get lockReason(): string | undefined {
+    return this.#lockReason;
+  }
+
+  /** Takes the node back into its cluster, unless it is locked. */
+  resume(): Promise<void> {
+    this.#poll(pollMs);
+    return this.#queue.run('lock', async () => {
+      const { membership } = this.#options;
+      if (this.#lockReason === undefined && membership.member === undefined)
+        await this.#orLock(() => membership.resume());
+    });
+  }
+
+  unlock(key: string): Promise<void> {
+    const { keyring, membership } = this.#options;
+    return this.#queue.run('lock', async () => {
+      if (this.#lockReason === undefined) throw new AppError('failedPrecondition', 'swarm is not locked');
+      await keyring.load(key.trim()).catch((error: Error) => {
+        if (error.message !== lockedMessage) throw error;
+        throw new AppError(
+          'invalid',
+          'invalid key; a manager that was down during a rotation needs the unlock key from before it',
+        );
+      });
+      await membership.resume();
+      await this.#setLocked(undefined);
+    });
+  }
+
+  /** Deletes a locked node's tasks, identity and manager state. */
+  discard(): Promise<void> {
+    return this.#queue.run('lock', async () => {
+      if (this.#lockReason === undefined) throw new AppError('conflict', 'the node has just been unlocked; try again');
+      await this.#options.onDiscard?.();
+      await this.#options.membership.discard();
+      await this.#setLocked(undefined);
+    });
+  }
+
+  /** The cluster's unlock key; empty without autolock. */
+  async unlockKey(): Promise<string> {
+    return (await this.#manager.getKeySettings({}, callOptions)).unlockKey;
+  }
+
+  async rotate({ unlockKey }: { readonly unlockKey: boolean }): Promise<void> {
+    await this.#manager.rotateKeys({ unlockKey }, callOptions);
+    await this.applyChange();
+  }
+
+  /** `sync` after a committed change. Clients print a new unlock key only on success, so a failure must say that there is one. */
+  async applyChange({ allowStale = false } = {}): Promise<void> {
+    await this.sync({ allowStale }).catch((error: Error) => {
+      throw new AppError(
+        'failedPrecondition',
+        `the change took effect, but this manager has not re-encrypted its files yet and will retry: ${error.message}. ` +
+          'If autolock is on, save the output of `tsctl cluster unlock-key` before any manager reboots, and keep the previous key too',
+        error,
+      );
+    });
+  }
+
+  /** Resolves when this node's files match the cluster's settings. After a crash, all steps of a rotation are repeated. */
+  sync({ allowStale = false } = {}): Promise<void> {
+    const { keyring, membership, stateDirectory, log } = this.#options;
+    return this.#queue.run('sync', async () => {
+      const { member } = membership;
+      const before = keyring.keys;
+      if (member?.role !== 'manager' || before === undefined) return;
+      const settings = await this.#manager.getKeySettings({ allowStale }, callOptions);
+      // The node has left the cluster meanwhile.
+      if (keyring.keys !== before) return;
+      await keyring.beginRotation(settings);
+      const [key, earlier] = keyring.keys?.dataKeys ?? [];
+      if (key === undefined || earlier === undefined) return;
+      await membership.rewriteCredentials();
+      const files = await new SnapshotDirectory(stateDirectory, member.clusterId, keyring).reencrypt();
+      if (files.length > 0)
+        log.warn({ files }, 'these snapshots are damaged or have another key, and were not re-encrypted');
+      await this.#manager.useDataKey({ key });
+      await keyring.finishRotation(key);
+      log.info({ autolock: Boolean(keyring.keys?.unlockKey) }, 'rotated the data key');
+    });
+  }
+
+  /** Calls `use` with a decrypted copy of a backup, which never reaches the disk. */
+  withDecrypted<T>(file: string, secret: Buffer, use: (path: string) => Promise<T>): Promise<T> {
+    const path = join(this.#options.runDirectory, 'decrypted.snapshot');
+    return this.#queue.run('restore', async () => {
+      try {
+        await writeFile(path, decryptFile(file, [secret]), { mode: 0o600 }).catch((error: Error) => {
+          throw new AppError('invalid', `${file}: ${error.message}`, error);
+        });
+        return await use(path);
+      } finally {
+        await rm(path, { force: true });
+      }
+    });
+  }
+
+  stop(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    this.#disconnect();
+  }
+
+  get #manager(): Client<'StateEncryption'> {
+    this.#client ??= this.#options.connect();
+    return this.#client;
+  }
+
+  #disconnect(): void {
+    this.#client?.close();
+    this.#client = undefined;
+  }
+
+  #poll(delayMs: number): void {
+    const check = async (): Promise<void> => {
+      let nextMs = pollMs;
+      await this.sync({ allowStale: true }).catch((error: unknown) => {
+        // The manager is starting. A channel that has failed would also fail the next call.
+        if (error instanceof AppError && error.code === 'unavailable') return this.#disconnect();
+        this.#options.log.warn({ err: error }, "failed to update this manager's keys; retrying");
+        nextMs = retryMs;
+      });
+      if (this.#timer !== undefined) this.#poll(nextMs);
+    };
+    this.#timer = setTimeout(() => void check(), delayMs).unref();
+  }
+
+  async #orLock(action: () => Promise<void>): Promise<void> {
+    try {
+      await action();
+      await this.#setLocked(undefined);
+    } catch (error) {
+      if (!(error instanceof LockedError)) throw error;
+      this.#options.log.warn(error.message);
+      await this.#setLocked(error.message);
+    }
+  }
+
+  async #setLocked(reason: string | undefined): Promise<void> {
+    this.#lockReason = reason;
+    const path = join(this.#options.runDirectory, lockedFileName);
+    await (reason === undefined ? rm(path, { force: true }) : writeFile(path, reason));
+  }
+}

@@ -1,0 +1,117 @@
+import { change, expression, numbered, type NftExpression, type NftSet } from './nftables.ts';
+import type { KernelRequest, Netlink } from './socket.ts';
+import { decodeAttributes, decodeList, encodeAttributes, familyNumber, text } from './wire.ts';
+
+/** nftables sets that rules fill with packet counters, keyed by conntrack fields. Numbers are from linux/netfilter/nf_tables.h. */
+
+export interface ConntrackField {
+  /** NFT_CT_*. */
+  readonly key: number;
+  readonly direction?: number;
+  /** A multiple of 4: shorter values are padded in a set's key. */
+  readonly bytes: number;
+  /** The data type by which the `nft` program prints it. */
+  readonly type: number;
+}
+
+export const conntrackDirection = { original: 0, reply: 1 } as const;
+
+export const conntrackField = {
+  state: { key: 0, bytes: 4, type: 26 },
+  direction: { key: 1, bytes: 4, type: 27 },
+  // Printed as a mark, because nft 1.0.6 aborts on a key that contains the status type.
+  status: { key: 2, bytes: 4, type: 19 },
+  protocol: { key: 10, bytes: 4, type: 12 },
+  port: { key: 12, direction: conntrackDirection.original, bytes: 4, type: 13 },
+} as const satisfies Record<string, ConntrackField>;
+
+export function conntrackAddress(
+  family: 'ipv4' | 'ipv6',
+  direction: keyof typeof conntrackDirection,
+  end: 'source' | 'destination',
+): ConntrackField {
+  const source = family === 'ipv4' ? { key: 19, bytes: 4, type: 7 } : { key: 21, bytes: 16, type: 8 };
+  return { ...source, key: source.key + (end === 'source' ? 0 : 1), direction: conntrackDirection[direction] };
+}
+
+/** NFT_REG32_00, the first four bytes of the register that `matches` reads. */
+const register = 8;
+const dynamicSetFlag = 0x20;
+const getElements = (10 << 8) | 13;
+
+export const keyBytes = (fields: readonly ConntrackField[]): number =>
+  fields.reduce((total, { bytes }) => total + bytes, 0);
+
+/** The `nft` program can print keys of up to five fields. */
+export function newCounterSet({ table, name }: NftSet, fields: readonly ConntrackField[], size: number): KernelRequest {
+  const keyType = fields.reduce((all, { type }) => (all << 6) | type, 0);
+  return change('newSet', table, `set ${name}`, [
+    { type: 1, value: text(table.name) },
+    { type: 2, value: text(name) },
+    ...numbered([3, dynamicSetFlag], [4, keyType], [5, keyBytes(fields)], [10, 0]),
+    { type: 9, value: numbered([1, size]) },
+  ]);
+}
+
+export function loadConntrack({ key, direction }: ConntrackField, offsetBytes: number = 0): NftExpression {
+  const tuple = direction === undefined ? [] : [{ type: 3, value: Buffer.from([direction]) }];
+  return expression('ct', [...numbered([1, register + offsetBytes / 4], [2, key]), ...tuple]);
+}
+
+/** Counts the packet under its key. The rule continues only if the set had room. */
+export function countIn(set: string, fields: readonly ConntrackField[]): NftExpression[] {
+  return [
+    ...fields.map((field, index) => loadConntrack(field, keyBytes(fields.slice(0, index)))),
+    expression('dynset', [
+      { type: 1, value: text(set) },
+      ...numbered([3, 0], [4, register]),
+      { type: 7, value: expression('counter', []) },
+    ]),
+  ];
+}
+
+export const loadTransportByte = (offset: number): NftExpression =>
+  expression('payload', numbered([1, register], [2, 2], [3, offset], [4, 1]));
+
+export const maskWith = (mask: Buffer): NftExpression =>
+  expression('bitwise', [
+    ...numbered([1, register], [2, register], [3, mask.length]),
+    { type: 4, value: [{ type: 1, value: mask }] },
+    { type: 5, value: [{ type: 1, value: Buffer.alloc(mask.length) }] },
+  ]);
+
+export const differsFrom = (value: Buffer): NftExpression =>
+  expression('cmp', [...numbered([1, register], [2, 1]), { type: 3, value: [{ type: 1, value }] }]);
+
+/** Ends this base chain. Other tables still see the packet. */
+export const acceptPacket: NftExpression = expression('immediate', [
+  ...numbered([1, 0]),
+  { type: 2, value: [{ type: 2, value: numbered([1, 1]) }] },
+]);
+
+export interface SetCounter {
+  readonly key: Buffer;
+  readonly packets: number;
+  readonly bytes: number;
+}
+
+/** Throws ENOENT if there is no such set. While the kernel resizes the set, an element may be missing or repeated. */
+export async function readCounters(netlink: Netlink, { table, name }: NftSet): Promise<SetCounter[]> {
+  const filter = encodeAttributes([
+    { type: 1, value: text(table.name) },
+    { type: 2, value: text(name) },
+  ]);
+  const messages = await netlink.dumpInline(
+    getElements,
+    Buffer.concat([Buffer.from([familyNumber[table.family], 0, 0, 0]), filter]),
+  );
+  return messages.flatMap(({ body }) => decodeList(decodeAttributes(body.subarray(4)).get(3)).flatMap(parseCounter));
+}
+
+function parseCounter(element: Buffer): SetCounter[] {
+  const parts = decodeAttributes(element);
+  const counter = decodeAttributes(decodeAttributes(parts.get(7)).get(2));
+  const [key, bytes, packets] = [decodeAttributes(parts.get(1)).get(1), counter.get(1), counter.get(2)];
+  if (key === undefined || bytes?.length !== 8 || packets?.length !== 8) return [];
+  return [{ key, packets: Number(packets.readBigUInt64BE()), bytes: Number(bytes.readBigUInt64BE()) }];
+}

@@ -1,0 +1,54 @@
+import { closeSync } from 'node:fs';
+import type { Socket } from 'node:net';
+import { libc } from './libc.ts';
+import { streamOver } from './packet-socket.ts';
+
+const receive: (descriptor: number, buffer: Buffer, length: number, flags: number) => number = libc.func(
+  'long recv(int fd, _Out_ void *buffer, size_t length, int flags)',
+);
+
+const doNotWait = 0x40;
+const drainedPacketsMax = 100_000;
+/** Each packet is handled before the next is read, so all readers share it. */
+const buffer = Buffer.allocUnsafeSlow(8192);
+
+/** Reads packets from a kind of socket that Node does not support, and owns its descriptor. */
+export class RawReader implements Disposable {
+  readonly #descriptor: number;
+  readonly #onPacket: (packet: Buffer) => void;
+  readonly #stream: Socket;
+  #closed = false;
+
+  /** The packet is valid only during the call, and a long one is truncated. */
+  constructor(descriptor: number, onPacket: (packet: Buffer) => void) {
+    this.#descriptor = descriptor;
+    this.#onPacket = onPacket;
+    const callback = (bytes: number): boolean => {
+      onPacket(buffer.subarray(0, bytes));
+      return true;
+    };
+    try {
+      // An ICMP error ends the stream. `drain` still works afterwards.
+      this.#stream = streamOver(descriptor, { buffer, callback }).on('error', () => undefined);
+    } catch (error) {
+      closeSync(descriptor);
+      throw error;
+    }
+  }
+
+  /** Delivers all queued packets. Call it at a timeout, or a busy event loop looks like packet loss. */
+  drain(): void {
+    for (let count = 0; count < drainedPacketsMax && !this.#closed; count++) {
+      const bytes = receive(this.#descriptor, buffer, buffer.length, doNotWait);
+      if (bytes < 0) return;
+      this.#onPacket(buffer.subarray(0, bytes));
+    }
+  }
+
+  [Symbol.dispose](): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#stream.destroy();
+    closeSync(this.#descriptor);
+  }
+}

@@ -1,0 +1,66 @@
+import { chown, mkdir, open, readdir, rename, stat } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { AppError } from '../../proto/rpc/error.ts';
+import { fsyncDirectory, openFlags, runOrThrow } from '../host/index.ts';
+import type { User } from './manager-user.ts';
+
+/*
+ * Root's work in directories that the manager's user can change at any moment. Their parents belong to root, so only the path of the
+ * directory itself is trusted.
+ */
+
+/** Creates the directory, or hands over what root has left in it. Safe to interrupt and repeat. */
+export async function giveDirectory(directory: string, user: User): Promise<void> {
+  await mkdir(directory, { recursive: true, mode: 0o700 });
+  const isFirstTime = (await stat(directory)).uid !== user.uid;
+
+  const giveEntries = async (parent: string, parentName: string): Promise<void> => {
+    for (const name of await readdir(parent)) {
+      await giveEntry(join(parent, name), join(parentName, name)).catch((error: NodeJS.ErrnoException) => {
+        // The previous nats-server may still be exiting.
+        if (error.code !== 'ENOENT') throw error;
+      });
+    }
+  };
+  const giveEntry = async (path: string, name: string): Promise<void> => {
+    const handle = await open(path, openFlags.path | openFlags.noFollow);
+    try {
+      const pinned = `/proc/self/fd/${handle.fd}`;
+      const entry = await handle.stat();
+      if (entry.isSymbolicLink() && isFirstTime) await requireOwnTarget(name, user);
+      if (entry.isDirectory()) await giveEntries(pinned, name);
+      // Old snapshots are hard links. Once the user has had access, a hard link could also lead to a file elsewhere.
+      const isSafe = entry.isDirectory() || (entry.isFile() && (isFirstTime || entry.nlink === 1));
+      if (isSafe && entry.uid !== user.uid) await chown(pinned, user.uid, user.gid);
+    } finally {
+      await handle.close();
+    }
+  };
+
+  await giveEntries(directory, directory);
+  if (isFirstTime) await chown(directory, user.uid, user.gid);
+}
+
+async function requireOwnTarget(link: string, { uid, gid }: User): Promise<void> {
+  if ((await stat(link)).uid === uid) return;
+  throw new AppError(
+    'failedPrecondition',
+    `${link} is a symbolic link to files that tsmanager does not own; if they are its state, run \`chown -R ${uid}:${gid}\` on them`,
+  );
+}
+
+/** Node's recursive `rm` works by path, so it would follow a directory that is swapped for a symbolic link meanwhile. */
+export async function removeDirectory(directory: string): Promise<void> {
+  if (existsSync(directory)) await runOrThrow('rm', ['-rf', '--', directory]);
+}
+
+/** After a crash, a Raft member with half of its log would run on without knowing what it has promised. */
+export async function removeDirectoryAtomically(directory: string): Promise<void> {
+  const removed = `${directory}.removed`;
+  await removeDirectory(removed);
+  if (!existsSync(directory)) return;
+  await rename(directory, removed);
+  await fsyncDirectory(dirname(directory));
+  await removeDirectory(removed);
+}

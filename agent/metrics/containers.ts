@@ -1,0 +1,54 @@
+import type { Scrape } from '../../proto/base/scrape.ts';
+import { stackLabel } from '../../proto/model/stack.ts';
+import type { Container, ContainerStatus, Runtime, Usage } from '../runtime/index.ts';
+
+type Source = Pick<Runtime, 'list' | 'stats' | 'sample'>;
+type Row = Container & Usage;
+
+const states: readonly ContainerStatus[] = ['created', 'running', 'paused', 'restarting', 'removing', 'exited', 'dead'];
+
+export async function addContainers(scrape: Scrape, runtime: Source): Promise<void> {
+  const containers = runtime.list();
+  const counts = states.map((state) => [state, containers.filter(({ status }) => status === state).length] as const);
+  scrape.counts('containers', 'Containers on this node', 'state', counts);
+  scrape.table(await readRows(runtime, containers), labelsOf, {
+    container_cpu_seconds_total: ['CPU time used', (row) => row.cpuTotalNs / 1e9],
+    container_cpu_throttled_seconds_total: ['Time held back by the CPU limit', (row) => row.throttledNs / 1e9],
+    container_memory_bytes: ['Memory in use, without inactive page cache', (row) => row.memoryBytes],
+    container_memory_limit_bytes: ['Memory limit, if there is one', (row) => row.memoryLimitBytes || undefined],
+    container_network_receive_bytes_total: ['Bytes received', (row) => traffic(row, 'rxBytes')],
+    container_network_transmit_bytes_total: ['Bytes sent', (row) => traffic(row, 'txBytes')],
+    container_block_read_bytes_total: ['Bytes read from block devices', (row) => row.blockReadBytes],
+    container_block_write_bytes_total: ['Bytes written to block devices', (row) => row.blockWriteBytes],
+    container_pids: ['Processes and threads', (row) => row.pids],
+    container_start_timestamp_seconds: ['When the container started', (row) => Date.parse(row.startedAt) / 1000],
+    container_healthy: ['Whether the health check passes', ({ health }) => health && health.status === 'healthy'],
+  });
+}
+
+/** One container at a time, which leaves the thread pool to the agent's other work. */
+async function readRows(runtime: Source, containers: readonly Container[]): Promise<Row[]> {
+  const rows: Row[] = [];
+  for (const container of containers.filter(({ pid }) => pid !== 0)) {
+    try {
+      // `sample` comes last: it throws for a cgroup that has gone, for which `stats` returns zeros.
+      rows.push({ ...container, ...(await runtime.stats(container.id)), ...runtime.sample(container.id) });
+    } catch {
+      // It has just exited.
+    }
+  }
+  return rows;
+}
+
+function labelsOf({ name, config: { labels = {} } }: Container): Record<string, string> {
+  return {
+    container: name,
+    service: labels['com.docker.swarm.service.name'] ?? '',
+    stack: labels[stackLabel] ?? '',
+  };
+}
+
+/** A container on the host's network would report the host's traffic. */
+function traffic({ sandboxPath, networks }: Row, key: 'rxBytes' | 'txBytes'): number | undefined {
+  return sandboxPath === '' ? undefined : Object.values(networks).reduce((sum, device) => sum + device[key], 0);
+}

@@ -1,0 +1,74 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Netlink, isNamespace, readUdpEntries } from '../../host/index.ts';
+import type { Context } from '../context.ts';
+import { datagramTargets } from '../firewall-plan.ts';
+import { firewallState } from '../host-plan.ts';
+import { canonical } from '../ip.ts';
+import { desiredBalances } from '../observe.ts';
+import { withoutPrefixLength } from '../records.ts';
+import type { SandboxRecord } from '../records.ts';
+import { findAddressConflicts } from './address-conflicts.ts';
+
+/** The agent deletes conntrack entries shortly after a task leaves, so a fault must outlast this. */
+const recheckMs = 2000;
+
+/** Faults that probes on new connections miss: duplicate addresses on the LAN, and UDP flows that are stuck on a former task. */
+export async function auditHost(context: Context, sandboxes: readonly SandboxRecord[]): Promise<string[]> {
+  const first = await findProblems(context, sandboxes);
+  if (first.length === 0) return [];
+  await sleep(recheckMs);
+  return (await findProblems(context, sandboxes)).filter((problem) => first.includes(problem));
+}
+
+async function findProblems(context: Context, sandboxes: readonly SandboxRecord[]): Promise<string[]> {
+  const { model } = context;
+  const published = datagramTargets(firewallState(model.host()));
+  const targetsOf: TargetsOf = (address, port) =>
+    model.uplinks.addresses.includes(address) ? published.get(port) : undefined;
+  const found = await Promise.all([
+    duplicatesOf(model.localVtep),
+    published.size === 0 ? [] : staleFlows(targetsOf),
+    ...sandboxes.map((sandbox) =>
+      auditContainer(context, sandbox).catch((error: unknown) => {
+        if (isNamespace(sandbox.path)) throw error;
+        return [];
+      }),
+    ),
+  ]);
+  return found.flat();
+}
+
+async function auditContainer(context: Context, sandbox: SandboxRecord): Promise<string[]> {
+  const { path, endpoints, request } = sandbox;
+  const backends = new Map(desiredBalances(context, sandbox).map((each) => [canonical(each.address), each.backends]));
+  const onLan = endpoints.filter(
+    ({ endpoint }) => context.model.networks.get(endpoint.networkId)?.driver === 'macvlan',
+  );
+  const found = await Promise.all([
+    backends.size === 0 ? [] : staleFlows((address) => backends.get(address), path),
+    ...onLan.map(({ endpoint }) => duplicatesOf(withoutPrefixLength(endpoint.ipv4), path)),
+  ]);
+  return found.flat().map((problem) => `container ${request.containerName}: ${problem}`);
+}
+
+async function duplicatesOf(address: string, namespace?: string): Promise<string[]> {
+  const macs = await findAddressConflicts(address, namespace);
+  return macs.map((mac) => `duplicate address ${address}: the machine with MAC address ${mac} also answers for it`);
+}
+
+/** Where flows to an address and port may go; undefined if they are not load-balanced. */
+type TargetsOf = (address: string, port: number) => readonly string[] | undefined;
+
+async function staleFlows(targetsOf: TargetsOf, namespace?: string): Promise<string[]> {
+  using netlink = Netlink.open(namespace, 'netfilter');
+  const stale = (await readUdpEntries(netlink)).filter(
+    ({ destination, port, answerer }) =>
+      answerer !== destination && targetsOf(destination, port)?.map(canonical).includes(answerer) === false,
+  );
+  const conntrack = namespace === undefined ? 'conntrack' : `nsenter --net=${namespace} conntrack`;
+  const problems = stale.map(
+    ({ destination, port, answerer }) =>
+      `a stale conntrack entry sends UDP for ${destination} port ${port} to ${answerer}, which is not a backend; run \`${conntrack} -D -p udp --reply-src ${answerer}\``,
+  );
+  return [...new Set(problems)];
+}

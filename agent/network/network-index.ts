@@ -1,0 +1,128 @@
+import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
+import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
+import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
+import { isEqual } from '../../proto/model/index.ts';
+import { virtualServices } from './balancer-plan.ts';
+import type { VirtualService } from './balancer-plan.ts';
+import { families } from './ip.ts';
+import type { Family } from './ip.ts';
+import { MultiIndex } from './multi-index.ts';
+
+const addressesOf = ({ ipv4, ipv6 }: Readonly<Record<Family, string>>): string[] => [ipv4, ipv6];
+const lowerCase = (names: readonly string[]): string[] => names.map((name) => name.toLowerCase());
+const rankOf = ({ ready, starting, nodeId, id }: NetworkEndpoint): string =>
+  [ready, starting === true, nodeId !== '', id].join();
+
+/** PURE. The endpoints and services of one cluster network, indexed so that a change touches only what it concerns. */
+export class NetworkIndex {
+  readonly endpoints = new Map<string, NetworkEndpoint>();
+  readonly services = new Map<string, NetworkService>();
+  readonly byNode = new MultiIndex<NetworkEndpoint>(({ nodeId }) => [nodeId]);
+  readonly byName = new MultiIndex<NetworkEndpoint>(({ names }) => lowerCase(names));
+  readonly readyByAlias = new MultiIndex<NetworkEndpoint>(({ aliases, ready }) => (ready ? lowerCase(aliases) : []));
+  readonly servicesByName = new MultiIndex<NetworkService>(({ name, aliases }) => lowerCase([name, ...aliases]));
+  readonly servicesByAddress = new MultiIndex<NetworkService>(addressesOf);
+  readonly #byAddress = new MultiIndex<NetworkEndpoint>(addressesOf);
+  readonly #ready = new MultiIndex<NetworkEndpoint>(({ ready, serviceId }) => (ready ? [serviceId] : []));
+  readonly #starting = new MultiIndex<NetworkEndpoint>(({ starting, serviceId }) =>
+    starting === true ? [serviceId] : [],
+  );
+  readonly #balances = new Map<string, VirtualService>();
+  readonly #staleServiceIds = new Set<string>();
+  readonly #networkId: string;
+  /** A new object after every change, to key caches with. */
+  revision = { index: this as NetworkIndex, version: 0 };
+
+  constructor(networkId: string, ...states: readonly NetworkState[]) {
+    this.#networkId = networkId;
+    for (const state of states) this.apply(state);
+  }
+
+  /** Takes a complete or an incremental state. */
+  apply(state: NetworkState): void {
+    const { incremental, endpoints, services, version } = state;
+    for (const id of incremental ? state.removedEndpointIds : missing(this.endpoints, endpoints)) this.#setEndpoint(id);
+    for (const id of incremental ? state.removedServiceIds : missing(this.services, services)) this.#setService(id);
+    for (const endpoint of endpoints) this.#setEndpoint(endpoint.id, endpoint);
+    for (const service of services) this.#setService(service.id, service);
+    this.revision = { index: this, version };
+  }
+
+  /** The IDs of the endpoints that an incremental state is about to change, and of those that share an address with them. */
+  affectedBy({ endpoints, removedEndpointIds }: NetworkState): string[] {
+    const ids = [...removedEndpointIds, ...endpoints.map(({ id }) => id)];
+    const sharing = [...this.select(ids), ...endpoints]
+      .flatMap(addressesOf)
+      .flatMap((address) => this.#byAddress.get(address));
+    return [...new Set([...ids, ...sharing.map(({ id }) => id)])];
+  }
+
+  select(ids: readonly string[]): NetworkEndpoint[] {
+    return ids.flatMap((id) => this.endpoints.get(id) ?? []);
+  }
+
+  /** If a task and its replacement share a static address, the one that runs has it. */
+  endpointAt(address: string): NetworkEndpoint | undefined {
+    return this.#byAddress.get(address).toSorted((one, other) => (rankOf(one) > rankOf(other) ? -1 : 1))[0];
+  }
+
+  /** The endpoints that get a service's traffic: the ready ones, or while there are none, those whose health check is starting. */
+  backendsOf(serviceId: string): readonly NetworkEndpoint[] {
+    return (this.#ready.has(serviceId) ? this.#ready : this.#starting).get(serviceId);
+  }
+
+  /** Unchanged services keep their objects and their order. */
+  balances(): VirtualService[] {
+    for (const id of this.#staleServiceIds) {
+      const service = this.services.get(id);
+      const current = service === undefined ? [] : virtualServices(this.#networkId, service, this.backendsOf(id));
+      for (const family of families)
+        store(
+          this.#balances,
+          `${family} ${id}`,
+          current.find((each) => each.family === family),
+        );
+    }
+    this.#staleServiceIds.clear();
+    return [...this.#balances.values()];
+  }
+
+  toState(): NetworkState {
+    return {
+      networkId: this.#networkId,
+      version: this.revision.version,
+      endpoints: [...this.endpoints.values()],
+      services: [...this.services.values()],
+      incremental: false,
+      baseVersion: 0,
+      removedEndpointIds: [],
+      removedServiceIds: [],
+    };
+  }
+
+  #setEndpoint(id: string, after?: NetworkEndpoint): void {
+    const before = this.endpoints.get(id);
+    if (isEqual(before, after)) return;
+    store(this.endpoints, id, after);
+    for (const index of [this.byNode, this.byName, this.readyByAlias, this.#byAddress, this.#ready, this.#starting])
+      index.replace(before, after);
+    for (const endpoint of [before, after]) if (endpoint !== undefined) this.#staleServiceIds.add(endpoint.serviceId);
+  }
+
+  #setService(id: string, after?: NetworkService): void {
+    const before = this.services.get(id);
+    if (isEqual(before, after)) return;
+    store(this.services, id, after);
+    for (const index of [this.servicesByName, this.servicesByAddress]) index.replace(before, after);
+    this.#staleServiceIds.add(id);
+  }
+}
+
+function store<T>(map: Map<string, T>, key: string, value: T | undefined): void {
+  if (value === undefined) map.delete(key);
+  else map.set(key, value);
+}
+
+function missing(known: ReadonlyMap<string, unknown>, present: readonly { readonly id: string }[]): Set<string> {
+  return new Set(known.keys()).difference(new Set(present.map(({ id }) => id)));
+}

@@ -1,0 +1,136 @@
+import { isLossy } from '../../proto/model/path-health.ts';
+import type { PathHealth } from '../../proto/model/path-health.ts';
+import type { BurstResult } from '../host/index.ts';
+import { findMtu } from './mtu-search.ts';
+import type { SendBurst } from './mtu-search.ts';
+
+/** The data path to one peer. */
+export interface PeerPath extends Pick<PathHealth, 'nodeId' | 'vtep' | 'encrypted'> {
+  /** Differs whenever earlier measurements no longer apply. */
+  readonly key: string;
+  readonly interfaceMtu: number;
+  readonly send: SendBurst;
+  /** The path MTU that the kernel assumes. */
+  kernelMtu(): number;
+  lowerKernelMtu(mtu: number): void;
+}
+
+export const lossSamples = 100;
+const waitMs = 1000;
+/** A new peer cannot reply before it has heard of this node. */
+const graceMs = 8000;
+const mtuPeriodMs = 8000;
+const lossPeriodMs = 5000;
+const rttSamplesMax = 9;
+
+/** Measures one path. A healthy path costs one small probe a round; a lost probe is followed by a larger sample. */
+export class PathMeter {
+  readonly path: PeerPath;
+  readonly #now: () => number;
+  readonly #createdAtMs: number;
+  #status: Pick<PathHealth, 'state' | 'sinceMs' | 'sent' | 'loss'>;
+  #size: Pick<PathHealth, 'mtu' | 'blackHole'> = {};
+  #rttsMs: readonly number[] = [];
+  #sampledAtMs = -Infinity;
+  #sizedAtMs = -Infinity;
+  #running: Promise<void> | undefined;
+  #queued: { readonly done: Promise<void>; count: number } | undefined;
+
+  constructor(path: PeerPath, now: () => number = Date.now) {
+    this.path = path;
+    this.#now = now;
+    this.#createdAtMs = now();
+    this.#status = { state: 'unknown', sinceMs: now(), sent: 0, loss: 0 };
+  }
+
+  get health(): PathHealth {
+    const { nodeId, vtep, encrypted } = this.path;
+    const rttMs = this.#rttsMs.toSorted((a, b) => a - b)[(this.#rttsMs.length - 1) >> 1];
+    return { nodeId, vtep, encrypted, ...this.#status, ...(rttMs === undefined ? {} : { rttMs, ...this.#size }) };
+  }
+
+  /** A background round, unless one is under way. */
+  poll(): Promise<void> {
+    return this.#queued?.done ?? this.#running ?? this.#start(1);
+  }
+
+  /** A full round that begins after this call. Concurrent callers share it. */
+  refresh(count: number): Promise<void> {
+    const begin = (): Promise<void> => {
+      const largest = this.#queued?.count ?? count;
+      this.#queued = undefined;
+      this.#sampledAtMs = this.#sizedAtMs = -Infinity;
+      return this.#start(largest);
+    };
+    this.#queued ??= { done: Promise.resolve(this.#running).then(begin), count };
+    this.#queued.count = Math.max(this.#queued.count, count);
+    return this.#queued.done;
+  }
+
+  #start(count: number): Promise<void> {
+    this.#running = this.#round(count)
+      // A local failure, such as having no free descriptor, says nothing about the path.
+      .catch(() => this.#enter('unknown', this.#now(), { sent: 0, received: 0 }))
+      .finally(() => (this.#running = undefined));
+    return this.#running;
+  }
+
+  async #round(count: number): Promise<void> {
+    const startedAtMs = this.#now();
+    const { state, sent } = this.#status;
+    const first = await this.#send(state === 'lossy' ? 10 : count);
+    if (state === 'down' && first.received === 0) return;
+    if (state !== 'lossy' && state !== 'down' && first.received === count) {
+      const total = Math.min(lossSamples, (this.#status.loss === 0 ? sent : 0) + count);
+      this.#enter('up', startedAtMs, { sent: total, received: total });
+    } else if (state !== 'lossy' || first.received === 0 || this.#isDue(this.#sampledAtMs, lossPeriodMs)) {
+      await this.#sample(startedAtMs);
+    }
+    if (this.#isDue(this.#sizedAtMs, mtuPeriodMs)) await this.#measureMtu();
+  }
+
+  /** The probes that prompted the sample are left out, so that the edge of an outage does not count as partial loss. */
+  async #sample(startedAtMs: number): Promise<void> {
+    const { state } = this.#status;
+    const result = await this.#send(lossSamples);
+    this.#sampledAtMs = this.#now();
+    const loss = lossOf(result);
+    if (loss > 0 && state === 'unknown' && Math.abs(startedAtMs - this.#createdAtMs) < graceMs) return;
+    if (result.received === 0) return this.#enter('down', startedAtMs, result);
+    const staysLossy = state === 'lossy' && loss > 0;
+    this.#enter(staysLossy || isLossy({ sent: result.sent, loss }) ? 'lossy' : 'up', startedAtMs, result);
+  }
+
+  async #measureMtu(): Promise<void> {
+    const { path } = this;
+    const { rttMs, loss, state } = this.health;
+    if (rttMs === undefined || state === 'unknown') return;
+    const mtu = await findMtu(path.send, { upper: path.interfaceMtu, guess: this.#size.mtu, loss, rttMs });
+    this.#sizedAtMs = this.#now();
+    if (mtu === undefined) return;
+    // A router that reports its limit has lowered the kernel's value by now.
+    const isBlackHole = mtu < path.interfaceMtu && (this.#size.blackHole !== undefined || mtu < path.kernelMtu());
+    // Repeated in every round, so that the kernel's value does not expire.
+    if (isBlackHole) path.lowerKernelMtu(mtu);
+    this.#size = isBlackHole ? { mtu, blackHole: path.kernelMtu() <= mtu ? 'repaired' : 'unrepaired' } : { mtu };
+  }
+
+  async #send(count: number): Promise<BurstResult> {
+    const { received, rttMs } = await this.path.send({ count, waitMs });
+    if (rttMs !== undefined) this.#rttsMs = [...this.#rttsMs, rttMs].slice(-rttSamplesMax);
+    return { sent: count, received };
+  }
+
+  #enter(state: PathHealth['state'], atMs: number, result: BurstResult): void {
+    const sinceMs = state === this.#status.state ? this.#status.sinceMs : atMs;
+    this.#status = { state, sinceMs, sent: result.sent, loss: lossOf(result) };
+    if (result.received === 0) this.#rttsMs = [];
+  }
+
+  /** The clock may be set back. */
+  #isDue(lastMs: number, periodMs: number): boolean {
+    return Math.abs(this.#now() - lastMs) >= periodMs;
+  }
+}
+
+const lossOf = ({ sent, received }: BurstResult): number => (sent === 0 ? 0 : (sent - received) / sent);

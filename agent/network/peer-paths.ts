@@ -1,0 +1,123 @@
+import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
+import type { TracerRequest } from '../../proto/model/index.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { VxlanProbe, echoPacket, notePathMtu, pathMtu, sendEchoes } from '../host/index.ts';
+import type { VxlanSource, VxlanTarget } from '../host/index.ts';
+import { encryptsAll, ingressVni, vxlanPortOf } from './host-plan.ts';
+import type { NetworkModel } from './model.ts';
+import type { PeerPath } from './path-meter.ts';
+import type { TunnelState } from './wireguard/plan.ts';
+import type { WireguardReconciler } from './wireguard/reconciler.ts';
+
+interface EncryptedTunnel extends TunnelState {
+  readonly namespace: string;
+}
+
+/** Sends probes to other nodes: ARP over clear VXLAN, and ICMP inside WireGuard, where no host firewall applies. */
+export class PeerPaths implements Disposable {
+  readonly #wireguard: WireguardReconciler;
+  readonly #model: NetworkModel;
+  #source: VxlanSource | undefined;
+  #probe: VxlanProbe | undefined;
+
+  constructor(model: NetworkModel, wireguard: WireguardReconciler) {
+    this.#model = model;
+    this.#wireguard = wireguard;
+  }
+
+  /** All paths, ordered by node number and starting after this node. */
+  list(): PeerPath[] {
+    const cluster = this.#model.cluster();
+    const { self, peers, underlayMtu } = cluster;
+    const source = self && {
+      vtep: cluster.localVtep || self.network.vtepAddress,
+      port: vxlanPortOf(self),
+      vni: ingressVni,
+      mac: self.network.ingressMac,
+    };
+    if (JSON.stringify(source) !== JSON.stringify(this.#source)) this[Symbol.dispose]();
+    this.#source = source;
+    if (self === undefined || source === undefined) return [];
+    const tunnel = this.#tunnel();
+    const inside = new Map(tunnel?.peers.map(({ nodeId, tunnelAddress }) => [nodeId, tunnelAddress]));
+    const distance = ({ network }: NodeAddress): number => (network.number - self.network.number) & 0xffff;
+    return peers
+      .filter(({ network }) => network.vtepAddress !== '' && network.ingressIpv4 !== '')
+      .toSorted((a, b) => distance(a) - distance(b))
+      .flatMap((peer) => {
+        const address = inside.get(peer.nodeId);
+        return [
+          ...(encryptsAll(cluster) ? [] : [this.#clearPath(peer, source, underlayMtu)]),
+          ...(tunnel === undefined || address === undefined ? [] : [encryptedPath(peer, tunnel, address)]),
+        ];
+      });
+  }
+
+  /** Sends echo requests that carry a token, for captures on both nodes to count. */
+  async sendTracers({ nodeId, encrypted, token, count }: TracerRequest): Promise<void> {
+    const { self, peers } = this.#model.cluster();
+    const peer = peers.find((each) => each.nodeId === nodeId);
+    const tunnel = this.#tunnel();
+    const address = tunnel?.peers.find((each) => each.nodeId === nodeId)?.tunnelAddress;
+    const burst = { count, waitMs: 500 };
+    if (encrypted && tunnel !== undefined && peer !== undefined && address !== undefined) {
+      const { received } = await sendEchoes(address, { ...burst, id: token, namespace: tunnel.namespace });
+      // Without a session, WireGuard sends only every five seconds. These datagrams, which it ignores, test its port meanwhile.
+      if (received === 0) await this.#open().sendEmpty(peer.network.vtepAddress, tunnel.port, { ...burst, count: 5 });
+    } else if (!encrypted && !encryptsAll(this.#model.cluster()) && self !== undefined && peer !== undefined) {
+      const packet = echoPacket(self.network.ingressIpv4, peer.network.ingressIpv4, token);
+      await this.#open().sendOneWay(targetOf(peer), packet, burst);
+    } else {
+      throw new AppError('notFound', `this node has no ${encrypted ? 'encrypted' : 'clear'} path to node ${nodeId}`);
+    }
+  }
+
+  #clearPath(peer: NodeAddress, source: VxlanSource, interfaceMtu: number): PeerPath {
+    const { nodeId } = peer;
+    const target = targetOf(peer);
+    const { vtep } = target;
+    return {
+      key: [nodeId, vtep, target.ipv4, source.vtep, source.port, interfaceMtu].join(),
+      nodeId,
+      vtep,
+      encrypted: false,
+      interfaceMtu,
+      send: (burst) => this.#open().send(target, burst),
+      kernelMtu: () => pathMtu(vtep),
+      lowerKernelMtu: (mtu) => notePathMtu(source.vtep, vtep, mtu),
+    };
+  }
+
+  #tunnel(): EncryptedTunnel | undefined {
+    const { tunnel, namespace } = this.#wireguard;
+    return tunnel === undefined || namespace === undefined ? undefined : { ...tunnel, namespace };
+  }
+
+  #open(): VxlanProbe {
+    if (this.#source === undefined) throw new AppError('failedPrecondition', 'this node has no data path');
+    return (this.#probe ??= new VxlanProbe(this.#source));
+  }
+
+  [Symbol.dispose](): void {
+    this.#probe?.[Symbol.dispose]();
+    this.#probe = this.#source = undefined;
+  }
+}
+
+function targetOf({ network }: NodeAddress): VxlanTarget {
+  return { vtep: network.vtepAddress, mac: network.ingressMac, ipv4: network.ingressIpv4 };
+}
+
+function encryptedPath({ nodeId, network }: NodeAddress, tunnel: EncryptedTunnel, address: string): PeerPath {
+  const { namespace, tunnelAddress, mtu: interfaceMtu } = tunnel;
+  return {
+    key: [nodeId, network.vtepAddress, address, tunnelAddress, interfaceMtu].join(),
+    nodeId,
+    vtep: network.vtepAddress,
+    encrypted: true,
+    interfaceMtu,
+    send: (burst) => sendEchoes(address, { ...burst, namespace }),
+    kernelMtu: () => pathMtu(address, namespace),
+    lowerKernelMtu: (mtu) => notePathMtu(tunnelAddress, address, mtu, namespace),
+  };
+}

@@ -1,0 +1,97 @@
+import { closeSync, constants, existsSync, openSync, rmSync, writeSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { NodeNetwork } from '../../../proto/gen/tallship/v1/NodeNetwork.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { run, runOrThrow, spawnDetached } from '../../host/index.ts';
+import { ingressAddresses } from '../host-plan.ts';
+
+const table = 'inet tallship-mesh';
+const confirmDelaysMs = [10, 40, 150, 600, 2000];
+
+/**
+ * Keeps routing mesh traffic from taking the default route, in clear, while `ts-ingress` or the iptables marks that lead to it are missing.
+ *
+ * The rules are in an nftables table with the `owner` flag, which even `nft flush ruleset` leaves alone. Such a table lasts as long as
+ * the process that made it, so that is an `nft --interactive` that outlives the agent and reads its commands from a FIFO.
+ */
+export class MeshGuard {
+  readonly #fifo: string;
+  #applied = '';
+
+  constructor(fifo: string) {
+    this.#fifo = fifo;
+  }
+
+  async apply(own: NodeNetwork): Promise<void> {
+    const script = guardScript(own);
+    const isRunning = this.#send('');
+    if (isRunning && script === this.#applied) return;
+    this.#applied = '';
+    if (!isRunning) await this.#start();
+    this.#send(script);
+    for (const delayMs of confirmDelaysMs) {
+      await sleep(delayMs);
+      const { stdout } = await run('nft', [`list table ${table}`], { timeoutMs: 20_000 });
+      if (!stdout.includes(` ${own.ingressIpv4} `)) continue;
+      this.#applied = script;
+      return;
+    }
+    throw new AppError('internal', `nft did not create the table ${table}`);
+  }
+
+  remove(): void {
+    if (!existsSync(this.#fifo)) return;
+    this.#send(`delete table ${table}\nquit\n`);
+    rmSync(this.#fifo);
+  }
+
+  async #start(): Promise<void> {
+    if (!existsSync(this.#fifo)) await runOrThrow('mkfifo', ['-m', '600', this.#fifo]);
+    // Being a writer itself, nft never reads the end of the file.
+    const input = openSync(this.#fifo, 'r+');
+    try {
+      spawnDetached('nft', ['--interactive'], {
+        descriptors: { 0: input },
+        env: { HOME: dirname(this.#fifo) },
+        cwd: '/',
+      });
+    } finally {
+      closeSync(input);
+    }
+  }
+
+  /** False if no process reads the FIFO. */
+  #send(commands: string): boolean {
+    let output: number | undefined;
+    try {
+      output = openSync(this.#fifo, constants.O_WRONLY | constants.O_NONBLOCK);
+      writeSync(output, commands);
+      return true;
+    } catch {
+      return false;
+    } finally {
+      if (output !== undefined) closeSync(output);
+    }
+  }
+}
+
+/** Each line is a transaction. The second makes an ordinary table on kernels before 5.12, and otherwise fails harmlessly. */
+function guardScript(own: NodeNetwork): string {
+  const drops = ingressAddresses(own).flatMap((address) => {
+    const [ip, length] = address.includes(':') ? ['ip6', 64] : ['ip', 16];
+    return [
+      `ct direction reply ct original ${ip} daddr ${address} drop`,
+      `ct direction original ${ip} daddr ${address}/${length} drop`,
+    ];
+  });
+  const rules = ['ct status & dnat == 0 accept', 'oifname "ts*" accept', 'oifname "lo" accept', ...drops];
+  const commands = [
+    // Established connections are translated only while some NAT chain exists.
+    `add chain ${table} translate { type nat hook postrouting priority 101; }`,
+    `add chain ${table} guard { type filter hook postrouting priority 0; }`,
+    `flush chain ${table} guard`,
+    ...rules.map((rule) => `add rule ${table} guard ${rule}`),
+  ];
+  return `create table ${table} { flags owner; }\ncreate table ${table}\n${commands.join('; ')}\n`;
+}

@@ -1,0 +1,123 @@
+import type { NodeAddress } from '../../../proto/gen/tallship/v1/NodeAddress.ts';
+import { wireguardPortOf } from '../../../proto/model/encryption.ts';
+import { encryptsAll, isEncrypted } from '../host-plan.ts';
+import type { Cluster } from '../host-plan.ts';
+import { canonical, isAddress } from '../ip.ts';
+import { memoize } from '../memoize.ts';
+import type { NetworkRecord } from '../records.ts';
+import { tunnelAddressOf, wireguardMtu } from './addressing.ts';
+
+/** PURE. The desired state of the WireGuard interface, and the changes to its peers that lead there. */
+
+export interface TunnelPeer {
+  readonly nodeId: string;
+  readonly vtep: string;
+  readonly tunnelAddress: string;
+  /** Empty if the node has published no usable key. */
+  readonly publicKey: string;
+  /** The advertised `address:port`. */
+  readonly endpoint: string;
+}
+
+export interface TunnelState {
+  readonly port: number;
+  readonly tunnelAddress: string;
+  readonly mtu: number;
+  readonly networkIds: readonly string[];
+  readonly peers: readonly TunnelPeer[];
+}
+
+export interface PeerConfig {
+  readonly publicKey: string;
+  readonly endpoint: string;
+  /** Sorted, with prefix lengths. */
+  readonly allowedIps: readonly string[];
+}
+
+export interface PeerStatus extends PeerConfig {
+  readonly lastHandshakeAtMs: number;
+  readonly receivedBytes: number;
+  readonly sentBytes: number;
+}
+
+export interface PeerChanges {
+  readonly remove: readonly string[];
+  readonly set: readonly PeerConfig[];
+}
+
+/** Holds NAT mappings open, and makes a newly added peer start a handshake at once. */
+export const keepaliveSeconds = 25;
+/** A session expires after 180 s, and the next keepalive renews it at the latest. */
+const handshakeAgeMaxMs = 210_000;
+/** 32 bytes in canonical base64. */
+const keyPattern = /^[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$/;
+
+export const isRecent = (handshakeAtMs: number, nowMs: number): boolean => nowMs - handshakeAtMs < handshakeAgeMaxMs;
+
+/** Undefined if nothing on this host is encrypted. */
+export function tunnelState(cluster: Cluster, networks: Iterable<NetworkRecord>): TunnelState | undefined {
+  const { self, peers, states, underlayMtu } = cluster;
+  const networkIds = [...networks].filter((network) => isEncrypted(network, cluster)).map(({ id }) => id);
+  const all = encryptsAll(cluster);
+  if (self === undefined || (!all && networkIds.length === 0)) return undefined;
+  const port = wireguardPortOf(self.network.vtepPort);
+  // Other nodes may not run WireGuard at all.
+  const shares = ({ nodeId }: NodeAddress): boolean =>
+    all || networkIds.some((id) => states.get(id)?.byNode.has(nodeId) === true);
+  return {
+    port,
+    tunnelAddress: tunnelAddressOf(self.network),
+    mtu: wireguardMtu(underlayMtu, self.network.vtepAddress),
+    networkIds,
+    peers: peers.filter(shares).flatMap(tunnelPeer),
+  };
+}
+
+/** Nodes report these values themselves, and one malformed value would fail the configuration of all peers. */
+const tunnelPeer = memoize(({ nodeId, network, encryption }: NodeAddress): TunnelPeer[] => {
+  const vtep = network.vtepAddress;
+  if (!isAddress(vtep)) return [];
+  const publicKey = keyPattern.exec(encryption?.publicKey ?? '')?.[0] ?? '';
+  const endpoint = `${vtep.includes(':') ? `[${canonical(vtep)}]` : vtep}:${wireguardPortOf(network.vtepPort)}`;
+  return [{ nodeId, vtep, tunnelAddress: tunnelAddressOf(network), publicKey, endpoint }];
+});
+
+export function planPeers(desired: readonly TunnelPeer[], observed: readonly PeerConfig[]): PeerChanges {
+  const wanted = new Map<string, PeerConfig>();
+  for (const { publicKey, endpoint, tunnelAddress } of desired.filter((peer) => peer.publicKey !== '')) {
+    // A node that publishes another's key must not displace it.
+    const first = wanted.get(publicKey) ?? { publicKey, endpoint, allowedIps: [] };
+    wanted.set(publicKey, { ...first, allowedIps: [...first.allowedIps, `${tunnelAddress}/32`].sort() });
+  }
+  const textOf = ({ publicKey, endpoint, allowedIps }: PeerConfig): string =>
+    [publicKey, endpoint, ...allowedIps].join();
+  const present = new Set(observed.map(textOf));
+  return {
+    remove: observed.map(({ publicKey }) => publicKey).filter((key) => !wanted.has(key)),
+    set: [...wanted.values()].filter((peer) => !present.has(textOf(peer))),
+  };
+}
+
+/**
+ * WireGuard learns the endpoint of a peer behind NAT from its packets. Remembering it here keeps that peer reachable when a key changes
+ * or wireguard-go restarts.
+ */
+export class LearnedEndpoints {
+  /** By tunnel address, which stays the same when keys change. */
+  readonly #known = new Map<string, { readonly advertised: string; readonly status: PeerStatus | undefined }>();
+
+  /** The peers with the endpoints to use: the learned one, unless it has gone silent or the node advertises a new address. */
+  resolve(peers: readonly TunnelPeer[], observed: readonly PeerStatus[], nowMs: number): TunnelPeer[] {
+    const connected = observed.filter(({ lastHandshakeAtMs }) => lastHandshakeAtMs > 0);
+    const statuses = new Map(connected.flatMap((status) => status.allowedIps.map((ip) => [ip, status] as const)));
+    return peers.map((peer) => {
+      const known = this.#known.get(peer.tunnelAddress);
+      const hasMoved = known !== undefined && known.advertised !== peer.endpoint;
+      const status = hasMoved ? undefined : (statuses.get(`${peer.tunnelAddress}/32`) ?? known?.status);
+      this.#known.set(peer.tunnelAddress, { advertised: peer.endpoint, status });
+      return status !== undefined && isRecent(status.lastHandshakeAtMs, nowMs)
+        ? { ...peer, endpoint: status.endpoint }
+        : peer;
+    });
+  }
+}

@@ -1,0 +1,27 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+
+export interface UsageSample {
+  readonly cpuTotalNs: number;
+  /** Without inactive page cache, as in `docker stats`. */
+  readonly memoryBytes: number;
+  /** 0 for no limit. */
+  readonly memoryLimitBytes: number;
+}
+
+const cgroupRoot = '/sys/fs/cgroup';
+
+/** The part of a container's usage that is cheap enough to poll. The files are in memory, so reading them synchronously costs least. */
+export function sampleUsage(cgroupMode: string, path: string): UsageSample {
+  const isUnified = cgroupMode === 'v2';
+  const read = (controller: string, file: string, pattern: RegExp = /^(\d+)/): number =>
+    Number(pattern.exec(readFileSync(join(cgroupRoot, isUnified ? '' : controller, path, file), 'utf8'))?.[1] ?? 0);
+  const used = read('memory', isUnified ? 'memory.current' : 'memory.usage_in_bytes');
+  const cache = read('memory', 'memory.stat', isUnified ? /^inactive_file (\d+)/m : /^total_inactive_file (\d+)/m);
+  const limit = read('memory', isUnified ? 'memory.max' : 'memory.limit_in_bytes');
+  return {
+    cpuTotalNs: isUnified ? read('cpu', 'cpu.stat', /^usage_usec (\d+)/m) * 1000 : read('cpuacct', 'cpuacct.usage'),
+    memoryBytes: Math.max(0, used - cache),
+    memoryLimitBytes: Number.isSafeInteger(limit) ? limit : 0,
+  };
+}

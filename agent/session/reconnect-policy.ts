@@ -1,0 +1,49 @@
+import { AppError, NotLeaderError } from '../../proto/rpc/index.ts';
+
+const backoffMs = { first: 50, max: 1000 };
+/** A session that lasted this long resets the backoff. */
+const stableMs = 5000;
+/** Later attempts are spread over this part of the leader's window. */
+const retrySpreadShare = 0.2;
+
+export interface Failure {
+  readonly address: string | undefined;
+  readonly error: unknown;
+  readonly lastedMs: number;
+}
+
+/** Decides where and when the next session is tried. */
+export class ReconnectPolicy {
+  /** See `ManagerMessage.reconnect_spread_ms`. */
+  spreadMs = 0;
+  readonly #random: () => number;
+  #backoffMs = backoffMs.first;
+  #stage: 'connected' | 'redialing' | 'searching' = 'searching';
+
+  constructor(random: () => number) {
+    this.#random = random;
+  }
+
+  connected(): void {
+    this.#stage = 'connected';
+    this.spreadMs = 0;
+  }
+
+  /** Without an address, any manager is next. */
+  next({ address, error, lastedMs }: Failure): { address: string | undefined; delayMs: number } {
+    if (lastedMs > stableMs) this.#backoffMs = backoffMs.first;
+    const delayMs = this.#backoffMs * (0.5 + this.#random());
+    this.#backoffMs = Math.min(this.#backoffMs * 2, backoffMs.max);
+    const isSilence = error instanceof AppError && error.code === 'cancelled';
+    if (this.#stage === 'connected' && this.spreadMs > 0 && !(error instanceof NotLeaderError) && !isSilence) {
+      // If only this connection broke, the leader will not wait for the whole window.
+      this.#stage = 'redialing';
+      return { address, delayMs };
+    }
+    const leader = error instanceof NotLeaderError && error.leader !== address ? error.leader : undefined;
+    // A timeout may mean an overloaded leader, which quick retries would keep overloaded.
+    const share = this.#stage !== 'searching' || isSilence ? 1 : leader === undefined ? retrySpreadShare : 0;
+    this.#stage = 'searching';
+    return { address: leader, delayMs: (leader === undefined ? delayMs : 0) + share * this.spreadMs * this.#random() };
+  }
+}

@@ -1,0 +1,170 @@
+import { setImmediate } from 'node:timers/promises';
+import type { Log } from '../../proto/base/index.ts';
+import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import { dnsFailuresPerReportMax, FlowTotals, type NodeReport } from '../../proto/model/telemetry.ts';
+import { toAppError } from '../../proto/rpc/error.ts';
+import type { SandboxRecord } from '../network/records.ts';
+import { FlowNames, type LocalContainer, type NamedFlow, type NetworkView } from './flow-names.ts';
+import type { Family, FlowKey } from './flow-rules.ts';
+import { FlowTable, missingKernelFeature } from './flow-table.ts';
+import { MeshFailures } from './mesh-failures.ts';
+
+export interface FlowCollectorOptions {
+  readonly view: NetworkView;
+  readonly serviceOf: (containerId: string) => string;
+  readonly log: Pick<Log, 'warn'>;
+}
+
+interface Watched extends LocalContainer {
+  sandbox: SandboxRecord;
+  readonly tables: Map<Family, FlowTable>;
+  /** Name and code of this interval's failed lookups. */
+  readonly failedLookups: Set<string>;
+}
+
+/** So that one container cannot crowd out the others. */
+const failedLookupsMax = dnsFailuresPerReportMax / 4;
+const installRetryMs = 60_000;
+
+/** Counts the flows and failed DNS lookups of this node's containers. Its failures never affect a container. */
+export class FlowCollector {
+  readonly #options: FlowCollectorOptions;
+  readonly #lock = new KeyedLock();
+  readonly #watched = new Map<string, Watched>();
+  readonly #mesh = new MeshFailures();
+  /** A flow outlasts its destination, whose address then has no name. */
+  readonly #lastNamed = new WeakMap<FlowKey, NamedFlow>();
+  /** Containers that stopped in this interval, and may still appear in others' flows. */
+  #stopped: LocalContainer[] = [];
+  #totals = new FlowTotals();
+  #dropped = 0;
+  #warning = '';
+  #retryAtMs = 0;
+
+  constructor(options: FlowCollectorOptions) {
+    this.#options = options;
+  }
+
+  /** Call when a container's networks have changed: before its first process starts, and after it has stopped. */
+  sync(containerId: string): Promise<void> {
+    return this.#lock.run(containerId, async () => {
+      const sandbox = this.#options.view.sandboxes.get(containerId);
+      const known = this.#watched.get(containerId);
+      // The path stays the same when a namespace is replaced, but its DNS server does not.
+      if (known !== undefined && known.sandbox.nameServer?.holder !== sandbox?.nameServer?.holder) {
+        await this.#read(known, this.#names(), true);
+        this.#release(containerId);
+        this.#stopped.push(known);
+      }
+      if (sandbox?.nameServer === undefined) return;
+      const watched = this.#watched.get(containerId) ?? {
+        sandbox,
+        service: this.#options.serviceOf(containerId),
+        tables: new Map(),
+        failedLookups: new Set(),
+      };
+      watched.sandbox = sandbox;
+      this.#watched.set(containerId, watched);
+      for (const family of familiesOf(sandbox)) if (!watched.tables.has(family)) await this.#install(watched, family);
+    });
+  }
+
+  noteFailedLookup(containerId: string, name: string, code: string): void {
+    const watched = this.#watched.get(containerId);
+    if (watched === undefined) return;
+    const key = `${code} ${name}`;
+    if (watched.failedLookups.size < failedLookupsMax) watched.failedLookups.add(key);
+    const source = new FlowNames(this.#options.view, []).container(watched);
+    if (watched.failedLookups.has(key)) this.#totals.addDnsFailure({ source, name, code, count: 1 });
+    else this.#dropped += 1;
+  }
+
+  /** What happened since the previous call. `unreachable` holds the nodes whose paths are down. */
+  async collect(
+    unreachable: ReadonlySet<string>,
+  ): Promise<Pick<NodeReport, 'flows' | 'dnsFailures' | 'droppedRecords' | 'flowWarning'>> {
+    const names = this.#names();
+    this.#stopped = [];
+    for (const [containerId, watched] of Array.from(this.#watched)) {
+      await this.#lock.run(containerId, () => this.#read(watched, names, false));
+      await this.sync(containerId);
+      watched.failedLookups.clear();
+      await setImmediate();
+    }
+    const lost = await this.#mesh.collect(this.#options.view, names, unreachable).catch(() => undefined);
+    for (const flow of lost ?? []) this.#totals.addFlow(flow);
+    const { flows, dnsFailures, dropped } = this.#totals.limited();
+    const droppedRecords = this.#dropped + dropped + (lost === undefined ? 1 : 0);
+    [this.#totals, this.#dropped] = [new FlowTotals(), 0];
+    if (this.#watched.values().every(({ sandbox, tables }) => familiesOf(sandbox).every((one) => tables.has(one))))
+      this.#warning = '';
+    return { flows, dnsFailures, droppedRecords, flowWarning: this.#warning };
+  }
+
+  async close(): Promise<void> {
+    const ids = new Set([...this.#watched.keys(), ...this.#options.view.sandboxes.keys()]);
+    await Promise.all([...ids].map((id) => this.#lock.run(id, async () => this.#release(id))));
+  }
+
+  #names(): FlowNames {
+    return new FlowNames(this.#options.view, [...this.#stopped, ...this.#watched.values()]);
+  }
+
+  #release(containerId: string): void {
+    const tables = this.#watched.get(containerId)?.tables;
+    for (const table of tables?.values() ?? []) table[Symbol.dispose]();
+    tables?.clear();
+    this.#watched.delete(containerId);
+  }
+
+  async #install({ sandbox, tables }: Watched, family: Family): Promise<void> {
+    if (performance.now() < this.#retryAtMs) return;
+    let table: FlowTable | undefined;
+    try {
+      table = new FlowTable(sandbox.path, family);
+      await table.install();
+      tables.set(family, table);
+    } catch (error) {
+      table?.[Symbol.dispose]();
+      const missing = table && missingKernelFeature(error);
+      // Each attempt makes the kernel run modprobe.
+      if (missing !== undefined) this.#retryAtMs = performance.now() + installRetryMs;
+      if (this.#warning === '') this.#options.log.warn({ err: error, missing }, 'cannot record flows');
+      this.#warning = missing ?? `container ${sandbox.request.containerName}: ${toAppError(error).message}`;
+    }
+  }
+
+  async #read(watched: Watched, names: FlowNames, last: boolean): Promise<void> {
+    for (const [family, table] of watched.tables) {
+      const result = await table.read(last).catch(() => undefined);
+      this.#dropped += result?.dropped ?? 1;
+      for (const { side, key, counts } of result?.flows ?? []) {
+        const current = names.name(watched, side, key);
+        const named = current?.destination.nodeId === '' ? (this.#lastNamed.get(key) ?? current) : current;
+        if (named === undefined) continue;
+        if (side === 'outbound' && named.destination.nodeId !== '') this.#lastNamed.set(key, named);
+        this.#totals.addFlow({ ...named, ...counts });
+      }
+      if (result !== undefined) continue;
+      // A container with CAP_NET_ADMIN can flush the table. The next `sync` installs it again.
+      table[Symbol.dispose]();
+      watched.tables.delete(family);
+    }
+  }
+}
+
+function familiesOf({ endpoints }: SandboxRecord): Family[] {
+  return (['ipv4', 'ipv6'] as const).filter((family) => endpoints.some(({ endpoint }) => endpoint[family] !== ''));
+}
+
+/** Stops the kernel's counting in running containers. */
+export async function removeFlowTables({ sandboxes }: NetworkView): Promise<void> {
+  const remove = async (path: string, family: Family): Promise<void> => {
+    using table = new FlowTable(path, family);
+    await table.remove();
+  };
+  // A container may stop meanwhile.
+  await Promise.allSettled(
+    [...sandboxes.values()].flatMap((sandbox) => familiesOf(sandbox).map((family) => remove(sandbox.path, family))),
+  );
+}

@@ -1,0 +1,164 @@
+import type { Flow, FlowCounts, FlowPeer } from '../../proto/model/telemetry.ts';
+import type { NetworkModel } from '../network/model.ts';
+import type { NetworkIndex } from '../network/network-index.ts';
+import { withoutPrefixLength, type SandboxRecord } from '../network/records.ts';
+import type { Endpoint } from '../network/types.ts';
+import type { FlowKey, Side } from './flow-rules.ts';
+
+export type NetworkView = Readonly<
+  Pick<NetworkModel, 'nodeId' | 'nodes' | 'networks' | 'states' | 'sandboxes' | 'published'>
+>;
+export type NamedFlow = Omit<Flow, keyof FlowCounts>;
+
+export interface LocalContainer {
+  readonly sandbox: SandboxRecord;
+  readonly service: string;
+}
+
+type PeerIndex = ReadonlyMap<string, FlowPeer>;
+
+/** Names the addresses in flows, by the state at one moment. Indexes are built on first use, so an idle node builds none. */
+export class FlowNames {
+  readonly #view: NetworkView;
+  readonly #containers: readonly LocalContainer[];
+  #local: PeerIndex | undefined;
+
+  constructor(view: NetworkView, containers: readonly LocalContainer[]) {
+    this.#view = view;
+    this.#containers = containers;
+  }
+
+  /** Undefined for a flow that its source reports. */
+  name(container: LocalContainer, side: Side, key: FlowKey): NamedFlow | undefined {
+    return side === 'outbound' ? this.#outbound(container, key) : this.#inbound(container, key);
+  }
+
+  container({ sandbox, service }: LocalContainer, address: string = ''): FlowPeer {
+    return { kind: 'container', address, name: sandbox.request.containerName, service, nodeId: this.#view.nodeId };
+  }
+
+  /** A node, or else an external address. */
+  host(address: string): FlowPeer {
+    return nodeIndex(this.#view.nodes).get(address) ?? { kind: 'external', address, name: '', service: '', nodeId: '' };
+  }
+
+  publishedService(address: string, protocol: string, port: number): FlowPeer | undefined {
+    const found = this.#view.published.find(({ ports }) =>
+      ports.some((one) => one.publishedPort === port && one.protocol.toLowerCase() === protocol),
+    );
+    return found && { kind: 'service', address, name: found.name, service: found.name, nodeId: '' };
+  }
+
+  #outbound(container: LocalContainer, { peer, target, protocol, port }: FlowKey): NamedFlow {
+    const endpoints = container.sandbox.endpoints.map(({ endpoint }) => endpoint);
+    const sourceOn = (endpoint: Endpoint | undefined): FlowPeer =>
+      this.container(container, withoutPrefixLength(endpoint?.[peer.includes(':') ? 'ipv6' : 'ipv4'] ?? ''));
+    for (const endpoint of endpoints) {
+      // The virtual IP still names the service when the task has gone.
+      const destination = this.#member(endpoint, peer) ?? this.#member(endpoint, target);
+      if (destination === undefined) continue;
+      const via = peer !== target || destination.kind === 'service' ? 'vip' : '';
+      return { source: sourceOn(endpoint), destination, protocol, port, network: endpoint.networkName, via };
+    }
+    const host = this.#hostSeenFrom(container, peer);
+    const service = host.kind === 'node' ? this.publishedService(peer, protocol, port) : undefined;
+    const destination = service === undefined ? host : { ...service, nodeId: host.nodeId };
+    return {
+      source: sourceOn(endpoints[0]),
+      destination,
+      protocol,
+      port,
+      network: '',
+      via: service ? 'published' : '',
+    };
+  }
+
+  #inbound(container: LocalContainer, { peer, target, protocol, port }: FlowKey): NamedFlow | undefined {
+    const endpoints = container.sandbox.endpoints.map(({ endpoint }) => endpoint);
+    const arrival = endpoints.find((endpoint) => addressesOf(endpoint).includes(target));
+    const isOverlay = this.#view.networks.get(arrival?.networkId ?? '')?.driver === 'overlay';
+    if (isOverlay || endpoints.some((endpoint) => this.#member(endpoint, peer) !== undefined)) return undefined;
+    const isPublished =
+      container.sandbox.ports.some(({ containerPort }) => containerPort === port) ||
+      this.#publishesTarget(container.service, port);
+    const [source, destination] = [this.#hostSeenFrom(container, peer), this.container(container, target)];
+    return { source, destination, protocol, port, network: '', via: isPublished ? 'published' : '' };
+  }
+
+  #publishesTarget(service: string, port: number): boolean {
+    return this.#view.published.some(
+      ({ name, ports }) => name === service && ports.some(({ targetPort }) => targetPort === port),
+    );
+  }
+
+  /** The gateway of a bridge is this node. */
+  #hostSeenFrom({ sandbox }: LocalContainer, address: string): FlowPeer {
+    const { networks, nodes, nodeId } = this.#view;
+    const isGateway = sandbox.endpoints.some(
+      ({ endpoint }) =>
+        [endpoint.gatewayIpv4, endpoint.gatewayIpv6].includes(address) &&
+        networks.get(endpoint.networkId)?.driver === 'bridge',
+    );
+    if (!isGateway) return this.host(address);
+    return {
+      kind: 'node',
+      address,
+      name: nodes.find((node) => node.nodeId === nodeId)?.hostname ?? '',
+      service: '',
+      nodeId,
+    };
+  }
+
+  #member({ networkId }: Endpoint, address: string): FlowPeer | undefined {
+    this.#local ??= new Map(
+      this.#containers.flatMap((container) =>
+        container.sandbox.endpoints.flatMap(({ endpoint }) =>
+          addressesOf(endpoint).map((own) => [`${endpoint.networkId} ${own}`, this.container(container, own)] as const),
+        ),
+      ),
+    );
+    const state = this.#view.states.get(networkId);
+    return (state && peerAt(state, address)) ?? this.#local.get(`${networkId} ${address}`);
+  }
+}
+
+function addressesOf({ ipv4, ipv6 }: { readonly ipv4: string; readonly ipv6: string }): string[] {
+  return [ipv4, ipv6].filter((address) => address !== '').map(withoutPrefixLength);
+}
+
+/** The model replaces node lists instead of changing them. */
+const indexes = new WeakMap<object, PeerIndex>();
+
+function indexOf(source: object, peers: () => FlowPeer[]): PeerIndex {
+  const index = indexes.get(source) ?? new Map(peers().map((peer) => [peer.address, peer]));
+  indexes.set(source, index);
+  return index;
+}
+
+function peerAt(state: NetworkIndex, address: string): FlowPeer | undefined {
+  const [vip] = state.servicesByAddress.get(address);
+  const endpoint = state.endpointAt(address);
+  if (endpoint === undefined) return vip && { kind: 'service', address, name: vip.name, service: vip.name, nodeId: '' };
+  const {
+    names: [name = ''],
+    serviceId,
+    nodeId,
+  } = endpoint;
+  // A removed service leaves the state before its tasks do.
+  const service = serviceId && (state.services.get(serviceId)?.name ?? name.split('.').slice(0, -2).join('.'));
+  return { kind: 'container', address, name, service, nodeId };
+}
+
+function nodeIndex(nodes: NetworkView['nodes']): PeerIndex {
+  return indexOf(nodes, () =>
+    nodes.flatMap(({ nodeId, hostname: name, addresses, network }) =>
+      [...addresses, network.vtepAddress, network.ingressIpv4, network.ingressIpv6].map((address) => ({
+        kind: 'node',
+        address,
+        name,
+        service: '',
+        nodeId,
+      })),
+    ),
+  );
+}

@@ -1,0 +1,114 @@
+import * as nft from '../host/index.ts';
+import type { ConntrackField, KernelRequest, NftExpression, NftSet, NftTable } from '../host/index.ts';
+
+export type Family = NftTable['family'];
+/** Whether the container opened the connection or accepted it. */
+export type Side = 'outbound' | 'inbound';
+export type Direction = keyof typeof nft.conntrackDirection;
+
+export const sides: readonly Side[] = ['outbound', 'inbound'];
+/** Per set. A TCP flow takes two, and this is the most that fits the kernel's hash table of 4,096 buckets. */
+export const elementsMax = 3072;
+
+/** After DNAT to a task, and before the rule that rejects a virtual IP without tasks. */
+const priority = -50;
+const state = { related: Buffer.from([4, 0, 0, 0]), new: Buffer.from([8, 0, 0, 0]) };
+const loopback = { ipv4: Buffer.from([127]), ipv6: nft.addressBytes('::1') };
+/** The codes are "port unreachable" and "administratively prohibited". */
+const icmp = { ipv4: { protocol: 1, rejections: [3, 10, 13] }, ipv6: { protocol: 58, rejections: [1, 4] } };
+const tcp = { protocol: 6, flagsOffset: 13, syn: 2 };
+const protocolNames: Readonly<Record<number, string>> = { 1: 'icmp', 6: 'tcp', 17: 'udp', 58: 'icmp', 132: 'sctp' };
+
+export const flowTable = (family: Family): NftTable => ({ family, name: 'tallship-flows' });
+export const flowSet = (family: Family, side: Side, direction: Direction): NftSet => ({
+  table: flowTable(family),
+  name: `${side}-${direction}`,
+});
+/** Counts, by conntrack status alone, the packets for which the other sets had no room. */
+export const overflowSet = (family: Family): NftSet => ({ table: flowTable(family), name: 'overflow' });
+
+export interface FlowKey {
+  /** The other end, after load balancing. */
+  readonly peer: string;
+  /** The address that the client connected to, which may be a virtual IP. */
+  readonly target: string;
+  readonly protocol: string;
+  readonly port: number;
+}
+
+/** The source port is left out, so the kernel adds up all connections of a flow. The status separates handshakes from data. */
+function keyFields(family: Family, side: Side): ConntrackField[] {
+  const { protocol, port, status } = nft.conntrackField;
+  const peer = nft.conntrackAddress(family, side === 'outbound' ? 'reply' : 'original', 'source');
+  return [peer, nft.conntrackAddress(family, 'original', 'destination'), protocol, port, status];
+}
+
+export function parseKey(key: Buffer): FlowKey {
+  const addressBytes = (key.length - 12) / 2;
+  const number = key.readUInt8(2 * addressBytes);
+  const protocol = protocolNames[number] ?? String(number);
+  return {
+    peer: nft.readAddress(key.subarray(0, addressBytes)),
+    target: nft.readAddress(key.subarray(addressBytes, 2 * addressBytes)),
+    protocol,
+    port: protocol === 'icmp' ? 0 : key.readUInt16BE(2 * addressBytes + 4),
+  };
+}
+
+const rendered: Partial<Record<Family, readonly KernelRequest[]>> = {};
+
+/** Creates the table in a container's namespace. It is the same for all containers, and never changes a packet's fate. */
+export function flowTableRequests(family: Family): readonly KernelRequest[] {
+  return (rendered[family] ??= [
+    nft.newTable(flowTable(family)),
+    ...sides.flatMap((side) =>
+      (['original', 'reply'] as const).map((direction) =>
+        nft.newCounterSet(flowSet(family, side, direction), keyFields(family, side), elementsMax),
+      ),
+    ),
+    nft.newCounterSet(overflowSet(family), [nft.conntrackField.status], 64),
+    ...chainRequests(family, 'output', { original: 'outbound', reply: 'inbound' }),
+    ...chainRequests(family, 'input', { original: 'inbound', reply: 'outbound' }),
+  ]);
+}
+
+const byte = (value: number): Buffer => Buffer.from([value]);
+
+function chainRequests(family: Family, at: 'input' | 'output', sideOf: Record<Direction, Side>): KernelRequest[] {
+  const chain = { table: flowTable(family), name: at };
+  const counting = (['original', 'reply'] as const).map((direction) => [
+    nft.loadConntrack(nft.conntrackField.direction),
+    nft.matches(byte(nft.conntrackDirection[direction])),
+    ...nft.countIn(flowSet(family, sideOf[direction], direction).name, keyFields(family, sideOf[direction])),
+  ]);
+  return [
+    nft.newChain(chain, { type: 'filter', priority, at }),
+    ...[...ignoredPackets(family), ...counting].map((rule) => nft.newRule(chain, [...rule, nft.acceptPacket])),
+    nft.newRule(chain, nft.countIn(overflowSet(family).name, [nft.conntrackField.status])),
+  ];
+}
+
+function ignoredPackets(family: Family): NftExpression[][] {
+  const packets = (wanted: Buffer, protocol: number): NftExpression[] => [
+    nft.loadConntrack(nft.conntrackField.state),
+    nft.matches(wanted),
+    nft.loadProtocol,
+    nft.matches(byte(protocol)),
+  ];
+  const { protocol, rejections } = icmp[family];
+  return [
+    [nft.loadConntrack(nft.conntrackAddress(family, 'original', 'destination')), nft.matches(loopback[family])],
+    // Conntrack picks up stray segments as new connections, but they are not attempts.
+    [
+      ...packets(state.new, tcp.protocol),
+      nft.loadTransportByte(tcp.flagsOffset),
+      nft.maskWith(byte(tcp.syn)),
+      nft.matches(byte(0)),
+    ],
+    // An error such as "host unreachable" is not a reply.
+    [
+      ...packets(state.related, protocol),
+      ...rejections.flatMap((code) => [nft.loadTransportByte(1), nft.differsFrom(byte(code))]),
+    ],
+  ];
+}

@@ -1,0 +1,147 @@
+import type { FlowCounts } from '../../proto/model/telemetry.ts';
+import { deleteTable, KernelError, Netlink, newTable, readCounters, removeAddresses } from '../host/index.ts';
+import { elementsMax, flowSet, flowTable, flowTableRequests, overflowSet, parseKey, sides } from './flow-rules.ts';
+import type { Direction, Family, FlowKey, Side } from './flow-rules.ts';
+import { FlowTracker, statusBit } from './flow-tracker.ts';
+
+export interface CountedFlow {
+  readonly side: Side;
+  /** The same object for as long as the flow stays in the table. */
+  readonly key: FlowKey;
+  readonly counts: FlowCounts;
+}
+
+interface Entry {
+  readonly key: FlowKey;
+  readonly tracker: FlowTracker;
+  /** The kernel's counters at the last read. */
+  readonly elements: { readonly direction: Direction; readonly status: number; packets: number; bytes: number }[];
+  idleReads: number;
+}
+
+const idleReadsMax = 60;
+/** With more flows than this, idle ones are removed at once. */
+const crowdedFlows = elementsMax / 8;
+/** Replies first, so that an answer is never read before its attempt. */
+const directions: readonly Direction[] = ['reply', 'original'];
+const statusBytes = 4;
+
+/** The flow counters of one address family in one namespace, which stays alive until this is disposed. Calls must not overlap. */
+export class FlowTable implements Disposable {
+  readonly #netlink: Netlink;
+  readonly #family: Family;
+  /** By the kernel's key without the status. */
+  readonly #entries: Record<Side, Map<string, Entry>> = { outbound: new Map(), inbound: new Map() };
+  #overflow = { packets: 0, attempts: 0 };
+
+  constructor(namespace: string, family: Family) {
+    this.#netlink = Netlink.open(namespace, 'netfilter');
+    this.#family = family;
+  }
+
+  /** Replaces a table that an earlier agent left. */
+  async install(): Promise<void> {
+    // A transaction that deletes something makes the kernel wait for an RCU grace period, which a starting container should not.
+    const isPresent = await readCounters(this.#netlink, overflowSet(this.#family)).then(
+      () => true,
+      () => false,
+    );
+    await this.#netlink.transact([
+      ...(isPresent ? [deleteTable(flowTable(this.#family))] : []),
+      ...flowTableRequests(this.#family),
+    ]);
+  }
+
+  remove(): Promise<void> {
+    return this.#netlink.transact([newTable(flowTable(this.#family)), deleteTable(flowTable(this.#family))]);
+  }
+
+  /** What happened since the previous call. `dropped` counts the connections for which the table had no room. */
+  async read(last: boolean = false): Promise<{ flows: CountedFlow[]; dropped: number }> {
+    for (const side of sides) for (const direction of directions) await this.#readSet(side, direction);
+    const dropped = await this.#readOverflow();
+    const flows: CountedFlow[] = [];
+    for (const side of sides) {
+      const incomplete = dropped > 0 && this.#mayHaveOverflowed(side);
+      for (const entry of this.#entries[side].values()) {
+        const counts = entry.tracker.endInterval({ last, incomplete });
+        entry.idleReads = counts === undefined ? entry.idleReads + 1 : 0;
+        if (counts !== undefined) flows.push({ side, key: entry.key, counts });
+      }
+    }
+    if (!last) for (const side of sides) await this.#removeIdle(side);
+    return { flows, dropped };
+  }
+
+  [Symbol.dispose](): void {
+    this.#netlink.close();
+  }
+
+  /** A flood of clients must not hide the failures of the container's own connections. */
+  #mayHaveOverflowed(side: Side): boolean {
+    const crowded = sides.filter((one) => this.#entries[one].size > crowdedFlows);
+    return crowded.length === 0 || crowded.includes(side);
+  }
+
+  async #readSet(side: Side, direction: Direction): Promise<void> {
+    for (const { key, packets, bytes } of await readCounters(this.#netlink, flowSet(this.#family, side, direction))) {
+      const { tracker, elements } = this.#entryOf(side, key);
+      const status = key.readUInt32LE(key.length - statusBytes);
+      const known = elements.find((one) => one.direction === direction && one.status === status);
+      const before =
+        known !== undefined && known.packets <= packets && known.bytes <= bytes ? known : { packets: 0, bytes: 0 };
+      tracker.add(direction, status, packets - before.packets, bytes - before.bytes);
+      if (known === undefined) elements.push({ direction, status, packets, bytes });
+      else Object.assign(known, { packets, bytes });
+    }
+  }
+
+  #entryOf(side: Side, bytes: Buffer): Entry {
+    const id = bytes.toString('latin1', 0, bytes.length - statusBytes);
+    const known = this.#entries[side].get(id);
+    if (known !== undefined) return known;
+    const key = parseKey(bytes);
+    const entry: Entry = { key, tracker: new FlowTracker(key.protocol), elements: [], idleReads: 0 };
+    this.#entries[side].set(id, entry);
+    return entry;
+  }
+
+  async #readOverflow(): Promise<number> {
+    if (sides.every((side) => this.#entries[side].size === 0)) return 0;
+    const [before, now] = [this.#overflow, { packets: 0, attempts: 0 }];
+    for (const { key, packets } of await readCounters(this.#netlink, overflowSet(this.#family))) {
+      now.packets += packets;
+      if ((key.readUInt32LE() & statusBit.confirmed) === 0) now.attempts += packets;
+    }
+    this.#overflow = now;
+    return now.packets > before.packets ? Math.max(1, now.attempts - before.attempts) : 0;
+  }
+
+  /** Elements have no timeout, because one that expired and came back between two reads would look unchanged. */
+  async #removeIdle(side: Side): Promise<void> {
+    const entries = this.#entries[side];
+    const limit = entries.size > crowdedFlows ? 1 : idleReadsMax;
+    const idle = [...entries].filter(([, { idleReads }]) => idleReads >= limit);
+    if (idle.length === 0) return;
+    const requests = directions.flatMap((direction) => {
+      const keys = idle.flatMap(([id, { elements }]) =>
+        elements.filter((one) => one.direction === direction).map(({ status }) => elementKey(id, status)),
+      );
+      return removeAddresses(flowSet(this.#family, side, direction), keys);
+    });
+    await this.#netlink.transact(requests);
+    for (const [id] of idle) entries.delete(id);
+  }
+}
+
+function elementKey(id: string, status: number): Buffer {
+  const key = Buffer.alloc(id.length + statusBytes, id, 'latin1');
+  key.writeUInt32LE(status, id.length);
+  return key;
+}
+
+/** Says what the kernel lacks, if that is why `install` failed. */
+export function missingKernelFeature(error: unknown): string | undefined {
+  if (!(error instanceof KernelError && ['ENOENT', 'ENOTSUP', 'EOPNOTSUPP'].includes(error.errno))) return undefined;
+  return `the kernel lacks nftables conntrack expressions or counters; load the modules nft_ct and, before Linux 5.17, nft_counter (${error.message})`;
+}

@@ -1,0 +1,1 @@
+export { NodeTelemetry, type TelemetryOptions } from './node-telemetry.ts';

@@ -1,0 +1,151 @@
+import { readFile, rm, writeFile } from 'node:fs/promises';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Log } from '../../proto/base/index.ts';
+import type { PathHealth } from '../../proto/model/path-health.ts';
+import {
+  reportPeriodMs,
+  reportSubject,
+  resendSubject,
+  type PathSample,
+  type ReportKind,
+} from '../../proto/model/telemetry.ts';
+import { decode } from '../../proto/rpc/index.ts';
+import type { LookupCounter } from '../dns/index.ts';
+import type { HostNetwork } from '../network/index.ts';
+import type { Runtime } from '../runtime/index.ts';
+import type { Bus } from '../session/index.ts';
+import { FlowCollector, removeFlowTables } from './flow-collector.ts';
+import { ReportPublisher } from './report-publisher.ts';
+import { serviceLabel, StatsSampler } from './stats-sampler.ts';
+
+export interface TelemetryOptions {
+  /** The agent's `flows` setting. */
+  readonly flows: boolean;
+  readonly lookups: LookupCounter;
+  readonly network: HostNetwork;
+  readonly runtime: Runtime;
+  readonly runDirectory: string;
+  readonly log: Log;
+}
+
+type Publishers = Readonly<Record<ReportKind, ReportPublisher>>;
+
+const backlogBytesMax: Readonly<Record<ReportKind, number>> = { flow: 2 * 1024 * 1024, stat: 256 * 1024 };
+/** Every manager processes every report, so the period grows by a step for each this many nodes. */
+const nodesPerStep = 200;
+const stepsMax = 3;
+
+/** Publishes this node's flows, path health and resource usage. */
+export class NodeTelemetry {
+  /** The total of all flow reports. */
+  droppedRecords = 0;
+  readonly #nodeId: string;
+  readonly #bus: Bus;
+  readonly #options: TelemetryOptions;
+  readonly #collector: FlowCollector | undefined;
+  readonly #sampler: StatsSampler;
+  readonly #stopping = new AbortController();
+  #running: Promise<Publishers> | undefined;
+
+  constructor(nodeId: string, bus: Bus, options: TelemetryOptions) {
+    const { flows, network, runtime, log } = options;
+    const serviceOf = (containerId: string): string =>
+      runtime.list().find(({ id }) => id === containerId)?.config.labels?.[serviceLabel] ?? '';
+    this.#nodeId = nodeId;
+    this.#bus = bus;
+    this.#options = options;
+    this.#collector = flows ? new FlowCollector({ view: network.model, serviceOf, log }) : undefined;
+    this.#sampler = new StatsSampler(runtime);
+  }
+
+  start(): void {
+    this.#options.network.onSandboxChange = this.#collector?.sync.bind(this.#collector);
+    this.#options.lookups.onFailure = this.#collector?.noteFailedLookup.bind(this.#collector);
+    this.#running = this.#run();
+  }
+
+  /** Saves the backlog, so that restarting a node that is cut off loses no report. */
+  async stop(): Promise<void> {
+    for (const [kind, { backlog }] of Object.entries((await this.#end()) ?? {})) {
+      await writeFile(this.#backlogFile(kind), JSON.stringify(backlog), { mode: 0o600 }).catch((error: unknown) =>
+        this.#options.log.warn({ err: error }, 'failed to save the telemetry backlog'),
+      );
+    }
+  }
+
+  async leave(): Promise<void> {
+    await this.#end();
+    await removeFlowTables(this.#options.network.model);
+  }
+
+  async #end(): Promise<Publishers | undefined> {
+    this.#stopping.abort();
+    const publishers = await this.#running;
+    this.#options.network.onSandboxChange = this.#options.lookups.onFailure = undefined;
+    await this.#collector?.close();
+    return publishers;
+  }
+
+  async #run(): Promise<Publishers> {
+    const { model } = this.#options.network;
+    const { signal } = this.#stopping;
+    const warn = (error: unknown): void => this.#options.log.warn({ err: error }, 'failed to publish telemetry');
+    const publishers = { flow: await this.#openPublisher('flow'), stat: await this.#openPublisher('stat') };
+    this.#bus.subscribe(resendSubject(this.#nodeId), (data) => {
+      Promise.try(() => Object.values(publishers).forEach((one) => one.resend(decode('ResendRequest', data)))).catch(
+        warn,
+      );
+    });
+    if (this.#collector === undefined) await removeFlowTables(model);
+    else for (const containerId of Array.from(model.sandboxes.keys())) await this.#collector.sync(containerId);
+    this.#sampler.sample();
+    for (let startMs = Date.now(); !signal.aborted;) {
+      const steps = Math.min(stepsMax, 1 + Math.floor(model.nodes.length / nodesPerStep));
+      await sleep(steps * reportPeriodMs, undefined, { signal }).catch(() => undefined);
+      const endMs = Date.now();
+      await this.#report(publishers, Math.min(startMs, endMs), endMs).catch(warn);
+      startMs = endMs;
+    }
+    return publishers;
+  }
+
+  async #report({ flow, stat }: Publishers, startMs: number, endMs: number): Promise<void> {
+    const header = { nodeId: this.#nodeId, hostname: hostname(), startMs, endMs };
+    const paths = pathSamples(this.#options.network.pathHealth());
+    const unreachable = new Set(paths.filter(({ state }) => state === 'down').map(({ peerNodeId }) => peerNodeId));
+    const flows = (await this.#collector?.collect(unreachable)) ?? {
+      flowWarning: 'flows are turned off in agent.yaml',
+    };
+    this.droppedRecords += flow.publish({ ...header, ...flows, paths });
+    stat.publish({ ...header, ...this.#sampler.sample() });
+  }
+
+  async #openPublisher(kind: ReportKind): Promise<ReportPublisher> {
+    const takeSaved = async (file: string): Promise<unknown> => {
+      const text = await readFile(file, 'utf8');
+      // Used again after a crash, it would repeat sequence numbers.
+      await rm(file);
+      return JSON.parse(text);
+    };
+    return new ReportPublisher(
+      {
+        subject: reportSubject(kind, this.#nodeId),
+        backlogBytesMax: backlogBytesMax[kind],
+        publish: (subject, data) => this.#bus.publish(subject, data),
+      },
+      await takeSaved(this.#backlogFile(kind)).catch(() => undefined),
+    );
+  }
+
+  #backlogFile(kind: string): string {
+    return join(this.#options.runDirectory, `${kind}-reports.json`);
+  }
+}
+
+function pathSamples(paths: readonly PathHealth[]): PathSample[] {
+  return paths
+    .filter(({ state }) => state !== 'unknown')
+    .map(({ nodeId, rttMs = 0, mtu = 0, ...health }) => ({ ...health, peerNodeId: nodeId, rttMs, mtu }));
+}

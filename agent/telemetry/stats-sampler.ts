@@ -1,0 +1,68 @@
+import { readFileSync } from 'node:fs';
+import { availableParallelism, freemem, totalmem } from 'node:os';
+import type { ContainerStats, NodeReport } from '../../proto/model/telemetry.ts';
+import type { Container, Runtime } from '../runtime/index.ts';
+
+export const serviceLabel = 'com.docker.swarm.service.name';
+const taskLabel = 'com.docker.swarm.task.id';
+/** USER_HZ is 100 on every architecture that Node runs on. */
+const nsPerTick = 1e7;
+
+/** Turns the CPU counters of the host and its containers into usage per interval. */
+export class StatsSampler {
+  readonly #runtime: Pick<Runtime, 'list' | 'sample'>;
+  /** By container ID and start time; the host's has an empty key. */
+  #cpuNs = new Map<string, number>();
+  #sampledMs = performance.now();
+
+  constructor(runtime: Pick<Runtime, 'list' | 'sample'>) {
+    this.#runtime = runtime;
+  }
+
+  /** The CPU usage of the first call is meaningless: it only sets the baseline. */
+  sample(): Required<Pick<NodeReport, 'stats' | 'containers'>> {
+    const [before, elapsedNs] = [this.#cpuNs, (performance.now() - this.#sampledMs) * 1e6];
+    [this.#cpuNs, this.#sampledMs] = [new Map(), performance.now()];
+    const cores = (key: string, totalNs: number): number => {
+      this.#cpuNs.set(key, totalNs);
+      return Math.max(0, totalNs - (before.get(key) ?? 0)) / elapsedNs;
+    };
+    const describe = ({ id, name, startedAt, config: { labels = {} } }: Container): ContainerStats[] => {
+      try {
+        const { cpuTotalNs, ...memory } = this.#runtime.sample(id);
+        return [
+          {
+            name,
+            taskId: labels[taskLabel] ?? '',
+            service: labels[serviceLabel] ?? '',
+            cpuCores: cores(id + startedAt, cpuTotalNs),
+            ...memory,
+          },
+        ];
+      } catch {
+        // It has just exited.
+        return [];
+      }
+    };
+    const memoryTotalBytes = totalmem();
+    return {
+      stats: {
+        cpuCores: cores('', hostBusyNs()),
+        cpuCount: availableParallelism(),
+        memoryBytes: memoryTotalBytes - freemem(),
+        memoryTotalBytes,
+      },
+      containers: this.#runtime
+        .list()
+        .filter(({ pid }) => pid !== 0)
+        .flatMap(describe),
+    };
+  }
+}
+
+function hostBusyNs(): number {
+  const [, user = 0, nice = 0, system = 0, , , irq = 0, softirq = 0] = readFileSync('/proc/stat', 'utf8')
+    .split(/\s+/, 8)
+    .map(Number);
+  return (user + nice + system + irq + softirq) * nsPerTick;
+}

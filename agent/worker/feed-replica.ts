@@ -1,0 +1,99 @@
+import type { FeedPage } from '../../proto/gen/tallship/v1/FeedPage.ts';
+import type { FeedUpdate } from '../../proto/gen/tallship/v1/FeedUpdate.ts';
+import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
+import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
+import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
+import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
+import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
+import { decodeFeedPage } from '../../proto/rpc/feed-page.ts';
+
+/** The agent's copy of one feed: a network's state, the node list or the published ports. */
+export class FeedReplica {
+  readonly endpoints = new Map<string, NetworkEndpoint>();
+  readonly services = new Map<string, NetworkService>();
+  readonly nodes = new Map<string, NodeAddress>();
+  readonly published = new Map<string, PublishedService>();
+  /** 0 until the first state has arrived. */
+  version = 0;
+  /** The leader's digest of this state; undefined if it came from a leader without feeds. */
+  digest: number | undefined;
+  #partial: FeedUpdate[] = [];
+  /** Endpoints and services that changed since `takeChanges`; undefined when all count as changed. */
+  #changedIds: Set<string> | undefined;
+
+  /** Returns whether the content changed. Partial updates take effect together with the one that completes them. */
+  receive(update: FeedUpdate): boolean {
+    this.#partial.push(update);
+    if (update.partial) return false;
+    const isChanged = update.digest !== this.digest;
+    for (const { reset, pages } of this.#partial.splice(0)) {
+      if (reset) this.merge({}, true);
+      for (const page of pages) this.merge(decodeFeedPage(page, this.endpoints), false);
+    }
+    this.version = update.version;
+    this.digest = update.digest;
+    return isChanged;
+  }
+
+  /** A new session does not continue the partial updates of the last. */
+  discardPartial(): void {
+    this.#partial = [];
+  }
+
+  merge(page: Partial<FeedPage>, reset: boolean): void {
+    this.digest = undefined;
+    if (reset) this.markAllChanged();
+    for (const { id } of [...(page.endpoints ?? []), ...(page.services ?? [])]) this.#changedIds?.add(id);
+    for (const id of page.removedIds ?? []) this.#changedIds?.add(id);
+    for (const items of [this.endpoints, this.services, this.nodes, this.published]) {
+      if (reset) items.clear();
+      for (const id of page.removedIds ?? []) items.delete(id);
+    }
+    for (const endpoint of page.endpoints ?? []) this.endpoints.set(endpoint.id, endpoint);
+    for (const service of page.services ?? []) this.services.set(service.id, service);
+    for (const node of page.nodes ?? []) this.nodes.set(node.nodeId, node);
+    for (const service of page.published ?? []) this.published.set(service.serviceId, service);
+  }
+
+  markAllChanged(): void {
+    this.#changedIds = undefined;
+  }
+
+  /** The changes since the last call as an incremental state, or else the complete state. */
+  takeChanges(networkId: string): NetworkState {
+    const ids = this.#changedIds && [...this.#changedIds];
+    this.#changedIds = new Set();
+    if (ids === undefined) return this.toNetworkState(networkId);
+    const removed = ids.filter((id) => !this.endpoints.has(id) && !this.services.has(id));
+    return {
+      networkId,
+      version: this.version,
+      endpoints: ids.flatMap((id) => this.endpoints.get(id) ?? []),
+      services: ids.flatMap((id) => this.services.get(id) ?? []),
+      incremental: true,
+      baseVersion: 0,
+      removedEndpointIds: removed,
+      removedServiceIds: removed,
+    };
+  }
+
+  toNetworkState(networkId: string): NetworkState {
+    return {
+      networkId,
+      version: this.version,
+      endpoints: [...this.endpoints.values()],
+      services: [...this.services.values()],
+      incremental: false,
+      baseVersion: 0,
+      removedEndpointIds: [],
+      removedServiceIds: [],
+    };
+  }
+}
+
+/** For `Hello.feeds`. */
+export function digestsOf(replicas: Iterable<readonly [string, FeedReplica]>): Record<string, number> {
+  return Object.fromEntries(
+    [...replicas].flatMap(([name, { digest }]) => (digest === undefined ? [] : [[name, digest]])),
+  );
+}

@@ -1,0 +1,18 @@
+import type { Task } from '../../proto/model/index.ts';
+import type { Runtime } from '../runtime/index.ts';
+import { containerConfigOf, containerNameOf, type TaskContext } from './container-config.ts';
+
+/** True until the task's latest reload has succeeded. */
+export function needsReload({ reload, status }: Task): boolean {
+  return reload !== undefined && (status.reload?.sequence !== reload.sequence || status.reload.error !== '');
+}
+
+/** Rewrites a task's secrets and configs, and signals its container if it has started. */
+export async function reloadContainer(task: Task, runtime: Runtime, context: TaskContext): Promise<void> {
+  const name = containerNameOf(task);
+  await runtime.rewriteFiles(name, containerConfigOf(task, context).files ?? []);
+  const status = runtime.find(name)?.status;
+  if (task.reload !== undefined && (status === 'running' || status === 'paused')) {
+    await runtime.kill(name, task.reload.signal);
+  }
+}

@@ -1,0 +1,79 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { ReportBatch } from '../../proto/gen/tallship/v1/ReportBatch.ts';
+import { reportPeriodMs } from '../../proto/model/telemetry.ts';
+import type { NetworkOutage, NodeReport, ReportKind, TopologySnapshot } from '../../proto/model/telemetry.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import type { Control } from './control.ts';
+import { isTransient } from './retry.ts';
+
+export interface TimeRange {
+  /** Without it, only the latest report of each node is read. */
+  readonly sinceMs?: number;
+  readonly untilMs?: number;
+}
+
+export interface ReportQuery extends TimeRange {
+  readonly follow?: boolean;
+  readonly signal?: AbortSignal;
+}
+
+const retryDelayMs = 500;
+const interruptionMsMax = 30_000;
+
+/** Reads flows and path health (`flow`) or resource usage (`stat`). Resumes after an interruption without repeating a report. */
+export async function* streamReports(
+  control: Control,
+  kind: ReportKind,
+  query: ReportQuery,
+): AsyncGenerator<ReportBatch> {
+  const { signal = control.signal, ...request } = query;
+  const read = kind === 'flow' ? control.telemetry.readFlows : control.telemetry.readStats;
+  const sequences = new Map<string, number>();
+  let isCaughtUp = false;
+  for (let workedMs = Date.now(); ; await sleep(retryDelayMs, undefined, { signal })) {
+    const seen = new Map(sequences);
+    const resumed: TimeRange = isCaughtUp ? { sinceMs: workedMs - 2 * reportPeriodMs } : {};
+    try {
+      for await (const batch of read({ ...request, ...resumed }, { signal })) {
+        const reports = batch.reports.filter(({ runId, sequence }) => sequence > (seen.get(runId) ?? 0));
+        for (const { runId, sequence } of reports) sequences.set(runId, Math.max(sequence, sequences.get(runId) ?? 0));
+        yield { reports, caughtUp: batch.caughtUp && !isCaughtUp };
+        isCaughtUp ||= batch.caughtUp;
+        workedMs = Date.now();
+      }
+      return;
+    } catch (error) {
+      // Stored reports are unordered, so there is no position among them to resume from.
+      const canResume = (isCaughtUp || sequences.size === 0) && Date.now() - workedMs < interruptionMsMax;
+      if (!canResume || !isTransient(error, signal)) explainUnsupported(error);
+      control.reportFailure(error);
+    }
+  }
+}
+
+/** Oldest first. */
+export async function readReports(
+  control: Control,
+  kind: ReportKind,
+  query: Omit<ReportQuery, 'follow'> = {},
+): Promise<NodeReport[]> {
+  const all: NodeReport[] = [];
+  for await (const { reports } of streamReports(control, kind, query)) all.push(...reports);
+  return all.toSorted((a, b) => a.endMs - b.endMs);
+}
+
+/** The present if `atMs` is 0. Throws `notFound` for a time that the history does not cover. */
+export function topologyAt(control: Control, atMs: number): Promise<TopologySnapshot> {
+  return control.call((_, options) => control.telemetry.getTopology({ atMs }, options)).catch(explainUnsupported);
+}
+
+/** Oldest first; by default, all that the history holds. */
+export async function listOutages(control: Control, range: TimeRange = {}): Promise<NetworkOutage[]> {
+  const list = control.call((_, options) => control.telemetry.listOutages(range, options));
+  return (await list.catch(explainUnsupported)).outages;
+}
+
+export function explainUnsupported(error: unknown): never {
+  if (!(error instanceof AppError && error.code === 'unsupported')) throw error;
+  throw new AppError('unsupported', 'this manager is too old to record flows and history; upgrade it', error);
+}

@@ -1,0 +1,36 @@
+import { resolve } from 'node:path';
+import { Option, type Command } from 'commander';
+import { AppError } from '../../proto/rpc/error.ts';
+import { isTerminal, type Io } from '../io.ts';
+import { readNamed } from '../read-file.ts';
+import { readSecret } from '../read-secret.ts';
+
+export interface KeyFlags {
+  readonly passphrase?: boolean;
+  readonly keyFile?: string;
+}
+
+type Use = 'encrypt' | 'decrypt';
+const secretBytesMax = 64 * 1024;
+
+export function withKeyFlags(command: Command, use: Use): Command {
+  return command
+    .option('--passphrase', `${use} the backup with a passphrase from the terminal or standard input`)
+    .addOption(new Option('--key-file <file>', `${use} the backup with the content of a file`).conflicts('passphrase'));
+}
+
+/** Undefined if neither flag was given. */
+export async function backupSecret(io: Io, { passphrase, keyFile }: KeyFlags, use: Use): Promise<Buffer | undefined> {
+  if (keyFile !== undefined) return checked(`the key file ${keyFile}`, readNamed(resolve(io.cwd, keyFile)));
+  if (!passphrase) return undefined;
+  const typed = await readSecret(io, 'Passphrase: ');
+  if (use === 'encrypt' && isTerminal(io.stdin) && typed !== (await readSecret(io, 'Repeat the passphrase: ')))
+    throw new AppError('invalid', 'the passphrases do not match');
+  return checked('the passphrase', Buffer.from(typed));
+}
+
+function checked(name: string, secret: Buffer): Buffer {
+  if (secret.length > secretBytesMax) throw new AppError('invalid', `${name} is larger than 64 KiB`);
+  if (secret.toString().trim() === '') throw new AppError('invalid', `${name} is empty`);
+  return secret;
+}

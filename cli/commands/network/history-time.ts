@@ -1,0 +1,38 @@
+import { AppError } from '../../../proto/rpc/error.ts';
+import { parseTimestamp } from '../timestamp.ts';
+
+/** Like other time flags, and also `03:12[:30]`: the last time that the local clock showed this. */
+export function parseHistoryTime(flag: string, text: string, nowMs: number): number {
+  const [, hours, minutes, seconds = '0'] = /^([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d))?$/.exec(text) ?? [];
+  if (hours !== undefined) {
+    const date = new Date(nowMs);
+    date.setHours(Number(hours), Number(minutes), Number(seconds), 0);
+    return date.getTime() > nowMs ? date.setDate(date.getDate() - 1) : date.getTime();
+  }
+  const parsed = parseTimestamp(text, nowMs);
+  // In requests, 0 means that no time was given.
+  if (parsed.ok) return Math.max(1, parsed.value);
+  throw new AppError(
+    'invalid',
+    `${flag}: invalid time '${text}': use a local time such as 03:12, a duration such as 10m, or a timestamp such as 2026-01-02T10:00:00Z`,
+  );
+}
+
+/** Without `--since`, the range starts `defaultSpanMs` before its end. */
+export function parseHistoryRange(
+  flags: { readonly since?: string; readonly until?: string },
+  defaultSpanMs: number,
+): { sinceMs: number; untilMs: number } {
+  const nowMs = Date.now();
+  const untilMs = flags.until === undefined ? 0 : parseHistoryTime('--until', flags.until, nowMs);
+  const sinceMs =
+    flags.since === undefined ? (untilMs || nowMs) - defaultSpanMs : parseHistoryTime('--since', flags.since, nowMs);
+  if (untilMs !== 0 && untilMs < sinceMs)
+    throw new AppError('invalid', `--until (${localTime(untilMs)}) is before --since (${localTime(sinceMs)})`);
+  return { sinceMs, untilMs };
+}
+
+/** `2026-01-02 03:12:30` in the local time zone, which time flags accept as it is. */
+export function localTime(atMs: number): string {
+  return new Date(atMs - new Date(atMs).getTimezoneOffset() * 60_000).toISOString().slice(0, 19).replace('T', ' ');
+}

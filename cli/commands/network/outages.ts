@@ -1,0 +1,76 @@
+import { Command } from 'commander';
+import { historyMs, type NetworkOutage } from '../../../proto/model/telemetry.ts';
+import type { Context } from '../../context.ts';
+import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
+import type { Column } from '../../output/table.ts';
+import { findNode } from '../find-node.ts';
+import { localTime, parseHistoryRange } from './history-time.ts';
+
+export function outagesCommand(context: Context): Command {
+  const command = new Command('outages')
+    .description('List past and ongoing failures of the paths between hosts, and the services they affected')
+    .option('--since <time>', 'start at a time such as 03:12, 10m or a timestamp (default: 24h)')
+    .option('--until <time>', 'end at this time');
+  return withListFlags(command).action(async (flags: ListFlags & { since?: string; until?: string }) => {
+    const range = parseHistoryRange(flags, historyMs);
+    const control = await context.control();
+    const node = context.node === undefined ? undefined : await findNode(context, context.node);
+    const { listOutages } = await import('../../client/telemetry.ts');
+    const outages = (await listOutages(control, range)).filter(
+      ({ paths }) =>
+        node === undefined || paths.some(({ nodeId, peerNodeId }) => [nodeId, peerNodeId].includes(node.id)),
+    );
+    await printList(context.io, outageListing, outages, flags);
+  });
+}
+
+export const outageListing: Listing<NetworkOutage> = {
+  id: ({ startMs }) => new Date(startMs).toISOString(),
+  columns: [
+    { title: 'STARTED', value: ({ startMs }) => localTime(startMs) },
+    { title: 'DURATION', value: ({ startMs, endMs }) => (endMs === 0 ? 'ongoing' : durationText(endMs - startMs)) },
+    { title: 'STATE', value: ({ state }) => state },
+    { title: 'HOSTS', value: hostsOf },
+    {
+      title: 'AFFECTED',
+      value: ({ impacts }, full) =>
+        listText(
+          impacts.map(({ source, destination }) => `${source} -> ${destination}`),
+          full,
+        ),
+    },
+    ...(['refused', 'unanswered', 'stalled'] as const).map((kind): Column<NetworkOutage> => ({
+      title: kind.toUpperCase(),
+      wide: true,
+      value: ({ impacts }) => String(impacts.reduce((sum, impact) => sum + impact[kind], 0)),
+    })),
+  ],
+};
+
+/** `h1 <-> h2, h3`: all paths of an outage share a host. */
+function hostsOf({ paths }: NetworkOutage, full: boolean): string {
+  const pairs = paths.map(({ hostname, peerHostname }) => [hostname, peerHostname].toSorted());
+  const shared = pairs[0]?.find((host) => pairs.every((pair) => pair.includes(host)));
+  return `${shared} <-> ${listText(
+    pairs
+      .flat()
+      .filter((host) => host !== shared)
+      .toSorted(),
+    full,
+  )}`;
+}
+
+const itemsMax = 4;
+
+function listText(items: readonly string[], full: boolean): string {
+  return full || items.length <= itemsMax
+    ? items.join(', ')
+    : `${items.slice(0, itemsMax).join(', ')} and ${items.length - itemsMax} more`;
+}
+
+function durationText(durationMs: number): string {
+  const seconds = Math.round(durationMs / 1000);
+  const minutes = Math.floor(seconds / 60);
+  if (minutes === 0) return `${seconds}s`;
+  return minutes < 60 ? `${minutes}m${seconds % 60}s` : `${Math.floor(minutes / 60)}h${minutes % 60}m`;
+}

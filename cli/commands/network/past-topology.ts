@@ -1,0 +1,135 @@
+import type { Endpoint, Node, Observation, Task } from '../../../proto/model/index.ts';
+import type { NetworkOutage, TopologySnapshot } from '../../../proto/model/telemetry.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { Context } from '../../context.ts';
+import { note } from '../../io.ts';
+import type { Host, Topology } from '../../topology/model.ts';
+import { localTime, parseHistoryTime } from './history-time.ts';
+
+/** The topology for `--at`. */
+export async function readPastTopology(context: Context, time: string): Promise<Topology> {
+  const atMs = parseHistoryTime('--at', time, Date.now());
+  if (atMs > Date.now()) throw new AppError('invalid', `--at: ${localTime(atMs)} is in the future`);
+  const control = await context.control();
+  const { listOutages, readReports, topologyAt } = await import('../../client/telemetry.ts');
+  const [snapshot, outages, reports] = await Promise.all([
+    topologyAt(control, atMs),
+    // The whole second, so that the start time of a listed outage shows it.
+    listOutages(control, { sinceMs: atMs, untilMs: atMs + 999 }),
+    readReports(control, 'flow', { sinceMs: atMs, untilMs: atMs }),
+  ]);
+  const measured = new Set(reports.filter(({ paths }) => paths.length > 0).map(({ nodeId }) => nodeId));
+  const unmeasured = snapshot.nodes
+    .filter(({ id }) => !measured.has(id))
+    .map(({ description }) => description.hostname);
+  note(context.io, `recorded state at ${localTime(atMs)}`);
+  if (unmeasured.length > 0 && snapshot.nodes.length > 1) {
+    note(context.io, `warning: no path measurements for that time from ${unmeasured.toSorted().join(', ')}`);
+  }
+  return pastTopology(snapshot, outages);
+}
+
+/** Presents the managers' records in the form in which agents report kernel state. */
+export function pastTopology(snapshot: TopologySnapshot, outages: readonly NetworkOutage[]): Topology {
+  const running = snapshot.tasks.filter(({ status }) => status.state === 'RUNNING');
+  const tasksByNode = Map.groupBy(running, ({ nodeId }) => nodeId);
+  const endpointsByOwner = Map.groupBy(snapshot.endpoints, ({ taskId, nodeId }) => taskId || nodeId);
+  const networks = networksOf(snapshot, running);
+  const meshPorts = snapshot.services.flatMap(({ ports }) => ports.filter(({ mode }) => mode === 'INGRESS'));
+  const observationOf = (node: Node): Observation => {
+    const tasks = tasksByNode.get(node.id) ?? [];
+    const standalone = Map.groupBy(endpointsByOwner.get(node.id) ?? [], ({ containerName }) => containerName);
+    const containers = [
+      ...tasks.map(({ id, serviceName, slot }) =>
+        containerOf(`${serviceName}.${slot || node.id}.${id}`, endpointsByOwner.get(id) ?? []),
+      ),
+      ...[...standalone].map(([name, endpoints]) => containerOf(name, endpoints)),
+    ].toSorted((a, b) => a.name.localeCompare(b.name));
+    const used = new Set(containers.flatMap(({ devices }) => devices.map(({ networkId }) => networkId)));
+    return {
+      nodeId: node.id,
+      vtep: node.network.vtepAddress,
+      networks: networks.filter(({ id }) => used.has(id)),
+      containers,
+      publishedPorts: [...meshPorts, ...tasks.flatMap(({ status }) => status.ports)].map(
+        ({ protocol, hostIp, publishedPort }) => ({
+          protocol: protocol.toLowerCase(),
+          hostIp,
+          port: publishedPort,
+          targets: [],
+        }),
+      ),
+      differences: [
+        ...(node.status.state === 'DOWN' ? ['the node was down'] : []),
+        ...outages.flatMap((outage) => describeOutage(outage, node)),
+      ],
+    };
+  };
+  const hosts = snapshot.nodes.map((node): Host => ({
+    name: node.description.hostname,
+    address: node.status.address,
+    seen: observationOf(node),
+  }));
+  const names = snapshot.services.flatMap(({ spec, virtualAddresses }) =>
+    virtualAddresses.flatMap(addressesOf).map((address) => [address, spec.name] as const),
+  );
+  return {
+    atMs: snapshot.atMs,
+    hosts: hosts.toSorted((a, b) => a.name.localeCompare(b.name)),
+    services: Object.fromEntries(names),
+  };
+}
+
+function describeOutage({ paths, state, startMs, endMs }: NetworkOutage, { id }: Node): string[] {
+  const peers = paths.flatMap((path) =>
+    path.nodeId === id ? path.peerHostname : path.peerNodeId === id ? path.hostname : [],
+  );
+  const period = `from ${localTime(startMs)} ${endMs === 0 ? 'until now' : `to ${localTime(endMs)}`}`;
+  return peers.length === 0 ? [] : [`the path to ${peers.toSorted().join(', ')} was ${state} ${period}`];
+}
+
+function containerOf(name: string, endpoints: readonly Endpoint[]): Observation['containers'][number] {
+  return {
+    id: name,
+    name,
+    devices: endpoints.map(({ networkId, mac, ...own }) => ({
+      name: '',
+      networkId,
+      mac,
+      up: true,
+      addresses: addressesOf(own),
+    })),
+  };
+}
+
+function networksOf(
+  { networks, services, endpoints }: TopologySnapshot,
+  running: readonly Task[],
+): Observation['networks'] {
+  const ready = new Set(
+    running.filter(({ status, desiredState }) => status.healthy && desiredState === 'RUNNING').map(({ id }) => id),
+  );
+  const backends = Map.groupBy(
+    endpoints.filter(({ taskId }) => ready.has(taskId)),
+    ({ serviceId, networkId }) => serviceId + networkId,
+  );
+  const vips = Map.groupBy(
+    services.flatMap(({ id, virtualAddresses }) => virtualAddresses.map((vip) => ({ ...vip, serviceId: id }))),
+    ({ networkId }) => networkId,
+  );
+  return networks.map(({ id, spec: { name, driver }, vni, subnets }) => {
+    const virtualAddresses = (vips.get(id) ?? []).flatMap((vip) =>
+      (['ipv4', 'ipv6'] as const)
+        .filter((family) => vip[family] !== '')
+        .map((family) => ({
+          address: vip[family],
+          backends: (backends.get(vip.serviceId + id) ?? []).map((one) => one[family]),
+        })),
+    );
+    return { id, name, driver, vni, subnets: subnets.map(({ cidr }) => cidr), ports: [], remote: [], virtualAddresses };
+  });
+}
+
+function addressesOf({ ipv4, ipv6 }: Pick<Endpoint, 'ipv4' | 'ipv6'>): string[] {
+  return [ipv4, ipv6].filter((address) => address !== '');
+}

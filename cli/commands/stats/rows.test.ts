@@ -1,0 +1,47 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { decode, encode } from '../../../proto/rpc/index.ts';
+import { listLines } from '../../output/list.ts';
+import { nodeListing, serviceListing } from './listings.ts';
+import { nodeRows, serviceRows, taskRows, usageOf, warningsOf } from './rows.ts';
+
+const nodes = ['a', 'b', 'down', 'silent'].map((id) =>
+  decode(
+    'Node',
+    encode('Node', { id, description: { hostname: id }, status: { state: id === 'down' ? 'DOWN' : 'READY' } }),
+  ),
+);
+const services = ['web', 'mixed', 'idle'].map((name) => decode('Service', encode('Service', { spec: { name } })));
+const reports = ['a', 'b', 'down'].map((nodeId, index) => {
+  const task = { taskId: nodeId, cpuCores: 0.75, memoryBytes: 100 };
+  const containers = [
+    { ...task, service: 'web', name: `web.${index + 1}.${nodeId}`, memoryLimitBytes: 400 },
+    { ...task, service: 'mixed', memoryLimitBytes: index * 400 },
+    { ...task, service: 'web', taskId: '' },
+  ];
+  const stats = { cpuCores: 3, cpuCount: 4, memoryBytes: 500, memoryTotalBytes: 1000 };
+  return decode('NodeReport', encode('NodeReport', { nodeId, endMs: index * 600_000, stats, containers }));
+});
+const usage = usageOf(nodes, reports);
+const format = '{{.Name}} {{.CPUPerc}} {{.MemPerc}}';
+
+test('a service adds up its tasks on live nodes, and has a limit only if all of them do', async () => {
+  assert.deepEqual(await listLines(serviceListing, serviceRows(usage, services), { format }), [
+    'web 150.00% 25.00%',
+    'mixed 150.00% -',
+    'idle 0.00% -',
+  ]);
+  assert.deepEqual(
+    taskRows(usage, services.slice(0, 1)).map(({ name, node }) => `${name} ${node}`),
+    ['web.1 a', 'web.2 b'],
+  );
+});
+
+test('missing figures are not shown as zero, and missing or old ones get a warning', async () => {
+  assert.deepEqual(await listLines(nodeListing, nodeRows(usage.slice(1)), { format }), [
+    'b 75.00% 50.00%',
+    'down - -',
+    'silent - -',
+  ]);
+  assert.match(warningsOf(usage, 600_000).join('\n'), /^a last .* 10 minutes ago\ndown is down.*\nsilent has not.*$/);
+});

@@ -1,0 +1,65 @@
+import assert from 'node:assert/strict';
+import { request, type IncomingMessage, type RequestOptions } from 'node:http';
+import { text } from 'node:stream/consumers';
+import { after, test } from 'node:test';
+import { AppError } from '../../proto/rpc/error.ts';
+import type { Source } from './routes.ts';
+import { serveDashboard } from './server.ts';
+import { sampleCluster } from './testing/sample-cluster.ts';
+
+const source: Source = {
+  snapshot: async ({ atMs = 0 }) => ({ ...sampleCluster({ hosts: 1, stacks: 0, replicas: 0 }), atMs }),
+  history: () => Promise.reject(new AppError('unavailable', 'no leader')),
+  usage: async () => [],
+  logs: async () => [],
+  trace: async () => [],
+};
+const assets = new Map([['index.html', Buffer.from('page')]]);
+const server = await serveDashboard({ port: 0, assets, source });
+const { pathname: base, origin, port } = new URL(server.url);
+after(() => server.close());
+
+async function ask(path: string, options: RequestOptions = {}): Promise<string> {
+  const response = await new Promise<IncomingMessage>((resolve) =>
+    request(origin, { ...options, path }, resolve).end(),
+  );
+  return `${response.statusCode} ${await text(response)}`;
+}
+
+test('the page is served with a policy that forbids inline scripts and other origins', async () => {
+  const response = await fetch(server.url.slice(0, -1));
+  assert.deepEqual([response.url, await response.text()], [server.url, 'page']);
+  assert.match(response.headers.get('content-security-policy') ?? '', /^default-src 'self';/);
+});
+
+test('every path needs the token of this run', async () => {
+  const other = await serveDashboard({ port: 0, assets, source });
+  other.close();
+  for (const path of ['/', '//', '/index.html', '/api/snapshot', base.slice(0, -2), new URL(other.url).pathname]) {
+    assert.match(await ask(path), /^401 .*token/, path);
+  }
+});
+
+test('other hosts and origins are refused even with the token', async () => {
+  for (const host of ['example.org', `localhost.example.org:${port}`])
+    assert.match(await ask(base, { headers: { host } }), /^403/);
+  for (const other of ['null', 'http://example.org', 'http://127.0.0.1:1'])
+    assert.match(await ask(base, { headers: { origin: other } }), /^403/);
+  assert.equal(await ask(base, { headers: { host: 'localhost:9000', origin: 'http://localhost:9000' } }), '200 page');
+});
+
+test('only a trace is a POST, and bad requests name their cause', async () => {
+  const trace = `${base}api/trace?kind=tunnel&from=a&to=b`;
+  assert.equal(await ask(trace, { method: 'POST' }), '200 []');
+  assert.equal(await ask(trace), '405 use POST');
+  assert.equal(await ask(`${base}api/snapshot`, { method: 'DELETE' }), '405 use GET');
+  assert.match(await ask(`${base}api/snapshot?at=1234`), /^200 .*"atMs":1234/);
+  assert.match(await ask(`${base}api/snapshot?at=noon`), /^400 .*"at"/);
+  assert.match(await ask(`${base}api/logs`), /^400 .*"service"/);
+  assert.match(await ask(`${base}../package.json`), /^404/);
+  assert.equal(await ask(`${base}api/history`), '503 no leader');
+});
+
+test('a port in use is an error that names the flag', async () => {
+  await assert.rejects(serveDashboard({ port: Number(port), assets, source }), /already in use.*--port/);
+});

@@ -1,0 +1,114 @@
+import { randomBytes, timingSafeEqual } from 'node:crypto';
+import { once } from 'node:events';
+import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { extname } from 'node:path';
+import { AppError, errorCodes, toAppError } from '../../proto/rpc/error.ts';
+import type { Assets } from './assets.ts';
+import { callSource, methodOf, type Source } from './routes.ts';
+
+export interface DashboardServer {
+  /** Contains the token. */
+  readonly url: string;
+  readonly close: () => void;
+}
+
+interface ServerOptions {
+  /** 0 picks a free port. */
+  readonly port: number;
+  readonly assets: Assets;
+  readonly source: Source;
+}
+
+interface Reply {
+  readonly status: number;
+  readonly body: string | Buffer;
+  readonly extension?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+}
+
+const contentTypes: Readonly<Record<string, string>> = {
+  '.html': 'text/html',
+  '.js': 'text/javascript',
+  '.css': 'text/css',
+  '.svg': 'image/svg+xml',
+  '.json': 'application/json',
+};
+
+const securityHeaders = {
+  'content-security-policy': "default-src 'self'; base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+  'cross-origin-resource-policy': 'same-origin',
+  'x-content-type-options': 'nosniff',
+  // With no-referrer, a browser may send `Origin: null` on the page's own POST requests.
+  'referrer-policy': 'same-origin',
+  'cache-control': 'no-store',
+};
+
+/** Other names may be an attacker's, rebound to loopback. Any port is accepted, because `ssh -L` may change it. */
+const loopbackHost = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/;
+
+/**
+ * Serves the page and its data on loopback. The token is the first segment of every path. A cookie would not do: browsers send it to
+ * every port of the host, including those of other users.
+ */
+export async function serveDashboard(options: ServerOptions): Promise<DashboardServer> {
+  const token = randomBytes(20).toString('hex');
+  const server = createServer((request, response) => {
+    const closed = new AbortController();
+    response.once('close', () => closed.abort());
+    void answer(request, token, options, closed.signal)
+      .catch(errorReply)
+      .then((reply) => send(response, reply));
+  });
+  try {
+    await once(server.listen(options.port, '127.0.0.1'), 'listening');
+  } catch (error) {
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new AppError('failedPrecondition', `${reason}; choose another --port, or omit it to use a free one`, error);
+  }
+  return {
+    url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/${token}/`,
+    close: () => server.close().closeAllConnections(),
+  };
+}
+
+async function answer(
+  { headers: { host = '', origin }, url = '', method }: IncomingMessage,
+  token: string,
+  { assets, source }: ServerOptions,
+  signal: AbortSignal,
+): Promise<Reply> {
+  if (!loopbackHost.test(host)) return { status: 403, body: 'the Host header must be 127.0.0.1 or localhost' };
+  if (origin !== undefined && origin !== `http://${host}`) {
+    return { status: 403, body: 'requests from other origins are not allowed' };
+  }
+  const [, given = '', path, query] = /^\/([^/?]*)(?:\/([^?]*))?(\?.*)?$/.exec(url) ?? [];
+  if (!isSame(Buffer.from(given), Buffer.from(token))) {
+    return { status: 401, body: 'missing or wrong token: open the full URL that `tsctl dashboard` printed' };
+  }
+  if (path === undefined) return { status: 307, body: '', headers: { location: `/${token}/` } };
+  const allow = methodOf(path);
+  if ((method === 'HEAD' ? 'GET' : method) !== allow) return { status: 405, body: `use ${allow}`, headers: { allow } };
+  const name = path || 'index.html';
+  const asset = assets.get(name);
+  if (asset !== undefined) return { status: 200, body: asset, extension: extname(name) };
+  const result = await callSource(source, path, new URLSearchParams(query), signal);
+  return { status: 200, body: JSON.stringify(result), extension: '.json' };
+}
+
+function isSame(a: Buffer, b: Buffer): boolean {
+  return a.length === b.length && timingSafeEqual(a, b);
+}
+
+function errorReply(error: unknown): Reply {
+  const { code, message } = toAppError(error);
+  return {
+    status: errorCodes[code].http,
+    body: message.replace(/^Deadline exceeded.*/, 'the manager did not answer in time'),
+  };
+}
+
+function send(response: ServerResponse, { status, body, extension = '', headers }: Reply): void {
+  const type = `${contentTypes[extension] ?? 'text/plain'}; charset=utf-8`;
+  response.writeHead(status, { ...securityHeaders, ...headers, 'content-type': type }).end(body);
+}

@@ -1,0 +1,163 @@
+import type { NetworkOutage, NodeReport, ReportKind, TopologySnapshot } from '../../../proto/model/telemetry.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { objectOfKind, type Control } from '../../client/control.ts';
+import { watchLive, type Live } from '../../client/live.ts';
+import { explainUnsupported } from '../../client/telemetry.ts';
+import type { Context } from '../../context.ts';
+import type { History, LogLine, Outage, Snapshot, TracedPath, TraceRequest, UsageSample } from '../api.ts';
+import type { Query, Source } from '../routes.ts';
+import { byName } from '../view/text.ts';
+import { Feeds } from './feeds.ts';
+import { describeObjects, type StoredObjects } from './objects.ts';
+import { recentLogs, recentReports } from './streams.ts';
+import { trace } from './trace.ts';
+import { describeTraffic } from './traffic.ts';
+import { usageOf, usageSpanMs } from './usage.ts';
+
+/** Calls are not retried here: the page reports a failure at once, and asks again. */
+const callOptions = { timeoutMs: 5000 };
+/** For flows, this covers three reports. */
+const spansMs: Readonly<Record<ReportKind, number>> = { flow: 13_000, stat: usageSpanMs };
+const pastLogSpanMs = 3_600_000;
+const clockAgeMsMax = 300_000;
+const watchedKinds = ['CLUSTER', 'NETWORK', 'SERVICE', 'TASK', 'ENDPOINT'] as const;
+const noObjects: StoredObjects = { nodes: [], networks: [], services: [], tasks: [], endpoints: [] };
+
+/** Answers the page through the current context. */
+export class ClusterSource implements Source {
+  readonly #context: Context;
+  readonly #control: Control;
+  readonly #objects: Feeds<Live>;
+  readonly #reports: Readonly<Record<ReportKind, Feeds<() => NodeReport[]>>>;
+  readonly #logs: Feeds<LogLine[]>;
+  /** Reports refer to services by name. This includes removed services that the page has shown. */
+  readonly #serviceNames = new Map<string, string>();
+  /** History is addressed by the manager's clock, which may differ from this computer's. */
+  #clock = { offsetMs: 0, oldestMs: 0, readAtMs: 0 };
+
+  constructor(context: Context, control: Control) {
+    this.#context = context;
+    this.#control = control;
+    const feeds = <T>(open: (signal: AbortSignal, key: string) => AsyncIterable<T>): Feeds<T> =>
+      new Feeds((idle, key) => open(AbortSignal.any([idle, control.signal]), key));
+    const reports = (kind: ReportKind): Feeds<() => NodeReport[]> =>
+      feeds((signal) =>
+        recentReports(control, kind, { endMs: this.#nowMs(), spanMs: spansMs[kind], follow: true }, signal),
+      );
+    this.#objects = feeds((signal) => watchLive(control, { kinds: [...watchedKinds] }, signal));
+    this.#reports = { flow: reports('flow'), stat: reports('stat') };
+    this.#logs = feeds((signal, id) => recentLogs(control, { serviceIds: [id], follow: true }, signal));
+  }
+
+  /** Succeeds if a manager answers, even one without a quorum or without history. */
+  async connect(): Promise<void> {
+    await this.#managersCopy().catch(() => this.#control.list('NODE'));
+  }
+
+  async snapshot(query: Query): Promise<Snapshot> {
+    const { atMs } = query;
+    const warnings: string[] = [];
+    const [objects, reports] = await Promise.all([
+      atMs === undefined ? this.#presentObjects(warnings) : this.#pastObjects(atMs, warnings),
+      this.#readReports('flow', query).catch((error: unknown) => {
+        warnings.push(`Traffic and link health are unavailable: ${toAppError(error).message}`);
+        return [];
+      }),
+    ]);
+    for (const { id, spec } of objects.services) this.#serviceNames.set(id, spec.name);
+    const traffic = describeTraffic(reports, objects, atMs);
+    return {
+      context: this.#context.isRemote ? (this.#context.target.name ?? '') : '',
+      atMs: atMs ?? this.#nowMs(),
+      ...describeObjects(objects),
+      ...traffic,
+      warnings: warnings.length > 0 ? warnings : traffic.warnings,
+    };
+  }
+
+  async history(): Promise<History> {
+    const { outages } = await this.#control.telemetry.listOutages({}, callOptions).catch(explainUnsupported);
+    if (this.#clock.oldestMs === 0 || Date.now() - this.#clock.readAtMs > clockAgeMsMax) await this.#managersCopy();
+    const nowMs = this.#nowMs();
+    return { nowMs, oldestMs: this.#clock.oldestMs || nowMs, outages: outages.map(describeOutage).reverse() };
+  }
+
+  async usage(serviceId: string, query: Query): Promise<UsageSample[]> {
+    const name = this.#serviceNames.get(serviceId);
+    if (name === undefined) throw new AppError('notFound', `no such service: ${serviceId}`);
+    return usageOf(await this.#readReports('stat', query), name, query.atMs ?? this.#nowMs());
+  }
+
+  async logs(serviceId: string, { atMs, signal }: Query): Promise<LogLine[]> {
+    if (atMs === undefined) return this.#logs.read(serviceId);
+    const request = { serviceIds: [serviceId], sinceMs: atMs - pastLogSpanMs, untilMs: atMs };
+    return (await Array.fromAsync(recentLogs(this.#control, request, signal))).flat();
+  }
+
+  trace(request: TraceRequest): Promise<TracedPath[]> {
+    return trace(this.#context, request);
+  }
+
+  #nowMs(): number {
+    return Date.now() + this.#clock.offsetMs;
+  }
+
+  /** Nodes are listed every time: that tests the connection, and a watch does not report the managers' reachability. */
+  async #presentObjects(warnings: string[]): Promise<StoredObjects> {
+    try {
+      const { objects } = await this.#control.api.list({ kind: 'NODE' }, callOptions);
+      const live = await this.#objects.read();
+      return {
+        cluster: [...live.CLUSTER.values()][0],
+        nodes: objects.map((stored) => objectOfKind('NODE', stored)),
+        networks: [...live.NETWORK.values()],
+        services: [...live.SERVICE.values()],
+        tasks: [...live.TASK.values()],
+        endpoints: [...live.ENDPOINT.values()],
+      };
+    } catch (error) {
+      this.#control.reportFailure(error);
+      warnings.push('The connected manager cannot reach a leader, so this page may be incomplete or out of date.');
+      return this.#managersCopy().catch(() => Promise.reject(error));
+    }
+  }
+
+  async #pastObjects(atMs: number, warnings: string[]): Promise<StoredObjects> {
+    try {
+      return await this.#control.telemetry.getTopology({ atMs }, callOptions);
+    } catch (error) {
+      if (!(error instanceof AppError && error.code === 'notFound')) throw error;
+      warnings.push(error.message);
+      return noObjects;
+    }
+  }
+
+  /** The connected manager's own state, which needs no quorum. */
+  async #managersCopy(): Promise<TopologySnapshot> {
+    const topology = await this.#control.telemetry.getTopology({}, callOptions);
+    this.#clock = { offsetMs: topology.atMs - Date.now(), oldestMs: topology.oldestMs, readAtMs: Date.now() };
+    return topology;
+  }
+
+  async #readReports(kind: ReportKind, { atMs, signal }: Query): Promise<NodeReport[]> {
+    if (atMs === undefined) return (await this.#reports[kind].read().catch(explainUnsupported))();
+    const window = { endMs: atMs, spanMs: spansMs[kind], follow: false };
+    return (await Array.fromAsync(recentReports(this.#control, kind, window, signal))).flatMap((read) => read());
+  }
+}
+
+function describeOutage({ startMs, endMs, state, paths, impacts }: NetworkOutage): Outage {
+  return {
+    startMs,
+    endMs: endMs || undefined,
+    health: state === 'down' ? 'failed' : 'degraded',
+    links: paths.map((path) => {
+      const [a, b] = [
+        { id: path.nodeId, name: path.hostname },
+        { id: path.peerNodeId, name: path.peerHostname },
+      ];
+      return byName(a, b) <= 0 ? [a, b] : [b, a];
+    }),
+    affected: impacts.flatMap(({ source, destination }) => [source, destination]),
+  };
+}

@@ -1,0 +1,152 @@
+import { isEncrypted } from '../../../proto/model/encryption.ts';
+import { compareTaskStates, isFinal, isGlobal, isJob } from '../../../proto/model/index.ts';
+import type { Cluster, Endpoint, Network, Node, Service, Task } from '../../../proto/model/index.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { shortId } from '../../output/units.ts';
+import type * as api from '../api.ts';
+import { isFaulty } from '../view/health.ts';
+
+export interface StoredObjects {
+  readonly cluster?: Cluster | undefined;
+  readonly nodes: readonly Node[];
+  readonly networks: readonly Network[];
+  readonly services: readonly Service[];
+  readonly tasks: readonly Task[];
+  readonly endpoints: readonly Endpoint[];
+}
+
+/** What an unassigned task says when nothing is in its way. */
+const routineWait = /^($|created|waits for a node|waiting for the previous task)/;
+
+/** Selects the fields that the page shows, and rates each object's health. */
+export function describeObjects(
+  objects: StoredObjects,
+): Pick<api.Snapshot, 'hosts' | 'networks' | 'services' | 'tasks'> {
+  const downIds = new Set(objects.nodes.filter(({ status }) => status.state === 'DOWN').map(({ id }) => id));
+  const endpoints = Map.groupBy(objects.endpoints, ({ taskId }) => taskId);
+  const stored = Map.groupBy(objects.tasks, ({ serviceId }) => serviceId);
+  const rows = objects.services
+    .filter(({ removing }) => !removing)
+    .map((service) => ({
+      service,
+      tasks: currentTasks(service, stored.get(service.id) ?? []).map(({ task, previous }) => ({
+        id: task.id,
+        name: `${service.spec.name}.${task.slot || shortId(task.nodeId)}`,
+        serviceId: service.id,
+        hostId: task.nodeId,
+        addresses: (endpoints.get(task.id) ?? []).flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]).filter(Boolean),
+        ...taskStatus(task, previous, downIds),
+      })),
+    }));
+  return {
+    hosts: objects.nodes.map(describeNode),
+    networks: objects.networks.map((network) => ({
+      id: network.id,
+      name: network.spec.name,
+      driver: network.spec.driver,
+      subnets: network.subnets.map(({ cidr }) => cidr),
+      encrypted: isEncrypted(network, objects.cluster),
+    })),
+    services: rows.map(({ service, tasks }) => describeService(service, tasks)),
+    tasks: rows.flatMap(({ tasks }) => tasks),
+  };
+}
+
+function describeNode({ id, description, spec, status, manager }: Node): api.Host {
+  const condition = (): Pick<api.Host, 'state' | 'health'> => {
+    if (status.state === 'DOWN') return { state: 'down', health: 'failed' };
+    if (status.state !== 'READY') return { state: 'unknown', health: 'unknown' };
+    if (manager?.reachability === 'UNREACHABLE') return { state: 'unreachable', health: 'degraded' };
+    if (description.diskPressure) return { state: 'low on disk', health: 'degraded' };
+    return { state: spec.availability === 'ACTIVE' ? 'ready' : words(spec.availability), health: 'ok' };
+  };
+  const role = manager?.leader ? 'leader' : words(spec.role);
+  return {
+    id,
+    name: description.hostname || id,
+    address: status.address,
+    role,
+    labels: labelsOf(spec),
+    ...condition(),
+  };
+}
+
+/** Each slot's active tasks, or its last task if that ended by itself. `previous` is the slot's last finished task. */
+function currentTasks({ spec }: Service, tasks: readonly Task[]): { task: Task; previous: Task | undefined }[] {
+  const newestFirst = tasks
+    .filter(({ desiredState }) => desiredState !== 'REMOVE')
+    .sort((a, b) => b.createdAtMs - a.createdAtMs);
+  const slots = [...Map.groupBy(newestFirst, ({ slot, nodeId }) => slot || nodeId).values()];
+  const isActive = (task: Task): boolean =>
+    compareTaskStates(task.desiredState, 'RUNNING') <= 0 && !isFinal(task.status.state);
+  const active = slots.flatMap((slot) => {
+    const previous = slot.find(({ status }) => isFinal(status.state));
+    return slot.filter(isActive).map((task) => ({ task, previous }));
+  });
+  const ended = slots
+    .flatMap((slot) => (slot.some(isActive) ? [] : slot.slice(0, 1)))
+    .filter((task) => hasFailed(task) || task.status.state === 'COMPLETE')
+    .slice(0, isGlobal(spec.mode) ? undefined : Math.max(0, spec.replicas - active.length));
+  return [...active, ...ended.map((task) => ({ task, previous: undefined }))];
+}
+
+function hasFailed({ status }: Task): boolean {
+  return status.state === 'FAILED' || status.state === 'REJECTED';
+}
+
+function taskStatus(
+  task: Task,
+  previous: Task | undefined,
+  downIds: ReadonlySet<string>,
+): Pick<api.Task, 'state' | 'health' | 'message'> {
+  const { status } = task;
+  const state = words(status.state);
+  if (status.state === 'COMPLETE') return { state, health: 'ok', message: '' };
+  if (hasFailed(task)) return { state, health: 'failed', message: status.error || status.message };
+  if (downIds.has(task.nodeId)) return { state: 'unreachable', health: 'failed', message: 'its host is down' };
+  if (status.state === 'RUNNING' && status.healthy) return { state, health: 'ok', message: '' };
+  if (previous && hasFailed(previous))
+    return { state: 'restarting', health: 'failed', message: previous.status.error || previous.status.message };
+  const isBlocked = compareTaskStates(status.state, 'PENDING') <= 0 && !routineWait.test(status.message);
+  return { state, health: isBlocked ? 'degraded' : 'unknown', message: status.error || status.message };
+}
+
+function describeService(service: Service, tasks: readonly api.Task[]): api.Service {
+  const { spec, update } = service;
+  const wanted = isGlobal(spec.mode) ? tasks.length : spec.replicas;
+  const good = tasks.filter(({ health }) => health === 'ok');
+  const goal =
+    isJob(spec.mode) || (good.length > 0 && good.every(({ state }) => state === 'complete')) ? 'complete' : 'running';
+  const isPaused = update.state === 'UPDATE_PAUSED' || update.state === 'ROLLBACK_PAUSED';
+  const isRolling = isPaused || update.state === 'UPDATING' || update.state === 'ROLLING_BACK';
+  let health: api.Health = good.length >= wanted ? 'ok' : 'unknown';
+  if (isPaused || tasks.some(isFaulty)) health = good.length === 0 ? 'failed' : 'degraded';
+  return {
+    id: service.id,
+    name: spec.name,
+    stack: spec.labels[stackLabel] ?? '',
+    image: spec.task.container.image.replace(/@.*/, ''),
+    state: `${good.filter(({ state }) => state === goal).length}/${wanted} ${isRolling ? `· ${words(update.state)}` : goal}`,
+    health,
+    rollout:
+      update.state === 'UPDATE_NONE'
+        ? 'none'
+        : [...new Set([words(update.state), update.message])].filter(Boolean).join(': '),
+    ports: service.ports
+      .map((port) => `${port.publishedPort || 'any'} → ${port.targetPort}/${words(port.protocol)}`)
+      .join(', '),
+    networkIds: spec.task.networks.map(({ network }) => network),
+    labels: labelsOf(spec),
+  };
+}
+
+function words(constant: string): string {
+  return constant
+    .replace(/^TASK_/, '')
+    .replaceAll('_', ' ')
+    .toLowerCase();
+}
+
+function labelsOf({ labels }: { readonly labels: Readonly<Record<string, string>> }): string[] {
+  return Object.entries(labels).map(([key, value]) => `${key}=${value}`);
+}

@@ -1,0 +1,122 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import type { NodeReportInput } from '../../../proto/gen/tallship/v1/NodeReport.ts';
+import type { TaskInput } from '../../../proto/gen/tallship/v1/Task.ts';
+import type { NodeReport } from '../../../proto/model/telemetry.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
+import { Feeds } from './feeds.ts';
+import { describeObjects, type StoredObjects } from './objects.ts';
+import { describeTraffic } from './traffic.ts';
+import { usageOf } from './usage.ts';
+
+function objectsWith(...tasks: TaskInput[]): StoredObjects {
+  const spec = { name: 'web', replicas: 2, task: { container: { env: ['PASSWORD=hidden'] } } };
+  return decode(
+    'TopologySnapshot',
+    encode('TopologySnapshot', {
+      nodes: ['a', 'b'].map((id) => ({ id, description: { hostname: id }, status: { state: 'READY' as const } })),
+      services: [{ id: 's', spec }],
+      tasks: tasks.map((task, createdAtMs) => ({
+        serviceId: 's',
+        slot: 2,
+        spec: spec.task,
+        desiredState: 'RUNNING' as const,
+        createdAtMs,
+        ...task,
+      })),
+    }),
+  );
+}
+
+function report(nodeId: string, startMs: number, fields: NodeReportInput): NodeReport {
+  return decode('NodeReport', encode('NodeReport', { nodeId, startMs, endMs: startMs + 5000, ...fields }));
+}
+
+const running: TaskInput = { status: { state: 'RUNNING', healthy: true } };
+
+test('a starting service is no fault, but a crashing or unschedulable one is', () => {
+  const rate = (...tasks: TaskInput[]): string =>
+    describeObjects(objectsWith({ ...running, slot: 1 }, ...tasks))
+      .services.map(({ state, health }) => `${state} ${health}`)
+      .join();
+  const failed: TaskInput = { desiredState: 'SHUTDOWN', status: { state: 'FAILED' } };
+  assert.equal(rate(failed, running), '2/2 running ok');
+  assert.equal(rate(running, { ...failed, slot: 3 }), '2/2 running ok');
+  assert.equal(rate({ status: { state: 'PENDING', message: 'waits for a node' } }), '1/2 running unknown');
+  assert.equal(rate({ status: { state: 'PENDING', message: 'no suitable node' } }), '1/2 running degraded');
+  assert.equal(rate(failed, { status: { state: 'STARTING' } }), '1/2 running degraded');
+  assert.equal(rate(failed), '1/2 running degraded');
+});
+
+test('environment variables do not reach the page', () => {
+  assert.doesNotMatch(JSON.stringify(describeObjects(objectsWith(running))), /PASSWORD|hidden/);
+});
+
+test('a tunnel has the worse state of its two ends, as of the selected time', () => {
+  const reports = [
+    report('a', 0, { paths: [{ peerNodeId: 'b', state: 'up' }] }),
+    report('b', 0, { paths: [{ peerNodeId: 'a', state: 'down', sinceMs: 1000 }] }),
+    report('b', 5000, { paths: [{ peerNodeId: 'a', state: 'up', sinceMs: 8000 }] }),
+  ];
+  const states = [500, 7000, undefined].flatMap((atMs) => describeTraffic(reports, objectsWith(), atMs).tunnels);
+  assert.deepEqual(
+    states.map(({ health }) => health),
+    ['ok', 'failed', 'ok'],
+  );
+});
+
+test('flows add up to a rate, the failing one is traced, and missing data is reported', () => {
+  const flows = [0, 1].map((refused) => ({
+    source: { kind: 'container', service: 'web', name: `web.${refused}` },
+    destination: { kind: 'external', address: '2001:db8::1' },
+    protocol: 'tcp',
+    port: 443,
+    bytesSent: 1500,
+    refused,
+  }));
+  const traffic = describeTraffic([report('a', 0, { flows, endMs: 60_000, droppedRecords: 7 })], objectsWith());
+  assert.deepEqual(
+    traffic.flows.map(({ from, to, bytesPerSecond, trace }) => [from.id, to.id, bytesPerSecond, trace.from, trace.to]),
+    [['s', 'outbound', 50, 'web.1', '[2001:db8::1]:443']],
+  );
+  assert.match(traffic.warnings.join(), /No traffic data from b.*dropped 7 records/);
+});
+
+test('a connection lost in the routing mesh is traced along the link that it took', () => {
+  const destination = { kind: 'service', service: 'web', nodeId: 'b' };
+  const flows = [{ source: { kind: 'external' }, destination, via: 'published', unanswered: 1 }];
+  const [flow] = describeTraffic([report('a', 0, { flows })], objectsWith()).flows;
+  assert.deepEqual(
+    [flow?.from.hostId, flow?.to.hostId, flow?.trace],
+    ['a', 'b', { kind: 'tunnel', from: 'a', to: 'b' }],
+  );
+});
+
+test('usage counts each node once, although nodes report at different times', () => {
+  const containers = ['web', 'other'].map((service) => ({ service, cpuCores: 0.5, memoryBytes: 100 }));
+  const reports = [
+    report('a', 0, { containers }),
+    report('b', 2000, { containers }),
+    report('a', 5000, { containers }),
+  ];
+  assert.deepEqual(usageOf(reports, 'web', 11_000).at(-1), { atMs: 11_000, cpuPercent: 100, memoryBytes: 200 });
+});
+
+test('a feed is shared, reports its failure, reopens, and closes when idle', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const signals: AbortSignal[] = [];
+  const feeds = new Feeds(async function* (signal) {
+    yield signals.push(signal);
+    if (signals.length === 1) throw new Error('lost');
+    await once(signal, 'abort');
+  });
+  assert.deepEqual(await Promise.all([feeds.read(), feeds.read()]), [1, 1]);
+  await setImmediate();
+  await assert.rejects(feeds.read(), /lost/);
+  assert.equal(await feeds.read(), 2);
+  t.mock.timers.tick(60_000);
+  assert.equal(signals[1]?.aborted, true);
+  assert.equal(await feeds.read(), 3);
+});

@@ -1,0 +1,42 @@
+import type { Context } from '../../context.ts';
+import { describeQuality, hopLabel, type Trace } from '../../topology/draw-trace.ts';
+import type { Hop } from '../../topology/hops.ts';
+import { shortName } from '../../topology/model.ts';
+import { runNodeTrace, runTrace } from '../../topology/run-trace.ts';
+import type { Health, TracedPath, TraceRequest } from '../api.ts';
+import { latency } from '../view/text.ts';
+
+export async function trace(context: Context, { kind, from, to }: TraceRequest): Promise<TracedPath[]> {
+  const { name, port, traces, reason } = await (kind === 'tunnel' ? runNodeTrace : runTrace)(context, from, to);
+  const paths = traces.map((one) => describePath(one, port));
+  if (reason === undefined && paths.length > 0) return paths;
+  return [{ title: name, health: 'failed', verdict: reason ?? 'no task serves this address', hops: [] }, ...paths];
+}
+
+/** Rates hops in the order of travel. A packet was lost at the hop after the last one that it passed. */
+function rate(hops: readonly Hop['there'][], hasFailed: boolean): Health[] {
+  const lostAt = hasFailed ? hops.lastIndexOf('passed') + 1 : -1;
+  return hops.map((hop, index) => (hop === 'passed' ? 'ok' : index === lostAt ? 'failed' : 'unknown'));
+}
+
+function describePath({ way, stations, reason, tookMs, quality }: Trace, port: number): TracedPath {
+  const requests = rate(
+    stations.map(({ there }) => there),
+    reason !== undefined,
+  );
+  const back = stations.map((hop) => hop.back).reverse();
+  // Between nodes, both directions are tested even if one fails.
+  const replies = rate(back, reason !== undefined && (requests.at(-1) === 'ok' || back.includes('passed'))).reverse();
+  const target = shortName(way.entry ?? way.to?.container ?? way.address);
+  return {
+    title: `${shortName(way.from.container)} → ${target}${port === 0 ? '' : ` port ${port}`}${way.encrypted ? ', encrypted' : ''}`,
+    health: reason === undefined ? 'ok' : 'failed',
+    verdict: reason ?? `Replied in ${latency(tookMs)}; ${describeQuality(quality, (_colour, text) => text)}`,
+    hops: stations.map((hop, index) => ({
+      host: hop.host,
+      label: hopLabel(hop, way),
+      request: requests[index] ?? 'unknown',
+      reply: replies[index] ?? 'unknown',
+    })),
+  };
+}

@@ -1,0 +1,163 @@
+import type { Node, Service } from '../../../proto/model/index.ts';
+import {
+  failureCount,
+  FlowTotals,
+  type Flow,
+  type NodeReport,
+  type PathSample,
+} from '../../../proto/model/telemetry.ts';
+import type * as api from '../api.ts';
+import { worstFirst } from '../view/health.ts';
+import { pairKey } from '../view/model.ts';
+import { counted, shortList } from '../view/text.ts';
+import type { StoredObjects } from './objects.ts';
+
+type Traffic = Pick<api.Snapshot, 'tunnels' | 'windowMs' | 'flows' | 'failedLookups' | 'warnings'>;
+type Services = ReadonlyMap<string, Service>;
+
+const pathHealth: Readonly<Record<string, api.Health>> = { up: 'ok', lossy: 'degraded', down: 'failed' };
+
+/** Sums up the nodes' last few reports, given oldest first. Changes of a path after `atMs` are ignored. */
+export function describeTraffic(reports: readonly NodeReport[], objects: StoredObjects, atMs = Infinity): Traffic {
+  const services = new Map(objects.services.map((service) => [service.spec.name, service]));
+  const byNode = [...Map.groupBy(reports, ({ nodeId }) => nodeId).values()];
+  // Either end may report a tunnel, and the worse report counts.
+  const tunnels = Map.groupBy(
+    worstFirst(byNode.flatMap((own) => tunnelsOf(own, atMs))),
+    ({ hostIds, encrypted }) => `${pairKey(...hostIds)} ${encrypted}`,
+  );
+  return {
+    tunnels: [...tunnels.values()].flatMap((both) => both.slice(0, 1)),
+    windowMs: Math.max(0, ...byNode.map(coveredMs)),
+    flows: byNode.flatMap((own) => flowsOf(own, services, objects)),
+    failedLookups: failedLookupsOf(reports, services),
+    warnings: warningsOf(reports, objects),
+  };
+}
+
+function coveredMs(reports: readonly NodeReport[]): number {
+  return reports.reduce((sum, { startMs, endMs }) => sum + endMs - startMs, 0);
+}
+
+function tunnelsOf(reports: readonly NodeReport[], atMs: number): api.Tunnel[] {
+  const tunnels = new Map<string, api.Tunnel>();
+  for (const { nodeId, paths } of reports) {
+    for (const path of paths)
+      if (path.sinceMs <= atMs) tunnels.set(`${path.peerNodeId} ${path.encrypted}`, tunnelOf(nodeId, path));
+  }
+  return [...tunnels.values()];
+}
+
+function tunnelOf(nodeId: string, { peerNodeId, state, encrypted, sinceMs, loss, rttMs, mtu }: PathSample): api.Tunnel {
+  return {
+    hostIds: [nodeId, peerNodeId],
+    health: pathHealth[state] ?? 'unknown',
+    encrypted,
+    sinceMs,
+    loss,
+    rttMs: rttMs || undefined,
+    mtu,
+  };
+}
+
+/** One node's flows, merged across the tasks that a service has on each host. */
+function flowsOf(reports: readonly NodeReport[], services: Services, { nodes }: StoredObjects): api.Flow[] {
+  const seconds = Math.max(1, coveredMs(reports) / 1000);
+  const node = nodes.find(({ id }) => id === reports[0]?.nodeId);
+  const groups = Map.groupBy(
+    reports.flatMap(({ flows }) => flows),
+    ({ source, destination: to, protocol, port }) =>
+      `${source.service || source.name} ${to.service || to.address} ${to.nodeId} ${protocol} ${port}`,
+  );
+  return [...groups.values()].map((flows) => {
+    const worst = flows.reduce((a, b) => (failureCount(b) > failureCount(a) ? b : a));
+    const sum = (count: (flow: Flow) => number): number => flows.reduce((total, flow) => total + count(flow), 0);
+    return {
+      from: { ...sourceOf(worst, services), hostId: node?.id ?? '' },
+      to: destinationOf(worst, services),
+      protocol: worst.protocol,
+      port: worst.port,
+      connections: sum((flow) => flow.connections),
+      bytesPerSecond: Math.ceil(sum((flow) => flow.bytesSent + flow.bytesReceived) / seconds),
+      refused: sum((flow) => flow.refused),
+      unanswered: sum((flow) => flow.unanswered),
+      stalled: sum((flow) => flow.stalled),
+      trace: traceOf(worst, services, node),
+    };
+  });
+}
+
+function sourceOf({ source: { kind, name, service } }: Flow, services: Services): api.Named {
+  if (kind !== 'container' && service === '') return { id: 'clients', name: 'Clients' };
+  return { id: services.get(service)?.id ?? 'containers', name: service || name };
+}
+
+function destinationOf({ destination: { kind, name, address, service, nodeId } }: Flow, services: Services): api.Peer {
+  const id = services.get(service)?.id ?? (kind === 'container' ? 'containers' : 'outbound');
+  // Traffic to a node's own address does not go through a tunnel.
+  return { id, name: service || name || address, hostId: kind === 'node' ? '' : nodeId };
+}
+
+/** An outside client cannot be made to connect, so the reporting node does so in its place. */
+function traceOf(
+  { source, destination, protocol, port, via, unanswered }: Flow,
+  services: Services,
+  node: Node | undefined,
+): api.TraceRequest {
+  const hostname = node?.description.hostname ?? '';
+  // The routing mesh might send a new connection to another, reachable node.
+  if (
+    via === 'published' &&
+    source.kind !== 'container' &&
+    unanswered > 0 &&
+    !['', node?.id].includes(destination.nodeId)
+  ) {
+    return { kind: 'tunnel', from: hostname, to: destination.nodeId };
+  }
+  const published =
+    via === 'published'
+      ? services.get(destination.service)?.ports.find(({ targetPort }) => targetPort === port)
+      : undefined;
+  const address = published && node ? node.status.address : destination.address;
+  const withPort = `${address.includes(':') ? `[${address}]` : address}:${published?.publishedPort ?? port}`;
+  return {
+    kind: 'connection',
+    from: source.kind === 'container' ? source.name : hostname,
+    to: protocol === 'tcp' ? withPort : address,
+  };
+}
+
+function failedLookupsOf(reports: readonly NodeReport[], services: Services): api.FailedLookup[] {
+  const totals = new FlowTotals();
+  for (const {
+    source: { service },
+    ...failure
+  } of reports.flatMap(({ dnsFailures }) => dnsFailures)) {
+    totals.addDnsFailure({ ...failure, source: { kind: 'service', name: service, service, address: '', nodeId: '' } });
+  }
+  return totals.limited().dnsFailures.map(({ source, name, code, count }) => ({
+    serviceId: services.get(source.service)?.id ?? '',
+    name,
+    reason: code,
+    count,
+  }));
+}
+
+function warningsOf(reports: readonly NodeReport[], { nodes }: StoredObjects): string[] {
+  const reporting = new Set(reports.map(({ nodeId }) => nodeId));
+  const silent = nodes.filter(({ id, status }) => status.state === 'READY' && !reporting.has(id));
+  const dropped = reports.reduce((sum, { droppedRecords }) => sum + droppedRecords, 0);
+  const limited = Map.groupBy(
+    reports.filter(({ flowWarning }) => flowWarning !== ''),
+    ({ flowWarning }) => flowWarning,
+  );
+  return [
+    ...(silent.length === 0
+      ? []
+      : [`No traffic data from ${shortList(silent.map(({ description }) => description.hostname))}.`]),
+    ...(dropped === 0 ? [] : [`Traffic is incomplete: the nodes dropped ${counted(dropped, 'record')}.`]),
+    ...[...limited]
+      .slice(0, 2)
+      .map(([warning, own]) => `${shortList(own.map(({ hostname }) => hostname))}: ${warning}`),
+  ];
+}

@@ -1,0 +1,56 @@
+import type { Health, Host, Network, Service, Task } from '../api.ts';
+import type { Selection } from './graph.ts';
+import { describeFlows, describeTunnel, type Connection, type Link, type Model } from './model.ts';
+import { shortList } from './text.ts';
+
+/** A row in one of the side panel's lists. */
+export interface Entry {
+  readonly title: string;
+  readonly detail: string;
+  readonly health: Health;
+  readonly selection: Selection;
+}
+
+export function hostEntry({ id, name, health, role, state, address }: Host): Entry {
+  return { title: name, detail: `${role} · ${state} · ${address}`, health, selection: { kind: 'host', id } };
+}
+
+export function serviceEntry({ id, name, health, state }: Service): Entry {
+  return { title: name, detail: `service · ${state}`, health, selection: { kind: 'service', id } };
+}
+
+export function networkEntry({ id, name, driver, subnets, encrypted }: Network): Entry {
+  const detail = [`${encrypted ? 'encrypted ' : ''}${driver} network`, ...subnets].join(' · ');
+  return { title: name, detail, health: 'unknown', selection: { kind: 'network', id } };
+}
+
+export function taskEntry(model: Model, task: Task, leadsTo: 'service' | 'host'): Entry {
+  const host = model.hostsById.get(task.hostId);
+  return {
+    title: task.name,
+    detail: [host ? `${task.state} on ${host.name}` : task.state, ...task.addresses, task.message]
+      .filter(Boolean)
+      .join(' · '),
+    health: task.health,
+    selection: leadsTo === 'host' && host ? { kind: 'host', id: host.id } : { kind: 'service', id: task.serviceId },
+  };
+}
+
+export function linkEntry({ from, to, name, health, tunnels }: Link): Entry {
+  return {
+    title: name,
+    detail: describeTunnel(tunnels[0]),
+    health,
+    selection: { kind: 'tunnels', from: [from.id], to: [to.id] },
+  };
+}
+
+export function connectionEntry({ from, to, health, flows }: Connection): Entry {
+  const ports = shortList(flows.map(({ port, protocol }) => (port === 0 ? protocol : `${port}/${protocol}`)));
+  return {
+    title: `${shortList(flows.map((flow) => flow.from.name))} → ${shortList(flows.map((flow) => flow.to.name))}`,
+    detail: `${ports} · ${describeFlows(flows)}`,
+    health,
+    selection: { kind: 'connections', from: [from.id], to: [to.id] },
+  };
+}

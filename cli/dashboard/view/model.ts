@@ -1,0 +1,119 @@
+import type { Flow, Health, Host, Peer, Snapshot, Task, Traffic, Tunnel } from '../api.ts';
+import { worstFirst, worstHealth } from './health.ts';
+import { byName, byteRate, latency } from './text.ts';
+
+export interface RatedFlow extends Flow {
+  readonly health: Health;
+}
+
+/** All tunnels and traffic between two hosts. */
+export interface Link {
+  readonly from: Host;
+  readonly to: Host;
+  readonly name: string;
+  readonly health: Health;
+  /** Worst first. */
+  readonly tunnels: readonly Tunnel[];
+  readonly flows: readonly RatedFlow[];
+}
+
+/** All flows from one service, or other peer, to another. */
+export interface Connection {
+  readonly from: Peer;
+  readonly to: Peer;
+  readonly health: Health;
+  /** Worst first. */
+  readonly flows: readonly RatedFlow[];
+}
+
+/** A snapshot, sorted and indexed for display. */
+export interface Model extends Snapshot {
+  readonly hostsById: ReadonlyMap<string, Host>;
+  /** By service ID and by host ID. */
+  readonly tasksOf: (id: string) => readonly Task[];
+  readonly links: readonly Link[];
+  readonly connections: readonly Connection[];
+}
+
+/** Below this share of failed attempts, a flow counts as degraded. */
+const failedShareMin = 0.1;
+
+export function modelOf(snapshot: Snapshot): Model {
+  const hostsById = new Map(snapshot.hosts.map((host) => [host.id, host]));
+  const tasks = snapshot.tasks.toSorted(byName);
+  const tasksById = new Map([
+    ...Map.groupBy(tasks, (task) => task.serviceId),
+    ...Map.groupBy(tasks, (task) => task.hostId),
+  ]);
+  const tunnels = Map.groupBy(worstFirst(snapshot.tunnels), ({ hostIds }) => pairKey(...hostIds));
+  const hostPairOf = ({ from, to }: Flow): string => pairKey(from.hostId, to.hostId);
+  const flows = worstFirst(
+    snapshot.flows.map((flow) => ({ ...flow, health: flowHealth(flow, tunnels.get(hostPairOf(flow))) })),
+  );
+  const flowsByHosts = Map.groupBy(flows, hostPairOf);
+  const links = [...new Set([...tunnels.keys(), ...flowsByHosts.keys()])].flatMap((key): Link[] => {
+    const [from, to] = key
+      .split(' ')
+      .flatMap((id) => hostsById.get(id) ?? [])
+      .sort(byName);
+    if (from === undefined || to === undefined || from === to) return [];
+    const own = { tunnels: tunnels.get(key) ?? [], flows: flowsByHosts.get(key) ?? [] };
+    return [{ from, to, name: `${from.name} ↔ ${to.name}`, health: worstHealth(own.tunnels), ...own }];
+  });
+  return {
+    ...snapshot,
+    hosts: snapshot.hosts.toSorted(byName),
+    services: snapshot.services.toSorted(byName),
+    networks: snapshot.networks.toSorted(byName),
+    tasks,
+    hostsById,
+    tasksOf: (id) => tasksById.get(id) ?? [],
+    links: worstFirst(links.sort(byName)),
+    connections: connectionsOf(flows),
+  };
+}
+
+/** The flows must be sorted worst first. */
+export function connectionsOf(flows: readonly RatedFlow[]): Connection[] {
+  const connections = [...Map.groupBy(flows, ({ from, to }) => `${from.id} ${to.id}`).values()].flatMap((own) =>
+    own.slice(0, 1).map(({ from, to, health }) => ({ from, to, health, flows: own })),
+  );
+  return worstFirst(connections.sort((a, b) => byName(a.from, b.from) || byName(a.to, b.to)));
+}
+
+export function pairKey(a: string, b: string): string {
+  return a < b ? `${a} ${b}` : `${b} ${a}`;
+}
+
+function flowHealth(flow: Flow, tunnels: readonly Tunnel[] | undefined): Health {
+  // Failures are counted some seconds after the link is known to be down.
+  if (tunnels?.every(({ health }) => health === 'failed')) return 'failed';
+  // One-way UDP, such as syslog or StatsD, never gets a reply.
+  const failures = flow.refused + flow.stalled + (flow.protocol === 'udp' ? 0 : flow.unanswered);
+  if (failures === 0) return flow.unanswered === 0 ? 'ok' : 'unknown';
+  return failures >= failedShareMin * flow.connections ? 'failed' : 'degraded';
+}
+
+export function total(flows: readonly Traffic[], counter: keyof Traffic): number {
+  return flows.reduce((sum, flow) => sum + flow[counter], 0);
+}
+
+/** The failures, or the data rate if there are none. */
+export function describeFlows(flows: readonly RatedFlow[]): string {
+  const failures = (['unanswered', 'refused', 'stalled'] as const).filter((counter) => total(flows, counter) > 0);
+  if (failures.length > 0) return failures.map((counter) => `${total(flows, counter)} ${counter}`).join(', ');
+  return worstHealth(flows) === 'failed' ? 'link down' : byteRate(total(flows, 'bytesPerSecond'));
+}
+
+export function describeTunnel(tunnel: Tunnel | undefined): string {
+  switch (tunnel?.health) {
+    case 'failed':
+      return 'down';
+    case 'degraded':
+      return `${Math.round(tunnel.loss * 100)}% loss`;
+    case 'ok':
+      return tunnel.rttMs === undefined ? 'up' : latency(tunnel.rttMs);
+    default:
+      return 'not measured';
+  }
+}

@@ -1,0 +1,18 @@
+import type { Outage } from '../api.ts';
+import type { Entry } from './entries.ts';
+import { clockTime, duration, shortList } from './text.ts';
+
+export function outageEntry({ links, affected, health, startMs, endMs }: Outage): Entry {
+  const impact = affected.length === 0 ? '' : ` · affected ${shortList(affected)}`;
+  return {
+    title: `${shortList(links.map(([a, b]) => `${a.name} ↔ ${b.name}`))} ${health === 'failed' ? 'down' : 'losing packets'}`,
+    detail: `${clockTime(startMs)}, ${endMs === undefined ? 'ongoing' : `for ${duration(endMs - startMs)}`}${impact}`,
+    health,
+    selection: { kind: 'tunnels', from: links.map(([a]) => a.id), to: links.map(([, b]) => b.id) },
+  };
+}
+
+/** A moment late in the outage, when its effect on traffic has been recorded. Undefined, for the present, while it lasts. */
+export function momentOf({ startMs, endMs }: Outage): number | undefined {
+  return endMs === undefined ? undefined : Math.round(endMs - (endMs - startMs) / 4);
+}

@@ -1,0 +1,86 @@
+import type { VNode } from 'preact';
+import { useRef } from 'preact/hooks';
+import type { Peer, TraceRequest, Tunnel } from '../../api.ts';
+import { connectionEntry, linkEntry } from '../../view/entries.ts';
+import type { EdgeSelection } from '../../view/graph.ts';
+import { isFaulty } from '../../view/health.ts';
+import { connectionsOf, describeTunnel, total } from '../../view/model.ts';
+import { byteRate, clockTime, counted, duration } from '../../view/text.ts';
+import { EntryList, Facts, Missing, type Page } from './parts.tsx';
+import { Trace } from './trace.tsx';
+
+interface EdgeProps {
+  readonly page: Page;
+  readonly selection: EdgeSelection;
+}
+
+/** An edge between groups stands for many. The panel stays with the one that was worst when it opened. */
+function useWorst<T extends Record<'from' | 'to', Pick<Peer, 'id'>>>(
+  all: readonly T[],
+): { first: T | undefined; now: T | undefined } {
+  const first = useRef(all[0]);
+  first.current ??= all[0];
+  const now = all.find(({ from, to }) => from.id === first.current?.from.id && to.id === first.current.to.id);
+  return { first: first.current, now };
+}
+
+export function LinkPanel({ page: { model, atMs, reveal }, selection }: EdgeProps): VNode {
+  const joins = (a: string, b: string): boolean => selection.from.includes(a) && selection.to.includes(b);
+  const links = model.links.filter(({ from, to }) => joins(from.id, to.id) || joins(to.id, from.id));
+  const { now: link } = useWorst(links);
+  if (link === undefined) return <Missing noun="link" />;
+  const [from, to] = link.from.health === 'failed' ? [link.to, link.from] : [link.from, link.to];
+  const request: TraceRequest = { kind: 'tunnel', from: from.id, to: to.id };
+  const tunnels = link.tunnels.map((tunnel) => [tunnel.encrypted ? 'Encrypted' : 'Unencrypted', tunnelFacts(tunnel)]);
+  return (
+    <>
+      <h2>Link {link.name}</h2>
+      <Facts facts={{ Addresses: `${link.from.address} ↔ ${link.to.address}`, ...Object.fromEntries(tunnels) }} />
+      <Trace request={request} isLive={atMs === undefined} />
+      <EntryList
+        title="Traffic on this link"
+        entries={connectionsOf(link.flows).map(connectionEntry)}
+        onOpen={reveal}
+      />
+      <EntryList title="Other links" entries={links.filter((other) => other !== link).map(linkEntry)} onOpen={reveal} />
+    </>
+  );
+}
+
+function tunnelFacts(tunnel: Tunnel): string {
+  const state = describeTunnel(tunnel);
+  if (isFaulty(tunnel)) return `${state} since ${clockTime(tunnel.sinceMs)}`;
+  return `${tunnel.health === 'ok' && tunnel.rttMs !== undefined ? 'up, ' : ''}${state}${tunnel.mtu ? `, MTU ${tunnel.mtu}` : ''}`;
+}
+
+export function ConnectionPanel({ page: { model, atMs, reveal }, selection }: EdgeProps): VNode {
+  const all = model.connections.filter(
+    ({ from, to }) => selection.from.includes(from.id) && selection.to.includes(to.id),
+  );
+  const { first, now } = useWorst(all);
+  const connection = now ?? first;
+  if (connection?.flows[0] === undefined) return <Missing noun="traffic" />;
+  const flows = now?.flows ?? [];
+  const own = new Set(flows);
+  const links = model.links.filter((link) => link.flows.some((flow) => own.has(flow)));
+  return (
+    <>
+      <h2>{connectionEntry(connection).title}</h2>
+      <Facts
+        facts={{
+          Connections: `${total(flows, 'connections')} new in ${duration(model.windowMs)}`,
+          Failed: `${total(flows, 'unanswered')} unanswered, ${total(flows, 'refused')} refused`,
+          Stalled: total(flows, 'stalled') > 0 ? counted(total(flows, 'stalled'), 'packet') : '',
+          'Data rate': byteRate(total(flows, 'bytesPerSecond')),
+        }}
+      />
+      <Trace request={connection.flows[0].trace} isLive={atMs === undefined} />
+      <EntryList title="Links used" entries={links.map(linkEntry)} onOpen={reveal} />
+      <EntryList
+        title="Other traffic"
+        entries={all.filter((one) => one !== now).map(connectionEntry)}
+        onOpen={reveal}
+      />
+    </>
+  );
+}

@@ -1,0 +1,58 @@
+import type { VNode } from 'preact';
+import { otherPeers } from '../../api.ts';
+import { connectionEntry, linkEntry, serviceEntry, taskEntry } from '../../view/entries.ts';
+import { worstFirst } from '../../view/health.ts';
+import { EntryList, Facts, Missing, type Page } from './parts.tsx';
+
+export interface ObjectProps {
+  readonly page: Page;
+  readonly id: string;
+}
+
+export function HostPanel({ page: { model, reveal }, id }: ObjectProps): VNode {
+  const host = model.hostsById.get(id);
+  if (host === undefined) return <Missing noun="host" />;
+  const links = model.links.filter(({ from, to }) => from === host || to === host);
+  const tasks = worstFirst(model.tasksOf(id)).map((task) => taskEntry(model, task, 'service'));
+  return (
+    <>
+      <h2>{host.name}</h2>
+      <Facts facts={{ State: host.state, Role: host.role, Address: host.address, Labels: host.labels.join('\n') }} />
+      <EntryList title="Links" entries={links.map(linkEntry)} onOpen={reveal} />
+      <EntryList title="Tasks" entries={tasks} onOpen={reveal} />
+    </>
+  );
+}
+
+export function NetworkPanel({ page: { model, reveal }, id }: ObjectProps): VNode {
+  const network = model.networks.find((one) => one.id === id);
+  if (network === undefined) return <Missing noun="network" />;
+  const services = model.services.filter(({ networkIds }) => networkIds.includes(id));
+  return (
+    <>
+      <h2>{network.name}</h2>
+      <Facts
+        facts={{
+          Driver: network.driver,
+          Subnets: network.subnets.join('\n'),
+          Encryption: network.encrypted ? 'WireGuard' : 'none',
+        }}
+      />
+      <EntryList title="Services" entries={worstFirst(services).map(serviceEntry)} onOpen={reveal} />
+    </>
+  );
+}
+
+export function PeerPanel(props: ObjectProps): VNode {
+  return (
+    <>
+      <h2>{new Map(Object.entries(otherPeers)).get(props.id)}</h2>
+      <Connections {...props} />
+    </>
+  );
+}
+
+export function Connections({ page: { model, reveal }, id }: ObjectProps): VNode {
+  const own = model.connections.filter(({ from, to }) => from.id === id || to.id === id);
+  return <EntryList title="Traffic" entries={own.map(connectionEntry)} onOpen={reveal} />;
+}

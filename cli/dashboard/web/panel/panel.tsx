@@ -1,0 +1,108 @@
+import type { VNode } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+import type { History } from '../../api.ts';
+import type { Entry } from '../../view/entries.ts';
+import type { Selection } from '../../view/graph.ts';
+import { momentOf, outageEntry } from '../../view/outages.ts';
+import { counted } from '../../view/text.ts';
+import type { Result } from '../use-request.ts';
+import { ConnectionPanel, LinkPanel } from './edges.tsx';
+import { HostPanel, NetworkPanel, PeerPanel } from './objects.tsx';
+import { EntryList, type Page } from './parts.tsx';
+import { ServicePanel } from './service.tsx';
+
+interface PanelProps {
+  readonly page: Page;
+  readonly selection: Selection | undefined;
+  readonly results: readonly Entry[] | undefined;
+  readonly problems: readonly Entry[];
+  readonly history: Result<History>;
+  readonly onClose: () => void;
+}
+
+export function Panel(props: PanelProps): VNode {
+  const { page, selection, results, onClose } = props;
+  const panel = useRef<HTMLElement>(null);
+  const key = JSON.stringify(selection);
+  // The focus moves into the panel, and returns when the panel closes.
+  useLayoutEffect(() => {
+    if (selection === undefined) return undefined;
+    const opener = document.activeElement;
+    panel.current?.scrollTo(0, 0);
+    panel.current?.focus();
+    return () => {
+      if (opener instanceof HTMLElement && opener.closest('.map') && !document.activeElement?.closest('.map'))
+        opener.focus();
+    };
+  }, [key]);
+  return (
+    <aside ref={panel} tabIndex={-1} aria-label="Details">
+      {page.model.warnings.map((warning) => (
+        <p class="warning degraded">{warning}</p>
+      ))}
+      {(results ?? selection) && (
+        <button class="close" aria-label="Close" onClick={onClose}>
+          ×
+        </button>
+      )}
+      {results && (
+        <div>
+          <h2>{results.length === 0 ? 'Nothing found' : 'Search'}</h2>
+          <EntryList title="Results" entries={results} onOpen={page.reveal} />
+        </div>
+      )}
+      <div hidden={results !== undefined}>
+        {selection ? <Details key={key} page={page} selection={selection} /> : <Overview {...props} />}
+      </div>
+    </aside>
+  );
+}
+
+function Details({ page, selection }: { readonly page: Page; readonly selection: Selection }): VNode {
+  switch (selection.kind) {
+    case 'tunnels':
+      return <LinkPanel page={page} selection={selection} />;
+    case 'connections':
+      return <ConnectionPanel page={page} selection={selection} />;
+    case 'service':
+      return <ServicePanel page={page} id={selection.id} />;
+    case 'host':
+      return <HostPanel page={page} id={selection.id} />;
+    case 'network':
+      return <NetworkPanel page={page} id={selection.id} />;
+    default:
+      return <PeerPanel page={page} id={selection.id} />;
+  }
+}
+
+function Overview({ page, problems, history }: PanelProps): VNode {
+  const { hosts, services, tasks, links, warnings } = page.model;
+  const outages = history.data?.outages.filter(({ endMs }) => endMs !== undefined) ?? [];
+  const measured = links.filter(({ health }) => health !== 'unknown');
+  const { causes = [], traffic = [] } = Object.groupBy(problems, ({ selection }) =>
+    selection.kind === 'connections' ? 'traffic' : 'causes',
+  );
+  const quiet = warnings.length === 0 ? 'No problems found' : 'Some data is missing';
+  const openOutage = (selection: Selection, index: number): void => {
+    page.travel(outages.map(momentOf)[index]);
+    page.reveal(selection);
+  };
+  return (
+    <>
+      <h2>{problems.length === 0 ? quiet : 'Needs attention'}</h2>
+      <p class="hint">
+        {counted(hosts.length, 'host')} · {counted(services.length, 'service')} · {counted(tasks.length, 'task')} ·{' '}
+        {counted(measured.length, 'link')} measured
+      </p>
+      <div class="problems">
+        <EntryList title="Problems" entries={causes} onOpen={page.reveal} />
+      </div>
+      <EntryList title="Failing traffic" entries={traffic} onOpen={page.reveal} />
+      <p class="hint">Click a line to trace it, or a box for details.</p>
+      <div class="resolved">
+        <EntryList title="Resolved outages" entries={outages.map(outageEntry)} onOpen={openOutage} />
+      </div>
+      {history.error && <p class="hint">History is unavailable: {history.error}</p>}
+    </>
+  );
+}

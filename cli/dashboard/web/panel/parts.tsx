@@ -1,0 +1,52 @@
+import type { VNode } from 'preact';
+import { useState } from 'preact/hooks';
+import type { Entry } from '../../view/entries.ts';
+import type { Selection } from '../../view/graph.ts';
+import type { Model } from '../../view/model.ts';
+import { HealthIcon } from '../icons.tsx';
+import type { Theme } from '../theme.ts';
+
+/** The state and actions that all panels share. */
+export interface Page {
+  readonly model: Model;
+  /** Undefined for the present. */
+  readonly atMs: number | undefined;
+  readonly theme: Theme;
+  readonly reveal: (selection: Selection) => void;
+  readonly travel: (atMs: number | undefined) => void;
+}
+
+interface ListProps {
+  readonly title: string;
+  readonly entries: readonly Entry[];
+  readonly onOpen: (selection: Selection, index: number) => void;
+}
+
+export function EntryList({ title, entries, onOpen }: ListProps): VNode | null {
+  const [limit, setLimit] = useState(8);
+  if (entries.length === 0) return null;
+  return (
+    <section aria-label={title}>
+      <h3>
+        {title} <small>{entries.length}</small>
+      </h3>
+      {entries.slice(0, limit).map((entry, index) => (
+        <button class={`entry ${entry.health}`} onClick={() => onOpen(entry.selection, index)}>
+          <HealthIcon health={entry.health} />
+          <b>{entry.title}</b>
+          <small>{entry.detail}</small>
+        </button>
+      ))}
+      {entries.length > limit && <button onClick={() => setLimit(limit + 100)}>Show more</button>}
+    </section>
+  );
+}
+
+/** Empty values are left out. */
+export function Facts({ facts }: { readonly facts: Readonly<Record<string, string>> }): VNode {
+  return <dl>{Object.entries(facts).map(([name, value]) => value && [<dt>{name}</dt>, <dd>{value}</dd>])}</dl>;
+}
+
+export function Missing({ noun }: { readonly noun: string }): VNode {
+  return <p class="hint">This {noun} does not exist at the selected time.</p>;
+}

@@ -1,0 +1,83 @@
+import type { VNode } from 'preact';
+import { useLayoutEffect, useRef } from 'preact/hooks';
+import { binarySize } from '../../../output/units.ts';
+import { networkEntry, taskEntry } from '../../view/entries.ts';
+import { worstFirst } from '../../view/health.ts';
+import { clockTime } from '../../view/text.ts';
+import { useRequest } from '../use-request.ts';
+import { Chart } from './chart.tsx';
+import { Connections, type ObjectProps } from './objects.tsx';
+import { EntryList, Facts, Missing } from './parts.tsx';
+
+const periodMs = { usage: 5000, logs: 1000 };
+
+export function ServicePanel(props: ObjectProps): VNode {
+  const { model, reveal } = props.page;
+  const service = model.services.find(({ id }) => id === props.id);
+  if (service === undefined) return <Missing noun="service" />;
+  const tasks = worstFirst(model.tasksOf(service.id)).map((task) => taskEntry(model, task, 'host'));
+  const networks = model.networks.filter(({ id }) => service.networkIds.includes(id));
+  const lookups = model.failedLookups.filter(({ serviceId }) => serviceId === service.id);
+  return (
+    <>
+      <h2>{service.name}</h2>
+      <Facts
+        facts={{
+          State: service.state,
+          Rollout: service.rollout,
+          Image: service.image,
+          Ports: service.ports,
+          'DNS errors': lookups.map(({ name, reason, count }) => `${name}: ${reason} (${count}×)`).join('\n'),
+        }}
+      />
+      <Usage {...props} />
+      <EntryList title="Tasks" entries={tasks} onOpen={reveal} />
+      <Logs {...props} />
+      <Connections {...props} />
+      <EntryList title="Networks" entries={networks.map(networkEntry)} onOpen={reveal} />
+      <Facts facts={{ Labels: service.labels.join('\n') }} />
+    </>
+  );
+}
+
+function Usage({ page: { atMs, theme }, id }: ObjectProps): VNode {
+  const {
+    data = [],
+    error,
+    isLoading,
+  } = useRequest('usage', { service: id, at: atMs }, atMs ? undefined : periodMs.usage);
+  if (error || data.length === 0)
+    return <p class="hint">CPU and memory: {error ?? (isLoading ? 'loading…' : 'no samples')}</p>;
+  return (
+    <div class="charts" key={theme}>
+      <Chart title="CPU" samples={data} field="cpuPercent" format={(value) => `${value.toFixed(1)}%`} />
+      <Chart title="Memory" samples={data} field="memoryBytes" format={binarySize} />
+    </div>
+  );
+}
+
+function Logs({ page: { atMs }, id }: ObjectProps): VNode {
+  const { data, error } = useRequest('logs', { service: id, at: atMs }, atMs ? undefined : periodMs.logs);
+  const box = useRef<HTMLPreElement>(null);
+  const isAtEnd = !box.current || box.current.scrollHeight - box.current.scrollTop - box.current.clientHeight < 8;
+  useLayoutEffect(() => {
+    if (isAtEnd) box.current?.scrollTo(0, box.current.scrollHeight);
+  }, [data]);
+  return (
+    <section aria-label="Logs">
+      <h3>Logs</h3>
+      {error && <p class="hint">{error}</p>}
+      <pre ref={box} tabIndex={0}>
+        {data?.length === 0 && <small>No output</small>}
+        {data?.map((line) => (
+          <div>
+            <small>
+              {clockTime(line.atMs)} {line.task}
+            </small>{' '}
+            {line.text}
+          </div>
+        ))}
+      </pre>
+    </section>
+  );
+}

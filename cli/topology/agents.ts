@@ -1,0 +1,132 @@
+import { randomInt } from 'node:crypto';
+import { PassThrough } from 'node:stream';
+import type {
+  CaptureResult,
+  HopObservation,
+  HostAudit,
+  Listener,
+  PathHealth,
+  ProbeResult,
+  ProbeTarget,
+  TracerRequest,
+} from '../../proto/model/index.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import { textOf, type Engine } from '../client/engine.ts';
+import type { Context } from '../context.ts';
+import { hostNamed, supportsDiagnosis, type Topology } from './model.ts';
+import type { TraceEndpoint } from './trace-path.ts';
+
+/** The query of `/tallship/network/watch`. */
+export type CaptureQuery = {
+  readonly from: string;
+  readonly to: string;
+  readonly token: number | undefined;
+  readonly drops: boolean;
+  readonly network?: string;
+  readonly container?: readonly string[];
+  readonly peer: readonly string[];
+};
+
+/** By hostname. */
+export type Captures = ReadonlyMap<string, CaptureResult>;
+
+/** Above the kernel's ephemeral ports and below those of the IPv6 relay. */
+const tokens = { first: 61_000, count: 3000 };
+const probesPerRequest = 100;
+
+/** The diagnostic requests of the agents in a topology, addressed by hostname. */
+export class Agents {
+  readonly topology: Topology;
+  readonly #context: Context;
+  #token = randomInt(tokens.count);
+
+  constructor(context: Context, topology: Topology) {
+    this.#context = context;
+    this.topology = topology;
+  }
+
+  nextToken(): number {
+    return tokens.first + (this.#token++ % tokens.count);
+  }
+
+  async probe(from: TraceEndpoint, target: ProbeTarget): Promise<ProbeResult> {
+    const [result] = await this.probeAll(from, [target]);
+    if (result === undefined) throw new AppError('internal', `${from.host} returned no probe result`);
+    return result;
+  }
+
+  async probeAll({ host, containerId }: TraceEndpoint, targets: readonly ProbeTarget[]): Promise<ProbeResult[]> {
+    const results: ProbeResult[] = [];
+    for (let start = 0; start < targets.length; start += probesPerRequest) {
+      const body = { container: containerId, targets: targets.slice(start, start + probesPerRequest) };
+      results.push(...(await this.#post<ProbeResult[]>(host, 'probe', body)));
+    }
+    return results;
+  }
+
+  testPaths(host: string, nodeIds: readonly string[]): Promise<PathHealth[]> {
+    return this.#post(host, 'paths', { nodeIds });
+  }
+
+  /** Resolves to the reason if the host cannot send them. */
+  sendTracers(host: string, request: TracerRequest): Promise<string | undefined> {
+    return this.#post(host, 'tracers', request).then(
+      () => undefined,
+      (error: unknown) => toAppError(error).message,
+    );
+  }
+
+  /** Audits one container, or the whole host if `containerId` is empty. The upstream DNS servers are asked for `name`, if given. */
+  async audit({ host, containerId }: TraceEndpoint, name?: string): Promise<HostAudit> {
+    if (!supportsDiagnosis(this.topology, host)) return { resolvers: [], problems: [] };
+    return this.#post(host, 'audit', { container: containerId, name });
+  }
+
+  async resolve({ host, containerId }: TraceEndpoint, name: string): Promise<string[]> {
+    const query = { container: containerId };
+    return (await this.#engine(host)).json('GET', `/tallship/network/names/${encodeURIComponent(name)}`, { query });
+  }
+
+  async listeners({ host, containerId }: TraceEndpoint): Promise<Listener[]> {
+    return (await this.#engine(host)).json('GET', `/tallship/network/listeners/${containerId}`);
+  }
+
+  /** Captures on the given hosts while `send` runs. Its `localPort` selects the connection on agents that do not know tokens. */
+  async capture<Result extends { readonly localPort: number }>(
+    queries: ReadonlyMap<string, CaptureQuery>,
+    send: () => Promise<Result>,
+  ): Promise<{ result: Result; captures: Captures }> {
+    const opening = [...queries].map(([host, query]) => this.#watch(host, query));
+    try {
+      const watches = await Promise.all(opening);
+      const result = await send();
+      return { result, captures: new Map(await Promise.all(watches.map((end) => end(result.localPort)))) };
+    } catch (error) {
+      await Promise.allSettled(opening.map(async (watch) => (await watch)(0)));
+      throw error;
+    }
+  }
+
+  /** Resolves once the host is capturing, to a function that ends the capture. */
+  async #watch(host: string, query: CaptureQuery): Promise<(port: number) => Promise<[string, CaptureResult]>> {
+    const stream = new PassThrough();
+    const headers = { 'content-type': 'application/json' };
+    const response = await (
+      await this.#engine(host)
+    ).stream('POST', '/tallship/network/watch', { query, headers, stream });
+    return async (port) => {
+      if (!stream.writableEnded) stream.end(JSON.stringify({ port }));
+      const result = JSON.parse(await textOf(response)) as CaptureResult | HopObservation[];
+      return [host, Array.isArray(result) ? { hops: result, drops: [] } : result];
+    };
+  }
+
+  async #post<Answer>(host: string, route: string, body: object): Promise<Answer> {
+    return (await this.#engine(host)).json('POST', `/tallship/network/${route}`, { body });
+  }
+
+  #engine(host: string): Promise<Engine> {
+    // A worker has a node ID, but no manager through which to reach itself.
+    return this.#context.engine(this.#context.hasManager ? hostNamed(this.topology, host)?.nodeId : undefined);
+  }
+}

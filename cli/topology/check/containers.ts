@@ -1,0 +1,103 @@
+import type { PathQuality, ProbeResult } from '../../../proto/model/index.ts';
+import { isLossy } from '../../../proto/model/path-health.ts';
+import type { Agents } from '../agents.ts';
+import { follow } from '../follow.ts';
+import { mapLimited } from '../map-limited.ts';
+import { shortName } from '../model.ts';
+import { percent } from '../paths.ts';
+import { pathTo, type TraceEndpoint } from '../trace-path.ts';
+import { retirementTest } from '../workloads.ts';
+import { pairsOf, type Pair } from './pairs.ts';
+import { concurrentHosts, failedToTest, tracesMax, type CheckContext, type Finding } from './section.ts';
+
+export interface PairResult extends Pair {
+  /** Absent if nothing came back. */
+  readonly tookMs?: number;
+  readonly quality?: PathQuality;
+}
+
+interface Probed {
+  readonly source: TraceEndpoint;
+  readonly result: PairResult;
+}
+
+const samples = { first: 10, again: 50 };
+
+/** Probes every container on an overlay network from each other host, with small and full-size packets. */
+export async function checkContainers({
+  agents,
+  workloads,
+}: CheckContext): Promise<{ pairs: PairResult[]; findings: Finding[] }> {
+  const findings: Finding[] = [];
+  const batches = await mapLimited(
+    pairsOf(agents.topology, retirementTest(workloads)),
+    concurrentHosts,
+    async ({ source, pairs }) => {
+      try {
+        const first = await probePairs(agents, source, pairs, samples.first);
+        // A task that has just started may not have been known on every host.
+        const again = await probePairs(
+          agents,
+          source,
+          pairs.filter((_, index) => !isClean(first[index])),
+          samples.again,
+        );
+        return first.map((result): Probed => ({
+          source,
+          result: isClean(result) ? result : (again.shift() ?? result),
+        }));
+      } catch (error) {
+        findings.push(failedToTest(`paths from ${shortName(source.container)}`, error, [source.container]));
+        return [];
+      }
+    },
+  );
+  const probed = batches.flat();
+  const faulty = probed.filter(({ result }) => symptomOf(result) !== undefined);
+  const groups = Map.groupBy(faulty, ({ result: { network, from, to } }) =>
+    [network, from.host, to.host].toSorted().join(),
+  );
+  const examples = [...groups.values()].flatMap((group) => group.slice(0, 1)).slice(0, tracesMax);
+  findings.push(...(await Promise.all(examples.map((example) => investigate(agents, example)))).flat());
+  return { pairs: probed.map(({ result }) => result), findings };
+}
+
+async function probePairs(
+  agents: Agents,
+  source: TraceEndpoint,
+  pairs: readonly Pair[],
+  count: number,
+): Promise<PairResult[]> {
+  const results = await agents.probeAll(
+    source,
+    pairs.map(({ address }) => ({ address, port: 0, samples: count })),
+  );
+  return pairs.map((pair, index) => resultOf(pair, results[index]));
+}
+
+function resultOf(pair: Pair, probe: ProbeResult | undefined): PairResult {
+  const quality = probe?.quality;
+  const tookMs = quality?.rttMs ?? (probe?.outcome === 'answered' ? probe.tookMs : undefined);
+  return { ...pair, ...(tookMs === undefined ? {} : { tookMs }), ...(quality === undefined ? {} : { quality }) };
+}
+
+const isClean = (result: PairResult | undefined): boolean =>
+  result !== undefined && symptomOf(result) === undefined && !result.quality?.loss;
+
+/** Undefined if the pair works. */
+export function symptomOf({ tookMs, quality }: PairResult): string | undefined {
+  if (tookMs === undefined) return 'unreachable';
+  if (quality !== undefined && isLossy(quality)) return `${percent(quality.loss)} loss`;
+  return quality?.droppedBytes === undefined ? undefined : `drops packets above ${quality.mtu} bytes`;
+}
+
+async function investigate(agents: Agents, { source, result }: Probed): Promise<Finding[]> {
+  const containers = [source.container, result.to.container];
+  const subject = containers.map(shortName).join(' to ');
+  try {
+    const { reason } = await follow(agents, pathTo(agents.topology, source, result.address), 0);
+    return reason === undefined ? [] : [{ level: 'problem', message: `${subject}: ${reason}`, containers }];
+  } catch (error) {
+    return [failedToTest(subject, error, containers)];
+  }
+}

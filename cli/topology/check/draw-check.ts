@@ -1,0 +1,75 @@
+import type { Paint } from '../../output/paint.ts';
+import { renderTable } from '../../output/table.ts';
+import { shortName } from '../model.ts';
+import { percent, type HostPath } from '../paths.ts';
+import { symptomOf } from './containers.ts';
+import type { CheckReport } from './run-check.ts';
+import type { Finding } from './section.ts';
+
+const matrixHostsMax = 10;
+
+export function drawCheck(report: CheckReport, paint: Paint): string[] {
+  const blocks = [
+    drawPairs(report, paint),
+    drawMatrix(report.paths, false, paint),
+    drawMatrix(report.paths, true, paint),
+    renderTable(
+      ['TEST', 'RESULT'],
+      report.sections.map(({ name, summary }) => [name, summary]),
+    ),
+    drawFindings(report, paint),
+  ];
+  return blocks.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])).slice(1);
+}
+
+/** Problems come last, where they stay on the screen. */
+export function drawFindings({ sections }: CheckReport, paint: Paint): string[] {
+  const all = sections.flatMap(({ findings }) => findings);
+  const messages = (wanted: Finding['level']): string[] => [
+    ...new Set(all.filter(({ level }) => level === wanted).map(({ message }) => message)),
+  ];
+  return [
+    ...messages('untested').map((message) => `not tested: ${message}`),
+    ...messages('warning').map((message) => paint('yellow', `warning: ${message}`)),
+    ...messages('problem').map((message) => paint('red', `✗ ${message}`)),
+  ];
+}
+
+function drawPairs({ pairs, passed }: CheckReport, paint: Paint): string[] {
+  if (pairs.length === 0) return passed ? ['no overlay network has containers on more than one host'] : [];
+  const networks = new Set(pairs.map(({ network }) => network)).size;
+  const total = `${pairs.length} paths between containers on different hosts, on ${networks} ${networks === 1 ? 'network' : 'networks'}`;
+  const rows = pairs.flatMap((pair) => {
+    const symptom = symptomOf(pair);
+    const ends = [pair.from, pair.to].map(({ host, container }) => `${host} ${shortName(container)}`);
+    return symptom === undefined ? [] : [[pair.network, ...ends, pair.address, symptom]];
+  });
+  if (rows.length === 0) return passed ? [paint('green', `all answer: ${total}`)] : [];
+  const unreachable = pairs.filter(({ tookMs }) => tookMs === undefined).length;
+  const counts = Object.entries({ unreachable, degraded: rows.length - unreachable }).flatMap(([label, count]) =>
+    count === 0 ? [] : `${count} ${label}`,
+  );
+  return [
+    ...renderTable(['NETWORK', 'FROM', 'TO', 'ADDRESS', 'RESULT'], rows),
+    '',
+    paint('red', `${counts.join(' and ')} out of ${total}`),
+  ];
+}
+
+function drawMatrix(all: readonly HostPath[], encrypted: boolean, paint: Paint): string[] {
+  const paths = all.filter((path) => path.encrypted === encrypted);
+  const hosts = [...new Set(paths.flatMap(({ from, to }) => [from, to]))].toSorted();
+  if (hosts.length === 0 || hosts.length > matrixHostsMax) return [];
+  const cell = (path: HostPath | undefined): string => {
+    if (path === undefined || path.state === 'unknown') return '-';
+    if (path.state === 'up') return `${path.rttMs?.toFixed(1)} ms`;
+    return paint('red', path.state === 'down' ? 'down' : `${percent(path.loss)} loss`);
+  };
+  return renderTable(
+    [encrypted ? 'WIREGUARD' : 'VXLAN', ...hosts.map((host) => `to ${host}`)],
+    hosts.map((from) => [
+      `from ${from}`,
+      ...hosts.map((to) => cell(paths.find((path) => path.from === from && path.to === to))),
+    ]),
+  );
+}

@@ -1,0 +1,82 @@
+import type { Context } from '../../context.ts';
+import { Agents } from '../agents.ts';
+import { collectTopology, collectWorkloads } from '../collect.ts';
+import { hostNamed, observationOf, type Topology } from '../model.ts';
+import type { HostPath } from '../paths.ts';
+import { isChanging, retirementTest, startingTaskIds, type Workloads } from '../workloads.ts';
+import { checkContainers, symptomOf, type PairResult } from './containers.ts';
+import { checkHosts, checkServices } from './hosts.ts';
+import { checkNodePaths } from './node-paths.ts';
+import { checkOutbound } from './outbound.ts';
+import { checkPublishedPorts } from './published-ports.ts';
+import type { Finding, Section } from './section.ts';
+
+export interface CheckReport {
+  readonly passed: boolean;
+  readonly sections: readonly Section[];
+  readonly paths: readonly HostPath[];
+  readonly pairs: readonly PairResult[];
+}
+
+/** Tests the whole cluster. `outbound` is a `host[:port]` that containers should be able to reach. */
+export async function runCheck(context: Context, outbound: string | undefined): Promise<CheckReport> {
+  const topology = await collectTopology(context);
+  const workloads = await collectWorkloads(context);
+  const nodes = context.hasManager ? await (await context.control()).list('NODE') : [];
+  const startedAtMs = Date.now();
+  const hosts = topology.hosts.filter((host) => observationOf(host)?.paths !== undefined).map(({ name }) => name);
+  const check = { agents: new Agents(context, topology), workloads, hosts };
+  const [{ paths, ...nodePaths }, containers, ...others] = await Promise.all([
+    checkNodePaths(check),
+    checkContainers(check),
+    checkPublishedPorts(check),
+    checkOutbound(check, nodes, outbound),
+    checkHosts(check),
+  ]);
+  const isFaulty = (pair: PairResult): boolean => symptomOf(pair) !== undefined;
+  const remaining = containers.pairs.some(isFaulty) ? await collectTopology(context) : topology;
+  const after = await collectWorkloads(context);
+  const hasLeft = departureTest(topology, remaining, after);
+  const starting = startingTaskIds(workloads, startedAtMs);
+  const isTransient = (container: string): boolean =>
+    hasLeft(container) || starting.some((id) => container.endsWith(id));
+  const pairs = containers.pairs.filter(
+    (pair) => !isFaulty(pair) || ![pair.from.container, pair.to.container].some(isTransient),
+  );
+  const discount = ({ level, message, containers: involved = [], serviceId }: Finding): Finding[] => {
+    const [changing] = [workloads, after].flatMap((each) =>
+      each.services.filter((service) => service.id === serviceId && isChanging(each, service, startedAtMs)),
+    );
+    if (changing !== undefined)
+      return [{ level: 'untested', message: `service ${changing.spec.name}, which is starting or being updated` }];
+    return involved.some(isTransient)
+      ? [{ level: 'untested', message: 'containers that started or stopped during the check' }]
+      : [{ level, message }];
+  };
+  const faulty = pairs.filter(isFaulty).length;
+  const fullSize = pairs.filter((pair) => !isFaulty(pair) && pair.quality?.mtu !== undefined).length;
+  const summary =
+    pairs.length === 0
+      ? 'none to test'
+      : `${pairs.length - faulty} of ${pairs.length} work, ${fullSize} tested with full-size packets`;
+  const sections = [
+    nodePaths,
+    { name: 'container paths', summary, findings: containers.findings },
+    ...others.flat(),
+    checkServices(check),
+  ].map((section) => ({ ...section, findings: section.findings.flatMap(discount) }));
+  const passed = faulty === 0 && sections.every(({ findings }) => findings.every(({ level }) => level !== 'problem'));
+  return { passed, sections, paths, pairs };
+}
+
+/** Returns a test of whether a container, by name, has stopped or is about to. */
+function departureTest(before: Topology, after: Topology, workloads: Workloads): (container: string) => boolean {
+  const present = new Set(
+    after.hosts.flatMap((host) => {
+      const seen = observationOf(host) ?? hostNamed(before, host.name);
+      return seen?.containers.map(({ name }) => name) ?? [];
+    }),
+  );
+  const isRetiring = retirementTest(workloads);
+  return (container) => isRetiring(container) || !present.has(container);
+}

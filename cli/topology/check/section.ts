@@ -1,0 +1,42 @@
+import { toAppError } from '../../../proto/rpc/error.ts';
+import type { Agents } from '../agents.ts';
+import type { Workloads } from '../workloads.ts';
+
+export interface Finding {
+  /** Only a `problem` fails the check. A `warning` may be intended, and `untested` says what is not known. */
+  readonly level: 'problem' | 'warning' | 'untested';
+  readonly message: string;
+  /** The containers and the service involved. A finding is void if they were being replaced. */
+  readonly containers?: readonly string[];
+  readonly serviceId?: string;
+}
+
+/** The result of one group of tests. */
+export interface Section {
+  readonly name: string;
+  readonly summary: string;
+  readonly findings: readonly Finding[];
+}
+
+export interface CheckContext {
+  readonly agents: Agents;
+  readonly workloads: Workloads;
+  /** The hosts whose agents support all tests. */
+  readonly hosts: readonly string[];
+}
+
+export const concurrentHosts = 16;
+/** Each section traces this many of its failures to their cause, and lists the rest. */
+export const tracesMax = 6;
+
+/** A request that fails must neither pass as a success nor end the whole check. */
+export function failedToTest(subject: string, error: unknown, containers: readonly string[] = []): Finding {
+  const { code, message } = toAppError(error);
+  if (code === 'cancelled' || code === 'forbidden') throw error;
+  // The container has stopped since it was listed.
+  return {
+    level: code === 'notFound' ? 'untested' : 'problem',
+    message: `${subject}: the test could not run: ${message}`,
+    containers,
+  };
+}

@@ -1,0 +1,115 @@
+import type { PathQuality, ProbeResult, ProbeTarget } from '../../proto/model/index.ts';
+import { isLossy } from '../../proto/model/path-health.ts';
+import type { Agents, CaptureQuery } from './agents.ts';
+import type { Diagnosis } from './causes.ts';
+import type { Trace } from './draw-trace.ts';
+import { brokenTunnel, closedPort, explainBlackHole, explainFailure, explainLoss, type Evidence } from './explain.ts';
+import { hopsOf } from './hops.ts';
+import { hostNamed, supportsDiagnosis } from './model.ts';
+import { pathProblem, pathsOf } from './paths.ts';
+import { duplicatesOf } from './problems.ts';
+import { candidatesOf, withRouteTaken } from './published-path.ts';
+import { diagnoseWireguard, underlayAnswers } from './trace-nodes.ts';
+import type { TracePath } from './trace-path.ts';
+
+type Attempt = Evidence & ProbeResult;
+
+/** Echo requests for a container, and for a machine that may limit their rate. */
+const samples = { container: 100, other: 20 };
+const handshakes = { rounds: 5, concurrent: 4 };
+/** The kernel repeats a lost SYN after one second. */
+const retransmitMs = 1000;
+
+/** Traces one path. Only if the first attempt shows a fault does a second one confirm it and look into the firewalls. */
+export async function follow(agents: Agents, way: TracePath, port: number): Promise<Trace> {
+  const first = await attempt(
+    agents,
+    way,
+    { port, samples: way.to === undefined ? samples.other : samples.container },
+    false,
+  );
+  const closed = closedPort(first);
+  if (closed !== undefined) return traceOf(first, first.quality, closed);
+  const quality = await confirmed(agents, first);
+  if (quality !== undefined && isLossy(quality)) {
+    const counted = await attempt(agents, way, { port: 0, count: samples.container }, true);
+    return traceOf(counted, quality, explainLoss(counted, quality));
+  }
+  const last = first.outcome === 'answered' ? first : await attempt(agents, way, { port }, true);
+  if (last.outcome !== 'answered') {
+    const tunnel = brokenTunnel(last.way, last.stations);
+    const wireguard = tunnel?.encrypted ? await diagnoseWireguard(agents, tunnel) : undefined;
+    const diagnosis =
+      wireguard ?? explainFailure({ ...last, underlayAnswers: tunnel && (await underlayAnswers(agents, tunnel)) });
+    return traceOf(last, quality, (tunnel && meshFault(last)) ?? diagnosis);
+  }
+  // Machines outside the cluster may drop large echo requests and still serve TCP.
+  const isBlackHole = quality?.droppedBytes !== undefined && (way.to !== undefined || port === 0);
+  return traceOf(last, quality, isBlackHole ? explainBlackHole(quality) : meshFault(last));
+}
+
+function traceOf({ topology, way, tookMs, stations }: Attempt, quality?: PathQuality, diagnosis?: Diagnosis): Trace {
+  const duplicate = duplicatesOf(topology).find(({ address, containerIds }) =>
+    address === way.address
+      ? containerIds.length === 0 || containerIds.includes(way.to?.containerId ?? '')
+      : address === way.sender && containerIds.includes(way.from.containerId),
+  );
+  const verdict: Diagnosis | undefined =
+    duplicate === undefined ? diagnosis : { cause: 'address', reason: duplicate.problem };
+  return { way, tookMs, stations, ...(quality === undefined ? {} : { quality }), ...verdict };
+}
+
+/** Echo requests stop at the entry node, so the quality of the routing mesh behind it comes from the path monitor. */
+function meshFault({ topology, way }: Attempt): Diagnosis | undefined {
+  const path = pathsOf(topology).find(
+    ({ from, to, encrypted }) => from === way.entry && to === way.to?.host && encrypted === way.encrypted,
+  );
+  const problem = path === undefined || path.state === 'down' ? undefined : pathProblem(topology, path);
+  return problem === undefined
+    ? undefined
+    : { cause: path?.state === 'lossy' ? 'loss' : 'mtu', reason: `routing mesh on ${way.entry}: ${problem}` };
+}
+
+/** Many machines rate-limit ICMP, so loss to one of them counts only if TCP handshakes suffer too. */
+async function confirmed(agents: Agents, { way, port, quality }: Attempt): Promise<PathQuality | undefined> {
+  const isContainer = way.to !== undefined && way.entry === undefined;
+  if (quality === undefined || !isLossy(quality) || isContainer || port === 0) return quality;
+  const targets = Array.from({ length: handshakes.concurrent }, () => ({ address: way.address, port }));
+  const results: ProbeResult[] = [];
+  for (let round = 0; round < handshakes.rounds; round++) {
+    results.push(...(await agents.probeAll(way.from, targets)));
+    if (results.every(({ outcome }) => outcome !== 'answered')) return undefined;
+    if (results.some(({ tookMs }) => tookMs >= retransmitMs)) return quality;
+  }
+  return { ...quality, sent: results.length, loss: 0 };
+}
+
+async function attempt(
+  agents: Agents,
+  planned: TracePath,
+  target: Omit<ProbeTarget, 'address'>,
+  drops: boolean,
+): Promise<Attempt> {
+  const { topology } = agents;
+  const { from, to, entry, sender, address, network } = planned;
+  const candidates = candidatesOf(topology, planned, target.port);
+  const ends = [from, ...(to === undefined ? [] : [to]), ...candidates.map((candidate) => candidate.to)];
+  const hosts = [...new Set([...ends.map(({ host }) => host), entry ?? from.host])];
+  const token = supportsDiagnosis(topology, from.host) ? agents.nextToken() : undefined;
+  const isEncrypted = planned.encrypted || hostNamed(topology, entry ?? '')?.encryption?.all;
+  const queryFor = (host: string): CaptureQuery => ({
+    from: sender,
+    to: address,
+    network: network.id,
+    container: [...new Set(ends.flatMap((end) => (end.host === host && end.containerId) || []))],
+    token,
+    drops: drops && token !== undefined,
+    peer: isEncrypted ? hosts.flatMap((other) => (other !== host && hostNamed(topology, other)?.vtep) || []) : [],
+  });
+  const { result, captures } = await agents.capture(new Map(hosts.map((host) => [host, queryFor(host)])), () =>
+    agents.probe(from, { ...target, address, token }),
+  );
+  const way = withRouteTaken(topology, planned, candidates, captures);
+  const listeners = result.outcome === 'refused' && way.to !== undefined ? await agents.listeners(way.to) : undefined;
+  return { ...result, topology, way, port: target.port, captures, listeners, stations: hopsOf(way, captures) };
+}

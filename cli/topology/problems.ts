@@ -1,0 +1,96 @@
+import { observationOf, shortName, withoutPrefix, type Topology } from './model.ts';
+import { pathProblem, pathsOf } from './paths.ts';
+
+/** PURE. Faults that show in the hosts' observations, without further tests. */
+
+export interface Problem {
+  readonly host: string;
+  readonly problem: string;
+}
+
+/** An unreachable host is listed once, and not again by each of its peers. */
+export function problemsOf(topology: Topology): Problem[] {
+  const paths = pathsOf(topology).flatMap((path) => {
+    const problem = pathProblem(topology, path);
+    return problem === undefined ? [] : [{ host: path.from, problem }];
+  });
+  return [...paths, ...hostProblemsOf(topology)];
+}
+
+/** All problems except those of the paths between hosts. */
+export function hostProblemsOf(topology: Topology): Problem[] {
+  const own = topology.hosts.flatMap(({ name, seen }) => {
+    if ('error' in seen) return [{ host: name, problem: seen.error }];
+    const wireguard = seen.encryption?.error ? [`WireGuard could not be configured: ${seen.encryption.error}`] : [];
+    return [...wireguard, ...seen.differences].map((problem) => ({ host: name, problem }));
+  });
+  return [...own, ...duplicatesOf(topology).map(({ host, problem }) => ({ host, problem }))];
+}
+
+export interface Duplicate extends Problem {
+  readonly address: string;
+  readonly containerIds: readonly string[];
+}
+
+export function duplicatesOf(topology: Topology): Duplicate[] {
+  return [...duplicateNodeAddresses(topology), ...duplicateContainerAddresses(topology)];
+}
+
+function duplicateNodeAddresses({ hosts }: Topology): Duplicate[] {
+  const owners = new Map(hosts.map((host) => [observationOf(host)?.vtep, host.name]));
+  return hosts.flatMap((host) =>
+    (observationOf(host)?.addresses ?? []).flatMap((address) => {
+      const owner = owners.get(address) ?? host.name;
+      const problem = `duplicate address ${address}: it belongs to node ${owner}, but ${host.name} has it too`;
+      return owner === host.name ? [] : [{ host: host.name, problem, address, containerIds: [] }];
+    }),
+  );
+}
+
+/** Hosts are read at different moments, so an assigned address can appear twice while it passes to a new task. That is no fault. */
+function duplicateContainerAddresses({ hosts }: Topology): Duplicate[] {
+  const all = hosts.flatMap((host) => {
+    const { containers = [], networks = [] } = observationOf(host) ?? {};
+    return containers.flatMap(({ id, name, devices, unassignedAddresses = [] }) =>
+      devices.flatMap(({ networkId, addresses }) => {
+        const network = networks.find((each) => each.id === networkId);
+        const segment = network?.driver === 'bridge' ? `${networkId} ${host.name}` : networkId;
+        return addresses.map((cidr) => {
+          const address = withoutPrefix(cidr);
+          const label = `${shortName(name)} on ${host.name}`;
+          return {
+            key: `${segment} ${address}`,
+            host: host.name,
+            id,
+            label,
+            address,
+            isAssigned: !unassignedAddresses.includes(cidr),
+          };
+        });
+      }),
+    );
+  });
+  const holders = Map.groupBy(all, ({ key }) => key);
+  return all
+    .filter(({ isAssigned }) => !isAssigned)
+    .flatMap(({ key, host, id, label, address }) => {
+      const other = holders.get(key)?.find((each) => each.id !== id);
+      if (other === undefined) return [];
+      const problem = `duplicate address ${address}: ${other.label} has it, and it was also added inside ${label}`;
+      return [{ host, problem, address, containerIds: [id, other.id] }];
+    });
+}
+
+/** Paths that work, but carry less than the hosts' interfaces. */
+export function reducedMtuPathsOf({ hosts }: Topology): string[] {
+  const names = new Map(hosts.map((host) => [observationOf(host)?.vtep ?? '', host.name]));
+  return hosts.flatMap((host) => {
+    const { poorPaths = [], paths = [] } = observationOf(host) ?? {};
+    return poorPaths.flatMap(({ vtep, mtu }) => {
+      const path = paths.find((each) => each.vtep === vtep && each.mtu === mtu);
+      if (mtu === 0 || path?.blackHole === 'unrepaired') return [];
+      const remarks = `${path?.encrypted ? ' inside WireGuard' : ''}${path?.blackHole ? ' (MTU black hole, repaired)' : ''}`;
+      return [`${host.name} to ${names.get(vtep) ?? vtep}: ${mtu} bytes${remarks}`];
+    });
+  });
+}

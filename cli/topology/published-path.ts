@@ -1,0 +1,56 @@
+import type { CaptureResult } from '../../proto/model/index.ts';
+import { hostNamed, observationOf, supportsDiagnosis, withoutPrefix, type Topology } from './model.ts';
+import { parseTarget, type PublishedRoute, type TraceEndpoint, type TracePath } from './trace-path.ts';
+
+/** PURE. Where a connection to a node's own address goes. A published port has several routes, and only a capture shows which it took. */
+
+export interface Candidate extends PublishedRoute {
+  readonly to: TraceEndpoint;
+}
+
+export function candidatesOf(topology: Topology, { entry, address }: TracePath, port: number): Candidate[] {
+  if (entry === undefined) return [];
+  const targetsOn = (host: string): { name: string; port: number }[] =>
+    (hostNamed(topology, host)?.publishedPorts ?? [])
+      .filter((each) => each.protocol === 'tcp' && each.port === port)
+      .filter(
+        ({ hostIp }) => hostIp === '' || hostIp === address || !hostNamed(topology, host)?.addresses?.includes(address),
+      )
+      .flatMap(({ targets }) => targets.map(parseTarget))
+      .filter(({ name }) => name.includes(':') === address.includes(':'));
+  const localTo = (host: string): Candidate[] =>
+    targetsOn(host).flatMap(({ name: taskAddress, port: targetPort }) =>
+      (hostNamed(topology, host)?.containers ?? [])
+        .filter(({ devices }) => devices.some(({ addresses }) => addresses.map(withoutPrefix).includes(taskAddress)))
+        .map(({ id, name }) => ({ to: { host, containerId: id, container: name }, taskAddress, targetPort })),
+    );
+  const remote = targetsOn(entry).flatMap(({ name: meshAddress }) =>
+    topology.hosts
+      .filter((host) => observationOf(host)?.ingressAddresses?.includes(meshAddress))
+      .flatMap(({ name }) => localTo(name).map((candidate) => ({ ...candidate, meshAddress }))),
+  );
+  return [...localTo(entry), ...remote].filter(({ to }) => supportsDiagnosis(topology, to.host));
+}
+
+/** Completes the path with the route on which the probe got furthest. */
+export function withRouteTaken(
+  topology: Topology,
+  way: TracePath,
+  candidates: readonly Candidate[],
+  captures: ReadonlyMap<string, CaptureResult>,
+): TracePath {
+  const saw = (host = '', address = ''): boolean =>
+    captures.get(host)?.hops.some(({ target }) => target === address) === true;
+  // It may have gone to a task that has started since, or to a node that could not be observed.
+  const wentElsewhere = captures
+    .get(way.entry ?? '')
+    ?.hops.some((hop) => hop.way === 'there' && hop.leaving && hop.target !== way.address);
+  const taken =
+    candidates.find(({ to, taskAddress }) => saw(to.host, taskAddress)) ??
+    candidates.find(({ meshAddress }) => saw(way.entry, meshAddress)) ??
+    (wentElsewhere ? undefined : candidates[0]);
+  if (taken === undefined) return way;
+  const { to, ...published } = taken;
+  const encrypted = published.meshAddress !== undefined && hostNamed(topology, to.host)?.encryption?.all === true;
+  return { ...way, to, published, encrypted };
+}

@@ -1,0 +1,64 @@
+import { isFinal, type Network, type Service, type Task } from '../../proto/model/index.ts';
+
+/** PURE. What the managers know about services, which tells a fault from a rollout. All lists are empty outside of a cluster. */
+export interface Workloads {
+  readonly services: readonly Service[];
+  readonly tasks: readonly Task[];
+  readonly networks: readonly Network[];
+}
+
+const taskId = /\.([0-9a-z]{25})$/;
+/** A task without a health check gets traffic before its program listens. */
+const startupMs = 15_000;
+
+export const isServing = ({ status, desiredState }: Task): boolean =>
+  desiredState === 'RUNNING' && status.state === 'RUNNING' && status.healthy;
+
+/** Returns a test of whether a container, by name, belongs to a task that is stopping or gone. */
+export function retirementTest({ tasks }: Workloads): (container: string) => boolean {
+  const active = new Set(
+    tasks
+      .filter(({ desiredState, status }) => !['SHUTDOWN', 'REMOVE'].includes(desiredState) && !isFinal(status.state))
+      .map(({ id }) => id),
+  );
+  return (container) => {
+    const id = taskId.exec(container)?.[1];
+    return id !== undefined && tasks.length > 0 && !active.has(id);
+  };
+}
+
+/** The IDs of new tasks whose network may not be set up yet. */
+export function startingTaskIds({ tasks }: Workloads, nowMs: number): string[] {
+  return tasks
+    .filter(({ status }) => status.state !== 'RUNNING' && nowMs - status.atMs < startupMs)
+    .map(({ id }) => id);
+}
+
+/** Whether the service's tasks are being started, replaced or removed, so that a refused connection is expected. */
+export function isChanging({ tasks }: Workloads, { id, update, removing }: Service, nowMs: number): boolean {
+  if (removing || update.state === 'UPDATING' || update.state === 'ROLLING_BACK') return true;
+  const own = tasks.filter(({ serviceId }) => serviceId === id);
+  const isRecent = ({ status, createdAtMs }: Task): boolean => nowMs - (status.goodSinceMs || createdAtMs) < startupMs;
+  const isStarting = (task: Task): boolean =>
+    task.desiredState === 'RUNNING' && task.nodeId !== '' && !isFinal(task.status.state) && !isServing(task);
+  return lastFailure(own) === undefined && own.some((task) => isStarting(task) || isRecent(task));
+}
+
+/** The task that ended last, if it failed. */
+function lastFailure(tasks: readonly Task[]): Task | undefined {
+  const [last] = tasks.filter(({ status }) => isFinal(status.state)).toSorted((a, b) => b.createdAtMs - a.createdAtMs);
+  return last?.status.state === 'FAILED' || last?.status.state === 'REJECTED' ? last : undefined;
+}
+
+/** Why nothing serves the service. Undefined if a task does. */
+export function noHealthyTask({ tasks }: Workloads, { id, spec }: Service): string | undefined {
+  const own = tasks.filter(({ serviceId }) => serviceId === id);
+  if (own.some(isServing)) return undefined;
+  const start = `service ${spec.name} has no healthy task`;
+  if (spec.mode === 'REPLICATED' && spec.replicas === 0) return `${start}: it is scaled to 0`;
+  const task = lastFailure(own) ?? own.toSorted((a, b) => b.createdAtMs - a.createdAtMs)[0];
+  if (task === undefined) return start;
+  const { state, error, message } = task.status;
+  const detail = (error || message).replaceAll(/\p{Cc}+/gu, ' ').trim();
+  return `${start}: the last one is in state ${state.toLowerCase()}${detail === '' ? '' : ` (${detail})`}; see \`tsctl service ps ${spec.name}\``;
+}

@@ -1,0 +1,154 @@
+import { randomInt } from 'node:crypto';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { deflateRaw, inflateRawSync } from 'node:zlib';
+import type { Log } from '../../../proto/base/index.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import type { History } from '../history.ts';
+import { historyPayloadBytesMax } from '../server-config.ts';
+import { telemetryStream, type TelemetryTopic } from '../streams.ts';
+
+export interface Interval {
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+export interface ArchiveRecord extends Interval {
+  data(): Buffer;
+}
+
+interface Queued extends ArchiveRecord {
+  readonly topic: TelemetryTopic;
+  readonly key: string;
+  readonly id: number;
+}
+
+export type ArchiveStorage = Pick<History, 'append' | 'last' | 'read' | 'hasSpace'>;
+
+/**
+ * JetStream finds messages by the time they were stored. A record stored within this much of its interval is `timely`. The others, from
+ * nodes that were cut off or whose clocks are wrong, are `late`, and every query scans them.
+ */
+const timelyMs = 3 * 60_000;
+const queuedBytesMax = 32 * 1024 * 1024;
+const retryDelayMs = 500;
+const closeTimeoutMs = 1000;
+/** Start, end and ID as doubles, followed by the deflated message. */
+const headerBytes = 24;
+
+export function overlaps(a: Interval, b: Interval): boolean {
+  return a.startMs <= b.endMs && b.startMs <= a.endMs;
+}
+
+/** Compressed records in JetStream, indexed by the interval that they describe. Writes are queued while the server is down. */
+export class Archive {
+  readonly #storage: ArchiveStorage;
+  readonly #log: Log;
+  readonly #queue: Queued[] = [];
+  #queuedBytes = 0;
+  /** Starts at random, so that it does not meet the IDs of earlier processes. */
+  #nextId = randomInt(2 ** 47);
+  #draining: Promise<void> = Promise.resolve();
+  #isClosed = false;
+
+  constructor(storage: ArchiveStorage, log: Log) {
+    this.#storage = storage;
+    this.#log = log;
+  }
+
+  /** Returns false, and drops the record, if the queue is full. */
+  write(topic: TelemetryTopic, key: string, { startMs, endMs }: Interval, data: Buffer): boolean {
+    if (this.#queuedBytes + data.length > queuedBytesMax) return false;
+    this.#queuedBytes += data.length;
+    this.#queue.push({ topic, key, id: this.#nextId++, startMs, endMs, data: () => data });
+    if (this.#queue.length === 1) this.#draining = this.#drain();
+    return true;
+  }
+
+  /** Exactly the records written before this call that overlap the range, in no particular order. The key may be `*`. */
+  read(topic: TelemetryTopic, key: string, range: Interval, signal: AbortSignal): AsyncGenerator<ArchiveRecord> {
+    const queued = this.#queue.filter((one) => one.topic === topic && [one.key, '*'].includes(key));
+    const firstUnstoredId = this.#queue[0]?.id ?? this.#nextId;
+    const isNewer = (id: number): boolean => id >= firstUnstoredId && id < this.#nextId;
+    const stored = this.#scan(topic, key, range, signal);
+    return (async function* () {
+      for await (const record of stored) if (!isNewer(record.id) && overlaps(record, range)) yield record;
+      yield* queued.filter((record) => overlaps(record, range));
+    })();
+  }
+
+  /** The stored record of a key that ends last. */
+  async last(topic: TelemetryTopic, key: string): Promise<ArchiveRecord | undefined> {
+    const lookUp = (arrival: string): Promise<Uint8Array | undefined> =>
+      this.#storage.last(telemetryStream(topic), `ts.history.${topic}.${key}.${arrival}`);
+    const found = await Promise.all(['timely', 'late'].map(lookUp));
+    return found.flatMap((data) => (data === undefined ? [] : parse(data))).toSorted((a, b) => b.endMs - a.endMs)[0];
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.race([this.#draining, sleep(closeTimeoutMs, undefined, { ref: false })]);
+  }
+
+  async *#scan(topic: TelemetryTopic, key: string, range: Interval, signal: AbortSignal): AsyncGenerator<StoredRecord> {
+    const passes = [
+      { arrival: 'timely', sinceMs: Math.max(0, range.startMs - timelyMs), untilMs: range.endMs + timelyMs },
+      { arrival: 'late', sinceMs: 0, untilMs: Infinity },
+    ];
+    try {
+      for (const { arrival, sinceMs, untilMs } of passes) {
+        const subject = `ts.history.${topic}.${key}.${arrival}`;
+        let previousId: number | undefined;
+        for await (const message of this.#storage.read(telemetryStream(topic), subject, { sinceMs, signal })) {
+          if (message === undefined || message.info.timestampNanos / 1e6 > untilMs) break;
+          const record = parse(message.data);
+          // A write that was retried may have been stored twice.
+          if (record.id !== previousId) yield record;
+          previousId = record.id;
+        }
+      }
+    } catch (error) {
+      throw new AppError(
+        'unavailable',
+        "network history is unavailable: the manager's event bus is restarting or its disk is full",
+        error,
+      );
+    }
+  }
+
+  async #drain(): Promise<void> {
+    for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
+      if (await this.#store(next).catch(() => false)) {
+        this.#queue.shift();
+        this.#queuedBytes -= next.data().length;
+      } else if (this.#isClosed) return;
+      else await sleep(retryDelayMs);
+    }
+  }
+
+  /** Returns false if the write should be retried. */
+  async #store(record: Queued): Promise<boolean> {
+    const { topic, key, id, startMs, endMs } = record;
+    if (!(await this.#storage.hasSpace())) return false;
+    const message = Buffer.concat([Buffer.alloc(headerBytes), await promisify(deflateRaw)(record.data())]);
+    [startMs, endMs, id].forEach((value, index) => message.writeDoubleBE(value, 8 * index));
+    const arrival = [startMs, endMs].every((atMs) => Math.abs(Date.now() - atMs) < timelyMs) ? 'timely' : 'late';
+    // The write is verified by reading it back in base64.
+    if (message.length > historyPayloadBytesMax * 0.7)
+      this.#log.warn({ topic }, 'a history record is too large to store');
+    else await this.#storage.append(telemetryStream(topic), `ts.history.${topic}.${key}.${arrival}`, message);
+    return true;
+  }
+}
+
+type StoredRecord = ArchiveRecord & { readonly id: number };
+
+function parse(message: Uint8Array): StoredRecord {
+  const header = new DataView(message.buffer, message.byteOffset, headerBytes);
+  return {
+    startMs: header.getFloat64(0),
+    endMs: header.getFloat64(8),
+    id: header.getFloat64(16),
+    data: () => inflateRawSync(message.subarray(headerBytes)),
+  };
+}

@@ -1,0 +1,44 @@
+import { FlowTotals, type NodeReport } from '../../../proto/model/telemetry.ts';
+
+/** Without a limit, healthy paths would take most of a large cluster's history. */
+const healthyPathsMax = 16;
+
+/** Merges consecutive reports of one node: counts are added, CPU usage is averaged, and the last value of everything else is kept. */
+export function mergeReports(earlier: readonly NodeReport[], last: NodeReport): NodeReport {
+  const reports = [...earlier, last];
+  const sum = (value: (report: NodeReport) => number): number =>
+    reports.reduce((total, report) => total + value(report), 0);
+  const totals = new FlowTotals();
+  for (const report of reports) {
+    for (const flow of report.flows) totals.addFlow(flow);
+    for (const failure of report.dnsFailures) totals.addDnsFailure(failure);
+  }
+  const { flows, dnsFailures, dropped } = totals.limited();
+  const containers = new Map<string, NodeReport['containers'][number]>();
+  for (const sample of reports.flatMap((report) => report.containers)) {
+    const cpuCores = (containers.get(sample.name)?.cpuCores ?? 0) + sample.cpuCores / reports.length;
+    containers.set(sample.name, { ...sample, cpuCores });
+  }
+  return {
+    ...last,
+    startMs: (earlier[0] ?? last).startMs,
+    droppedReports: sum((report) => report.droppedReports),
+    droppedRecords: sum((report) => report.droppedRecords) + dropped,
+    flows,
+    dnsFailures,
+    paths: [
+      ...last.paths.filter(({ state }) => state !== 'up'),
+      ...last.paths.filter(({ state }) => state === 'up').slice(0, healthyPathsMax),
+    ],
+    containers: [...containers.values()],
+    ...(last.stats && {
+      stats: { ...last.stats, cpuCores: sum(({ stats }) => stats?.cpuCores ?? 0) / reports.length },
+    }),
+  };
+}
+
+/** Reports are merged only while this stays the same, so that the history shows when a path failed and recovered. */
+export function mergeKey({ runId, paths, flowWarning }: NodeReport): string {
+  const unhealthy = paths.filter(({ state }) => state !== 'up').map(({ peerNodeId, state }) => peerNodeId + state);
+  return [runId, flowWarning, ...unhealthy.toSorted()].join();
+}

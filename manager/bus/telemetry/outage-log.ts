@@ -1,0 +1,113 @@
+import type { OutageImpact } from '../../../proto/gen/tallship/v1/OutageImpact.ts';
+import type { Flow, FlowPeer, NetworkOutage, NodeReport, PathSample } from '../../../proto/model/telemetry.ts';
+import { decode, encode } from '../../../proto/rpc/index.ts';
+import { overlaps, type Archive, type Interval } from './archive.ts';
+import { groupOutages, sumImpacts } from './group-outages.ts';
+
+export interface OutageLogOptions {
+  readonly archive: Pick<Archive, 'write' | 'read'>;
+  readonly now: () => number;
+  readonly hostnameOf: (nodeId: string) => string | undefined;
+  readonly hasTaskOn: (service: string, nodeId: string) => boolean;
+}
+
+interface Reporter {
+  /** By peer. A failure stays for one report after its end, because unanswered attempts are counted late. */
+  readonly failures: Map<string, NetworkOutage>;
+  readonly reportedUntilMs: number;
+  readonly heardMs: number;
+}
+
+/** After this long without a report, a node's failures are no longer known to last. */
+const silenceMs = 60_000;
+
+/** Derives outages from the reports as they arrive, so that listing a day's outages does not read a day's flows. */
+export class OutageLog {
+  readonly #options: OutageLogOptions;
+  readonly #reporters = new Map<string, Reporter>();
+
+  constructor(options: OutageLogOptions) {
+    this.#options = options;
+  }
+
+  observe(report: NodeReport): void {
+    const previous = this.#reporters.get(report.nodeId);
+    if (previous === undefined && report.paths.every(({ state }) => state === 'up')) return;
+    const failures = previous?.failures ?? new Map<string, NetworkOutage>();
+    const paths = worstPaths(report);
+    for (const path of paths.values()) if (path.state !== 'up') this.#noteFailure(failures, report, path);
+    const failed = report.flows.filter(({ unanswered, stalled }) => unanswered + stalled > 0);
+    // Once a node is marked down, its tasks leave their virtual IPs, which refuse connections if they have no others.
+    const refused = report.flows.filter(
+      (flow) => flow.refused > 0 && flow.destination.nodeId === '' && flow.via === 'vip',
+    );
+    for (const [peerId, failure] of failures) {
+      const impacts = [
+        ...failed.filter(({ destination }) => destination.nodeId === peerId).map((flow) => ({ ...flow, refused: 0 })),
+        ...refused.filter(({ destination }) => this.#options.hasTaskOn(destination.service, peerId)),
+      ].map(impactOf);
+      failure.impacts = sumImpacts([...failure.impacts, ...impacts]);
+      const path = paths.get(peerId);
+      if (failure.endMs !== 0) {
+        this.#store(failure);
+        failures.delete(peerId);
+      } else if (path?.state !== failure.state) {
+        failure.endMs = Math.max(failure.startMs, path?.sinceMs || (previous?.reportedUntilMs ?? report.startMs));
+      }
+    }
+    if (failures.size === 0) this.#reporters.delete(report.nodeId);
+    else this.#reporters.set(report.nodeId, { failures, reportedUntilMs: report.endMs, heardMs: this.#options.now() });
+  }
+
+  async list(range: Interval, signal: AbortSignal): Promise<NetworkOutage[]> {
+    const failures = [...this.#reporters.values()].flatMap((reporter) => [...reporter.failures.values()]);
+    for await (const record of this.#options.archive.read('outage', 'path', { startMs: 0, endMs: Infinity }, signal)) {
+      failures.push(decode('NetworkOutage', record.data()));
+    }
+    // After a crash, the last minute of reports is observed again.
+    const unique = new Map(
+      failures.toReversed().map((one) => [JSON.stringify([one.paths, one.startMs, one.endMs]), one]),
+    );
+    return groupOutages([...unique.values()]).filter(({ startMs, endMs }) =>
+      overlaps({ startMs, endMs: endMs || Infinity }, range),
+    );
+  }
+
+  /** Stores the failures of nodes not heard from since the given time. One that turns out to last is joined with its continuation. */
+  flush(heardBeforeMs: number = this.#options.now() - silenceMs): void {
+    for (const [nodeId, { failures, reportedUntilMs, heardMs }] of this.#reporters) {
+      if (heardMs >= heardBeforeMs) continue;
+      for (const failure of failures.values()) this.#store({ ...failure, endMs: failure.endMs || reportedUntilMs });
+      this.#reporters.delete(nodeId);
+    }
+  }
+
+  #noteFailure(failures: Reporter['failures'], report: NodeReport, { peerNodeId, state, sinceMs }: PathSample): void {
+    const known = failures.get(peerNodeId);
+    const peerHostname = this.#options.hostnameOf(peerNodeId);
+    if (peerHostname === undefined || (known?.state === state && known.endMs === 0)) return;
+    const startMs = sinceMs || report.startMs;
+    // The first lost probes of a cut can look like partial loss.
+    const isSuperseded = known !== undefined && known.startMs >= startMs;
+    if (known !== undefined && !isSuperseded) this.#store({ ...known, endMs: known.endMs || startMs });
+    const paths = [{ nodeId: report.nodeId, hostname: report.hostname, peerNodeId, peerHostname }];
+    failures.set(peerNodeId, { startMs, endMs: 0, state, paths, impacts: isSuperseded ? known.impacts : [] });
+  }
+
+  #store(failure: NetworkOutage): void {
+    this.#options.archive.write('outage', 'path', failure, encode('NetworkOutage', failure));
+  }
+}
+
+/** By peer. Of a clear and an encrypted path, the worse one counts, or else the one that changed last. */
+function worstPaths({ paths }: NodeReport): Map<string, PathSample> {
+  const severity = ({ state }: PathSample): number => ['up', 'lossy', 'down'].indexOf(state);
+  return new Map(
+    paths.toSorted((a, b) => severity(a) - severity(b) || a.sinceMs - b.sinceMs).map((path) => [path.peerNodeId, path]),
+  );
+}
+
+function impactOf({ source, destination, refused, unanswered, stalled }: Flow): OutageImpact {
+  const nameOf = ({ service, name, kind }: FlowPeer): string => service || name || kind;
+  return { source: nameOf(source), destination: nameOf(destination), refused, unanswered, stalled };
+}

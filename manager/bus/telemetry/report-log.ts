@@ -1,0 +1,123 @@
+import { Readable } from 'node:stream';
+import type { ReadReportsRequest } from '../../../proto/gen/tallship/v1/ReadReportsRequest.ts';
+import type { ReportBatch } from '../../../proto/gen/tallship/v1/ReportBatch.ts';
+import { reportSubject, resendSubject, type NodeReport, type ReportKind } from '../../../proto/model/telemetry.ts';
+import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
+import { overlaps, type Archive, type Interval } from './archive.ts';
+import { NodeReports, reportId, unpackReport, type PackedReport } from './node-reports.ts';
+import { ReportSequence } from './report-sequence.ts';
+
+export interface ReportLogOptions {
+  readonly kind: ReportKind;
+  readonly archive: Archive;
+  readonly now: () => number;
+  readonly publish: (subject: string, data: Uint8Array) => void;
+  /** Undefined for a node that is not a member. */
+  readonly hostnameOf: (nodeId: string) => string | undefined;
+  /** Gets each node's reports once and in order. */
+  readonly onReport?: (report: NodeReport) => void;
+}
+
+const detailBytesMax = 16 * 1024 * 1024;
+const followerBacklogMax = 10_000;
+
+/** Receives one kind of report from all nodes, and answers queries from memory and the archive. */
+export class ReportLog {
+  readonly #options: ReportLogOptions;
+  readonly #nodes = new Map<string, { readonly sequence: ReportSequence; readonly reports: NodeReports }>();
+  readonly #loading = new Set<string>();
+  readonly #followers = new Set<Readable>();
+
+  constructor(options: ReportLogOptions) {
+    this.#options = options;
+  }
+
+  /** `nodeId` is authenticated by the subject. A report that cannot be processed now is resent later. */
+  async receive(nodeId: string, data: Uint8Array): Promise<void> {
+    const { hostnameOf, now, onReport } = this.#options;
+    const hostname = hostnameOf(nodeId);
+    if (hostname === undefined || this.#loading.has(nodeId)) return;
+    const received = decode('NodeReport', data);
+    if (!this.#nodes.has(nodeId)) await this.#load(nodeId);
+    const node = this.#nodes.get(nodeId);
+    const droppedReports = node?.sequence.accept(received, now());
+    if (node === undefined || droppedReports === undefined) return;
+    const report = { ...received, nodeId, hostname, droppedReports };
+    const packed = node.reports.add(report, now());
+    onReport?.(report);
+    for (const follower of this.#followers) {
+      if (follower.push(packed)) continue;
+      this.#followers.delete(follower);
+      follower.push(null);
+    }
+  }
+
+  async *read({ sinceMs, untilMs, follow }: ReadReportsRequest, signal: AbortSignal): AsyncGenerator<ReportBatch> {
+    const range = { startMs: sinceMs, endMs: untilMs || Infinity };
+    const live = new Readable({ objectMode: true, highWaterMark: followerBacklogMax, read: () => undefined, signal });
+    live.on('error', () => this.#followers.delete(live));
+    if (follow) this.#followers.add(live);
+    try {
+      for await (const report of sinceMs === 0 ? this.#latest(range) : this.#stored(range, signal)) {
+        yield { reports: [report], caughtUp: false };
+      }
+      yield { reports: [], caughtUp: true };
+      if (!follow) return;
+      for await (const report of live as AsyncIterable<PackedReport>) {
+        if (overlaps(report, range)) yield { reports: [unpackReport(report)], caughtUp: false };
+      }
+      throw new AppError('failedPrecondition', 'the client reads reports more slowly than the nodes produce them');
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    } finally {
+      this.#followers.delete(live);
+      live.destroy();
+    }
+  }
+
+  /** Call every few seconds. */
+  expire(): void {
+    for (const [nodeId, { reports }] of this.#nodes) {
+      reports.expire(this.#options.now(), detailBytesMax / this.#nodes.size);
+      if (this.#options.hostnameOf(nodeId) !== undefined) continue;
+      reports.flush();
+      this.#nodes.delete(nodeId);
+    }
+  }
+
+  flush(): void {
+    for (const { reports } of this.#nodes.values()) reports.flush();
+  }
+
+  #latest(range: Interval): Iterable<NodeReport> {
+    const latest = [...this.#nodes.values()].flatMap(({ reports }) => reports.latest ?? []);
+    return latest
+      .filter((report) => overlaps(report, range))
+      .values()
+      .map(unpackReport);
+  }
+
+  async *#stored(range: Interval, signal: AbortSignal): AsyncGenerator<NodeReport> {
+    const recent = [...this.#nodes.values()].flatMap(({ reports }) => reports.recent());
+    const covered = new Set(recent.map(({ id }) => id));
+    for await (const record of this.#options.archive.read(this.#options.kind, '*', range, signal)) {
+      const report = decode('NodeReport', record.data());
+      if (!covered.has(reportId(report))) yield report;
+    }
+    for (const report of recent) if (overlaps(report, range)) yield unpackReport(report);
+  }
+
+  /** Continues after the last archived report, so the node resends what an earlier process held only in memory. */
+  async #load(nodeId: string): Promise<void> {
+    const { kind, archive, publish } = this.#options;
+    this.#loading.add(nodeId);
+    const last = await archive.last(kind, nodeId).finally(() => this.#loading.delete(nodeId));
+    const subject = reportSubject(kind, nodeId);
+    this.#nodes.set(nodeId, {
+      sequence: new ReportSequence(last && decode('NodeReport', last.data()), (runId, fromSequence) =>
+        publish(resendSubject(nodeId), encode('ResendRequest', { subject, runId, fromSequence })),
+      ),
+      reports: new NodeReports((merged) => archive.write(kind, nodeId, merged, encode('NodeReport', merged))),
+    });
+  }
+}

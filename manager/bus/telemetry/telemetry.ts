@@ -1,0 +1,64 @@
+import type { Clock, Log } from '../../../proto/base/index.ts';
+import { reportSubject } from '../../../proto/model/telemetry.ts';
+import type { Store } from '../../store/index.ts';
+import type { History } from '../history.ts';
+import { Archive } from './archive.ts';
+import { OutageLog } from './outage-log.ts';
+import { ReportLog } from './report-log.ts';
+import { TopologyLog } from './topology-log.ts';
+
+const expiryPeriodMs = 15_000;
+
+/** This manager's record of flows, statistics, outages and topology. */
+export class Telemetry {
+  readonly flow: ReportLog;
+  readonly stat: ReportLog;
+  readonly outages: OutageLog;
+  readonly topology: TopologyLog;
+  readonly #archive: Archive;
+  readonly #expiry: NodeJS.Timeout;
+
+  constructor(history: History, { store, clock, log }: { store: Store; clock: Clock; log: Log }) {
+    const archive = new Archive(history, log);
+    const ports = {
+      archive,
+      now: (): number => clock.now(),
+      publish: (subject: string, data: Uint8Array): void => history.publish(subject, data),
+      hostnameOf: (nodeId: string): string | undefined => store.view().get('NODE', nodeId)?.description.hostname,
+    };
+    this.#archive = archive;
+    this.outages = new OutageLog({
+      ...ports,
+      hasTaskOn: (service, nodeId) =>
+        store
+          .view()
+          .tasksOfNode(nodeId)
+          .some(({ serviceName, status }) => serviceName === service && status.state === 'RUNNING'),
+    });
+    this.flow = new ReportLog({ ...ports, kind: 'flow', onReport: (report) => this.outages.observe(report) });
+    this.stat = new ReportLog({ ...ports, kind: 'stat' });
+    this.topology = new TopologyLog({ archive, store, clock, log });
+    for (const kind of ['flow', 'stat'] as const) {
+      history.subscribe(reportSubject(kind, '*'), (subject, data) => {
+        const [, , nodeId = ''] = subject.split('.');
+        this[kind]
+          .receive(nodeId, data)
+          .catch((error: unknown) => log.debug({ err: error, subject }, 'skipped a report'));
+      });
+    }
+    this.#expiry = setInterval(() => {
+      this.flow.expire();
+      this.stat.expire();
+      this.outages.flush();
+    }, expiryPeriodMs).unref();
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.#expiry);
+    await this.topology.stop();
+    this.outages.flush(Infinity);
+    this.flow.flush();
+    this.stat.flush();
+    await this.#archive.close();
+  }
+}

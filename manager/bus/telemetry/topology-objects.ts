@@ -1,0 +1,75 @@
+import type { ObjectInput } from '../../../proto/gen/tallship/v1/Object.ts';
+import { isFinal, type ObjectOfKind } from '../../../proto/model/index.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+
+export const topologyKinds = ['CLUSTER', 'NODE', 'SERVICE', 'TASK', 'NETWORK', 'ENDPOINT'] as const;
+export type TopologyKind = (typeof topologyKinds)[number];
+
+/** Fields are listed, not omitted: the history is not encrypted, and must never get environment variables, logins or keys. */
+const projections: { readonly [K in TopologyKind]: (object: ObjectOfKind[K]) => ObjectInput | undefined } = {
+  CLUSTER: ({ id, spec }) => ({ cluster: { id, spec: pick(spec, 'dataPathEncryption') } }),
+  NODE: (node) => ({
+    node: {
+      ...pick(node, 'id', 'status', 'manager'),
+      spec: pick(node.spec, 'role', 'availability', 'labels'),
+      description: pick(node.description, 'hostname', 'resources', 'version'),
+      network: pick(node.network, 'vtepAddress', 'vtepPort', 'ingressIpv4'),
+    },
+  }),
+  SERVICE: (service) => ({
+    service: {
+      ...pick(service, 'id', 'specVersion', 'update', 'virtualAddresses', 'ports', 'removing'),
+      spec: {
+        ...pick(service.spec, 'name', 'mode', 'replicas'),
+        labels: pick(service.spec.labels, stackLabel),
+        task: { ...pick(service.spec.task, 'networks'), container: pick(service.spec.task.container, 'image') },
+      },
+    },
+  }),
+  TASK: (task) =>
+    isFinal(task.status.state)
+      ? undefined
+      : {
+          task: {
+            ...pick(task, 'id', 'serviceId', 'serviceName', 'slot', 'nodeId', 'specVersion', 'desiredState'),
+            status: pick(task.status, 'state', 'atMs', 'message', 'healthy', 'ports'),
+          },
+        },
+  NETWORK: (network) => ({
+    network: {
+      ...pick(network, 'id', 'vni', 'subnets', 'encrypted', 'removing'),
+      spec: pick(network.spec, 'name', 'driver', 'internal'),
+    },
+  }),
+  ENDPOINT: (endpoint) =>
+    endpoint.released
+      ? undefined
+      : {
+          endpoint: pick(
+            endpoint,
+            'id',
+            'networkId',
+            'taskId',
+            'serviceId',
+            'nodeId',
+            'ipv4',
+            'ipv6',
+            'mac',
+            'containerName',
+          ),
+        },
+};
+
+/** Undefined for an object that is no longer part of the topology. */
+export function topologyObject<K extends TopologyKind>(
+  kind: K,
+  object: ObjectOfKind[K] | undefined,
+): ObjectInput | undefined {
+  return object && projections[kind](object);
+}
+
+function pick<T, Key extends keyof T>(object: T, ...keys: Key[]): Pick<T, Key> {
+  const picked = {} as Pick<T, Key>;
+  for (const key of keys) if (object[key] !== undefined) picked[key] = object[key];
+  return picked;
+}

@@ -1,0 +1,55 @@
+import { once } from 'node:events';
+import { openSync, readFileSync, readlinkSync } from 'node:fs';
+import { flushCompileCache } from 'node:module';
+import { createServer, type Server } from 'node:net';
+import { createSigningRequest } from '../proto/rpc/certificates.ts';
+import { splitAddress } from '../proto/rpc/direct.ts';
+import type { ManagerConfig } from './config.ts';
+
+const firstUnprivilegedPort = 1024;
+
+/**
+ * Becomes the manager's user for good, before any state or network input is read. The programs and the state may be below directories that
+ * only root can enter, so all code is loaded first, and the returned configuration reaches the state through open descriptors.
+ */
+export async function dropPrivileges(
+  config: ManagerConfig,
+): Promise<{ readonly config: ManagerConfig; readonly boundPort?: Server | undefined }> {
+  const { sandbox } = config;
+  if (sandbox === undefined) return { config };
+  // Loads the X.509 library, which is imported on first use.
+  await createSigningRequest();
+  // Root runs code from this cache, so the manager's user cannot write to it.
+  flushCompileCache();
+  const boundPort = await bindPrivilegedPort(config.listenAddress);
+  const hold = (directory: string): string => `/proc/self/fd/${openSync(directory, 'r')}`;
+  const held = { stateDirectory: hold(config.stateDirectory), busDirectory: hold(config.busDirectory) };
+  process.chdir(sandbox.directory);
+  process.umask(0o077);
+  process.setgroups?.([]);
+  process.setgid?.(sandbox.gid);
+  process.setuid?.(sandbox.uid);
+  if (!/^CapPrm:\s0+$/m.test(readFileSync('/proc/self/status', 'utf8'))) {
+    throw new Error("tsmanager kept its capabilities after changing user; remove SecureBits= from the agent's unit");
+  }
+  return { config: { ...config, ...held }, boundPort };
+}
+
+async function bindPrivilegedPort(listenAddress: string): Promise<Server | undefined> {
+  const address = splitAddress(listenAddress);
+  if (address.port >= firstUnprivilegedPort) return undefined;
+  const server = createServer((socket) => socket.destroy());
+  await once(server.listen(address), 'listening');
+  return server;
+}
+
+/** Replaces descriptor paths in a message with the paths that an operator knows. */
+export function withRealPaths(message: string): string {
+  return message.replaceAll(/\/proc\/self\/(fd\/\d+|cwd)/g, (path) => {
+    try {
+      return readlinkSync(path);
+    } catch {
+      return path;
+    }
+  });
+}

@@ -1,0 +1,97 @@
+// @ts-nocheck
+// Original file: telemetry.proto
+
+import type { FlowPeerInput as _tallship_v1_FlowPeerInput, FlowPeer as _tallship_v1_FlowPeer } from '../../tallship/v1/FlowPeer.ts';
+import type { Long } from '@grpc/proto-loader';
+
+/**
+ * Traffic from one address to one port during the report's interval. The source's node reports it if the source is a container, and
+ * otherwise the destination's node does, so flows from all nodes can be added up.
+ */
+export interface FlowInput {
+  'source'?: (_tallship_v1_FlowPeerInput);
+  /**
+   * The task that load balancing chose, if there was one.
+   */
+  'destination'?: (_tallship_v1_FlowPeerInput);
+  /**
+   * `tcp`, `udp`, `icmp`, `sctp`, or a protocol number.
+   */
+  'protocol'?: (string);
+  'port'?: (number);
+  /**
+   * The network's name; empty for traffic that enters or leaves the container networks.
+   */
+  'network'?: (string);
+  /**
+   * `vip`, `published` (a published port, including the routing mesh), or empty.
+   */
+  'via'?: (string);
+  /**
+   * New connections, including failed attempts.
+   */
+  'connections'?: (number | string | Long);
+  /**
+   * From and to the source, including IP headers.
+   */
+  'bytesSent'?: (number | string | Long);
+  'bytesReceived'?: (number | string | Long);
+  /**
+   * Attempts rejected with a TCP reset or an ICMP error.
+   */
+  'refused'?: (number | string | Long);
+  /**
+   * Attempts without a reply, counted up to one interval after they were made.
+   */
+  'unanswered'?: (number | string | Long);
+  /**
+   * Packets sent on established TCP connections in an interval in which nothing came back.
+   */
+  'stalled'?: (number | string | Long);
+}
+
+/**
+ * Traffic from one address to one port during the report's interval. The source's node reports it if the source is a container, and
+ * otherwise the destination's node does, so flows from all nodes can be added up.
+ */
+export interface Flow {
+  'source': (_tallship_v1_FlowPeer);
+  /**
+   * The task that load balancing chose, if there was one.
+   */
+  'destination': (_tallship_v1_FlowPeer);
+  /**
+   * `tcp`, `udp`, `icmp`, `sctp`, or a protocol number.
+   */
+  'protocol': (string);
+  'port': (number);
+  /**
+   * The network's name; empty for traffic that enters or leaves the container networks.
+   */
+  'network': (string);
+  /**
+   * `vip`, `published` (a published port, including the routing mesh), or empty.
+   */
+  'via': (string);
+  /**
+   * New connections, including failed attempts.
+   */
+  'connections': (number);
+  /**
+   * From and to the source, including IP headers.
+   */
+  'bytesSent': (number);
+  'bytesReceived': (number);
+  /**
+   * Attempts rejected with a TCP reset or an ICMP error.
+   */
+  'refused': (number);
+  /**
+   * Attempts without a reply, counted up to one interval after they were made.
+   */
+  'unanswered': (number);
+  /**
+   * Packets sent on established TCP connections in an interval in which nothing came back.
+   */
+  'stalled': (number);
+}

@@ -1,0 +1,20 @@
+// @ts-nocheck
+// Original file: telemetry.proto
+
+import type { Long } from '@grpc/proto-loader';
+
+export interface ListOutagesRequestInput {
+  'sinceMs'?: (number | string | Long);
+  /**
+   * 0 for no limit.
+   */
+  'untilMs'?: (number | string | Long);
+}
+
+export interface ListOutagesRequest {
+  'sinceMs': (number);
+  /**
+   * 0 for no limit.
+   */
+  'untilMs': (number);
+}

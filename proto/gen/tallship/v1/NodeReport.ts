@@ -1,0 +1,107 @@
+// @ts-nocheck
+// Original file: telemetry.proto
+
+import type { FlowInput as _tallship_v1_FlowInput, Flow as _tallship_v1_Flow } from '../../tallship/v1/Flow.ts';
+import type { DnsFailureInput as _tallship_v1_DnsFailureInput, DnsFailure as _tallship_v1_DnsFailure } from '../../tallship/v1/DnsFailure.ts';
+import type { PathSampleInput as _tallship_v1_PathSampleInput, PathSample as _tallship_v1_PathSample } from '../../tallship/v1/PathSample.ts';
+import type { NodeStatsInput as _tallship_v1_NodeStatsInput, NodeStats as _tallship_v1_NodeStats } from '../../tallship/v1/NodeStats.ts';
+import type { ContainerStatsInput as _tallship_v1_ContainerStatsInput, ContainerStats as _tallship_v1_ContainerStats } from '../../tallship/v1/ContainerStats.ts';
+import type { Long } from '@grpc/proto-loader';
+
+/**
+ * What a node observed in one interval. Agents publish one every 5 seconds on `ts.flow.<node>.report` and on `ts.stat.<node>`. After a
+ * few minutes, managers serve them merged into intervals of up to a minute.
+ */
+export interface NodeReportInput {
+  'nodeId'?: (string);
+  'hostname'?: (string);
+  /**
+   * By the node's clock.
+   */
+  'startMs'?: (number | string | Long);
+  'endMs'?: (number | string | Long);
+  /**
+   * Changes when the agent restarts.
+   */
+  'runId'?: (string);
+  /**
+   * Counts from 1 for each run and subject. A merged report has the number of its last part.
+   */
+  'sequence'?: (number | string | Long);
+  /**
+   * The oldest report that the agent can still resend.
+   */
+  'oldestSequence'?: (number | string | Long);
+  /**
+   * Reports before this one that the agent had to discard before this manager received them.
+   */
+  'droppedReports'?: (number | string | Long);
+  'flows'?: (_tallship_v1_FlowInput)[];
+  'dnsFailures'?: (_tallship_v1_DnsFailureInput)[];
+  /**
+   * Only measured paths. A merged report keeps all unhealthy paths and at most 16 healthy ones.
+   */
+  'paths'?: (_tallship_v1_PathSampleInput)[];
+  /**
+   * Connections, flows and lookups that were not recorded because a table was full.
+   */
+  'droppedRecords'?: (number | string | Long);
+  /**
+   * Why this node records no flows, or not all of them.
+   */
+  'flowWarning'?: (string);
+  /**
+   * Only on `ts.stat`.
+   */
+  'stats'?: (_tallship_v1_NodeStatsInput);
+  'containers'?: (_tallship_v1_ContainerStatsInput)[];
+}
+
+/**
+ * What a node observed in one interval. Agents publish one every 5 seconds on `ts.flow.<node>.report` and on `ts.stat.<node>`. After a
+ * few minutes, managers serve them merged into intervals of up to a minute.
+ */
+export interface NodeReport {
+  'nodeId': (string);
+  'hostname': (string);
+  /**
+   * By the node's clock.
+   */
+  'startMs': (number);
+  'endMs': (number);
+  /**
+   * Changes when the agent restarts.
+   */
+  'runId': (string);
+  /**
+   * Counts from 1 for each run and subject. A merged report has the number of its last part.
+   */
+  'sequence': (number);
+  /**
+   * The oldest report that the agent can still resend.
+   */
+  'oldestSequence': (number);
+  /**
+   * Reports before this one that the agent had to discard before this manager received them.
+   */
+  'droppedReports': (number);
+  'flows': (_tallship_v1_Flow)[];
+  'dnsFailures': (_tallship_v1_DnsFailure)[];
+  /**
+   * Only measured paths. A merged report keeps all unhealthy paths and at most 16 healthy ones.
+   */
+  'paths': (_tallship_v1_PathSample)[];
+  /**
+   * Connections, flows and lookups that were not recorded because a table was full.
+   */
+  'droppedRecords': (number);
+  /**
+   * Why this node records no flows, or not all of them.
+   */
+  'flowWarning': (string);
+  /**
+   * Only on `ts.stat`.
+   */
+  'stats'?: (_tallship_v1_NodeStats);
+  'containers': (_tallship_v1_ContainerStats)[];
+}

@@ -1,0 +1,18 @@
+// @ts-nocheck
+// Original file: telemetry.proto
+
+import type { NetworkOutageInput as _tallship_v1_NetworkOutageInput, NetworkOutage as _tallship_v1_NetworkOutage } from '../../tallship/v1/NetworkOutage.ts';
+
+export interface OutageListInput {
+  /**
+   * Oldest first.
+   */
+  'outages'?: (_tallship_v1_NetworkOutageInput)[];
+}
+
+export interface OutageList {
+  /**
+   * Oldest first.
+   */
+  'outages': (_tallship_v1_NetworkOutage)[];
+}

@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: encryption.proto
+
+
+export interface RotateKeysResponseInput {
+}
+
+export interface RotateKeysResponse {
+}

@@ -1,0 +1,9 @@
+// @ts-nocheck
+// Original file: encryption.proto
+
+
+export interface UseDataKeyResponseInput {
+}
+
+export interface UseDataKeyResponse {
+}

@@ -1,0 +1,27 @@
+/** What an agent has measured on the data path to one peer. */
+export interface PathHealth {
+  /** The peer. */
+  readonly nodeId: string;
+  readonly vtep: string;
+  /** The path through WireGuard. A peer can have both a clear and an encrypted path. */
+  readonly encrypted: boolean;
+  /** `unknown`: not measured yet, or the peer cannot answer probes. It is neither healthy nor a fault. */
+  readonly state: 'up' | 'lossy' | 'down' | 'unknown';
+  /** When the state began, in Unix time. For `down`, this is when the first unanswered probe was sent. */
+  readonly sinceMs: number;
+  /** The number of recent probes behind `loss`. */
+  readonly sent: number;
+  /** The share of them that got no reply, from 0 to 1. */
+  readonly loss: number;
+  /** Round-trip time: the median over recent rounds. Absent without a reply. */
+  readonly rttMs?: number;
+  /** The largest IP packet that passes between the tunnel endpoints. Absent until it is measured. */
+  readonly mtu?: number;
+  /** Present if larger packets were dropped without an ICMP error. `repaired`: the kernel now uses `mtu`. */
+  readonly blackHole?: 'repaired' | 'unrepaired';
+}
+
+/** Whether measured loss counts as a fault. A single lost probe never does. */
+export function isLossy({ sent, loss }: Pick<PathHealth, 'sent' | 'loss'>): boolean {
+  return Math.round(sent * loss) >= 2;
+}

@@ -1,0 +1,23 @@
+import { zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+import type { FeedPage, FeedPageInput } from '../gen/tallship/v1/FeedPage.ts';
+import type { NetworkEndpoint } from '../gen/tallship/v1/NetworkEndpoint.ts';
+import { decode, encode } from './protocol.ts';
+
+/** The feed of all nodes' addresses. Every other feed is named by a network id, or `meshNetworkId`. */
+export const nodesFeed = 'nodes';
+
+export function encodeFeedPage(page: FeedPageInput): Buffer {
+  // Copied, because the result is a view of a 16 KiB chunk however small it is.
+  return Buffer.from(zstdCompressSync(encode('FeedPage', page)));
+}
+
+/** Turns `readyIds` into whole endpoints, given those that are `known` before this page. */
+export function decodeFeedPage(bytes: Uint8Array, known: ReadonlyMap<string, NetworkEndpoint> = new Map()): FeedPage {
+  const page = decode('FeedPage', zstdDecompressSync(bytes));
+  page.endpoints.push(...page.readyIds.flatMap((id) => known.get(id) ?? []).map(asReady));
+  return page;
+}
+
+export function asReady({ starting: _starting, ...endpoint }: NetworkEndpoint): NetworkEndpoint {
+  return { ...endpoint, ready: true };
+}

@@ -1,0 +1,22 @@
+import { AppError } from '../rpc/error.ts';
+
+/** Bounds on the time and memory that a template can take. deploy/docs/limits.md lists them. */
+export const limits = { blockDepth: 500, actionTokens: 1000, characters: 32 << 20 } as const;
+
+/** What one step of evaluation or one list item counts as, in characters. */
+export const stepCost = 32;
+
+/** Call it before building a text of this length. */
+export function checkLength(characters: number): void {
+  if (characters <= limits.characters) return;
+  throw new AppError('invalid', `template: rendering takes too many steps or more than ${limits.characters >> 20} MiB`);
+}
+
+/** Counts the work of one rendering. */
+export class Budget {
+  #spent = 0;
+
+  step(characters: number): void {
+    checkLength((this.#spent += stepCost + characters));
+  }
+}

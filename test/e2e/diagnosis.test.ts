@@ -1,0 +1,130 @@
+import assert from 'node:assert/strict';
+import { after, before, test } from 'node:test';
+import { down } from '../../deploy/lab/index.ts';
+import { pushImage } from '../../deploy/stacks/push-image.ts';
+import { deploy, eventually, listServices, onHost, openOwnCluster, replicasOf, tryTsctl, tsctl } from './cluster.ts';
+import type { Cluster } from './cluster.ts';
+import { faults, rule } from './diagnosis-faults.ts';
+import type { Fault } from './diagnosis-faults.ts';
+
+/** The faults change firewalls, sysctls and addresses, so they get a cluster of their own. */
+let cluster: Cluster;
+let variables: string[] = [];
+
+const on = (host: string): object => ({ placement: { constraints: [`node.hostname == ${host}`] } });
+const enter = (namespace = ''): string => `nsenter --net=/run/tallship/network/namespaces/${namespace}`;
+const shell = (host: string, script: string): Promise<string> =>
+  onHost(cluster, host, ['env', ...variables, 'sh', '-ec', script]);
+
+before(async () => {
+  cluster = await openOwnCluster('diagnosis', { hostCount: 2, managerCount: 1 });
+  const command = ['busybox', 'httpd', '-f', '-p', '80', '-h', '/bin'];
+  await pushImage(cluster.lab, { name: 'test/box:1', programs: [], command, exposedPorts: [] });
+  const box = { image: cluster.image, init: true };
+  await deploy(cluster, 'd', {
+    networks: { inner: { internal: true } },
+    services: {
+      client: { ...box, command: ['busybox', 'sleep', '3600'], deploy: on('h1') },
+      server: { ...box, ports: ['8107:80'], deploy: on('h2') },
+      apart: { ...box, networks: ['inner'], deploy: on('h1') },
+      idle: { ...box, deploy: { replicas: 0 } },
+    },
+  });
+  const [client, server] = await Promise.all(
+    ['d_client', 'd_server'].map(async (name) => (await replicasOf(cluster, name))[0]?.task.status.containerId),
+  );
+  const vip = (await listServices(cluster)).find(({ spec }) => spec.name === 'd_server')?.virtualAddresses[0];
+  const address = /inet ([\d.]+)/.exec(await shell('h2', `${enter(server)} ip addr show eth0`))?.[1];
+  variables = [
+    `IN_CLIENT=${enter(client)}`,
+    `IN_SERVER=${enter(server)}`,
+    `IN_OVERLAY=${enter(`overlay-${vip?.networkId}`)}`,
+    `VIP=${vip?.ipv4}`,
+    `SERVER=${address}`,
+  ];
+  await expectEventually('topology', /^0: .*2 of 2 up/s);
+});
+after(() => down(cluster.lab));
+
+async function ask(command: string): Promise<string> {
+  const { code, stdout, stderr } = await tryTsctl(cluster, ['network', ...command.split(' ')]);
+  return `${code}: ${stdout}${stderr}`;
+}
+
+function expectEventually(command: string, expected: RegExp): Promise<void> {
+  return eventually(`network ${command} matches`, async () => {
+    assert.match(await ask(command), expected);
+    return true;
+  });
+}
+
+async function during({ on: host = '', inject, undo }: Partial<Fault>, body: () => Promise<unknown>): Promise<void> {
+  if (inject !== undefined) await shell(host, inject);
+  try {
+    await body();
+  } finally {
+    if (undo !== undefined) await shell(host, undo);
+  }
+}
+
+function expectAll(expect: Fault['expect']): Promise<unknown> {
+  return Promise.all(
+    Object.entries(expect).map(async ([command, expected]) => assert.match(await ask(command), expected)),
+  );
+}
+
+test('a healthy cluster raises no alarm, even if a host drops all ICMP', () =>
+  during(rule('h2', 'INPUT -p icmp -j DROP'), () =>
+    expectAll({
+      check: /^0: all answer.*2 of 2 up.*2 of 2 work, 2 tested with full-size.*2 of 2 accept connections/s,
+      'trace d_client server:80': /^0: .*100 of 100 probes answered, round trip \S+ ms, packets up to 1450 bytes pass/s,
+    }),
+  ));
+
+for (const fault of faults) {
+  test(`${fault.repaired ? 'repairs' : 'names'} ${fault.name}`, () =>
+    during(fault, async () => {
+      if (!fault.repaired) await expectAll(fault.expect);
+      else for (const [command, expected] of Object.entries(fault.expect)) await expectEventually(command, expected);
+    }));
+}
+
+test('traces leave no nftables table behind', async () => {
+  assert.doesNotMatch(await shell('h1', 'nft list tables; $IN_CLIENT nft list tables'), /tallship-trace/);
+});
+
+test('a rollout raises no alarm', async () => {
+  const outputs: string[] = [];
+  await tsctl(cluster, ['service', 'update', '--replicas', '3', '--publish-add', '8109:80', 'd_idle']);
+  await tsctl(cluster, ['service', 'update', '--detach', '--force', '--update-monitor', '1s', 'd_idle']);
+  await eventually('the rollout has ended', async () => {
+    outputs.push(...(await Promise.all(['check', 'topology', 'trace d_idle idle'].map(ask))));
+    return (await listServices(cluster)).some(({ update }) => update.state === 'UPDATE_COMPLETED');
+  });
+  for (const output of outputs) assert.match(output, /^0: /);
+  await tsctl(cluster, ['service', 'rm', 'd_idle']);
+});
+
+test('an MTU black hole is repaired without a command, and then reported', () =>
+  during(rule('router', 'FORWARD ! -p tcp -m length --length 1401: -j DROP'), async () => {
+    // With segmentation offload, the router would see packets far above any MTU.
+    for (const host of cluster.hosts) await shell(host, 'ip link set eth0 gso_max_segs 1');
+    await eventually(
+      'a large download succeeds',
+      async () => (await shell('h1', '$IN_CLIENT curl -fsm 3 -o /dev/null $VIP/busybox')) === '',
+    );
+    await expectAll({ topology: /^0: .*h2 to h1: 1400 bytes \(MTU black hole, repaired\)/s });
+  }));
+
+test('names a failed WireGuard handshake, and shows encryption once it works', async () => {
+  await during(rule('router', 'FORWARD -p udp --dport 4790 -j DROP'), async () => {
+    await tsctl(cluster, ['cluster', 'update', '--data-path-encryption', 'on']);
+    await expectEventually(
+      'trace d_client server:80',
+      /^1: .*WireGuard handshake with h2 at \S+ failed: WireGuard \(4790\/udp\).*answers other traffic/s,
+    );
+    await expectEventually('topology', /^1: .*VNI \d+ {2}encrypted.*h1: the WireGuard handshake with h2/s);
+  });
+  await expectEventually('trace d_client server:80', /^0: .*h1 +encrypted tunnel to h2 +→ +←/s);
+  await expectEventually('check', /^0: .*2 of 2 up, 2 with WireGuard/s);
+});
