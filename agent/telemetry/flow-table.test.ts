@@ -108,7 +108,7 @@ test('a port scan fills the table, is counted as dropped, and leaves room again'
   const { table, run } = await openNamespace(t, 'ipv4');
   run('nft', 'table ip test { chain filter { type filter hook prerouting priority 0; drop; }; }');
   const scan = (first: number, last: number): string =>
-    run('bash', '-c', `for port in {${first}..${last}}; do echo >/dev/udp/10.9.0.1/$port; done`);
+    run('bash', '--norc', '-c', `for port in {${first}..${last}}; do echo >/dev/udp/10.9.0.1/$port; done`);
   scan(1, 4000);
   // The first read can miss elements while the kernel resizes the set.
   const reads = [await table.read(), await table.read(), await table.read()];

@@ -59,14 +59,14 @@ async function startBoot(lab: Lab, host: string, role: HostRole): Promise<Boot> 
   const log = await open(join(folder, 'log/boot.log'), 'w');
   const unshare = ['--mount', '--uts', '--ipc', '--pid', '--net', '--cgroup', '--fork', '--propagation', 'private'];
   const boot = [join(import.meta.dirname, 'boot'), host, role, folder, programDirectories(lab)];
-  const child = spawn('bash', await inGroup(hostGroup(lab, host), ['unshare', ...unshare, 'tini', '--', ...boot]), {
+  const child = spawn('sh', await inGroup(hostGroup(lab, host), ['unshare', ...unshare, 'tini', '--', ...boot]), {
     detached: true,
     cwd: '/',
     stdio: ['pipe', log.fd, log.fd],
   });
   await log.close();
   const { pid, stdin } = child;
-  if (pid === undefined || stdin === null) throw new Error(`could not start ${host}: is bash installed?`);
+  if (pid === undefined || stdin === null) throw new Error(`could not start ${host}`);
   let ended = false;
   child.on('exit', () => (ended = true));
   stdin.on('error', () => undefined);
@@ -88,7 +88,7 @@ async function startBoot(lab: Lab, host: string, role: HostRole): Promise<Boot> 
   };
 }
 
-/** Arguments for `bash` that run a command inside a control group from its first instruction on. */
+/** Arguments for `sh` that run a command inside a control group from its first instruction on. */
 async function inGroup(group: string, command: readonly string[]): Promise<string[]> {
   const folders = await groupDirectories(group);
   const script = 'while [ "$1" != -- ]; do echo $$ >"$1/cgroup.procs"; shift; done; shift; exec "$@"';
@@ -156,7 +156,7 @@ export async function execResult(
   command: readonly string[],
   options: RunOptions = {},
 ): Promise<RunResult> {
-  return runResult('bash', await enter(lab, host, command, options.cwd ?? '/'), { ...options, cwd: '/' });
+  return runResult('sh', await enter(lab, host, command, options.cwd ?? '/'), { ...options, cwd: '/' });
 }
 
 /** Runs a command on a host as its root; throws when it fails. */
@@ -171,7 +171,7 @@ export async function exec(
 
 /** Runs a command on a host with this terminal, in the folder where the caller stands. */
 export async function execAttached(lab: Lab, host: string, command: readonly string[]): Promise<number> {
-  return runAttached('bash', await enter(lab, host, command, process.cwd()));
+  return runAttached('sh', await enter(lab, host, command, process.cwd()));
 }
 
 /** Every host that has a folder in the lab, the router last: the others hang on it. */

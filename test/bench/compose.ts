@@ -20,7 +20,7 @@ function composeFile(services: number): string {
 
 function measure(command: readonly string[], cwd: string, services: number): Sample {
   const env = { PATH: process.env['PATH'], HOME: cwd, TIMEFORMAT: '%3R %3U %3S', ...noDaemon };
-  const { status, stdout, stderr } = spawnSync('bash', ['-c', 'time "$@"', 'bash', ...command], {
+  const { status, stdout, stderr } = spawnSync('bash', ['--norc', '-c', 'time "$@"', 'bash', ...command], {
     cwd,
     env,
     encoding: 'utf8',

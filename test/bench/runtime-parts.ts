@@ -102,9 +102,9 @@ async function bareStarts({ lab, all: [own] }: Engines): Promise<Sample> {
     for i in $(seq ${count}); do
       s=$EPOCHREALTIME; crun --cgroup-manager=cgroupfs run bare$i; e=$EPOCHREALTIME; echo $((\${e/./} - \${s/./}))
     done`;
-  await exec(lab, 'h1', ['bash', '-ec', prepare]);
+  await exec(lab, 'h1', ['bash', '--norc', '-ec', prepare]);
   const cpuBefore = own.cpuMs();
-  const microseconds = (await exec(lab, 'h1', ['bash', '-ec', work])).trim().split('\n').map(Number);
+  const microseconds = (await exec(lab, 'h1', ['bash', '--norc', '-ec', work])).trim().split('\n').map(Number);
   return { ms: quantile(microseconds, 0.5) / 1000, cpuMs: (own.cpuMs() - cpuBefore) / count };
 }
 

@@ -24,7 +24,7 @@ function serviceScript(layout: string): string {
 
 async function compare(hosts: lab.Lab, layout: string): Promise<object> {
   const sh = (script: string, ...args: string[]): Promise<string> =>
-    lab.exec(hosts, 'h1', ['bash', '-eo', 'pipefail', '-c', script, 'bash', ...args], { timeoutMs });
+    lab.exec(hosts, 'h1', ['bash', '--norc', '-eo', 'pipefail', '-c', script, 'bash', ...args], { timeoutMs });
   const started = 'until tsctl task exec db test -s /data/started; do sleep 1; done';
   const downtimeMs = async (script: string): Promise<number> => {
     await sh(`sync -f /var/lib/tallship; ${script}; ${started}`);

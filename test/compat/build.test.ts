@@ -57,7 +57,9 @@ if (inOwnMounts(import.meta.filename)) {
   async function run(line: string): Promise<RunResult & { readonly text: string }> {
     const environment = [`DOCKER_HOST=unix://${engine.socketPath}`, 'DOCKER_BUILDKIT=1', `HOME=${folder}`];
     const shell = `exec 2>&1; docker() { ${docker} "$@"; }; ${line}`;
-    const result = await runResult('env', ['-C', context, ...environment, 'bash', '-c', shell], { timeoutMs: 60_000 });
+    const result = await runResult('env', ['-C', context, ...environment, 'bash', '--norc', '-c', shell], {
+      timeoutMs: 60_000,
+    });
     return { ...result, text: `${result.stdout}${result.stderr}` };
   }
 

@@ -44,7 +44,7 @@ export async function openDockerHosts(hostCount = 2): Promise<DockerHosts> {
   const run: DockerHosts['run'] = async (line, host = 'h1') => {
     // Not the lab's own way in: that also changes the control groups, which takes longer than most of these commands.
     const spaces = ['-t', `${await lab.initOf(hosts, host)}`, '--mount', '--uts', '--ipc', '--pid', '--net'];
-    const command = ['env', '-C', '/', ...environment, 'bash', '-c', `exec 2>&1; ${line}`];
+    const command = ['env', '-C', '/', ...environment, 'bash', '--norc', '-c', `exec 2>&1; ${line}`];
     const result = await runResult('nsenter', [...spaces, '--', ...command], { timeoutMs: waitLimitMs });
     return { ...result, text: `${result.stdout}${result.stderr}`.replaceAll('\r', '').trim() };
   };

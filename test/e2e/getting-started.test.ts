@@ -18,7 +18,7 @@ test('the commands of the getting-started page work as written', async (context)
   const page = await readFile(join(deploy, 'docs/getting-started.md'), 'utf8');
   const script = [...page.matchAll(/^```sh\n(.*?)^```/gms)].map((block) => block[1]).join('');
   await using scratch = await mkdtempDisposable(join(tmpdir(), 'tallship-tour-'));
-  const command = ['env', `TMPDIR=${scratch.path}`, 'bash', '-exc', script];
+  const command = ['env', `TMPDIR=${scratch.path}`, 'bash', '--norc', '-exc', script];
   const output = await onHost(cluster, 'h1', command, { timeoutMs: 240_000 });
 
   assert.match(output, /^Hello$.*^GREETING=hi$.*^Hello again$/ms);

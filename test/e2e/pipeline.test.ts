@@ -49,7 +49,7 @@ async function runJob(job: keyof Workflow['jobs']): Promise<RunResult[]> {
       `GITHUB_STEP_SUMMARY=${directory}/summary`,
       ...Object.entries(env).map(([name, value]) => `${name}=${secrets.get(value) ?? value}`),
     ];
-    const command = ['env', '-C', `${directory}/checkout`, ...variables, 'bash', '-ec', run];
+    const command = ['env', '-C', `${directory}/checkout`, ...variables, 'bash', '--norc', '-ec', run];
     results.push(await execResult(cluster.lab, runner, command, { timeoutMs: waitLimitMs }));
   }
   return results;

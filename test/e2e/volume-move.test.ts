@@ -14,7 +14,7 @@ test('a service moves with all its data, including its last writes, and its volu
   const script = `trap 'echo stop | tee -a ${files}; exit' TERM; echo start | tee -a ${files}; sleep 9999 & wait`;
   const volumes = ['data:/named', '/anonymous', `${root}/bind:/bind`, `${root}/file:/file`];
   const sh = (host: string, text: string): Promise<string> =>
-    onHost(cluster, host, ['bash', '-eo', 'pipefail', '-c', text]);
+    onHost(cluster, host, ['bash', '--norc', '-eo', 'pipefail', '-c', text]);
   await sh('h2', `mkdir -p ${root}/bind/existing; touch ${root}/file`);
   await deploy(cluster, stack, {
     services: { db: { image: cluster.image, command: ['sh', '-c', script], volumes } },

@@ -39,7 +39,7 @@ async function openHost(t: TestContext): Promise<Host> {
   return {
     volumes,
     path,
-    sh: (script) => execFileSync('bash', ['-ec', script], { cwd: path, encoding: 'utf8' }),
+    sh: (script) => execFileSync('bash', ['--norc', '-ec', script], { cwd: path, encoding: 'utf8' }),
     run: (action, input = new PassThrough(), output = new PassThrough()) =>
       steps
         .run({ ...data, ...action }, { input, signal, write: async (bytes) => void output.write(bytes) })

@@ -22,7 +22,11 @@ const list = String.raw`find "$ROOT" -printf '%i %s %C@ %P\0'`;
 /** Scripts are constants; paths reach them through the environment. Returns the standard error. */
 async function shell(script: string, tree: Tree, streams: ByteStreams, tolerated: number[] = []): Promise<string> {
   const env = { PATH: process.env['PATH'], LC_ALL: 'C', ROOT: tree.root, WORK: tree.work, TMPDIR: tree.work };
-  const { code, stderr } = await runStreaming('bash', ['-euo', 'pipefail', '-c', script], { ...streams, env });
+  // Node's pipes are sockets. Bash takes that for a remote login and reads ~/.bashrc, whose output would corrupt the stream.
+  const { code, stderr } = await runStreaming('bash', ['--norc', '-euo', 'pipefail', '-c', script], {
+    ...streams,
+    env,
+  });
   if (code === 0 || tolerated.includes(code ?? 0)) return stderr;
   throw new AppError('failedPrecondition', stderr || `the copy of ${tree.root} was killed`);
 }
