@@ -105,7 +105,7 @@ describe('encryption at rest', () => {
 
   it('lets a locked manager leave, and restores its scheduled snapshot with the unlock key', async () => {
     await boot('h3');
-    assert.equal(await shell('h3', 'tsctl cluster leave --force; tsctl ps -aq; find agent -name "*.task"'), '');
+    assert.equal(await shell('h3', 'tsctl cluster leave --force >&2; tsctl ps -aq; find agent -name "*.task"'), '');
     await shell(
       'h3',
       `echo ${unlockKey} | tsctl cluster restore --passphrase $(ls snapshots/*/*.snapshot | tail -n 1)`,
