@@ -6,7 +6,9 @@ import { removeAll, setUp, traces, useAll, work } from './crash-work.ts';
 
 /** How long the clients have worked at most when the agent is killed. */
 const workMsMax = 3000;
-const settleMsMax = 10_000;
+const settleMsMax = 60_000;
+/** While this file exists, the lab does not restart the agent. */
+const agentOff = '/run/lab/agent.off';
 const lasting = ['stays-local', 'stays-json'];
 
 /** An agent that is killed while clients keep it busy. Every check throws with what it found. */
@@ -34,9 +36,10 @@ export class CrashHost {
     const clients = Object.entries(work).map(([name, line]) => this.#workOn(name, line));
     await delay(afterMs);
     const before = await this.#lastLines();
-    await this.#run('kill -9 $(cat /run/lab/agent.pid)');
-    await Promise.all(clients);
-    await this.#run('until docker version; do sleep 0.1; done');
+    await this.#run(`pid=$(cat /run/lab/agent.pid); : >${agentOff}; kill -9 $pid`);
+    const failures = (await Promise.all(clients)).flat();
+    assert.ok(failures.length === 0, failures.join('\n\n'));
+    await this.#run(`rm ${agentOff}; until docker version; do sleep 0.3; done`);
     await this.#checkLasting(before);
     await this.#run(useAll);
     await this.#run(removeAll);
@@ -44,10 +47,10 @@ export class CrashHost {
     return afterMs;
   }
 
-  /** A client may fail only because nobody answers any more. */
-  async #workOn(name: string, line: string): Promise<void> {
-    const { text } = await this.#host.run(`while ${line}; do :; done`);
-    assert.match(text.slice(-500), gone, `${name} failed before the agent was killed:\n${text.slice(-2000)}`);
+  /** A client may fail only after the kill. Its output cannot show that: `docker exec` then exits without a message. */
+  async #workOn(name: string, line: string): Promise<string[]> {
+    const { code, text } = await this.#host.run(`while ${line}; do :; done; test -e ${agentOff}`);
+    return code === 0 ? [] : [`${name} hung, or failed before the agent was killed:\n${text.slice(-2000)}`];
   }
 
   /** Containers run on as the same processes, and their logs have no gap. */
@@ -85,8 +88,6 @@ export class CrashHost {
     return text;
   }
 }
-
-const gone = /Cannot connect to the Docker daemon|EOF|connection reset|broken pipe|connection refused|use of closed/i;
 
 function difference(before: string, after: string): string {
   const [old, fresh] = [before, after].map((text) => new Set(text.split('\n')));
