@@ -1,6 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
+import { join } from 'node:path';
 import type { Plugin } from 'esbuild';
+import { readDescriptors } from '../proto/rpc/parse-protos.ts';
 
 /**
  * Takes from Node's own modules only what the programs name. An `import` asks for every export at once, also for those that Node loads
@@ -63,5 +65,15 @@ export const dynamicPackages: Plugin = {
         resolveDir: import.meta.dirname,
       };
     });
+  },
+};
+
+/** Parses the .proto files at build time instead of at every start. */
+export const parsedProtos: Plugin = {
+  name: 'parsed-protos',
+  setup(hooks) {
+    hooks.onLoad({ filter: /proto[/\\]rpc[/\\]descriptors\.ts$/ }, ({ path }) => ({
+      contents: `export const descriptors = ${JSON.stringify(readDescriptors(join(path, '../..')))};`,
+    }));
   },
 };

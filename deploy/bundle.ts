@@ -9,7 +9,7 @@ import { basename, join, resolve } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { build } from 'esbuild';
 import { bundleDashboard } from './bundle-dashboard.ts';
-import { dynamicPackages, lazyBuiltins } from './bundle-plugins.ts';
+import { dynamicPackages, lazyBuiltins, parsedProtos } from './bundle-plugins.ts';
 
 const { portable, dashboard } = parseArgs({
   options: { portable: { type: 'string' }, dashboard: { type: 'string' } },
@@ -54,7 +54,7 @@ await build({
   lineLimit: 120,
   legalComments: 'none',
   external: ['koffi'],
-  plugins: [lazyBuiltins, dynamicPackages],
+  plugins: [lazyBuiltins, dynamicPackages, parsedProtos],
   logLevel: 'warning',
   // Packages of the older module kind ask for `require` when they run.
   banner: {

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
+import { dirname } from 'node:path';
 import { it } from 'node:test';
 import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { Decoders } from './decoder.ts';
 import { encoderOf } from './encoder.ts';
-import { decode, decodeFrozen, encode, schema } from './protocol.ts';
+import { parseProtos } from './parse-protos.ts';
+import { decode, decodeFrozen, encode } from './protocol.ts';
+import { loadDefinition } from './schema.ts';
 import { Writer } from './writer.ts';
 
 type Message = Record<string, unknown>;
@@ -51,14 +54,15 @@ function fill(type: protobuf.Type, message: Message): Message {
 
 it('every message type is encoded and decoded as protobufjs does it, down to the order of keys', () => {
   const decoders = [true, false].map((isFrozen) => new Decoders({ isFrozen }));
-  for (const type of schema.nestedArray.filter((one) => one instanceof protobuf.Type)) {
+  for (const type of parseProtos(dirname(import.meta.dirname)).filter((one) => one instanceof protobuf.Type)) {
+    const loaded = loadDefinition(type.name) as protobuf.Type;
     for (const message of fc.sample(messageOf(type), { numRuns: 8, seed: 1 })) {
       const theirs = type.encode(type.fromObject(message)).finish();
-      const ours = encoderOf(type)(message, new Writer()).finish();
+      const ours = encoderOf(loaded)(message, new Writer()).finish();
       const expected = reference(type, theirs);
       assert.deepEqual(reference(type, ours), expected);
       for (const decoded of decoders.flatMap((one) =>
-        [theirs, ours].map((bytes) => one.of(type)(protobuf.Reader.create(bytes), bytes.length)),
+        [theirs, ours].map((bytes) => one.of(loaded)(protobuf.Reader.create(bytes), bytes.length)),
       )) {
         assert.deepEqual(decoded, expected);
         assert.equal(JSON.stringify(decoded), JSON.stringify(expected));

@@ -1,11 +1,13 @@
 import { compileFunction } from 'node:vm';
 import protobuf from 'protobufjs';
+import { loadDefinition } from './schema.ts';
 
 /** What the encoder and decoder share. Their source text comes from the .proto files alone, never from a message. */
 
 const wireTypes: Readonly<Record<string, number>> = protobuf.types.basic;
 
 export function fieldsOf(type: protobuf.Type): protobuf.Field[] {
+  for (const field of type.fieldsArray) loadDefinition(field.type.replace(/\..*/, ''));
   return type.fieldsArray.map((field) => field.resolve()).toSorted((a, b) => a.id - b.id);
 }
 

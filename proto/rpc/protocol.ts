@@ -1,4 +1,3 @@
-import { fileURLToPath } from 'node:url';
 import type { MethodDefinition } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
 import type { ProtoGrpcType as CaTypes } from '../gen/ca.ts';
@@ -9,7 +8,9 @@ import type { ProtoGrpcType as StoreTypes } from '../gen/store.ts';
 import type { ProtoGrpcType as TelemetryTypes } from '../gen/telemetry.ts';
 import { Decoders } from './decoder.ts';
 import { encoderOf } from './encoder.ts';
+import { packageName } from './parse-protos.ts';
 import { decodeMessages, encodeMessages } from './raft-batch.ts';
+import { loadDefinition } from './schema.ts';
 import { Writer } from './writer.ts';
 
 type V1 = (CaTypes & ControlTypes & DispatcherTypes & RaftTypes & StoreTypes & TelemetryTypes)['tallship']['v1'];
@@ -29,16 +30,11 @@ export type ServiceName =
   | 'LogStore'
   | 'ImageRetention';
 
-const packageName = 'tallship.v1';
-const files = ['ca', 'control', 'dispatcher', 'raft', 'store', 'telemetry'].map((name) => `tallship/v1/${name}.proto`);
-const root = new protobuf.Root();
-root.resolvePath = (_, file) => fileURLToPath(new URL(`../${file}`, import.meta.url));
-export const schema = root.loadSync(files).define(packageName);
 const plain = new Decoders({ isFrozen: false });
 const frozen = new Decoders({ isFrozen: true });
 
 function typeOf(name: string): protobuf.Type {
-  const type = schema.get(name);
+  const type = loadDefinition(name);
   if (!(type instanceof protobuf.Type)) throw new Error(`unknown message type ${name}`);
   return type;
 }
@@ -93,8 +89,10 @@ export const raftStreamPath = '/tallship.v1.RaftTransport/Stream';
 
 /** A service's methods for gRPC, by their names in the proto. */
 export function serviceDefinition(name: ServiceName): Record<string, Method> {
+  const service = loadDefinition(name);
+  if (!(service instanceof protobuf.Service)) throw new Error(`unknown service ${name}`);
   return Object.fromEntries(
-    schema.lookupService(name).methodsArray.map((method) => {
+    service.methodsArray.map((method) => {
       const made = methodOf(name, method);
       return [method.name, made.path === raftStreamPath ? withQuickBatches(made) : made];
     }),

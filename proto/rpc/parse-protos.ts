@@ -1,0 +1,17 @@
+import { join } from 'node:path';
+import protobuf from 'protobufjs';
+
+export const packageName = 'tallship.v1';
+const files = ['ca', 'control', 'dispatcher', 'raft', 'store', 'telemetry'].map((name) => `tallship/v1/${name}.proto`);
+
+/** Every top-level message, enum and service of the .proto files under `directory`. */
+export function parseProtos(directory: string): protobuf.ReflectionObject[] {
+  const root = new protobuf.Root();
+  root.resolvePath = (_, file) => join(directory, file);
+  return root.loadSync(files).define(packageName).nestedArray;
+}
+
+/** Their JSON descriptors, by name. */
+export function readDescriptors(directory: string): Readonly<Record<string, string>> {
+  return Object.fromEntries(parseProtos(directory).map((definition) => [definition.name, JSON.stringify(definition)]));
+}
