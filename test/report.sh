@@ -1,0 +1,45 @@
+# Sourced by test/run: collects the results of its jobs in $logs/results, and prints them.
+
+# count FIELD LOG: a total from the closing lines of Node's test runner
+count() { sed -n "s/^\(ℹ\|#\) $1 \([0-9]*\)$/\2/p" "$2" | awk '{ sum += $1 } END { print sum + 0 }'; }
+
+# record NAME EXIT-CODE SECONDS: fails if the job did. A job without tests counts as one test.
+record() {
+  local name=$1 code=$2 log=$logs/$1.log all passed failed skipped
+  all=$(count tests "$log") passed=$(count pass "$log") failed=$(($(count fail "$log") + $(count cancelled "$log")))
+  # The runner's own count leaves out skipped suites, but it marks them like skipped tests.
+  skipped=$(grep -c '^ *﹣ ' "$log")
+  grep '^ *﹣ ' "$log"
+  [ "$skipped" = 0 ] || [ -z "${CI:-}" ] || [ "$code" != 0 ] || code=1
+  [ "$all" -gt 0 ] || all=1 passed=$((code == 0))
+  [ "$code" = 0 ] || [ "$failed" -gt 0 ] || failed=1
+  echo "$name $all $passed $failed $skipped" >>"$logs/results"
+  [ "$failed" != 0 ] || { echo "✔ $name: $passed of $all passed in $3 s"; return; }
+  echo "✖ $name: $failed of $all failed in $3 s (exit code $code)"
+  return 1
+}
+
+save_host_logs() {
+  local directory
+  for directory in "/var/tmp/tallship-lab/$TALLSHIP_TEST_LAB"/h*/log; do
+    [ -d "$directory" ] || continue
+    mkdir -p "$logs/$1" && cp -r "$directory" "$logs/$1/$(basename "${directory%/log}")"
+  done
+}
+
+# Failures come last, because CI systems keep the end of the output. The totals have the form of Node's own.
+summarize() {
+  local name failures
+  failures=$(awk '$4 > 0 { print $1 }' "$logs/results" | xargs)
+  for name in $failures; do
+    [ ! -d "$logs/$name" ] || tail -n 30 "$logs/$name"/*/*.log
+  done
+  for name in $failures; do
+    echo "--- $name"
+    sed -n '/^✖ failing tests:/,$p' "$logs/$name.log" | grep -v '^ *at .*node:' || tail -n 100 "$logs/$name.log"
+  done
+  awk -v ms=$((SECONDS * 1000)) '{ all += $2; passed += $3; failed += $4; skipped += $5 } END {
+    printf "\nℹ tests %d\nℹ suites 0\nℹ pass %d\nℹ fail %d\nℹ cancelled 0\nℹ skipped %d\nℹ todo 0\nℹ duration_ms %d\n", all, passed, failed, skipped, ms
+  }' "$logs/results"
+  [ -z "$failures" ] || { echo "failed: $failures (full output in $logs)"; return 1; }
+}
