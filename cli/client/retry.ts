@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { AppError, toAppError, UntrustedError } from '../../proto/rpc/index.ts';
 
 /** An election takes about a second; after this long something else is wrong. */
-const waitLimitMs = 30_000;
+export const waitLimitMs = 30_000;
 const firstPauseMs = 50;
 const pauseMaxMs = 1000;
 

@@ -4,11 +4,10 @@ import type { Duplex } from 'node:stream';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { Engine } from '../engine.ts';
+import { waitLimitMs } from '../retry.ts';
 import { requireAccess } from '../settings.ts';
 import type { Link } from './link.ts';
 
-/** How long to wait for a manager that its agent is restarting. */
-const managerStartMs = 10_000;
 const retryMs = 200;
 
 export async function dialAgent(path: string): Promise<Duplex> {
@@ -25,7 +24,7 @@ export async function openSocketLink(path: string, signal: AbortSignal): Promise
   const agent = (): Promise<Duplex> => dialAgent(path);
   (await agent()).destroy();
   const engine = new Engine({ name: path, dial: agent }, signal);
-  const manager = (): Promise<Duplex> => dialManager(engine, Date.now() + managerStartMs);
+  const manager = (): Promise<Duplex> => dialManager(engine, Date.now() + waitLimitMs);
   const hasManager = await dialManager(engine, 0).then(
     (stream) => stream.destroy().destroyed,
     (error: unknown) => toAppError(error).code === 'unavailable',
@@ -33,6 +32,7 @@ export async function openSocketLink(path: string, signal: AbortSignal): Promise
   return { hasManager, agent, manager, sendFile: async (file) => file, isClosed: () => false, close: () => undefined };
 }
 
+/** Waits for a manager that its agent is restarting. */
 async function dialManager(engine: Engine, deadlineMs: number): Promise<Duplex> {
   for (;;) {
     try {
