@@ -57,6 +57,27 @@ if (inOwnMounts(import.meta.filename)) {
     return result;
   };
 
+  test('volumes are in use while their container is still being created', async (context) => {
+    const users: (readonly string[])[] = [];
+    context.after(engine.volumes.subscribe((_, { name }) => users.push(engine.volumes.users(name))));
+    const mounts = { Volumes: { '/anonymous': {} }, HostConfig: { Binds: ['reserved:/named'] } };
+    const container = await docker.createContainer({ Image: 'box', ...mounts });
+    assert.deepEqual(users, [[container.id], [container.id]]);
+    await container.remove({ v: true });
+    await engine.volumes.remove('reserved', { mustExist: true });
+  });
+
+  test('a prune succeeds when its containers are removed while it runs', async (context) => {
+    const create = (): Promise<Docker.Container> => docker.createContainer({ Image: 'box', Labels: { pruned: '' } });
+    const [first, second] = [await create(), await create()];
+    const remove = engine.runtime.remove.bind(engine.runtime);
+    context.mock.method(engine.runtime, 'remove', (id: string) => remove(second.id).then(() => remove(id)), {
+      times: 1,
+    });
+    const { ContainersDeleted } = await docker.pruneContainers({ filters: { label: ['pruned'] } });
+    assert.deepEqual(ContainersDeleted, [first.id]);
+  });
+
   test('input reaches a process that a client has attached to, with an upgrade and without', async () => {
     for (const hijack of [true, false]) {
       const container = await docker.createContainer({ Image: 'box', Cmd: ['head', '-n', '1'], OpenStdin: true });

@@ -28,7 +28,7 @@ export type RuntimeImages = Pick<
 >;
 
 /** The runtime's share of the volumes. */
-export type RuntimeVolumes = Pick<VolumeStore, 'ensure' | 'mount' | 'release' | 'remove'>;
+export type RuntimeVolumes = Pick<VolumeStore, 'ensure' | 'reserve' | 'mount' | 'release' | 'remove'>;
 
 /** Parses a tar archive. Injected, because the tar codec belongs to the image store. */
 export type ArchiveReader = (sink: TarSink) => { write(chunk: Buffer): void; finish(): void };

@@ -37,10 +37,13 @@ export async function createUnit(context: Context, request: ContainerConfig): Pr
   );
   context.logs.check(logTarget(context, unit));
   context.units.claimName(name, id);
+  let unreserve: (() => void) | undefined;
   try {
     await createStateDirectory(context.paths, id);
     const root = await context.images.prepareRoot(id, image.id, rootOptions(config));
     const anonymous = await nameVolumes(context, id, config);
+    const named = (config.mounts ?? []).flatMap((mount) => (mount.type === 'volume' ? [mount.source] : []));
+    unreserve = context.volumes.reserve([...named, ...anonymous], id);
     const points = await resolveMounts(context, id, config, { rootPath: root.path, anonymous });
     // Not first at the start: clients copy files there before.
     if (idMapOf(config) === undefined) makeDirectories(root.path, normalize(config.workingDir || '/'));
@@ -51,12 +54,14 @@ export async function createUnit(context: Context, request: ContainerConfig): Pr
     await saveUnit(context.paths, unit);
     if (anonymous.length > 0) await keepVolumes(context, id);
   } catch (error) {
+    unreserve?.();
     context.units.freeName(name, id);
     await discardVolumes(context, id);
     await forget(context, id);
     throw error;
   }
   context.units.add(unit);
+  unreserve();
   context.events.emit(unit.container, 'create');
   return unit;
 }

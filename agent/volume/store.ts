@@ -40,6 +40,7 @@ class LocalVolumes implements VolumeStore {
   readonly #containersOf: (name: string) => readonly string[];
   readonly #volumes = new Map<string, Volume>();
   readonly #mounts = new VolumeMounts();
+  readonly #reserved = new Map<string, readonly string[]>();
   readonly #lock = new KeyedLock();
   readonly #listeners = new Set<VolumeListener>();
 
@@ -117,6 +118,11 @@ class LocalVolumes implements VolumeStore {
     return [...this.#volumes.values()].toSorted((left, right) => (left.name < right.name ? -1 : 1));
   }
 
+  reserve(names: readonly string[], containerId: string): () => void {
+    this.#reserved.set(containerId, names);
+    return () => this.#reserved.delete(containerId);
+  }
+
   async mount(name: string, containerId: string): Promise<string> {
     const volume = this.inspect(name);
     await this.#mounts.mount(volume, this.#folder(name), containerId);
@@ -157,6 +163,7 @@ class LocalVolumes implements VolumeStore {
     const removed: string[] = [];
     let bytesReclaimed = 0;
     for (const volume of this.list()) {
+      if (this.find(volume.name) !== volume) continue;
       const wanted = (all || volume.anonymous) && accept?.(volume) !== false;
       if (!wanted || this.users(volume.name).length > 0) continue;
       const bytes = await this.size(volume.name);
@@ -182,7 +189,8 @@ class LocalVolumes implements VolumeStore {
   }
 
   users(name: string): readonly string[] {
-    return [...new Set([...this.#containersOf(name), ...this.#mounts.usersOf(name)])];
+    const creating = [...this.#reserved].flatMap(([id, names]) => (names.includes(name) ? [id] : []));
+    return [...new Set([...creating, ...this.#containersOf(name), ...this.#mounts.usersOf(name)])];
   }
 
   /** The folder gets its name last: a volume that is there is whole. */

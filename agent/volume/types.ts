@@ -65,6 +65,8 @@ export interface VolumeStore {
   subscribe(listener: VolumeListener): () => void;
   /** By name. */
   list(): readonly Volume[];
+  /** Counts a container that is being created as a user of these volumes, until the returned function is called. */
+  reserve(names: readonly string[], containerId: string): () => void;
   /** Makes the content visible on this host and gives its path. It stays so until `release` of the same container. */
   mount(name: string, containerId: string): Promise<string>;
   /** Takes all volumes from a container that it has mounted; also for ids that nobody knows any more. */

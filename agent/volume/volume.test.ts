@@ -111,6 +111,12 @@ test('says what is wrong with a request', async () => {
   assert.deepEqual(store.users('data'), []);
 });
 
+test('a prune skips a volume that is removed while it runs', async () => {
+  for (const name of ['first', 'second']) await store.ensure(request(name));
+  const [{ removed }] = await Promise.all([store.prune({ all: true }), store.remove('second')]);
+  assert.deepEqual(removed, ['first']);
+});
+
 test('prunes anonymous volumes, or all that no container has', async () => {
   const { name } = await store.ensure(request(''));
   await store.ensure(request('named'));

@@ -208,9 +208,17 @@ async function prune(context: ApiContext, exchange: Exchange): Promise<void> {
     .filter((container) => !isRunning(container) && filters.labels(container.config.labels ?? {}))
     .filter(({ createdAt }) => Date.parse(createdAt) < before);
   const sizes = await layerSizes(context);
-  for (const { id } of stopped) await context.runtime.remove(id);
-  const bytes = stopped.reduce((sum, { id }) => sum + (sizes.get(id) ?? 0), 0);
+  const removed: string[] = [];
+  for (const { id } of stopped) {
+    try {
+      await context.runtime.remove(id);
+      removed.push(id);
+    } catch (error) {
+      // It was removed or started in the meantime.
+      if (!(error instanceof AppError && ['notFound', 'conflict'].includes(error.code))) throw error;
+    }
+  }
+  const bytes = removed.reduce((sum, id) => sum + (sizes.get(id) ?? 0), 0);
   context.events.emitPrune('container', bytes);
-  const removed = stopped.length === 0 ? null : stopped.map(({ id }) => id);
-  exchange.send(200, { ContainersDeleted: removed, SpaceReclaimed: bytes });
+  exchange.send(200, { ContainersDeleted: removed.length === 0 ? null : removed, SpaceReclaimed: bytes });
 }

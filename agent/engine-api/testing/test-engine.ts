@@ -8,13 +8,15 @@ import { createNameServers } from '../../dns/index.ts';
 import { openImageStore, TarReader } from '../../image/index.ts';
 import { openLogs } from '../../logs/index.ts';
 import { openNetwork } from '../../network/index.ts';
-import { openRuntime } from '../../runtime/index.ts';
+import { openRuntime, type Runtime } from '../../runtime/index.ts';
 import { removeGroups } from '../../runtime/testing/test-host.ts';
-import { openVolumeStore } from '../../volume/index.ts';
+import { openVolumeStore, type VolumeStore } from '../../volume/index.ts';
 import { openEngineApi } from '../index.ts';
 
 export interface TestEngine {
   readonly socketPath: string;
+  readonly runtime: Runtime;
+  readonly volumes: VolumeStore;
   /** Removes every container and the host's folders. */
   close(): Promise<void>;
 }
@@ -77,6 +79,8 @@ export async function startEngine(): Promise<TestEngine> {
   });
   return {
     socketPath,
+    runtime,
+    volumes,
     async close() {
       await api.close();
       for (const { id } of runtime.list()) await runtime.remove(id, { force: true, volumes: true });
