@@ -39,7 +39,7 @@ export class CrashHost {
     await this.#run(`pid=$(cat /run/lab/agent.pid); : >${agentOff}; kill -9 $pid`);
     const failures = (await Promise.all(clients)).flat();
     assert.ok(failures.length === 0, failures.join('\n\n'));
-    await this.#run(`rm ${agentOff}; until docker version; do sleep 0.3; done`);
+    await this.#run(`rm ${agentOff}; until docker version >/dev/null; do sleep 0.3; done`);
     await this.#checkLasting(before);
     await this.#run(useAll);
     await this.#run(removeAll);

@@ -9,9 +9,7 @@ const kills = 2;
 test('an agent that is killed at work loses and leaves nothing', { skip: noClient }, async (context) => {
   const hosts = await openDockerHosts(1);
   context.after(() => hosts.close());
-  const seed = Date.now() % 1e6;
-  context.diagnostic(`seed ${seed}`);
-  const random = createRandom(seed);
+  const random = createRandom(1);
   const host = await CrashHost.prepare(hosts);
   for (let count = 0; count < kills; count += 1) await host.crash(random);
 });

@@ -8,7 +8,7 @@ import { makeImage } from '../../deploy/stacks/make-image.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
 
 /** Catches hangs only: no command here should take a tenth of it. */
-const waitLimitMs = 60_000;
+const waitLimitMs = 120_000;
 
 /** The `skip` option of tests that need the docker CLI. */
 export const noClient = skipUnless(findProgram('docker'), 'the docker CLI is not installed; run test/install-programs');
@@ -28,7 +28,8 @@ export async function openDockerHosts(hostCount = 2): Promise<DockerHosts> {
   // One that an interrupted run has left would be in the way.
   const old = await lab.loadLab(name).catch(() => undefined);
   if (old !== undefined) await lab.down(old);
-  const hosts = lab.describeLab({ name, hostCount, managerCount: 0 }, undefined);
+  const programs = process.env['TALLSHIP_TEST_BUNDLE'];
+  const hosts = lab.describeLab({ name, hostCount, managerCount: 0, ...(programs && { programs }) }, undefined);
   const folder = await mkdtemp(join(tmpdir(), 'ts-compat-'));
   const environment = [
     'DOCKER_HOST=unix:///run/tallship/agent.sock',

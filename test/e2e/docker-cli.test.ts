@@ -59,7 +59,7 @@ describe("Docker's command line on a manager", { skip: reason }, () => {
     const compose = {
       version: '3.9',
       services: {
-        web: { image: cluster.image, networks: ['front'], secrets: ['key'], deploy: { replicas: 2 } },
+        web: { image: cluster.image, init: true, networks: ['front'], secrets: ['key'], deploy: { replicas: 2 } },
       },
       networks: { front: {} },
       secrets: { key: { file: '/etc/hostname' } },
@@ -68,13 +68,19 @@ describe("Docker's command line on a manager", { skip: reason }, () => {
       docker('stack', 'deploy', '--detach', '-c', path, 'shop'),
     );
     await converged(cluster, 'shop_web', 2);
-    assert.equal(await docker('network', 'ls', '--filter', 'scope=swarm', '--format', '{{.Name}}'), 'shop_front');
+    await eventually(
+      'only its network is listed',
+      async () => (await docker('network', 'ls', '--filter', 'scope=swarm', '--format', '{{.Name}}')) === 'shop_front',
+    );
     const { code, text } = await tryDocker(['secret', 'rm', 'shop_key']);
     assert.equal(code, 1);
     assert.match(text, /secret 'shop_key' is in use by the following service: shop_web/);
     await docker('stack', 'rm', 'shop');
     await eventually('all tasks are gone', async () => (await listTasks(cluster)).length === 0);
-    assert.equal(await docker('network', 'ls', '--filter', 'scope=swarm', '--quiet'), '');
+    await eventually(
+      'the network is gone',
+      async () => (await docker('network', 'ls', '--filter', 'scope=swarm', '--quiet')) === '',
+    );
     assert.equal(await docker('secret', 'ls', '--quiet'), '');
   });
 });

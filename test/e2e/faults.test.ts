@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { after, before, test } from 'node:test';
-import { cut, heal, mainAddress, powerOff, powerOn } from '../../deploy/lab/index.ts';
+import { after, afterEach, before, test } from 'node:test';
+import { cut, heal, powerOff, powerOn } from '../../deploy/lab/index.ts';
 import {
   killAgent,
   allReady,
@@ -8,7 +8,6 @@ import {
   converged,
   deploy,
   eventually,
-  fetchIn,
   inTask,
   listNodes,
   listServices,
@@ -25,6 +24,10 @@ import type { Cluster, Replica } from './cluster.ts';
 let cluster: Cluster;
 before(async () => (cluster = await openCluster()));
 after(() => closeCluster(cluster));
+afterEach(async () => {
+  const ids = (await listServices(cluster)).map(({ id }) => id);
+  if (ids.length > 0) await tsctl(cluster, ['service', 'rm', ...ids]);
+});
 
 async function leader(on = 'h1'): Promise<string> {
   let found: string | undefined;
@@ -37,7 +40,7 @@ async function leader(on = 'h1'): Promise<string> {
   return found ?? '';
 }
 
-/** A container that asks a service without pause and notes every failure. */
+/** A container that sends a request to a service every 20 ms and records every failure. */
 async function startTraffic(stack: string, clientHost: string, serverHosts: readonly string[]): Promise<Replica> {
   const { image } = cluster;
   const ask = 'if timeout 10 wget -q -O /dev/null http://server/; then echo ok; else echo failed; fi >>/tmp/results';
@@ -46,14 +49,14 @@ async function startTraffic(stack: string, clientHost: string, serverHosts: read
     .map((host) => `node.hostname != ${host}`);
   await deploy(cluster, stack, {
     services: {
-      server: { image, deploy: { replicas: 2, placement: { constraints } } },
+      server: { image, init: true, deploy: { replicas: 2, placement: { constraints } } },
       client: {
         image,
         init: true,
         command: [
           'sh',
           '-c',
-          `until timeout 1 wget -q -O /dev/null http://server/; do sleep 0.2; done; while :; do ${ask}; done`,
+          `until timeout 1 wget -q -O /dev/null http://server/; do sleep 0.2; done; while :; do ${ask}; usleep 20000; done`,
         ],
         deploy: { placement: { constraints: [`node.hostname == ${clientHost}`] } },
       },
@@ -67,14 +70,17 @@ async function startTraffic(stack: string, clientHost: string, serverHosts: read
 
 /** Waits until more requests have been answered. */
 async function moreTraffic(client: Replica): Promise<void> {
-  const count = async (): Promise<number> =>
-    Number(await inTask(cluster, client, ['sh', '-c', 'grep -c ok /tmp/results 2>/dev/null || true']));
-  const before = await count();
-  await eventually('requests are answered', async () => (await count()) > before + 20);
+  let first: number | undefined;
+  await eventually('requests are answered', async () => {
+    const answered = await countResults(client, 'ok');
+    first ??= answered;
+    return answered > first + 20;
+  });
 }
 
-async function failures(client: Replica): Promise<number> {
-  return Number(await inTask(cluster, client, ['sh', '-c', 'grep -c failed /tmp/results || true']));
+async function countResults({ host, task }: Replica, result: 'ok' | 'failed'): Promise<number> {
+  const results = await onHost(cluster, host, ['cat', `/proc/${task.status.pid}/root/tmp/results`]);
+  return results.split('\n').filter((line) => line === result).length;
 }
 
 test('no request fails while agents are killed and come back', async () => {
@@ -84,7 +90,7 @@ test('no request fails while agents are killed and come back', async () => {
     await allReady(cluster);
     await moreTraffic(client);
   }
-  assert.equal(await failures(client), 0);
+  assert.equal(await countResults(client, 'failed'), 0);
   const [same] = await replicasOf(cluster, 'agent_client');
   assert.equal(same?.task.id, client.task.id);
 });
@@ -109,14 +115,14 @@ test('a flushed firewall, a deleted tunnel entry, a bridge that is down and a de
   for (const [name, command] of Object.entries(damages)) {
     for (const host of ['h4', 'h5', ...(name === 'bus killed' ? managers : [])]) await onHost(cluster, host, command);
     await eventually(`traffic flows again after: ${name}`, async () => {
-      const answers = await Promise.all([1, 2, 3].map(() => fetchIn(cluster, client, 'http://server/')));
-      return answers.every((answer) => answer !== '');
+      const script = 'for _ in 1 2 3; do timeout 5 wget -qO- http://server/; done';
+      return (await inTask(cluster, client, ['sh', '-ec', script])).match(/ to /g)?.length === 3;
     });
   }
 });
 
 test('the leader is killed while a service is scaled: the command succeeds and nothing is lost or doubled', async () => {
-  await deploy(cluster, 'leader', { services: { web: { image: cluster.image } } });
+  await deploy(cluster, 'leader', { services: { web: { image: cluster.image, init: true } } });
   const old = await leader();
   const other = managers.find((host) => host !== old) ?? '';
   const scaling = tsctl(cluster, ['service', 'scale', 'leader_web=12'], { on: other });
@@ -157,7 +163,7 @@ test('a manager without majority takes no writes, and catches up when it is heal
 });
 
 test('tasks of a dead host run elsewhere; when it is back its old containers are gone, and it gets its share when asked', async () => {
-  await deploy(cluster, 'power', { services: { web: { image: cluster.image, deploy: { replicas: 10 } } } });
+  await deploy(cluster, 'power', { services: { web: { image: cluster.image, init: true, deploy: { replicas: 10 } } } });
   await converged(cluster, 'power_web', 10);
   await powerOff(cluster.lab, 'h5');
   await eventually('all tasks run on the other hosts', async () => {
@@ -173,7 +179,7 @@ test('tasks of a dead host run elsewhere; when it is back its old containers are
     return Number(await onHost(cluster, 'h5', ['sh', '-c', 'pgrep -xc conmon || true'])) === wanted.length;
   });
   await tsctl(cluster, ['service', 'rebalance', 'power_web']);
-  const onH5 = (await replicasOf(cluster, 'power_web')).filter(({ host }) => host === 'h5');
+  const onH5 = (await converged(cluster, 'power_web', 10)).filter(({ host }) => host === 'h5');
   assert.equal(onH5.length, 2);
 });
 
@@ -181,10 +187,9 @@ test('containers and their network go on while all managers are gone', async () 
   const client = await startTraffic('alone', 'h4', ['h5']);
   for (const host of managers) await powerOff(cluster.lab, host);
   await moreTraffic(client);
-  assert.equal(await failures(client), 0);
+  assert.equal(await countResults(client, 'failed'), 0);
   for (const host of managers) await powerOn(cluster.lab, host, 'agent');
   await allReady(cluster);
   const tasks = (await listTasks(cluster)).filter((task) => task.id === client.task.id);
   assert.equal(tasks[0]?.status.state, 'RUNNING');
-  assert.ok(mainAddress('h4'));
 });

@@ -116,7 +116,7 @@ describe('the HTTPS stack', { skip }, () => {
   it('keeps the certificate when the proxy is updated', async () => {
     const certificate = await visit('app.example.test');
     const [old] = await converged(cluster, 'https_proxy', 1);
-    await tsctl(cluster, ['service', 'update', '--force', 'https_proxy']);
+    await tsctl(cluster, ['service', 'update', '--force', '--update-monitor=100ms', 'https_proxy']);
     const [updated] = await converged(cluster, 'https_proxy', 1);
     assert.notEqual(updated?.task.id, old?.task.id);
     assert.equal(await visit('app.example.test'), certificate);

@@ -42,7 +42,7 @@ async function expectNothingNew(before: Readonly<Record<string, readonly string[
 test('the sample shop runs, answers on every host, and leaves nothing behind when it is removed', async () => {
   await Promise.all(shopImages.map((image) => pushImage(cluster.lab, image)));
   // The first stack brings what stays for good: the product's own chains and the network of published ports.
-  const warmUp = ['--detach', '--name', 'warm-up', '--mode', 'global', '-p', '8070:80', cluster.image];
+  const warmUp = ['--detach', '--init', '--name', 'warm-up', '--mode', 'global', '-p', '8070:80', cluster.image];
   await tsctl(cluster, ['service', 'create', ...warmUp]);
   for (const host of cluster.hosts) {
     await eventually(
@@ -72,6 +72,8 @@ test('a node that is removed keeps no namespace, link, rule, mount or control gr
     'create',
     '--name',
     'everywhere',
+    '--init',
+    '--update-monitor=100ms',
     '--mode',
     'global',
     '-p',

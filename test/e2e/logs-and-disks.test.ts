@@ -33,8 +33,11 @@ test('a node under disk pressure says so, and takes tasks again when space retur
   await onHost(cluster, 'h4', ['sh', '-c', fill]);
   try {
     await eventually('h4 reports it', async () =>
-      /h4 +Ready \(disk pressure\)/.test(await tsctl(cluster, ['node', 'ls'])),
+      (await listNodes(cluster)).some(
+        ({ description }) => description.hostname === 'h4' && Boolean(description.diskPressure),
+      ),
     );
+    assert.match(await tsctl(cluster, ['node', 'ls']), /h4 +Ready \(disk pressure\)/);
     await createOnWorker('late', 'sleep 3600');
     await eventually('the task says why it waits', async () =>
       (await tsctl(cluster, ['service', 'ps', '--no-trunc', 'late'])).includes('1 is under disk pressure'),

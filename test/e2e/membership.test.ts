@@ -19,7 +19,17 @@ async function reachedAt(host: string, address: string): Promise<void> {
 test('a manager moves to another address and back, and its containers run on', async () => {
   const host = 'h3';
   const other = addressesOf(host).find((address) => address !== mainAddress(host)) ?? '';
-  await tsctl(cluster, ['service', 'create', '--name', 'web', '--constraint', `node.hostname==${host}`, cluster.image]);
+  await tsctl(cluster, [
+    'service',
+    'create',
+    '--name',
+    'web',
+    '--init',
+    '--update-monitor=100ms',
+    '--constraint',
+    `node.hostname==${host}`,
+    cluster.image,
+  ]);
   const [before] = await converged(cluster, 'web', 1);
   for (const address of [other, mainAddress(host)]) {
     // The tunnels between containers stay where they are.

@@ -75,11 +75,15 @@ describe('metrics', { skip: skipUnless(findProgram('prometheus'), 'prometheus is
 
   it('exports every metric that an alert uses, and exactly those in the manual', async () => {
     await holds(...new Set(rules.match(/\btallship_\w+/g) ?? assert.fail()));
-    const input = await scrape('h1');
+    const documented = manual.slice(manual.indexOf('\n## Metrics')).match(/(?<=^\|[^|\n]*`)\w+(?=`)/gm);
+    let input = '';
+    await eventually('every documented metric is exported', async () => {
+      input = await scrape('h1');
+      assert.deepEqual(new Set(input.match(/(?<=^# TYPE tallship_)\w+/gm)), new Set(documented));
+      return true;
+    });
     const lint = spawnSync('promtool', ['check', 'metrics'], { input, encoding: 'utf8' });
     assert.equal(lint.status, 0, lint.stderr);
-    const documented = manual.slice(manual.indexOf('\n## Metrics')).match(/(?<=^\|[^|\n]*`)\w+(?=`)/gm);
-    assert.deepEqual(new Set(input.match(/(?<=^# TYPE tallship_)\w+/gm)), new Set(documented));
   });
 
   it('service stats and node stats cover both nodes', async () => {

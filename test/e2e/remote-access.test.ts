@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { powerOff } from '../../deploy/lab/index.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
-import { allReady, closeCluster, listNodes, openCluster, type Cluster } from './cluster.ts';
+import { allReady, closeCluster, eventually, listNodes, openCluster, type Cluster } from './cluster.ts';
 import { asUser, setUpSsh } from './ssh-access.ts';
 
 let cluster: Cluster;
@@ -15,6 +15,15 @@ async function succeeds(script: string, host?: string): Promise<string> {
   const { code, stdout, stderr } = await asUser(cluster, script, host);
   assert.equal(code, 0, stdout + stderr);
   return stdout;
+}
+
+/** For output that reaches the managers in the background. */
+function eventuallyPrints(script: string, ...patterns: readonly RegExp[]): Promise<void> {
+  return eventually(`${script} prints ${patterns.join(' and ')}`, async () => {
+    const output = await succeeds(script);
+    for (const pattern of patterns) assert.match(output, pattern);
+    return true;
+  });
 }
 
 async function fails(script: string, reason: RegExp): Promise<void> {
@@ -51,10 +60,10 @@ describe('an ordinary user on a machine that is not a node', needs('sshd'), () =
       printf 'FROM ${cluster.image}\\nCOPY built /\\n' >Dockerfile
       echo from-build >built; echo from-project >app.conf
       tsctl stack deploy far`);
-    assert.match(await succeeds('tsctl service logs far_app'), /from-build.*from-project/s);
+    await eventuallyPrints('tsctl service logs far_app', /from-build.*from-project/s);
     const exec = await asUser(cluster, `echo input | tsctl task exec -i far_app sh -c 'cat; exit 7'`);
     assert.deepEqual([exec.stdout, exec.code], ['input\n', 7], exec.stderr);
-    assert.match(await succeeds('tsctl network trace far_app app:80'), /h4/);
+    await eventuallyPrints('tsctl network trace far_app app:80', /h4/);
   });
 
   test('streams standard input and output of a container on the SSH host', async () => {
@@ -74,9 +83,11 @@ describe('an ordinary user on a machine that is not a node', needs('sshd'), () =
       tsctl credential create --role admin ci >ci
       ${admin} credential create --role read-only viewer >viewer
       echo value | ${admin} secret create far-key -`);
-    const events = await succeeds(`${viewer} events --since 10m --until 0s --filter scope=swarm`);
-    assert.match(events, /service create .*name=far_app, tallship.actor=alice@router/);
-    assert.match(events, /secret create .*name=far-key, tallship.actor=credential:ci/);
+    await eventuallyPrints(
+      `${viewer} events --since 10m --until 0s --filter scope=swarm`,
+      /service create .*name=far_app, tallship.actor=alice@router/,
+      /secret create .*name=far-key, tallship.actor=credential:ci/,
+    );
     await fails(`${viewer} task exec far_app true`, /permission denied/);
     await fails(`${viewer} cluster token worker`, /permission denied/);
     await fails(`${admin} credential revoke viewer; ${viewer} node ls`, /revoked/);

@@ -44,7 +44,7 @@ test('a container reaches a service by name whose tasks run only on other hosts,
 
 test('every host answers on a published port and the service sees who asks', async () => {
   await deploy(cluster, 'port', {
-    services: { web: { image: cluster.image, ports: ['8088:80'], deploy: { replicas: 1, ...on('h5') } } },
+    services: { web: { image: cluster.image, init: true, ports: ['8088:80'], deploy: { replicas: 1, ...on('h5') } } },
   });
   for (const host of cluster.hosts) {
     const asker = host === 'h2' ? 'h3' : 'h2';
@@ -67,9 +67,8 @@ test('two stacks with the same service names do not see each other', async () =>
       `${name} reaches its server`,
       async () => (await fetchIn(cluster, client, 'http://server/')) !== '',
     );
-    for (let round = 0; round < 10; round++) {
-      assert.match(await fetchIn(cluster, client, 'http://server/'), new RegExp(`^${name} to `));
-    }
+    const tenRequests = 'for _ in $(seq 10); do wget -qO- http://server/; echo; done';
+    assert.match(await inTask(cluster, client, ['sh', '-ec', tenRequests]), new RegExp(`^(${name} to .*\\n+){10}$`));
     const addresses = await inTask(cluster, other, ['sh', '-c', "ip -4 -o addr | awk '{print $4}' | grep -v ^127"]);
     for (const address of addresses.trim().split('\n')) {
       // Addresses of the way out are each host's own: such a one may be the client's as well, which then answers itself.
@@ -80,7 +79,7 @@ test('two stacks with the same service names do not see each other', async () =>
 });
 
 test('scaling up and down converges, spreads evenly and gives every task an address of its own', async () => {
-  await deploy(cluster, 'scale', { services: { web: { image: cluster.image } } });
+  await deploy(cluster, 'scale', { services: { web: { image: cluster.image, init: true } } });
   for (const count of [10, 3, 12, 1]) {
     await tsctl(cluster, ['service', 'scale', `scale_web=${count}`]);
     const replicas = await converged(cluster, 'scale_web', count);
@@ -89,7 +88,9 @@ test('scaling up and down converges, spreads evenly and gives every task an addr
       assert.ok(Math.max(...perHost) - Math.min(...perHost) <= 1, `uneven spread: ${perHost.join(' ')}`);
     }
     const addresses = await Promise.all(
-      replicas.map((replica) => inTask(cluster, replica, ['sh', '-c', 'ip -4 -o addr show eth0'])),
+      replicas.map(({ host, task }) =>
+        onHost(cluster, host, ['sh', '-c', `nsenter -n -t ${task.status.pid} ip -4 -o addr show eth0`]),
+      ),
     );
     assert.equal(new Set(addresses.map((text) => /inet (\S+)/.exec(text)?.[1])).size, count);
   }

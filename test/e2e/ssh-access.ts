@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { execResult, routerName, type RunResult } from '../../deploy/lab/index.ts';
-import { killAgent, onHost, waitLimitMs, type Cluster } from './cluster.ts';
+import { eventually, killAgent, onHost, waitLimitMs, type Cluster } from './cluster.ts';
 
 /** Sets up an ordinary user on the lab's router, who can log in to some hosts over SSH. Each host has its own /run and /etc. */
 
@@ -42,13 +42,15 @@ export async function setUpSsh(cluster: Cluster, hosts: readonly string[]): Prom
     onHost(cluster, host, ['sh', '-ec', script, 'sh', programs, repository], { input });
   await run(routerName, addUser);
   const key = await asUser(cluster, "ssh-keygen -q -t ed25519 -N '' -f .ssh/id_ed25519; cat .ssh/id_ed25519.pub");
-  await Promise.all(
-    hosts.map(async (host) => {
-      const hostKey = await run(host, addUser + startSshd, key.stdout);
-      await run(routerName, `cat >>${base}/home/.ssh/known_hosts`, `${host} ${hostKey.trim()}\n`);
-      await run(host, `sed -i.saved '1s|{|{ "socketGroup": "users",|' /etc/tallship/agent.yaml`);
-      await killAgent(cluster, host);
-      await run(host, 'mv /etc/tallship/agent.yaml.saved /etc/tallship/agent.yaml');
-    }),
-  );
+  // One at a time: a restarted agent restarts its manager, and the cluster must keep its quorum.
+  for (const host of hosts) {
+    const hostKey = await run(host, addUser + startSshd, key.stdout);
+    await run(routerName, `cat >>${base}/home/.ssh/known_hosts`, `${host} ${hostKey.trim()}\n`);
+    await run(host, `sed -i.saved '1s|{|{ "socketGroup": "users",|' /etc/tallship/agent.yaml`);
+    const managerSocket = (): Promise<string> => run(host, 'stat -c %z /run/tallship/manager.sock');
+    const old = await managerSocket();
+    await killAgent(cluster, host);
+    await eventually(`the new manager on ${host} listens`, async () => (await managerSocket()) !== old);
+    await run(host, 'mv /etc/tallship/agent.yaml.saved /etc/tallship/agent.yaml');
+  }
 }

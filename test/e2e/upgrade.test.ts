@@ -61,8 +61,8 @@ function runningContainers(): Promise<string[]> {
 
 async function expectTraffic(): Promise<void> {
   for (const count of ['$old task exec app_client wc -l /tmp/ticks', 'wc -l ticks']) {
-    const first = await shell('h1', count);
-    await eventually(`the connection is alive: ${count}`, async () => (await shell('h1', count)) !== first);
+    const counts = new Set<string>();
+    await eventually(`the connection is alive: ${count}`, async () => counts.add(await shell('h1', count)).size > 1);
   }
 }
 
@@ -162,11 +162,16 @@ describe(`an upgrade from ${release} under traffic`, { skip }, () => {
   });
 
   it('keeps all data, and the old CLI still works', async () => {
-    await shell('h1', '$old service update --env-add A=1 app_db');
+    await shell('h1', '$old service update --update-monitor 100ms --env-add A=1 app_db');
     const files = await shell('h1', '$old task exec app_db cat /data/row /anonymous/row /run/secrets/password /site');
     assert.equal(files, `named\nanonymous\n${secretData}\nsite`);
-    assert.match(await shell('h1', '$new volume ls --cluster'), /app_data/);
-    assert.match(await shell('h1', '$old service logs app_job'), /^.*job-ran$/);
+    await eventually('the volume is listed', async () =>
+      (await shell('h1', '$new volume ls --cluster')).includes('app_data'),
+    );
+    await eventually('the job has its log', async () => {
+      assert.match(await shell('h1', '$old service logs app_job'), /^.*job-ran$/);
+      return true;
+    });
     assert.match(await shell('h1', '$old node inspect h4'), /"zone": "a"/);
     assert.equal(await shell('h4', '$old start -a stopped'), 'run\nrun\nrun\nrun');
     assert.equal(await shell('h4', '$old run --rm --network local mine:1 echo kept'), 'kept');

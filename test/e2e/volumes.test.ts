@@ -16,6 +16,7 @@ test('a service keeps its named, anonymous and bind data, and waits for the node
   const up = (version: number): Promise<string> => {
     const db = {
       image: cluster.image,
+      init: true,
       volumes,
       environment: { version },
       deploy: { update_config: { monitor: '1ms' } },

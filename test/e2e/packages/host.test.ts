@@ -71,8 +71,9 @@ describe('host packages', { skip }, () => {
     assert.doesNotMatch(await shell('cat /run/systemctl.log; : >/run/systemctl.log'), /tallship-shutdown/);
   });
 
-  after(() => {
+  after(async () => {
     host.stdin.end();
+    if ((host.exitCode ?? host.signalCode) === null) await once(host, 'exit');
     rmSync(directory, { recursive: true });
   });
 
