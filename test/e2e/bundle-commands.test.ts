@@ -25,7 +25,8 @@ const setUp: readonly Step[] = [
   ['volume create all', /^all$/m],
   ['credential create --role read-only all', /^TSCRED-1-/],
   ['pull $IMAGE', /box/],
-  ["run -d --init --name all -p 80 $IMAGE sh -c 'echo hello; touch /made; exec sleep 600'", /^\w{64}$/m],
+  // `network check` fails if nothing listens behind a published port.
+  ["run -d --init --name all -p 80 $IMAGE sh -c 'busybox httpd; echo hello; touch /made; exec sleep 600'", /^\w{64}$/m],
 ];
 
 const steps: readonly Step[] = [
