@@ -32,7 +32,7 @@ summarize() {
   local name failures
   failures=$(awk '$4 > 0 { print $1 }' "$logs/results" | xargs)
   for name in $failures; do
-    [ ! -d "$logs/$name" ] || tail -n 30 "$logs/$name"/*/*.log
+    [ ! -d "$logs/$name" ] || tail -n 30 "$logs/$name"/*/agent.log
   done
   for name in $failures; do
     echo "--- $name"

@@ -36,11 +36,12 @@ const box = {
   name: 'test/box:1',
   programs: [],
   overlay: join(import.meta.dirname, 'box'),
-  command: ['busybox', 'httpd', '-f', '-p', '80', '-h', '/www'],
+  // As PID 1, httpd would ignore SIGTERM, and every stop would take the whole grace period.
+  command: ['sh', '-c', 'trap exit TERM; busybox httpd -f -p 80 -h /www & wait $!'],
   exposedPorts: ['80/tcp'],
 };
 
-/** The shared cluster, empty and with all hosts up; made anew when there is none or when it cannot be mended. */
+/** The shared cluster, empty and with all hosts up; created if there is none or if it cannot be repaired. */
 export async function openCluster(): Promise<Cluster> {
   const name = process.env['TALLSHIP_TEST_LAB'] ?? 'e2e';
   const known = await lab.loadLab(name).catch(() => undefined);
@@ -48,16 +49,21 @@ export async function openCluster(): Promise<Cluster> {
     try {
       return await repair(describeCluster(known));
     } catch (error) {
-      console.error(`the cluster of the test before cannot be mended, so it is made anew: ${String(error)}`);
-      await lab.saveLogs(known, join(process.env['TALLSHIP_TEST_LOGS'] ?? tmpdir(), `unmended-${Date.now()}`));
+      console.error(`recreating the cluster, which cannot be repaired after the previous test: ${String(error)}`);
+      await lab.saveLogs(known, join(process.env['TALLSHIP_TEST_LOGS'] ?? tmpdir(), `unrepaired-${Date.now()}`));
       await lab.down(known);
     }
   }
   const fresh = lab.describeLab({ name, ...spec }, undefined);
   await lab.up(fresh, 'agent');
   await lab.formCluster(fresh);
-  await pushImage(fresh, box);
+  await Promise.all([pushImage(fresh, box), tolerateStalls(describeCluster(fresh))]);
   return repair(describeCluster(fresh));
+}
+
+/** Many hosts share few cores. With the default heartbeat, an agent that restarts would be marked down and lose its tasks. */
+export async function tolerateStalls(cluster: Cluster): Promise<void> {
+  await tsctl(cluster, ['cluster', 'update', '--dispatcher-heartbeat', '3s']);
 }
 
 /** A separate cluster, for a test that needs another size. The caller takes its lab down. */
@@ -118,14 +124,17 @@ export interface On {
   readonly on?: string;
 }
 
-/** Runs `tsctl` and gives its standard output; throws with what it said when it fails. */
+/** A test's commands share their host's cgroup with the manager, and must not make it miss an election timeout. */
+const lowPriority = ['nice', '-n', '15'];
+
+/** Runs `tsctl` and returns its standard output. Throws if it fails. */
 export function tsctl(cluster: Cluster, args: readonly string[], { on = 'h1' }: On = {}): Promise<string> {
-  return lab.exec(cluster.lab, on, ['tsctl', ...args], { timeoutMs: waitLimitMs });
+  return lab.exec(cluster.lab, on, [...lowPriority, 'tsctl', ...args], { timeoutMs: waitLimitMs });
 }
 
 /** Runs `tsctl` where it may fail. */
 export function tryTsctl(cluster: Cluster, args: readonly string[], { on = 'h1' }: On = {}): Promise<RunResult> {
-  return lab.execResult(cluster.lab, on, ['tsctl', ...args], { timeoutMs: waitLimitMs });
+  return lab.execResult(cluster.lab, on, [...lowPriority, 'tsctl', ...args], { timeoutMs: waitLimitMs });
 }
 
 /** Runs any program on a host as root. */
@@ -135,14 +144,18 @@ export function onHost(
   command: readonly string[],
   options?: RunOptions,
 ): Promise<string> {
-  return lab.exec(cluster.lab, host, command, options);
+  return lab.exec(cluster.lab, host, [...lowPriority, ...command], options);
 }
 
-/** Kills a host's agent, and waits until the one that is started in its place answers. */
+/** Kills a host's agent, and waits until the new one responds and has replaced the host's manager, if there is one. */
 export async function killAgent(cluster: Cluster, host: string): Promise<void> {
-  const pid = (await onHost(cluster, host, ['cat', '/run/lab/agent.pid'])).trim();
-  await onHost(cluster, host, ['kill', '-9', pid]);
+  const shell = (script: string): Promise<string> => onHost(cluster, host, ['sh', '-ec', script]);
+  const socketTime = 'stat -c %z /run/tallship/manager.sock';
+  const old = await shell(
+    `! pgrep -x tsmanager >/dev/null || ${socketTime} || true; kill -9 $(cat /run/lab/agent.pid)`,
+  );
   await lab.waitForAgent(cluster.lab, host);
+  if (old !== '') await eventually(`the new manager on ${host} listens`, async () => (await shell(socketTime)) !== old);
 }
 
 const listCommands = {
