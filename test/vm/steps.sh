@@ -73,6 +73,7 @@ step_scale() {
 step_topology() {
   tsctl network topology | tee ~/topology
   for name in vm1 vm2 vm3 shop_default shop_db shop_app; do prints $name cat ~/topology; done
+  eventually prints 5432/tcp tsctl network flows --since 30m --filter source=shop_app
   tsctl doctor | tee ~/doctor
   prints '^3$' grep -c 'reachability  *ok' ~/doctor
 }
