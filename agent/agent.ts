@@ -153,6 +153,7 @@ async function openMembership(
     log,
     onChange: follow,
   });
+  await membership.finishDemotion();
   const encryption = await StateEncryption.open({
     stateDirectory,
     runDirectory,

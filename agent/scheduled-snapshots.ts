@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises';
 import type { Log } from '../proto/base/index.ts';
 import { connect } from '../proto/rpc/index.ts';
+import { trustDigest } from '../proto/rpc/trust.ts';
 import type { AgentParts } from './agent.ts';
 import type { AgentConfig } from './config.ts';
 import { SnapshotDirectory } from './encryption/index.ts';
@@ -15,18 +16,14 @@ export function scheduleSnapshots(
   { membership, keyring }: AgentParts,
   log: Log,
 ): void {
-  let savedRoot: string | undefined;
   const check = async (): Promise<void> => {
     const { member, managerSocket } = membership;
     if (member === undefined) return;
     const directory = new SnapshotDirectory(stateDirectory, member.clusterId, keyring);
-    const { root } = membership.credentials();
-    // After a CA rotation, nodes no longer trust the root in earlier snapshots.
-    const schedule = root === (savedRoot ?? root) ? snapshots : { ...snapshots, intervalHours: 0 };
+    const digest = trustDigest(membership.credentials().root);
     // A demoted node must not keep the CA key and the secrets.
     if (member.role !== 'manager') await rm(directory.path, { recursive: true, force: true });
-    else if (snapshots.keep > 0) await directory.saveIfDue(schedule, () => snapshotOf(managerSocket));
-    savedRoot = root;
+    else if (snapshots.keep > 0) await directory.saveIfDue(snapshots, digest, () => snapshotOf(managerSocket));
   };
   const periodMs = Math.min(checkPeriodMsMax, snapshots.intervalHours * hourMs);
   const timer = setTimeout(() => {

@@ -8,11 +8,14 @@ import { test } from 'node:test';
 import { decryptFile } from '../../proto/rpc/encrypted-backup.ts';
 import { SnapshotDirectory } from './snapshot-directory.ts';
 
-test('snapshots rotate once per interval, and a failed one replaces nothing', async () => {
+test('snapshots rotate once per interval and after a CA rotation, and a failed one replaces nothing', async (t) => {
+  t.mock.timers.enable({ apis: ['Date'], now: Date.now() });
   await using directory = await mkdtempDisposable(join(tmpdir(), 'ts-snapshots-'));
-  const snapshots = new SnapshotDirectory(directory.path, 'c', {
-    keys: { generation: 1, unlockKey: 'key', dataKeys: [''], earlierUnlockKeys: [] },
-  });
+  const open = () =>
+    new SnapshotDirectory(directory.path, 'c', {
+      keys: { generation: 1, unlockKey: 'key', dataKeys: [''], earlierUnlockKeys: [] },
+    });
+  const snapshots = open();
   mkdirSync(snapshots.path, { recursive: true });
   const files = {
     '20200101T000000.000Z.snapshot': 'first',
@@ -25,9 +28,15 @@ test('snapshots rotate once per interval, and a failed one replaces nothing', as
   }
   const read = (name: string) =>
     readText(decryptFile(join(snapshots.path, name), name in files ? [] : [Buffer.from('key')]));
-  const contents = () => Promise.all(readdirSync(snapshots.path).sort().map(read));
-  const save = (text: string) =>
-    snapshots.saveIfDue({ intervalHours: 1, keep: 2 }, async function* () {
+  const contents = () =>
+    Promise.all(
+      readdirSync(snapshots.path)
+        .filter((name) => name !== 'trust-digest')
+        .sort()
+        .map(read),
+    );
+  const save = (text: string, roots = 'A') =>
+    open().saveIfDue({ intervalHours: 1, keep: 2 }, roots, async function* () {
       yield Buffer.from(text);
       if (text === 'broken') throw new Error('no leader');
     });
@@ -38,4 +47,10 @@ test('snapshots rotate once per interval, and a failed one replaces nothing', as
   await save('not due');
   assert.match(String(await snapshots.reencrypt()), /20200102T[^,]*$/);
   assert.deepEqual(await contents(), ['second', 'third', 'own']);
+
+  t.mock.timers.tick(1000);
+  await assert.rejects(save('broken', 'B'), /no leader/);
+  await save('rotated', 'B');
+  await save('not due', 'B');
+  assert.deepEqual(await contents(), ['third', 'rotated', 'own']);
 });

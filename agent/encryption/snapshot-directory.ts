@@ -26,19 +26,26 @@ export class SnapshotDirectory {
     this.#keyring = keyring;
   }
 
-  /** Older snapshots are deleted only once the new one is durable. */
+  /**
+   * A snapshot is also due when `trustDigest` changes, because after a CA rotation nodes do not trust the root in earlier ones.
+   * Older snapshots are deleted only once the new one is durable.
+   */
   saveIfDue(
     { intervalHours, keep }: Readonly<Record<'intervalHours' | 'keep', number>>,
+    trustDigest: string,
     take: () => AsyncIterable<Uint8Array>,
   ): Promise<void> {
     return lock.run(this.path, async () => {
       await mkdir(this.path, { recursive: true, mode: 0o700 });
       const paths = await this.#newestFirst();
-      for (const path of paths) {
+      const digestFile = join(this.path, 'trust-digest');
+      const hasSameRoots = trustDigest === (await readFile(digestFile, 'utf8').catch(() => ''));
+      for (const path of hasSameRoots ? paths : []) {
         if (Math.abs(Date.now() - (await stat(path)).mtimeMs) < intervalHours * hourMs) return;
       }
       const now = new Date();
       await this.#write(join(this.path, `${now.toISOString().replaceAll(/[-:]/g, '')}.snapshot`), take(), now);
+      if (!hasSameRoots) await writeFileAtomic(digestFile, trustDigest);
       for (const path of paths.slice(keep - 1)) await rm(path);
     });
   }

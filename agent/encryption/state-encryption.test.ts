@@ -11,6 +11,7 @@ import { createLog } from '../../proto/base/index.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
 import { decryptFile } from '../../proto/rpc/encrypted-backup.ts';
 import { IdentityStore } from '../membership/identity-store.ts';
+import { Membership } from '../membership/index.ts';
 import { Keyring, SnapshotDirectory, StateEncryption } from './index.ts';
 
 const root = await createRoot('c', Date.now());
@@ -35,8 +36,10 @@ class Host {
     mkdirSync(host.path('agent'));
     await host.keyring.dataKeys();
     await host.#identity.saveRecord(record);
-    await new SnapshotDirectory(host.stateDirectory, 'c', host.keyring).saveIfDue({ intervalHours: 1, keep: 1 }, () =>
-      Readable.from([Buffer.from('state')]),
+    await new SnapshotDirectory(host.stateDirectory, 'c', host.keyring).saveIfDue(
+      { intervalHours: 1, keep: 1 },
+      'roots',
+      () => Readable.from([Buffer.from('state')]),
     );
     host.settings = { generation: 1, unlockKey };
     await (await host.restart()).sync();
@@ -171,4 +174,27 @@ test('a damaged or missing keyring is reported, and a damaged one is never repla
   assert.equal(readFileSync(path, 'utf8'), '{"dataK');
   rmSync(path);
   await assert.rejects(host.expectUsable(), /keyring.json is missing/);
+});
+
+test('an interrupted demotion does not lock a worker, and keys that are still needed stay', async () => {
+  const host = await Host.create('A');
+  const bootsLocked = async (): Promise<boolean> => {
+    await new Membership({
+      stateDirectory: host.stateDirectory,
+      runDirectory: host.runDirectory,
+      keyring: new Keyring(host),
+      managerCommand: ['/bin/false'],
+      log: createLog({ component: 'test', level: 'silent' }),
+      onChange: async () => undefined,
+    }).finishDemotion();
+    return (await host.reboot()).lockReason !== undefined;
+  };
+  assert.ok(await bootsLocked(), 'the credentials need the keys');
+  const worker = { ...identity, role: 'worker', nowMs: Date.now(), lifetimeMs: 1e6 } as const;
+  const demoted = { ...credentials, certificate: await issueCertificate({ root, signingRequest, ...worker }) };
+  await new IdentityStore(host.path('agent')).saveCredentials(demoted);
+  mkdirSync(host.path('manager'));
+  assert.ok(await bootsLocked(), 'the Raft log needs the keys');
+  rmSync(host.path('manager'), { recursive: true });
+  assert.ok(!(await bootsLocked()));
 });

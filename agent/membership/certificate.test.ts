@@ -28,9 +28,9 @@ const both = `${old.certificate}\n${next.certificate}`;
 const token = `TSTKN-1-${trustDigest(old.certificate)}-secret`;
 const leaf = { nodeId: 'n', role: 'manager', clusterId: 'c', nowMs, lifetimeMs: 3600_000 } as const;
 
-async function credentialsOf(root: KeyAndCertificate): Promise<Credentials> {
+async function credentialsOf(root: KeyAndCertificate, role: 'manager' | 'worker' = 'manager'): Promise<Credentials> {
   const { key, signingRequest } = await createSigningRequest();
-  return { key, certificate: await issueCertificate({ ...leaf, root, signingRequest }), root: root.certificate };
+  return { key, certificate: await issueCertificate({ ...leaf, role, root, signingRequest }), root: root.certificate };
 }
 
 /** A manager that has a certificate from the next root, and signs with it. */
@@ -41,7 +41,8 @@ async function startManager(
 ): Promise<string> {
   const CertificateAuthority: Implementation<'CertificateAuthority'> = {
     GetRoot: async () => served,
-    async Issue({ signingRequest }) {
+    async Issue({ signingRequest, previousCertificate, formatVersion }) {
+      if (previousCertificate === '') assert.equal(formatVersion, 2);
       onIssue?.(signingRequest);
       return { certificate: await issueCertificate({ ...leaf, role: 'worker', root: next, signingRequest }) };
     },
@@ -60,11 +61,17 @@ async function startManager(
 test('after a rotation a renewal adopts the new root, and the old token is refused', async (t) => {
   const updates = [signTrustUpdate(old.certificate, next.certificate, old.key)];
   const address = await startManager(t, { certificate: next.certificate, updates });
-  const before = await credentialsOf(old);
+  const before = await credentialsOf(old, 'worker');
   const { root, earlierKeys } = await renewCertificate(address, before);
   assert.deepEqual([root, earlierKeys], [next.certificate, [before.key]]);
   assert.equal(await findManagerOfCluster([address], old.certificate), address);
   await assert.rejects(requestCertificate(address, token, 'ACTIVE'), /predates a root CA rotation/);
+});
+
+test('a demoted node keeps none of its manager keys', async (t) => {
+  const address = await startManager(t, { certificate: next.certificate });
+  const manager = { ...(await credentialsOf(next)), earlierKeys: [(await createSigningRequest()).key] };
+  assert.equal((await renewCertificate(address, manager)).earlierKeys, undefined);
 });
 
 test('a node joins in the middle of a rotation', async (t) => {

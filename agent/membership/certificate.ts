@@ -1,9 +1,10 @@
 import { sign, X509Certificate } from 'node:crypto';
 import type { Availability } from '../../proto/gen/tallship/v1/Availability.ts';
 import type { IssueRequestInput } from '../../proto/gen/tallship/v1/IssueRequest.ts';
+import { formatVersion } from '../../proto/model/format.ts';
 import { createSigningRequest, renewAtMs } from '../../proto/rpc/certificates.ts';
 import { fetchRoot } from '../../proto/rpc/fetch-root.ts';
-import { AppError, connect, toAppError, type Credentials } from '../../proto/rpc/index.ts';
+import { AppError, connect, identityOf, toAppError, type Credentials } from '../../proto/rpc/index.ts';
 import { applyTrustUpdates, isIssuedBy, splitRoots, trustDigest } from '../../proto/rpc/trust.ts';
 import type { JoinRequest } from './pending-join.ts';
 
@@ -30,7 +31,8 @@ export async function requestCertificate(
 ): Promise<Credentials> {
   const root = await rootsOfToken(address, token);
   const { key, signingRequest } = await prepare();
-  const certificate = await issue(address, root, { signingRequest, token, availability }, joinTimeoutMs.issue);
+  const request = { signingRequest, token, availability, formatVersion };
+  const certificate = await issue(address, root, request, joinTimeoutMs.issue);
   return { key, certificate, root };
 }
 
@@ -43,7 +45,14 @@ export async function renewCertificate(address: string, present: NodeCredentials
   const proofs = { proof: prove(present.key), earlierProofs: earlierKeys.map(prove) };
   const certificate = await issue(address, root, { signingRequest, previousCertificate, ...proofs });
   if (!isIssuedBy(certificate, root)) throw new AppError('unavailable', 'it signs with a root that is not trusted');
+  // A worker stores its keys unencrypted, and the manager certificates of the earlier ones are still valid.
+  if (isManagerCertificate(previousCertificate) && !isManagerCertificate(certificate))
+    return { key, certificate, root };
   return { key, certificate, root, earlierKeys: [present.key, ...earlierKeys].slice(0, earlierKeysMax) };
+}
+
+function isManagerCertificate(pem: string): boolean {
+  return identityOf(new X509Certificate(pem).raw)?.role === 'manager';
 }
 
 /** The first manager to answer with valid updates to these roots, and the roots after them. */

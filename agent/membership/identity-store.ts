@@ -61,6 +61,16 @@ export class IdentityStore {
     return { record: JSON.parse(text) as MembershipRecord, identity: describe(credentials) };
   }
 
+  /** Works without the keyring, because a worker's credentials are not encrypted. */
+  async isWorker(): Promise<boolean> {
+    const text = await readOptional(join(this.#directory, 'credentials.json'));
+    try {
+      return describe(JSON.parse(text ?? '') as Credentials).role === 'worker';
+    } catch {
+      return false;
+    }
+  }
+
   async saveRecord(record: MembershipRecord): Promise<void> {
     const path = this.path('record');
     await this.#writes.run(path, () => writeFileAtomic(path, JSON.stringify(record, undefined, 2), 0o600));

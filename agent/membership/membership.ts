@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
@@ -134,6 +135,12 @@ export class Membership {
   /** Replaces the previous listener. */
   onRenewed(listener: () => void): void {
     this.#onRenewed = listener;
+  }
+
+  /** Call before loading the keyring: one that an interrupted demotion left behind would lock this worker. */
+  async finishDemotion(): Promise<void> {
+    if (existsSync(this.#managerPaths().stateDirectory)) return;
+    if (await this.#store.isWorker()) await this.#options.keyring?.forget();
   }
 
   /**

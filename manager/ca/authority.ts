@@ -95,6 +95,12 @@ async function admit(store: Store, request: IssueRequest): Promise<Node> {
       'the join token is invalid or has been rotated; run `tsctl cluster token` on a manager to get the current one',
     );
   }
+  if (role === 'MANAGER' && clusterOf(store).spec.autolock === true && request.formatVersion === undefined) {
+    throw new AppError(
+      'failedPrecondition',
+      'autolock is on, but this node would store the cluster state unencrypted; upgrade it first, or join as a worker',
+    );
+  }
   const id = idOf(request.signingRequest);
   await store.update((tx) => {
     if (tx.get('NODE', id) === undefined) tx.create('NODE', { id, spec: { role, availability: request.availability } });

@@ -50,6 +50,22 @@ describe('certificate authority', () => {
     assert.deepEqual(identity, { nodeId: first.nodeId, role: 'manager', clusterId: 'c1' });
   });
 
+  it('with autolock, admits a node of format version 1 only as a worker', async (t) => {
+    const { spec } = store.view().cluster() ?? assert.fail();
+    await store.update((tx) => tx.patch('CLUSTER', 'c1', { spec: { ...spec, autolock: true } }));
+    t.after(() => store.update((tx) => tx.patch('CLUSTER', 'c1', { spec })));
+    const join = async (fields: { token: string; formatVersion?: number }): Promise<unknown> => {
+      const { signingRequest } = await createSigningRequest();
+      const request = { ...decode('IssueRequest', new Uint8Array()), signingRequest, ...fields };
+      return (await authority.Issue(request, context)).role;
+    };
+    const count = store.view().count('NODE');
+    await assert.rejects(join({ token: tokens.managerToken }), /unencrypted; upgrade it first/);
+    assert.equal(store.view().count('NODE'), count);
+    assert.equal(await join({ token: tokens.workerToken }), 'WORKER');
+    assert.equal(await join({ token: tokens.managerToken, formatVersion: 2 }), 'MANAGER');
+  });
+
   it('refuses a wrong token and an empty one', async () => {
     const { signingRequest } = await createSigningRequest();
     const request = { ...decode('IssueRequest', new Uint8Array()), signingRequest };

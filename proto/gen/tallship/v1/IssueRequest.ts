@@ -25,6 +25,10 @@ export interface IssueRequestInput {
    * The same signature by the node's last few keys, in case the managers have not recorded its current one.
    */
   'earlierProofs'?: (Buffer | Uint8Array | string)[];
+  /**
+   * First join only: the node's storage format. Version 1 sends none.
+   */
+  'formatVersion'?: (number);
 }
 
 export interface IssueRequest {
@@ -49,4 +53,8 @@ export interface IssueRequest {
    * The same signature by the node's last few keys, in case the managers have not recorded its current one.
    */
   'earlierProofs': (Buffer)[];
+  /**
+   * First join only: the node's storage format. Version 1 sends none.
+   */
+  'formatVersion'?: (number);
 }
