@@ -1,21 +1,10 @@
 import { Scrape } from '../proto/base/scrape.ts';
-import type { UpdateState } from '../proto/gen/tallship/v1/UpdateState.ts';
 import { isFinal, isGlobal, isJob, type Service } from '../proto/model/index.ts';
 import { stackLabel } from '../proto/model/stack.ts';
+import { updateStates } from '../proto/model/update-state.ts';
 import { listCredentials } from './ca/index.ts';
 import type { RaftNode, RaftStatus } from './raft/index.ts';
 import type { ChangeEvent, Store, View } from './store/index.ts';
-
-/** As in the Engine API's `UpdateStatus.State`. */
-const updateStates: Readonly<Record<UpdateState, string>> = {
-  UPDATE_NONE: 'none',
-  UPDATING: 'updating',
-  UPDATE_PAUSED: 'paused',
-  UPDATE_COMPLETED: 'completed',
-  ROLLING_BACK: 'rollback_started',
-  ROLLBACK_PAUSED: 'rollback_paused',
-  ROLLBACK_COMPLETED: 'rollback_completed',
-};
 
 /** Metrics of services, nodes and credentials. Only the leader exports them, so that each exists once and none is out of date. */
 export class ClusterMetrics {
@@ -82,7 +71,7 @@ function labelsOf({ spec }: Service): Record<string, string> {
 }
 
 function addRollouts(scrape: Scrape, services: readonly Service[]): void {
-  scrape.table(services, (service) => ({ ...labelsOf(service), state: updateStates[service.update.state] }), {
+  scrape.table(services, (service) => ({ ...labelsOf(service), state: updateStates[service.update.state] || 'none' }), {
     service_update_state: ['1 for the state of the latest rollout', () => 1],
   });
   scrape.table(services, labelsOf, {

@@ -1,6 +1,6 @@
 import type { TaskCounts } from '../../../proto/gen/tallship/v1/TaskCounts.ts';
-import type { UpdateState } from '../../../proto/gen/tallship/v1/UpdateState.ts';
 import { isGlobal, isJob, type Network, type Service } from '../../../proto/model/index.ts';
+import { updateStates } from '../../../proto/model/update-state.ts';
 import { ports } from '../mapping/service.ts';
 import { ingressAddresses, ingressNetwork } from './ingress.ts';
 import { showServiceSpec } from './service-spec.ts';
@@ -55,16 +55,6 @@ export function withPrefix(address: string, network: Network | undefined): strin
   const subnet = network?.subnets.find(({ cidr }) => cidr.includes(':') === isIpv6);
   return `${address}/${subnet?.cidr.split('/')[1] ?? (isIpv6 ? '128' : '32')}`;
 }
-
-const updateStates: Readonly<Record<UpdateState, string>> = {
-  UPDATE_NONE: '',
-  UPDATING: 'updating',
-  UPDATE_PAUSED: 'paused',
-  UPDATE_COMPLETED: 'completed',
-  ROLLING_BACK: 'rollback_started',
-  ROLLBACK_PAUSED: 'rollback_paused',
-  ROLLBACK_COMPLETED: 'rollback_completed',
-};
 
 /** The state's word; empty where no update of the present spec has begun: an older one's end says nothing to those who wait. */
 export function updateStateOf({ update, specVersion }: Service): string {
