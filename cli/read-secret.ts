@@ -1,11 +1,12 @@
 import { createInterface } from 'node:readline/promises';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
+import { decodeText } from '../proto/base/text.ts';
 import { AppError } from '../proto/rpc/error.ts';
 import { isTerminal, note, type Io } from './io.ts';
 
 /** Prompts without echo on a terminal; otherwise reads standard input. */
 export async function readSecret(io: Io, prompt: string): Promise<string> {
-  if (!isTerminal(io.stdin)) return (await text(io.stdin)).replace(/\r?\n$/, '');
+  if (!isTerminal(io.stdin)) return decodeText(await buffer(io.stdin)).replace(/\r?\n$/, '');
   // Readline echoes through its output, so it gets none.
   const reader = createInterface({ input: io.stdin, terminal: true });
   io.stderr.write(prompt);

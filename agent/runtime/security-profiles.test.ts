@@ -35,6 +35,9 @@ describe('seccomp', () => {
 
   it('names the invalid part of a profile', () => {
     const parse = (rule: object): unknown => parseProfile(JSON.stringify({ ...valid, syscalls: [rule] }));
+    assert.partialDeepStrictEqual(parse({ names: [' mkdir '], action: 'SCMP_ACT_ERRNO' }), {
+      syscalls: [{ names: ['mkdir'] }],
+    });
     assert.throws(() => parse({ names: ['read'], action: 'deny' }), /syscalls\.0\.action/);
     assert.throws(() => parse({ names: 'read', action: 'SCMP_ACT_KILL' }), /syscalls\.0\.names/);
     assert.throws(() => parse({ nmaes: ['read'], action: 'SCMP_ACT_KILL' }), /syscalls\.0: .*name or names/);

@@ -8,7 +8,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
 import { note, print, type Io } from '../io.ts';
 import { readNamed } from '../read-file.ts';
-import { backupSecret, withKeyFlags, type KeyFlags } from './backup-key.ts';
+import { backupSecret, refuseOverwritingKey, withKeyFlags, type KeyFlags } from './backup-key.ts';
 import { fetchUnlockKey, unlockInstructions } from './cluster-lock.ts';
 
 export function snapshotCommand(context: Context): Command {
@@ -16,8 +16,7 @@ export function snapshotCommand(context: Context): Command {
     .description('Back up the cluster state, including keys and secrets, to a file')
     .argument('<file>', 'output file')
     .action(async (file: string, flags: KeyFlags) => {
-      if (flags.keyFile !== undefined && resolve(context.io.cwd, flags.keyFile) === resolve(file))
-        throw new AppError('invalid', 'the snapshot would overwrite its own key file');
+      refuseOverwritingKey(context.io, flags, file);
       await saveSnapshot(context.io, file, fetchSnapshot(context), await backupSecret(context.io, flags, 'encrypt'));
     });
 }

@@ -13,7 +13,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { EngineRequest } from '../client/engine.ts';
 import type { Context } from '../context.ts';
 import { isTerminal, note, print } from '../io.ts';
-import { backupSecret, withKeyFlags, type KeyFlags } from './backup-key.ts';
+import { backupSecret, refuseOverwritingKey, withKeyFlags, type KeyFlags } from './backup-key.ts';
 import { listVolumeCopies } from './volume-cluster.ts';
 
 const sourceHelp = 'volume name, or absolute path of a bind directory';
@@ -28,6 +28,7 @@ export function backupCommand(context: Context): Command {
       if (output === '-' && isTerminal(io.stdout)) {
         throw new AppError('invalid', 'refusing to write an archive to a terminal; use -o or redirect the output');
       }
+      if (output !== '-') refuseOverwritingKey(io, flags, output);
       const secret = await backupSecret(io, flags, 'encrypt');
       const node = context.node ?? holderOf(await copiesOf(context, source));
       const archive = await request(context, node, 'backup', { query: { source } });

@@ -1,3 +1,4 @@
+import { decodeText } from '../../proto/base/text.ts';
 import { Budget, limits } from './limits.ts';
 import { FatalProblem, formatPosition, type SourcePosition, type Problem, type Report } from './tree.ts';
 import type { Parsed } from './values/parsed.ts';
@@ -61,7 +62,7 @@ export class LoadContext {
   }
 
   #decode(file: string, bytes: Uint8Array): string {
-    const text = new TextDecoder(encodingOf(bytes)).decode(bytes.subarray(0, limits.fileBytes));
+    const text = decodeText(bytes.subarray(0, limits.fileBytes));
     const positionOf = (offset: number): SourcePosition => ({
       file,
       line: text.slice(0, offset).split('\n').length,
@@ -81,11 +82,6 @@ export class LoadContext {
     }
     return text.includes('\n') ? text : text.replaceAll('\r', '\n');
   }
-}
-
-function encodingOf([first, second]: Uint8Array): string {
-  if (first === 0xff && second === 0xfe) return 'utf-16le';
-  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
 }
 
 function byPlace({ at: a }: Problem, { at: b }: Problem): number {

@@ -2,6 +2,7 @@ import { randomBytes, scrypt } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { ByteReader } from '../base/byte-reader.ts';
 import { Cipher, cipherOverheadBytes } from '../base/cipher.ts';
+import { decodeText } from '../base/text.ts';
 import { AppError } from './error.ts';
 
 /**
@@ -19,11 +20,15 @@ export const snapshotKeyName = 'snapshot.key';
 
 type Chunks = AsyncIterable<Uint8Array>;
 
-/** A final line break is ignored, so a passphrase can be typed or read from a file. */
+/** A passphrase must give the same key whether it is typed or saved by any editor. A binary key is used as it is. */
+function normalize(secret: Buffer): Buffer {
+  const text = decodeText(secret);
+  return text.includes('\uFFFD') ? secret : Buffer.from(text.replaceAll('\r\n', '\n').trimEnd().normalize('NFC'));
+}
+
 function cipherFor(secret: Buffer, cost: number, salt: Buffer): Promise<Cipher> {
-  const trimmed = Buffer.from(secret.toString('latin1').replace(/\r?\n$/, ''), 'latin1');
   return new Promise((resolve, reject) => {
-    scrypt(trimmed, salt, 32, { N: 2 ** cost, r: 8, p: 3, maxmem: 64 * 1024 * 1024 }, (error, key) =>
+    scrypt(normalize(secret), salt, 32, { N: 2 ** cost, r: 8, p: 3, maxmem: 64 * 1024 * 1024 }, (error, key) =>
       error === null ? resolve(new Cipher(key.toString('base64'))) : reject(error),
     );
   });

@@ -2,7 +2,8 @@ import * as z from 'zod';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { OciSeccomp, OciSyscall } from './spec.ts';
 
-const texts = z.array(z.string()).nullish();
+// The OCI runtime skips names that it does not know, so a stray space would disable a rule.
+const texts = z.array(z.string().trim()).nullish();
 const action = z
   .string()
   .regex(/^SCMP_ACT_(ALLOW|ERRNO|KILL|KILL_PROCESS|KILL_THREAD|LOG|NOTIFY|TRACE|TRAP)$/, 'unknown action');
@@ -12,7 +13,7 @@ const condition = z.object({ arches: texts, caps: texts, minKernel: z.string().n
 
 const ruleSchema = z
   .object({
-    name: z.string().nullish(),
+    name: z.string().trim().nullish(),
     names: texts,
     action,
     errnoRet: z.int().nullish(),

@@ -1,4 +1,5 @@
 import { resolve } from 'node:path';
+import { decodeText } from '../../../proto/base/text.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { parseMount } from '../../compose/values/mount.ts';
 import { pairOf } from '../../compose/values/pairs.ts';
@@ -191,11 +192,15 @@ const isolationFlags: readonly ContainerFlag[] = [
 function securityOption(value: string): string {
   const [name = '', path = ''] = value.split(/[=:](.*)/s);
   if (name !== 'seccomp' || path === 'unconfined' || path === 'builtin') return value;
-  const text = readNamed(path).toString();
+  const text = decodeText(readNamed(path));
   try {
     return `seccomp=${JSON.stringify(JSON.parse(text))}`;
   } catch (error) {
-    throw new AppError('invalid', `--security-opt: seccomp profile ${path} is not valid JSON`, error);
+    throw new AppError(
+      'invalid',
+      `--security-opt: seccomp profile ${path} is not valid JSON: ${(error as Error).message}`,
+      error,
+    );
   }
 }
 

@@ -1,3 +1,4 @@
+import { decodeText } from '../../../proto/base/text.ts';
 import type { ContainerSpecInput } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
 import type { HealthCheckInput } from '../../../proto/gen/tallship/v1/HealthCheck.ts';
 import type { Ulimit } from '../../../proto/gen/tallship/v1/Ulimit.ts';
@@ -79,7 +80,7 @@ function securityOptionsOf(service: Fields, conversion: Conversion): string[] {
     const path = resolvePath(conversion.directoryOf(at), value, conversion.home);
     const profile = conversion.read(path);
     if (!profile.ok) service.refuse('security_opt', `cannot read ${path}: ${profile.reason}`);
-    return profile.ok ? [`seccomp=${new TextDecoder().decode(profile.value)}`] : [];
+    return profile.ok ? [`seccomp=${decodeText(profile.value)}`] : [];
   });
 }
 
