@@ -186,7 +186,7 @@ async function openMetrics(
   return serveMetrics(metricsAddress, { ...sources, directories });
 }
 
-/** Beside this program when bundled, in its own folder among the sources. */
+/** Beside this program when bundled, in its own directory among the sources. */
 function managerProgram(): string {
   const bundled = fileURLToPath(new URL('tsmanager', import.meta.url));
   return existsSync(bundled) ? bundled : fileURLToPath(new URL('../manager/tsmanager', import.meta.url));

@@ -38,7 +38,7 @@ describe('the recovery of a cluster', () => {
     const response = await fetch(url, { method: 'POST', headers, body: JSON.stringify(body) });
     return { status: response.status, text: await response.text() };
   };
-  /** What tsmanager was started with. */
+  /** The configuration that tsmanager was started with. */
   const config = async (): Promise<Config> =>
     JSON.parse(await readFile(join(folder, 'manager.json.read'), 'utf8')) as Config;
 
@@ -73,7 +73,7 @@ describe('the recovery of a cluster', () => {
     await rm(folder, { recursive: true });
   });
 
-  /** Another manager of the cluster, for which a majority stands. */
+  /** Another manager, which has a quorum. */
   const startOther = async ({ init: seed }: Config): Promise<RpcServer> => {
     assert.ok(seed);
     const root = { key: seed.rootKey, certificate: seed.rootCertificate };
@@ -108,7 +108,7 @@ describe('the recovery of a cluster', () => {
     return serve({ address: '127.0.0.1:0', listener, services, onError: () => undefined });
   };
 
-  it('takes addresses, no settings, and makes no second cluster unless it is forced to', async () => {
+  it('accepts addresses but no settings, and splits the cluster only if forced', async () => {
     assert.equal((await init({ AdvertiseAddr: '10.0.0.1', ListenAddr: '0.0.0.0:2999', SubnetSize: 26 })).status, 200);
     const first = await config();
     assert.deepEqual(first.init?.spec.addressPools, [{ cidr: '10.0.0.0/8', subnetPrefix: 26 }]);
@@ -118,7 +118,7 @@ describe('the recovery of a cluster', () => {
     assert.equal(refused.status, 400);
     assert.match(refused.text, /omit Availability, SubnetSize, DefaultAddrPool or Spec, and change them afterwards/);
 
-    // A lone manager does as it is told, also with what Docker's client sends by itself.
+    // A single manager can recover, also with the defaults that Docker's client sends.
     const usual = { ForceNewCluster: true, Availability: 'active', SubnetSize: 24 };
     assert.equal((await init({ ...usual, AdvertiseAddr: '10.0.0.2' })).status, 200);
     const { mode, advertiseAddress, listenAddress } = await config();

@@ -11,7 +11,7 @@ interface Word {
   readonly note: string;
 }
 
-/** Prints what may stand in place of the last of these words, one per line, with a tab before its explanation. */
+/** Prints completions for the last word, one per line, with a tab before the description. */
 export async function complete(words: readonly string[], context: Context): Promise<void> {
   const last = words.at(-1) ?? '';
   const found = await candidates(words.slice(0, -1), last, context);
@@ -42,13 +42,13 @@ async function candidates(before: readonly string[], last: string, context: Cont
 
 interface Position {
   readonly command: Command;
-  /** How many arguments are there. */
+  /** The number of positional arguments so far. */
   readonly args: number;
   /** The flag whose value comes next. */
   readonly open: Option | undefined;
 }
 
-/** Where a command line stands after these words. */
+/** The parser's position after these words. */
 function follow(from: Command, words: readonly string[]): Position {
   let position: Position = { command: from, args: 0, open: undefined };
   for (const text of words) {
@@ -76,7 +76,7 @@ function flagsOf(command: Command): Word[] {
 
 const kinds = { service: 'SERVICE', node: 'NODE', network: 'NETWORK', secret: 'SECRET', config: 'CONFIG' } as const;
 
-/** Names of living things; an unreachable manager or agent must not disturb the one who types. */
+/** Completes object names. An unreachable manager or agent must not print errors into the shell. */
 async function namesFor(what: string, context: Context): Promise<Word[]> {
   try {
     if (what === 'context') return [defaultContext, ...new ContextStore(context.io.env).names()].map(word);

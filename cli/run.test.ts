@@ -11,7 +11,7 @@ function allOf(command: Command): Command[] {
   return [command, ...command.commands.flatMap(allOf)];
 }
 
-test('every command can be built, and says what it does', async () => {
+test('every command loads and has a description', async () => {
   for (const [name, { load }] of Object.entries(commandTable)) {
     const context = new Context({} as never);
     for (const command of allOf((await load())(context))) {
@@ -20,14 +20,14 @@ test('every command can be built, and says what it does', async () => {
   }
 });
 
-test('help lists all verbs, and shows one whole', async () => {
+test('help lists all commands and shows the details of one', async () => {
   const { code, out } = await runTsctl('--help');
   assert.equal(code, 0);
   for (const name of Object.keys(commandTable)) assert.match(out, new RegExp(`^ {2}${name} `, 'm'));
   assert.match((await runTsctl('service scale --help')).out, /Set the number of tasks/);
 });
 
-test('a command line that makes no sense ends with 2 and a hint', async () => {
+test('an invalid command line exits with 2 and a hint', async () => {
   const unknown = await runTsctl('servce ls');
   assert.equal(unknown.code, 2);
   assert.match(unknown.err, /unknown command 'servce'\n\(Did you mean service\?\)/);
@@ -47,7 +47,7 @@ test('the README and the manual name only commands that exist', async () => {
   }
 });
 
-test('completion knows verbs, commands, flags and choices', async () => {
+test('completes commands, subcommands, flags and choices', async () => {
   const complete = async (words: string): Promise<string[]> =>
     (await runTsctl(`complete -- ${words}`)).out.split('\n').map((line) => line.split('\t')[0] ?? '');
   assert.deepEqual(await complete('sta'), ['stack', 'start', 'stats', '']);

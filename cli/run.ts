@@ -10,7 +10,7 @@ import { isTerminal, note, type Io } from './io.ts';
 import { acceptFlagValues } from './flag-values.ts';
 import { splitGlobalOptions } from './global-options.ts';
 
-/** Runs one command line and gives its exit code. Never throws. */
+/** Runs a command line and returns its exit code. Never throws. */
 export async function run(args: readonly string[], io: Io): Promise<number> {
   const context = new Context(io);
   try {
@@ -19,7 +19,7 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
       await complete(args.slice(args[1] === '--' ? 2 : 1), context);
       return exitCodes.done;
     }
-    // `tsctl help service scale` shows what `tsctl service scale --help` does.
+    // `tsctl help service scale` is equivalent to `tsctl service scale --help`.
     const words = args[0] === 'help' && args.length > 1 ? [...args.slice(1), '--help'] : args;
     const program = await programFor(words, context);
     acceptFlagValues(program, words);
@@ -29,21 +29,21 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
     if (error instanceof CommanderError) return error.exitCode === 0 ? exitCodes.done : exitCodes.usage;
     const known = toAppError(error);
     if (io.signal.aborted || (error instanceof Error && error.name === 'AbortError')) {
-      // The terminal has written ^C there. What the calls say that broke off is no news; only what goes on without us is.
+      // End the line after the terminal's ^C. Report only work that continues in the background, not the aborted calls.
       if (isTerminal(io.stderr)) note(io, '');
       if (known.code === 'cancelled' && known.cause === undefined) note(io, `tsctl: ${known.message}`);
       return exitCodes.interrupted;
     }
     note(io, `tsctl: ${known.message}`);
     if (io.env['TALLSHIP_DEBUG'] !== undefined && error instanceof Error) note(io, error.stack ?? '');
-    // A command that runs a program has said already what a failure of its own counts as.
+    // Commands that run a program set their own exit code for failures.
     return context.exitCode === 0 ? exitCodeOf(known) : context.exitCode;
   } finally {
     context.close();
   }
 }
 
-/** The program with the code of the one verb that is asked for; the others stand in its help by name only. */
+/** Loads only the requested command. The others are placeholders for the help text. */
 async function programFor(args: readonly string[], context: Context): Promise<Command> {
   const program = new Command('tsctl')
     .description('Run containers across a cluster of Linux hosts')
@@ -81,7 +81,7 @@ function pathOf(command: Command): string[] {
   return command.parent === null ? [] : [...pathOf(command.parent), command.name()];
 }
 
-/** Errors and help go where the caller wants them, and end the command, not the process. */
+/** Sends errors and help to the caller's streams, and keeps them from exiting the process. */
 function prepare(command: Command, io: Io): void {
   command.exitOverride().configureOutput({
     writeOut: (text) => io.stdout.write(text),

@@ -6,7 +6,7 @@ import { followTerms } from './term.ts';
 
 const log = createLog({ component: 'test', level: 'silent' });
 
-/** A Raft member whose lead is given and taken by hand. */
+/** A Raft member whose leadership the test controls. */
 class FakeRaft {
   #listener: (leadership: Leadership) => void = () => undefined;
   #leading = false;
@@ -28,7 +28,7 @@ class FakeRaft {
 }
 
 describe('terms', () => {
-  it('end before the next begins, however fast the lead comes and goes', async () => {
+  it('never overlap, however fast leadership changes', async () => {
     const raft = new FakeRaft();
     const seen: string[] = [];
     const release = Promise.withResolvers<void>();

@@ -67,7 +67,7 @@ async function build(dockerfile: string, request: Partial<BuildRequest> = {}): P
 const output = (): string => progress.map((line) => (line.kind === 'output' ? line.data.toString() : '')).join('');
 const cachedSteps = (): number[] => progress.flatMap((line) => (line.kind === 'cached' ? [line.step] : []));
 
-/** What files of an image hold; undefined for a missing one. */
+/** The contents of an image's files; undefined for a missing one. */
 async function filesOf(image: Image, ...names: string[]): Promise<(string | undefined)[]> {
   const { path } = await images.prepareRoot('look', image.id);
   try {
@@ -165,7 +165,7 @@ test('builds only the stages that the target needs, and copies between them', as
   await assert.rejects(build(dockerfile, { target: 'nothing' }), /failed to reach build target nothing/);
 });
 
-test('who owns files decides what the cache gives', async () => {
+test('file ownership is part of the cache key', async () => {
   const dockerfile = (owner: number): string =>
     [
       'FROM base AS made',
@@ -242,7 +242,7 @@ test('mounts caches, secrets, files of context and stages, and tmpfs for a comma
   assert.match(output(), /^1\n2\n/);
 });
 
-test('gives mounts to their user, and throws away what was written to a stage or to the context', async () => {
+test('sets mount ownership and discards writes to stage and context mounts', async () => {
   write({ f: 'f', 'd/f': 'g' });
   const show = "stat -c '%n %u:%g %a'";
   const dockerfile = [
@@ -272,7 +272,7 @@ test('gives mounts to their user, and throws away what was written to a stage or
   for (const [mount, reason] of refused) await assert.rejects(build(`FROM base\nRUN --mount=${mount} true`), reason);
 });
 
-test('copies with parents, without what is excluded, and for its owner', async () => {
+test('copies with --parents, --exclude and --chown', async () => {
   write({ 'a/b/c.txt': 'c', 'a/b/d.md': 'd', 'a/e.md': 'e', 'a/f': 'f' });
   const image = await build(
     [
@@ -290,7 +290,7 @@ test('copies with parents, without what is excluded, and for its owner', async (
   assert.deepEqual(image.config.config?.Shell, ['/bin/sh', '-ec']);
 });
 
-test("asks a client's folder only for what the needed steps copy", async () => {
+test('requests only the client files that required steps copy', async () => {
   write({
     '.dockerignore': '/out/\n!out/./kept',
     Dockerfile: 'FROM base AS one\nCOPY /x/**/y z* /to/\nFROM base\nCOPY w /',
@@ -315,7 +315,7 @@ test("asks a client's folder only for what the needed steps copy", async () => {
   ]);
 });
 
-test('tells of a failed download also while a client still sends other files', async () => {
+test('reports a failed download while the client is still sending files', async () => {
   write({ Dockerfile: 'FROM scratch\nADD http://127.0.0.1:1/x a /to/' });
   const remote: RemoteDirectory = {
     bring: async ({ into, paths, signal }) => {
@@ -326,7 +326,7 @@ test('tells of a failed download also while a client still sends other files', a
   await assert.rejects(builder.buildImage({ context: remote }), /Dockerfile:2:1: .*127\.0\.0\.1:1/);
 });
 
-test('takes further contexts in place of images and stages', async () => {
+test('lets named contexts override images and stages', async () => {
   const more: RemoteDirectory = {
     bring: async ({ into }) => {
       writeFileSync(join(into, '.dockerignore'), 'no');
@@ -359,14 +359,14 @@ test('ADD unpacks archives and fetches files', async () => {
   }
 });
 
-test('new settings alone make an image with a date of its own, and the same image when built again', async () => {
+test('a metadata-only build gets a new creation time and is cached', async () => {
   const dockerfile = 'FROM base\nENV NEW=1\nCMD ["sh"]';
   const first = await build(dockerfile);
   assert.notEqual(first.config.created, images.inspect('base').config.created);
   assert.equal((await build(dockerfile)).id, first.id);
 });
 
-test('carries out the triggers of a base image once', async () => {
+test('runs the ONBUILD triggers of a base image once', async () => {
   const parent = await build('FROM base\nONBUILD RUN <<E\necho triggered > /t\nE\nONBUILD ENV T=1', {
     tags: ['parent'],
   });
@@ -381,7 +381,7 @@ test('equal inputs and SOURCE_DATE_EPOCH give an equal image', async () => {
   write({ a: '1' });
   const request = { noCache: true, buildArgs: { SOURCE_DATE_EPOCH: '1700000000' } };
   const dockerfile = 'FROM base\nCOPY a /x/a\nWORKDIR /y\nRUN echo $RANDOM >/dev/null; mkdir z; touch z/f';
-  // What a build of another time has left in the cache must not get into the image.
+  // Cache entries with other timestamps must not leak into the image.
   await build(dockerfile);
   const first = await build(dockerfile, { ...request, noCache: false });
   rmSync(join(context, 'a'));
@@ -408,7 +408,7 @@ test('takes a context as an archive, with a Dockerfile anywhere in it', async ()
   assert.deepEqual(await filesOf(image, 'f'), ['x']);
 });
 
-test('fetches a context by its address: repository, archive or Dockerfile', async () => {
+test('fetches a repository, archive or Dockerfile as a context URL', async () => {
   const repository = join(folder, 'repository.git');
   mkdirSync(join(repository, 'sub'), { recursive: true });
   writeFileSync(join(repository, 'sub/Dockerfile'), 'FROM scratch\nCOPY f /');
@@ -447,7 +447,7 @@ test('fetches a context by its address: repository, archive or Dockerfile', asyn
     assert.deepEqual(await filesOf(cloned, 'f'), ['from git']);
     write({ Dockerfile: 'FROM scratch\nADD git://host.example/repository.git#other:sub /src' });
     assert.deepEqual(await filesOf(images.inspect(await builder.buildImage({ context })), 'src/f'), ['from git']);
-    // A link to the host's root is one to the repository's own.
+    // A symlink to / resolves to the repository's root.
     const escaped = build('', { context: 'git://host.example/repository.git#other:root' });
     await assert.rejects(escaped, /Cannot locate specified Dockerfile/);
   } finally {
@@ -456,7 +456,7 @@ test('fetches a context by its address: repository, archive or Dockerfile', asyn
   }
 });
 
-test('says where a Dockerfile is wrong', async () => {
+test('reports the position of a Dockerfile error', async () => {
   const cases: [string, RegExp][] = [
     ['RUN x', /Dockerfile:1:1: .*no build stage in current context/],
     ['FROM base\nCOPY missing /', /Dockerfile:2:1: "\/missing": not found/],

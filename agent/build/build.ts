@@ -22,7 +22,7 @@ import type { BuildImages, BuildRequest, BuilderOptions } from './types.ts';
 /** Of the roots that builds work on. */
 export const buildPrefix = 'build-';
 
-/** In the builder's folder, with files that clients have sent. */
+/** In the builder's directory, with files that clients have sent. */
 export const keptFilesDirectory = 'files';
 
 /** What all builds of this host share. */

@@ -15,12 +15,12 @@ import type { Session } from './session.ts';
 import { cloneRepository, isRepository, isUrl } from './steps/remote.ts';
 import type { BuildContext, BuildImages, BuildRequest, RemoteDirectory } from './types.ts';
 
-/** `place.scratch`: folder of this build for what must be fetched or unpacked. */
+/** Downloads and unpacked archives go in `place.scratch`. */
 export async function openContext(images: BuildImages, request: BuildRequest, place: Place): Promise<BuildContext> {
   const name = request.dockerfile ?? 'Dockerfile';
   const found = await findDirectory(images, request.context, place);
   const beside = request.dockerfileDirectory === undefined ? found : openRemote(request.dockerfileDirectory, place);
-  // Docker also takes a Dockerfile in small letters.
+  // Docker also accepts a lowercase name.
   const names = name === 'Dockerfile' ? [name, 'dockerfile'] : [name];
   await beside.bring([...names, ...names.map((one) => `${one}.dockerignore`)], []);
   const text = found.dockerfileText ?? request.dockerfileText ?? readFirst(beside.folder, names);
@@ -34,7 +34,7 @@ export async function openContext(images: BuildImages, request: BuildRequest, pl
   };
 }
 
-/** A root that holds nothing but one path of a context, or all of it, without what .dockerignore excludes. */
+/** Creates a root that contains the context, or one path of it, filtered by .dockerignore. */
 export async function copyContext(
   images: BuildImages,
   id: string,
@@ -50,7 +50,7 @@ export async function copyContext(
   return root;
 }
 
-/** A further context as an image: it is copied from, mounted and started from like any other. */
+/** Converts an additional context to an image, for use in COPY, mounts and FROM. */
 export async function contextImage(session: Session, context: string | RemoteDirectory): Promise<Image> {
   const { images } = session;
   const found = await findDirectory(images, context, session);
@@ -74,7 +74,7 @@ interface Files {
 }
 
 interface FoundContext extends Files {
-  /** Where the context is nothing but a Dockerfile. */
+  /** Set if the context consists only of a Dockerfile. */
   readonly dockerfileText?: string;
 }
 
@@ -91,12 +91,12 @@ async function findDirectory(
   throw new AppError('invalid', `unable to prepare context: path "${context}" not found`);
 }
 
-/** A folder that has all its files. */
+/** A directory that needs no transfer. */
 function complete(folder: string): Files {
   return { folder, bring: () => Promise.resolve() };
 }
 
-/** Steps of several stages may ask at once: their files come one after the other, and none twice. */
+/** Serializes requests from concurrent stages, so that no file is transferred twice. */
 function openRemote(remote: RemoteDirectory, { keptFiles: kept, ...place }: Place): Files {
   const into = scratchDirectory(place);
   const asked = new Set<string>();
@@ -112,7 +112,7 @@ function openRemote(remote: RemoteDirectory, { keptFiles: kept, ...place }: Plac
   return { folder: into, bring: (paths, ignore) => (last = last.then(() => next(paths, ignore))) };
 }
 
-/** As clients follow paths: relative, clean, and up to the first pattern that stands for several folders. */
+/** The form that clients expect: relative, normalized, and cut at the first wildcard that spans directories. */
 function followedPath(path: string): string {
   const parts = joinDirectory('/', path).slice(1).split('/');
   const several = parts.findIndex((part) => part.includes('**'));
@@ -125,7 +125,7 @@ async function unpack(images: BuildImages, archive: NodeJS.ReadableStream, place
   return folder;
 }
 
-/** What starts like text is a Dockerfile, everything else must be an archive. */
+/** A download that starts with text is a Dockerfile; anything else must be an archive. */
 async function fetchContext(images: BuildImages, url: string, place: Place): Promise<FoundContext> {
   const path = join(scratchDirectory(place), 'context');
   const { body } = await download(url, place.signal);
@@ -144,7 +144,7 @@ function readFirst(folder: string, names: readonly string[]): string | undefined
   return undefined;
 }
 
-/** A Dockerfile may have rules of its own beside it, which go before the context's. */
+/** A Dockerfile's own ignore file takes precedence over the context's. */
 async function readIgnore(context: Files, beside: string, dockerfiles: readonly string[]): Promise<string[]> {
   const own = readFirst(
     beside,

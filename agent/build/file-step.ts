@@ -86,7 +86,7 @@ async function makeDirectories(session: Session, state: StageState, root: StepRo
   }
 }
 
-/** Makes folders that no later step will make. */
+/** Makes directories that no later step will make. */
 export async function finishDirectories(session: Session, state: StageState): Promise<StageState> {
   if (state.folders.length === 0) return state;
   const step = {
@@ -96,6 +96,6 @@ export async function finishDirectories(session: Session, state: StageState): Pr
     work: () => Promise.resolve(),
   };
   const after = await runFileStep(session, state, step);
-  // The instruction has its line in the history already; a folder that was there needs no other.
+  // The instruction has its line in the history already; a directory that was there needs no other.
   return after.history.at(-1)?.empty_layer === true ? { ...after, history: state.history } : after;
 }

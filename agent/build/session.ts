@@ -8,18 +8,18 @@ import type { BuildCache } from './cache.ts';
 import type { StagePlan } from './dockerfile/stages.ts';
 import type { BuildContext, BuildImages, BuildProgress, BuildRequest, StepRunner } from './types.ts';
 
-/** What all steps of one build share. */
+/** State shared by all steps of a build. */
 export interface Session {
   readonly id: string;
-  /** Folder for files of this build; goes with it. */
+  /** Temporary directory, deleted after the build. */
   readonly scratch: string;
-  /** As `scratch`, but in memory: for what may not come to lie on a disk. */
+  /** Like `scratch`, but in memory, for data that must not reach the disk. */
   readonly memory: string;
-  /** Files that clients have sent, so that they need not come again. */
+  /** Cache of the files that clients have sent. */
   readonly keptFiles: string;
-  /** Folders of `RUN --mount=type=cache`, shared by all builds. */
+  /** Directories of `RUN --mount=type=cache`, shared by all builds. */
   readonly cacheMounts: string;
-  /** Those of them that a step has for itself now, across all builds. */
+  /** The cache mounts that a step holds exclusively, across all builds. */
   readonly usedMounts: Set<string>;
   readonly request: BuildRequest;
   readonly context: BuildContext;
@@ -30,23 +30,23 @@ export interface Session {
   readonly runStep: StepRunner;
   readonly userNamespace: IdMap | undefined;
   readonly roots: ReadableRoots;
-  /** Images that go with the build. */
+  /** Temporary images, deleted after the build. */
   readonly ownImages: Set<string>;
   /** One runner per key and per locked cache mount, across all builds. */
   readonly locks: KeyedLock;
   readonly signal: AbortSignal;
   readonly report: (progress: BuildProgress) => void;
-  /** Number of all instructions that are carried out. */
+  /** The number of instructions to execute. */
   readonly totalSteps: number;
-  /** Milliseconds since 1970 for everything that is made (`SOURCE_DATE_EPOCH`); undefined for now. */
+  /** `SOURCE_DATE_EPOCH` in milliseconds; undefined to use the current time. */
   readonly epochMs: number | undefined;
-  /** `TARGETPLATFORM` and the like, for an ARG that asks for them. */
+  /** Predefined ARGs such as `TARGETPLATFORM`. */
   readonly platformArgs: ReadonlyMap<string, string>;
   /** Build arguments that an ARG asked for. */
   readonly usedArgs: Set<string>;
 }
 
-/** Roots that steps read from: made once per build, and thrown away with it. */
+/** Root file systems that steps read from, created once per build and removed afterwards. */
 export class ReadableRoots {
   readonly #images: BuildImages;
   readonly #prefix: string;
@@ -57,12 +57,12 @@ export class ReadableRoots {
     this.#prefix = prefix;
   }
 
-  /** The folder that shows an image's files. */
+  /** The path of an image's root file system. */
   async of(image: string): Promise<string> {
     return await this.open(image, (id) => this.#images.prepareRoot(id, image));
   }
 
-  /** The root that `make` makes of this id, by a name of its own. */
+  /** Creates a root with `make`, cached under `name`. */
   async open(name: string, make: (id: string) => Promise<{ readonly path: string }>): Promise<string> {
     const id = `${this.#prefix}-view-${keyOf(name).slice(0, 24)}`;
     const root = this.#roots.get(id) ?? make(id);
@@ -75,24 +75,24 @@ export class ReadableRoots {
   }
 }
 
-/** What the user gave for an ARG. Names are the Dockerfile's, so `constructor` is one like any other. */
+/** The user's value for an ARG. Names such as `constructor` must not resolve to inherited properties. */
 export function buildArgOf({ buildArgs = {} }: BuildRequest, name: string): string | undefined {
   return Object.hasOwn(buildArgs, name) ? buildArgs[name] : undefined;
 }
 
-/** A key for the cache: equal parts give equal keys. */
+/** A deterministic cache key. */
 export function keyOf(...parts: readonly unknown[]): string {
   return createHash('sha256').update(JSON.stringify(parts)).digest('hex');
 }
 
-/** A new empty folder of the build. */
+/** Creates an empty temporary directory. */
 export function scratchDirectory({ scratch }: Pick<Session, 'scratch'>): string {
   const folder = join(scratch, randomBytes(6).toString('hex'));
   mkdirSync(folder, { recursive: true });
   return folder;
 }
 
-/** The real place of a path in a folder whose content is not to be trusted: no link in it leads to the host's own files. */
+/** Resolves a path inside an untrusted root, so that symlinks cannot escape to the host. */
 export function resolveInRoot(root: string, path: string): string {
   const descriptor = openInside(root, path, openFlags.path);
   try {

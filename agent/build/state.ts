@@ -16,7 +16,7 @@ export interface StageState {
   readonly history: readonly HistoryEntry[];
   /** RFC 3339 time of the last change of files; the image's own, so that a cached build gives the same image. */
   readonly created: string;
-  /** Folders of WORKDIR that the next step makes, for the USER that was set then. */
+  /** Directories of WORKDIR that the next step makes, for the USER that was set then. */
   readonly folders: readonly { readonly path: string; readonly user: string }[];
   /** Whether steps run although the cache has their results. */
   readonly isFresh: boolean;

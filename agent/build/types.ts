@@ -3,7 +3,7 @@ import type { ContainerDefaults, ImageStore, Platform, Progress, RegistryAuth } 
 import type { ContainerConfig } from '../runtime/config.ts';
 import type { Source } from './dockerfile/source.ts';
 
-/** A path that a build step sees besides its root. */
+/** An additional mount of a build step. */
 export type StepMount =
   | { readonly type: 'bind'; readonly source: string; readonly target: string; readonly readOnly: boolean }
   | { readonly type: 'tmpfs'; readonly target: string; readonly sizeBytes?: number };
@@ -11,7 +11,7 @@ export type StepMount =
 /** `default`, `none`, `host`, `container:ID` for that of a container, or the name or id of a network. */
 export type StepNetwork = string;
 
-/** Limits and the like, as containers have them. */
+/** Resource limits and other container settings. */
 export type StepSettings = Pick<ContainerConfig, 'limits' | 'shmSizeBytes' | 'cgroupParent' | 'hostname'> & {
   /** `name:address` lines for `/etc/hosts`. */
   readonly extraHosts?: readonly string[];
@@ -19,7 +19,7 @@ export type StepSettings = Pick<ContainerConfig, 'limits' | 'shmSizeBytes' | 'cg
 
 /** One command of a build, run in a root that the build has mounted. */
 export interface StepRequest {
-  /** Unique; to name whatever the step needs while it runs. */
+  /** A unique name for the step's temporary resources. */
   readonly id: string;
   readonly rootDirectory: string;
   /** `Env`, `User` and `WorkingDir` for the command; names of users are looked up in the root. */
@@ -29,14 +29,14 @@ export interface StepRequest {
   readonly network: StepNetwork;
   /** With all rights (`RUN --security=insecure`). */
   readonly privileged: boolean;
-  /** Of the user namespace that the command runs in, and that the root's files belong to; the host's ids when absent. */
+  /** The ID map of the command's user namespace and root file system; host IDs if absent. */
   readonly idMap?: IdMap | undefined;
   readonly stepSettings?: StepSettings;
   readonly onOutput: (chunk: Buffer, stream: 'stdout' | 'stderr') => void;
   readonly signal: AbortSignal;
 }
 
-/** Runs a step to its end and gives its exit code; leaves no process behind, also when aborted. The runtime brings it. */
+/** Runs a step and returns its exit code. Leaves no process behind, even when aborted. Implemented by the runtime. */
 export type StepRunner = (request: StepRequest) => Promise<number>;
 
 export type BuildImages = Pick<
@@ -59,45 +59,45 @@ export type BuildImages = Pick<
 >;
 
 export interface BuilderOptions {
-  /** Folder for the cache and for files of running builds, e.g. `/var/lib/tallship/build`. */
+  /** Directory for the cache and for files of running builds, e.g. `/var/lib/tallship/build`. */
   readonly root: string;
-  /** Folder in memory for secrets while a step uses them; in `root` when absent. */
+  /** Directory in memory for secrets while a step uses them; in `root` when absent. */
   readonly runDirectory?: string;
   readonly images: BuildImages;
   readonly runStep: StepRunner;
-  /** For commands that need nothing of the host's own; all have the host's ids when absent. */
+  /** The ID map for steps that need no host privileges. If absent, all steps use host IDs. */
   readonly userNamespace?: IdMap;
   readonly log?: { warn(details: object, message: string): void };
 }
 
-/** A folder of a client, whose files come as steps need them. */
+/** A client's directory, whose files are transferred on demand. */
 export interface RemoteDirectory {
   bring(request: FileSyncRequest): Promise<void>;
 }
 
 export interface FileSyncRequest {
-  /** Folder of this host that gets the files. Nobody else writes there; what is there already stays. */
+  /** The local destination, which has no other writer. Existing files are kept. */
   readonly into: string;
-  /** Folder that outlives builds, for files that need not come twice. */
+  /** A cache of transferred files, shared between builds. */
   readonly kept: string;
-  /** Paths below the folder, with `*`, `?` and `[a-z]`; links are followed. Everything for none. */
+  /** Relative paths with `*`, `?` and `[a-z]`; symlinks are followed. An empty list selects everything. */
   readonly paths: readonly string[];
-  /** Lines of a .dockerignore. More may come: it is left out later. */
+  /** Lines of a .dockerignore. Ignored files that arrive anyway are filtered out later. */
   readonly ignore: readonly string[];
   readonly signal: AbortSignal;
 }
 
 export interface BuildRequest {
   /**
-   * A folder of this host or of a client; a tar archive of one, plain or compressed; or an address: of a git repository
-   * (`…git#ref:folder`), of an archive, or of a Dockerfile alone.
+   * A local or client directory; a plain or compressed tar archive; or the URL of a Git repository (`…git#ref:directory`),
+   * an archive or a Dockerfile.
    */
   readonly context: string | NodeJS.ReadableStream | RemoteDirectory;
   /** Where the Dockerfile is, with its own .dockerignore, when not in the context. */
   readonly dockerfileDirectory?: RemoteDirectory;
   /**
-   * Further contexts by name, for `FROM`, `--from` and `from=`: each stands in place of an image or a stage of that name. A text is the
-   * reference of an image, or an address as above.
+   * Named contexts for `FROM`, `--from` and `from=`, which override images and stages of that name. A string is an image
+   * reference or a URL.
    */
   readonly contexts?: ReadonlyMap<string, string | RemoteDirectory>;
   /** Path of the Dockerfile in the context; `Dockerfile` when absent. */
@@ -125,17 +125,17 @@ export interface BuildRequest {
   readonly network?: StepNetwork;
   /** Merges all new layers into one. */
   readonly squash?: boolean;
-  /** What to tell the registry of an image, named as in the Dockerfile. */
+  /** Registry credentials for an image reference in the Dockerfile. */
   readonly registryAuth?: (reference: string, signal: AbortSignal) => Promise<RegistryAuth | undefined>;
-  /** What all RUN steps get besides. */
+  /** Settings for all RUN steps. */
   readonly stepSettings?: StepSettings;
-  /** What the client asks for and does not get, although nothing of the result depends on it: told with the progress. */
+  /** Reported with the progress: ignored options that do not affect the result. */
   readonly warnings?: readonly string[];
   readonly onProgress?: (progress: BuildProgress) => void;
   readonly signal?: AbortSignal;
 }
 
-/** What happens in a build, as it happens. Steps of independent stages are mixed. */
+/** A build progress event. Events of independent stages are interleaved. */
 export type BuildProgress =
   | {
       readonly kind: 'step';
@@ -151,7 +151,7 @@ export type BuildProgress =
   | { readonly kind: 'cached'; readonly step: number }
   | { readonly kind: 'output'; readonly step: number; readonly stream: 'stdout' | 'stderr'; readonly data: Buffer }
   | { readonly kind: 'done'; readonly step: number }
-  /** Without a reason the step was only stopped, because another had failed or the user wanted it. */
+  /** Without a reason, the step was cancelled by the user or by another step's failure. */
   | { readonly kind: 'failed'; readonly step: number; readonly reason?: string }
   | { readonly kind: 'warning'; readonly text: string }
   | ({ readonly kind: 'pull'; /** The FROM of the stage that needs it. */ readonly step: number } & Progress);
@@ -165,9 +165,9 @@ export interface BuildCacheEntry {
 }
 
 export interface CachePruneOptions {
-  /** Also entries that were used lately; else those unused for a week. */
+  /** Includes recently used entries. By default, only those unused for a week are pruned. */
   readonly all?: boolean;
-  /** Milliseconds for which an entry must have been unused, in place of the week. */
+  /** Overrides the default of one week. */
   readonly unusedMs?: number;
   /** Keeps the latest entries, up to this size together. */
   readonly keepBytes?: number;

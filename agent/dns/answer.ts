@@ -9,11 +9,11 @@ import {
 import type { Answer, DecodedPacket, Question } from 'dns-packet';
 import type { NameSource } from '../network/index.ts';
 
-/** Without EDNS a datagram carries this much (RFC 1035 4.2.1); with it, what the client says, up to what passes any network. */
+/** The UDP size limit without EDNS (RFC 1035 4.2.1). With EDNS the client's size applies, capped to avoid fragmentation. */
 const plainBytesMax = 512;
 const extendedBytesMax = 1232;
 const streamBytesMax = 65535;
-/** Short: names follow containers, and clients that keep addresses longer than this lose them on every update. */
+/** Short, because every update changes containers' addresses. */
 const ttlSeconds = 2;
 
 const codes = { ok: 0, serverFailure: 2, noSuchName: 3, notImplemented: 4, refused: 5 } as const;
@@ -25,7 +25,7 @@ export interface Query {
   readonly bytesMax: number;
 }
 
-/** Undefined for what is no query: answers to such packets would only help those who forge senders. */
+/** Undefined if the packet is not a query. Replying to those would aid reflection attacks. */
 export function parseQuery(packet: Buffer, transport: 'udp' | 'tcp'): Query | undefined {
   const decoded = tryDecode(packet);
   const [question, second] = decoded?.questions ?? [];
@@ -53,7 +53,7 @@ function datagramBytes({ additionals = [] }: DecodedPacket): number {
   return Math.min(Math.max(options.udpPayloadSize, plainBytesMax), extendedBytesMax);
 }
 
-/** The answer from our own names; undefined when the name is none of ours. `turn` decides who comes first among several. */
+/** Answers from local records; undefined for other names. `turn` rotates the order of the addresses. */
 export function answerOwn(query: Query, names: NameSource, turn: number): Buffer | undefined {
   const { question } = query;
   const name = question.name.replace(/\.$/, '');
@@ -80,7 +80,7 @@ function rotate<T>(list: readonly T[], turn: number): T[] {
   return [...list.slice(start), ...list.slice(0, start)];
 }
 
-/** As many answers as fit; the mark for the rest makes clients ask again by TCP, and those that cannot still have some. */
+/** Includes as many answers as fit. The TC bit makes clients retry over TCP; those that cannot still get some. */
 function respond(query: Query, answers: readonly Answer[]): Buffer {
   let count = answers.length;
   for (;;) {
@@ -105,13 +105,13 @@ function encodeResponse(query: Query, answers: Answer[], code: number, truncated
 export const refuseName = (query: Query): Buffer => encodeResponse(query, [], codes.noSuchName, false);
 export const reportFailure = (query: Query): Buffer => encodeResponse(query, [], codes.serverFailure, false);
 
-/** The server could not say whether there is such a name: another may know. */
+/** The response is inconclusive, so another server should be tried. */
 export function isFailure(answer: Buffer): boolean {
   const code = answer.readUInt8(3) & 0x0f;
   return code === codes.serverFailure || code === codes.notImplemented || code === codes.refused;
 }
 
-/** `7.1.0.10.in-addr.arpa` -> `10.0.1.7`; undefined for what names no single address. */
+/** `7.1.0.10.in-addr.arpa` -> `10.0.1.7`; undefined unless the name is a complete address. */
 export function reverseAddress(name: string): string | undefined {
   const lower = name.toLowerCase();
   const parts = lower.split('.').slice(0, -2).reverse();

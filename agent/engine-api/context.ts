@@ -17,7 +17,7 @@ export interface HostDescription {
   readonly id: string;
   /** `/var/lib/tallship`. */
   readonly rootDirectory: string;
-  /** The runtime's folder in memory, where the small files of running containers are. */
+  /** The runtime's directory in memory, where the small files of running containers are. */
   readonly runDirectory: string;
   /** `overlay2`, `btrfs` or `vfs`. */
   readonly storageDriver: string;

@@ -76,7 +76,7 @@ describe('the API over TCP', () => {
     });
   };
 
-  it('lets in who has a certificate of its authority, and nobody else', async () => {
+  it('accepts only clients with a certificate from its CA', async () => {
     assert.equal(await ask(identity(folder)), 200);
     await assert.rejects(ask({}), /certificate required/);
     const stranger = identity(mkdtempSync(join(folder, 'stranger-')));
@@ -84,7 +84,7 @@ describe('the API over TCP', () => {
   });
 });
 
-/** An authority in the folder, made when there is none, and a certificate for this machine that it has signed. */
+/** Issues a certificate for this machine from the directory's CA, which is created if missing. */
 function identity(folder: string): TlsIdentity {
   const at = (name: string): string => join(folder, name);
   const read = (): TlsIdentity => {

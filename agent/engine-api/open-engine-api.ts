@@ -78,7 +78,7 @@ async function openServer(
     throw new AppError('invalid', 'a tcp:// host requires TLS: set tls in agent.yaml');
   }
   const server = makeServer(router, log, host.version, address.kind === 'tcp' ? tls : undefined);
-  // Node forgets connections that have become streams, and then waits for them for ever.
+  // Node forgets connections that have become streams, and then waits for them forever.
   const connections = new Set<Socket>();
   server.on('connection', (connection: Socket) => {
     connections.add(connection);

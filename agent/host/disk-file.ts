@@ -6,7 +6,7 @@ import { runOrThrow } from './run.ts';
 const sizeBytesMin = 1 << 20;
 
 /**
- * Makes a file with an empty file system of that size: mounted, it is a folder with a limit, whatever the file system around it can
+ * Makes a file with an empty file system of that size: mounted, it is a directory with a limit, whatever the file system around it can
  * do. It takes only as much of the disk as is in it. The file gets its name last; one that is there stays as it is.
  */
 export async function makeDiskFile(path: string, sizeBytes: number): Promise<void> {
@@ -16,9 +16,9 @@ export async function makeDiskFile(path: string, sizeBytes: number): Promise<voi
   rmSync(fresh, { force: true });
   writeFileSync(fresh, '', { mode: 0o600 });
   truncateSync(fresh, sizeBytes);
-  // No share is kept for root: whoever has the folder may fill it.
+  // No share is kept for root: whoever has the directory may fill it.
   await runOrThrow('mkfs.ext4', ['-q', '-F', '-m', '0', fresh]);
-  // Whoever uses the folder expects an empty one; a later repair makes it again if it needs it.
+  // Whoever uses the directory expects an empty one; a later repair makes it again if it needs it.
   await runOrThrow('debugfs', ['-w', '-R', 'rmdir lost+found', fresh]);
   renameSync(fresh, path);
 }

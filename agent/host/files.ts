@@ -114,7 +114,7 @@ export function writeFully(descriptor: number, data: Uint8Array, position?: numb
   }
 }
 
-/** Makes names created, renamed or removed in a folder survive a power cut. */
+/** Makes names created, renamed or removed in a directory survive a power cut. */
 export async function fsyncDirectory(path: string): Promise<void> {
   const directory = await open(path, 'r');
   try {
@@ -127,7 +127,7 @@ export async function fsyncDirectory(path: string): Promise<void> {
 const writing = new KeyedLock();
 
 /**
- * Replaces a file so that a crash at any point leaves either the old or the new content, whole. The folder must exist.
+ * Replaces a file so that a crash at any point leaves either the old or the new content, whole. The directory must exist.
  * `mode` are permission bits, `0o600` when absent: state files may hold secrets.
  */
 export function writeFileAtomic(path: string, data: string | Uint8Array, mode = 0o600): Promise<void> {

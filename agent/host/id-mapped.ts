@@ -63,7 +63,7 @@ async function inNewNamespaces<T>(
   }
 }
 
-/** Shows a folder at a second place with its owners moved by a user namespace's ranges (mount_setattr(2), MOUNT_ATTR_IDMAP). */
+/** Shows a directory at a second place with its owners moved by a user namespace's ranges (mount_setattr(2), MOUNT_ATTR_IDMAP). */
 export function mountIdMapped(source: string, target: string, userNamespace: number): void {
   const none = new BigUint64Array(1);
   const tree = checked(

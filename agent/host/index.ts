@@ -1,4 +1,4 @@
-/** The agent's edge to the kernel: every syscall and subprocess of the agent goes through this folder. */
+/** The agent's edge to the kernel: every syscall and subprocess of the agent goes through this directory. */
 export { KernelError, returnFreeMemory } from './libc.ts';
 export { createPipe, streamOf, tryLock } from './descriptors.ts';
 export { killGroup, signalProcess, spawnProcess } from './spawn.ts';

@@ -66,7 +66,7 @@ export function readInside(root: string, path: string): string | undefined {
   }
 }
 
-/** A pipe or a device may wait for ever, or never end: the handle only names it, so that it can be looked at first. */
+/** A pipe or a device may wait forever, or never end: the handle only names it, so that it can be looked at first. */
 function readText(handle: number, path: string): string | undefined {
   const stats = fstatSync(handle);
   if (!stats.isFile()) return undefined;

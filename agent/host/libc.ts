@@ -3,7 +3,7 @@ import koffi from 'koffi';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { ErrorCode } from '../../proto/rpc/error.ts';
 
-/** The C library, for the calls that Node lacks. Only this folder may use it. */
+/** The C library, for the calls that Node lacks. Only this directory may use it. */
 export const libc = koffi.load('libc.so.6');
 
 const trim: (kept: number) => number = libc.func('int malloc_trim(size_t kept)');

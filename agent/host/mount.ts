@@ -35,7 +35,7 @@ export interface BindOptions {
   readonly readOnly?: boolean;
 }
 
-/** Shows a file or folder at a second place. Read-only needs a second call: the kernel ignores the flag in the first. */
+/** Shows a file or directory at a second place. Read-only needs a second call: the kernel ignores the flag in the first. */
 export function bindMount(source: string, target: string, options: BindOptions = {}): void {
   const depth = options.recursive === true ? mountFlags.recursive : 0;
   mount(source, target, '', mountFlags.bind | depth);

@@ -68,7 +68,7 @@ export function streamOver(connection: number, onread: OnReadOpts): Socket {
   }
 }
 
-/** The address holds 107 bytes at most, so the folder is named through its descriptor, whatever the length of its path. */
+/** The address holds 107 bytes at most, so the directory is named through its descriptor, whatever the length of its path. */
 function connected(type: number, path: string): number {
   const directory = openSync(dirname(path), 'r');
   const descriptor = checked(socketCall(unixDomain, type | nonBlockingCloseOnExec, 0), 'create a packet socket');

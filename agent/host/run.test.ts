@@ -8,7 +8,7 @@ import { run, runOrThrow, spawnDetached } from './run.ts';
 
 const codeIs = (code: string) => (error: unknown) => error instanceof AppError && error.code === code;
 
-test('a program gets its input, environment and folder, and its exit code and texts come back', async () => {
+test('passes input, environment and working directory, and returns exit code and output', async () => {
   const script = 'cat; echo "$GREETING from $(pwd)" >&2; exit 3';
   const result = await run('sh', ['-c', script], {
     input: 'in',
@@ -18,7 +18,7 @@ test('a program gets its input, environment and folder, and its exit code and te
   assert.deepEqual(result, { code: 3, signal: null, stdout: 'in', stderr: 'hi from /tmp\n' });
 });
 
-test('a failure names the command and what it said', async () => {
+test('a failure includes the command and its output', async () => {
   await assert.rejects(runOrThrow('sh', ['-c', 'echo no disk >&2; exit 1']), /sh -c .*\(1\): no disk/);
   await assert.rejects(run('no-such-program', []), codeIs('notFound'));
   await assert.rejects(run('true', [], { cwd: '/no/such/folder' }), codeIs('notFound'));
@@ -44,7 +44,7 @@ test('a program that ignores its input or is ended by a signal is reported, not 
   assert.equal((await run('sh', ['-c', 'kill -TERM $$'])).signal, 'SIGTERM');
 });
 
-test('time limit and abort end the program with all its children', async () => {
+test('a timeout or abort kills the program and its children', async () => {
   await assert.rejects(run('sh', ['-c', 'sleep 1000 & sleep 1000'], { timeoutMs: 50 }), codeIs('timeout'));
   const abort = new AbortController();
   const waiting = run('sh', ['-c', 'sleep 1000; true'], { signal: abort.signal });

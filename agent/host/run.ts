@@ -23,7 +23,7 @@ export interface RunResult extends ChildExit {
   readonly stderr: string;
 }
 
-/** A daemon that the program left behind may hold its pipes for ever: this long after the exit they are read empty and closed. */
+/** A daemon that the program left behind may hold its pipes forever: this long after the exit they are read empty and closed. */
 const orphanedPipeMs = 1000;
 
 /**

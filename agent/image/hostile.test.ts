@@ -124,7 +124,7 @@ test('refuses archives that would fill the host', async () => {
   );
 });
 
-test('refuses data that is not what the manifest promises', async () => {
+test('rejects data that does not match the manifest', async () => {
   const image = imageOf([good]);
   const [layer = ''] = [...image.blobs.keys()].slice(1);
   const data = image.blobs.get(layer) ?? good;
@@ -182,7 +182,7 @@ test('refuses damaged and huge manifests', async () => {
   );
 });
 
-test('says what is missing: image, registry, default registry', async () => {
+test('reports a missing image, registry or default registry', async () => {
   await assert.rejects(store.pull(`${registry.host}/nothing:1`), { code: 'notFound', message: /manifest unknown/ });
   await assert.rejects(store.pull('127.0.0.1:1/nothing'), {
     code: 'unavailable',
@@ -194,7 +194,7 @@ test('says what is missing: image, registry, default registry', async () => {
   });
 });
 
-test('goes on where a lost connection stopped', async () => {
+test('resumes an interrupted download', async () => {
   const content = Buffer.from(Array.from({ length: 300_000 }, (_, index) => (index * 7919) % 251));
   const image = imageOf([tarOf([{ path: 'f', content }])], { compress: (layer) => gzipSync(layer, { level: 0 }) });
   registry.add('long', image);
@@ -206,7 +206,7 @@ test('goes on where a lost connection stopped', async () => {
     ranges.push(request.headers.range);
     if (ranges.length > 3) return false;
     const start = Number(/\d+/.exec(request.headers.range ?? '0')?.[0]);
-    // The third time the registry forgets what a range is.
+    // The third response ignores the Range header.
     response.writeHead(ranges.length === 3 || start === 0 ? 200 : 206, {
       'content-length': data.length - (ranges.length === 3 ? 0 : start),
     });

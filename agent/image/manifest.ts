@@ -4,8 +4,8 @@ import { digestPattern } from './digest.ts';
 import type { ImageConfig, Platform } from './types.ts';
 
 /**
- * What the store reads from manifests and configurations of OCI and of Docker's schema 2. Unknown fields are kept out of the
- * way: the bytes themselves are stored and passed on unchanged.
+ * The fields that the store reads from OCI and Docker schema 2 manifests and configs. Unknown fields survive, because the
+ * original bytes are stored and pushed.
  */
 const digest = z.string().regex(digestPattern);
 
@@ -42,7 +42,7 @@ const indexSchema = z.object({
 const strings = z.array(z.string());
 const names = z.record(z.string(), z.unknown());
 
-/** Only what the system relies on is checked; everything else passes as it is. */
+/** Only fields that Tallship uses are validated. */
 const configSchema = z.looseObject({
   architecture: z.string().default(''),
   os: z.string().default('linux'),
@@ -82,7 +82,7 @@ function parse<T>(schema: z.ZodType<T>, body: Buffer, what: string): T {
   throw new AppError('invalid', `${what} is damaged: ${issue?.path.join('.')}: ${issue?.message}`, result.error);
 }
 
-/** `what` names the thing in errors, e.g. `the manifest of web:1`. */
+/** `what` describes the manifest in errors, e.g. `the manifest of web:1`. */
 export function parseManifest(body: Buffer, what: string): Manifest | Index {
   const value = parse(
     z.looseObject({ manifests: z.unknown().optional(), schemaVersion: z.unknown().optional() }),
@@ -100,13 +100,13 @@ export function parseManifest(body: Buffer, what: string): Manifest | Index {
 
 export function parseConfig(body: Buffer, what: string): ImageConfig {
   const config = parse(configSchema, body, what);
-  // Null stands for "absent" in what Docker writes.
+  // Docker writes null for absent values.
   const clean = (value: object): object =>
     Object.fromEntries(Object.entries(value).filter(([, entry]) => entry !== null));
   return { ...clean(config), config: clean(config.config ?? {}) } as ImageConfig;
 }
 
-/** The platform in words, as `--platform` takes it. */
+/** Formats a platform as for `--platform`. */
 export function platformText({ os, architecture, variant }: Platform): string {
   return [os, architecture, variant].filter(Boolean).join('/');
 }
@@ -117,7 +117,7 @@ export function hostPlatform(): Platform {
   return { os: 'linux', architecture: architectures[process.arch] ?? process.arch };
 }
 
-/** The variant that stands for "none given" (containerd's platform normalisation). */
+/** Default variants, as in containerd's platform normalization. */
 const usualVariants: Readonly<Record<string, string>> = { arm64: 'v8', arm: 'v7' };
 
 function variantOf(architecture: string, variant: string | undefined): string {
@@ -140,7 +140,7 @@ export function choosePlatform(index: Index, wanted: Platform): Descriptor | und
     left.variant < right.variant ? 1 : left.variant > right.variant ? -1 : 0,
   );
   if (best[0] !== undefined) return best[0].entry;
-  // An index of one image without a platform is meant for everybody.
+  // A single image without a platform matches any platform.
   const unnamed = index.manifests.filter((entry) => entry.platform === undefined);
   return unnamed.length === 1 && index.manifests.length === 1 ? unnamed[0] : undefined;
 }

@@ -31,7 +31,7 @@ after(async () => {
   rmSync(folder, { recursive: true, force: true });
 });
 
-test('pushes an image made here; others pull the same image', async () => {
+test('a pushed local image can be pulled unchanged', async () => {
   const image = await store.import(Readable.from([busyboxLayer()]), { reference: 'web', config: { Cmd: ['sh'] } });
   const name = `${registry.host}/shop/web:1`;
   await store.tag('web', name);
@@ -43,7 +43,7 @@ test('pushes an image made here; others pull the same image', async () => {
   assert.deepEqual(Object(config).config.Cmd, ['sh']);
 });
 
-test('uploads only what is missing, and takes layers over from other repositories', async () => {
+test('uploads only missing blobs and mounts layers from other repositories', async () => {
   const name = `${registry.host}/shop/web:1`;
   const lines: Progress[] = [];
   const onProgress = (line: Progress): void => void lines.push(line);
@@ -70,7 +70,7 @@ test('an image that was pulled is pushed with the same digest', async () => {
   assert.deepEqual(pulled.repoDigests, [`${registry.host}/zstd@${digest}`]);
 });
 
-test('skopeo reads saved archives in both languages, and its own are loaded', async () => {
+test('skopeo reads saved archives in both formats, and its archives load', async () => {
   const archive = join(folder, 'saved.tar');
   const output = new PassThrough();
   await Promise.all([pipeline(output, createWriteStream(archive)), store.save(['web'], output)]);
@@ -85,7 +85,7 @@ test('skopeo reads saved archives in both languages, and its own are loaded', as
   assert.equal(other.inspect('hub.example/oci:1').id, id);
 });
 
-test('names itself to a registry that asks for a password', async () => {
+test('authenticates to a registry that requires a password', async () => {
   const htpasswd = 'user:$2b$05$abcdefghijklmnopqrstuuOQiyCxlgf/oeuTqixKmWdcYUh4Hjl0a';
   const closed = await startRegistry(join(folder, 'closed'), { htpasswd });
   try {
@@ -160,7 +160,7 @@ test('gets a token where the registry wants one', async () => {
   }
 });
 
-test('asks mirrors first, and the registry for what they lack', async () => {
+test('tries mirrors first and falls back to the registry', async () => {
   const mirror = await startScriptedRegistry();
   const image = imageOf([tarOf([{ path: 'm', content: 'mirrored' }])]);
   mirror.add('2', image);

@@ -22,7 +22,7 @@ test('takes references apart as users write them', () => {
   }
 });
 
-test('refuses bad references and says why', () => {
+test('rejects invalid references with a reason', () => {
   const bad = [
     '',
     ':tag',
@@ -42,7 +42,7 @@ test('refuses bad references and says why', () => {
   assert.throws(() => parseReference('shop/Web'), /must be lowercase/);
 });
 
-test('writes what lies on the default registry without its address', () => {
+test('omits the address of the default registry', () => {
   const settings = { defaultRegistry: 'hub.example', defaultNamespace: 'library' };
   const short = (text: string): string => taggedName(normalize(parseReference(text), settings));
   assert.equal(short('hub.example/library/web'), 'web:latest');

@@ -114,7 +114,7 @@ test('removes names and images by the rules of Docker', async () => {
   assert.throws(() => store.inspect('web:1'), /No such image: web:1/);
 });
 
-test('an image with a child is protected, and goes with the child when it has no name', async () => {
+test('a parent image is protected, and is removed with its child if untagged', async () => {
   const base = await importFiles('base', [{ path: 'a', content: '1' }]);
   const { path } = await store.prepareRoot('c4', base.id);
   writeFileSync(join(path, 'b'), '2');
@@ -127,7 +127,7 @@ test('an image with a child is protected, and goes with the child when it has no
   assert.deepEqual(leftovers(), []);
 });
 
-test('prunes what has no name, or all that no container uses', async () => {
+test('prunes dangling images, or all unused ones', async () => {
   const first = await importFiles('app', [{ path: 'a', content: '1' }]);
   const second = await importFiles('app', [{ path: 'a', content: '2' }]);
   const third = await importFiles('used', [{ path: 'a', content: '3' }]);
@@ -181,7 +181,7 @@ test('exports a whole root file system', async () => {
   await store.prune({ all: true });
 });
 
-test('refuses archives that are no images, and leaves nothing', async () => {
+test('rejects archives that are not images, and cleans up', async () => {
   const cases: [string, Buffer, RegExp][] = [
     ['no archive', Buffer.from('x'.repeat(1000)), /wrong checksum|invalid number/],
     ['not an image', tarOf([{ path: 'a', content: 'x' }]), /neither manifest.json nor index.json/],
@@ -218,7 +218,7 @@ test('a full disk is emptied by removing images', async () => {
   });
 });
 
-test('only one process may open a store, and it opens again with all that was in it', async () => {
+test('the store is locked to one process and keeps its content when reopened', async () => {
   const image = await importFiles('kept:1', [{ path: 'a', content: '1' }]);
   await assert.rejects(openImageStore({ root }), /in use by another process/);
   await store.close();

@@ -156,7 +156,7 @@ export type StorageDriverName = 'overlay' | 'vfs' | 'btrfs';
 
 /** Refuses archives that would fill the host; each has a default. */
 export interface UnpackLimits {
-  /** Files and folders of one layer; 2 million when absent. */
+  /** Files and directories of one layer; 2 million when absent. */
   readonly layerEntriesMax?: number;
   /** Bytes of file content of one layer; 128 GiB when absent. */
   readonly layerBytesMax?: number;
@@ -173,7 +173,7 @@ export interface ImageLog {
 }
 
 export interface ImageStoreOptions {
-  /** Folder of the store, e.g. `/var/lib/tallship/images`; made when absent. One process at a time may open it. */
+  /** Directory of the store, e.g. `/var/lib/tallship/images`; made when absent. One process at a time may open it. */
   readonly root: string;
   readonly registries?: RegistrySettings;
   /** `overlay` when absent. A store keeps the driver it was made with. */
@@ -268,9 +268,9 @@ export interface CreateImageRequest {
 
 /** Files as COPY names them. */
 export interface FileSelection {
-  /** A folder of this host, or the root of a prepared container. */
+  /** A directory of this host, or the root of a prepared container. */
   readonly root: string;
-  /** Below the root, with `*`, `?`, `[a-z]` and `**`; a folder stands for what is in it. */
+  /** Below the root, with `*`, `?`, `[a-z]` and `**`; a directory stands for what is in it. */
   readonly paths: readonly string[];
   /** Lines of a .dockerignore. */
   readonly ignore: readonly string[];
@@ -279,7 +279,7 @@ export interface FileSelection {
 }
 
 export interface CopyFilesRequest extends FileSelection {
-  /** Absolute path in the container; a closing slash makes it a folder. Missing folders are made. */
+  /** Absolute path in the container; a closing slash makes it a directory. Missing directories are made. */
   readonly to: string;
   /** For everything that is made; the sources' own when absent. */
   readonly owner?: { readonly uid: number; readonly gid: number };
@@ -287,7 +287,7 @@ export interface CopyFilesRequest extends FileSelection {
   readonly mode?: string;
   /** Archives among the sources are unpacked (ADD). */
   readonly unpack?: boolean;
-  /** Keeps the sources' own folders below the destination (`COPY --parents`). */
+  /** Keeps the sources' own directories below the destination (`COPY --parents`). */
   readonly parents?: boolean;
   readonly signal?: AbortSignal | undefined;
 }
@@ -389,7 +389,7 @@ export interface ImageStore {
   copyFiles(containerId: string, request: CopyFilesRequest): Promise<void>;
   /** A digest over names, modes and contents of a selection; the same as long as a copy of it would be the same. */
   digestFiles(selection: FileSelection, signal?: AbortSignal): Promise<string>;
-  /** Unpacks an archive, plain or compressed, into an existing folder of this host. */
+  /** Unpacks an archive, plain or compressed, into an existing directory of this host. */
   unpackArchive(input: NodeJS.ReadableStream, folder: string): Promise<void>;
 
   /** Bytes that a container wrote (`SizeRw`). */

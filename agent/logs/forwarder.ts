@@ -77,7 +77,7 @@ export class Forwarder {
     }
   }
 
-  /** The folder may have gone with its container. */
+  /** The directory may have gone with its container. */
   async #note(position: Position): Promise<void> {
     await writeFile(this.#notePath, JSON.stringify(position)).catch(() => undefined);
   }

@@ -37,7 +37,7 @@ function makeTarget(driver = 'local', options: Record<string, string> = {}): Log
   };
 }
 
-/** What conmon writes; the clock's seconds are the line's number. */
+/** A line in conmon's format, with the line number as its seconds. */
 function line(number: number, text: string, tag = 'F', stream = 'stdout'): string {
   return `2026-01-02T03:04:${String(number).padStart(2, '0')}.000000000+00:00 ${stream} ${tag} ${text}\n`;
 }
@@ -62,7 +62,7 @@ test('lines and unfinished lines come back byte for byte, by stream, time and nu
   assert.equal(await read(target, { tail: 99 }), 'one\ntwo\nbad\nend');
 });
 
-test('the tail reaches back into closed and packed files, however long the lines', async () => {
+test('tail reads rotated and compressed files, with lines of any length', async () => {
   const target = makeTarget();
   await logs.begin(target);
   const long = 'x'.repeat(100_000);
@@ -86,7 +86,7 @@ test('the tail reaches back into closed and packed files, however long the lines
   }
 });
 
-test('a follower gets what is written later, ends with the container, and leaves nothing at its signal', async () => {
+test('follow streams new lines, ends with the container, and cleans up on abort', async () => {
   const target = makeTarget();
   await logs.begin(target);
   const path = join(target.directory, 'current.log');
@@ -104,7 +104,7 @@ test('a follower gets what is written later, ends with the container, and leaves
   assert.equal(getEventListeners(signal, 'abort').length, 0);
 });
 
-test('a follower waits for the file that conmon is about to make', async () => {
+test('follow waits for conmon to create the file', async () => {
   const target = makeTarget();
   await logs.begin(target);
   const reading = read(target, { follow: true });
@@ -114,7 +114,7 @@ test('a follower waits for the file that conmon is about to make', async () => {
   assert.equal(await reading, 'first\n');
 });
 
-test('a follower that nobody needs any more stops waiting', async () => {
+test('a cancelled follow stops waiting', async () => {
   const target = makeTarget();
   await logs.begin(target);
   const abort = new AbortController();

@@ -55,7 +55,7 @@ export interface LogTarget {
   readonly env: readonly string[];
   readonly driver: string;
   readonly options: Readonly<Record<string, string>>;
-  /** Folder for the agent's own copy; the runtime deletes it with the container. */
+  /** Directory for the agent's own copy; the runtime deletes it with the container. */
   readonly directory: string;
   /** conmon's control pipe, by which it is told to open its log file anew. */
   readonly controlPath: string;

@@ -10,7 +10,7 @@ import { removeDirectory, removeDirectoryAtomically } from './manager-directorie
 import { ManagerSandbox } from './manager-sandbox.ts';
 import { findManagerUser } from './manager-user.ts';
 
-/** What tsmanager reads from the file that `--config` names. */
+/** The content of tsmanager's `--config` file. */
 export interface ManagerConfig {
   readonly nodeId: string;
   readonly hostname: string;
@@ -23,7 +23,7 @@ export interface ManagerConfig {
   readonly keyFile: string;
   readonly rootFile: string;
   readonly membershipFile: string;
-  /** `recover`: its state goes on without the other managers, which are lost for good. */
+  /** `recover` keeps the state and removes all other managers. */
   readonly mode: 'init' | 'join' | 'restart' | 'recover';
   readonly join?: readonly string[];
   readonly init?: ClusterSeed;
@@ -34,7 +34,7 @@ export interface ClusterSeed {
   readonly rootKey: string;
   readonly rootCertificate: string;
   readonly spec: object;
-  /** The cluster begins with the state in this file. */
+  /** A snapshot to restore. */
   readonly snapshotFile?: string;
 }
 
@@ -54,11 +54,11 @@ const stopGraceMs = 10_000;
 const orphanPollMs = 50;
 const restartDelayMs = { first: 200, max: 5000 };
 
-/** Runs tsmanager beside the agent for as long as this node is a manager, and starts it again when it dies. */
+/** Supervises tsmanager while this node is a manager. */
 export class ManagerProcess {
   readonly #options: ManagerProcessOptions;
   #config: ManagerConfig | undefined;
-  /** While it lives: its number may soon be that of somebody else's process. */
+  /** Cleared on exit, because the PID can be reused. */
   #child: Child | undefined;
   #sandbox: ManagerSandbox | undefined;
   #stopping = new AbortController();
@@ -72,7 +72,7 @@ export class ManagerProcess {
     return this.#config !== undefined;
   }
 
-  /** Resolves when its API answers; rejects with what it said when the first start fails, and leaves nothing running. */
+  /** Resolves when the API is ready. If the first start fails, rejects and leaves nothing running. */
   async start(config: ManagerConfig): Promise<void> {
     if (this.#config !== undefined) return;
     this.#config = config;
@@ -98,7 +98,7 @@ export class ManagerProcess {
     this.#sandbox?.refresh();
   }
 
-  /** Hands leadership over and ends. */
+  /** Transfers leadership and stops the process. */
   async stop(): Promise<void> {
     const child = this.#child;
     this.#stopping.abort();
@@ -114,7 +114,7 @@ export class ManagerProcess {
     this.#config = undefined;
   }
 
-  /** Takes the member's log and state away after it has left the cluster. */
+  /** Deletes the manager's log and state after it has left the cluster. */
   async forget(config: Pick<ManagerConfig, 'stateDirectory' | 'busDirectory' | 'socket'>): Promise<void> {
     const { configFile, log } = this.#options;
     await this.stop();
@@ -152,7 +152,7 @@ export class ManagerProcess {
     const overrides = await sandbox.prepare();
     this.#sandbox = sandbox;
     await writeFileAtomic(configFile, JSON.stringify({ ...config, ...overrides, dataKeys: await dataKeys?.() }), 0o600);
-    // Whoever stops it from here on finds the child.
+    // From here on, `stop` sees the child.
     this.#stopping.signal.throwIfAborted();
     const output = createPipe();
     const args = ['--no-new-privs', ...command, '--config', configFile];
@@ -208,8 +208,8 @@ function pidFileOf(configFile: string): string {
 }
 
 /**
- * An agent that was killed leaves its tsmanager running. The new agent ends it in good order (it hands leadership over)
- * and starts its own, of which it will hear when it dies.
+ * A killed agent leaves its tsmanager running. Stop that one gracefully, so that this agent can start a child that it can
+ * supervise.
  */
 async function endOrphan(configFile: string, log: Log): Promise<void> {
   const read = (path: string): Promise<string> => readFile(path, 'utf8').catch(() => '');
@@ -220,7 +220,7 @@ async function endOrphan(configFile: string, log: Log): Promise<void> {
   process.kill(pid, 'SIGTERM');
   for (let waitedMs = 0; await isOurs(); waitedMs += orphanPollMs) {
     if (waitedMs >= stopGraceMs) process.kill(pid, 'SIGKILL');
-    // Nobody tells us of the end of a process that is not our child.
+    // The process is not our child, so poll for its exit.
     await sleep(orphanPollMs);
   }
 }

@@ -13,7 +13,7 @@ import { decode, encode } from '../../proto/rpc/index.ts';
 import { Membership } from './index.ts';
 
 const addresses = { advertiseAddress: '127.0.0.1:2999', listenAddress: '', dataPathAddress: '' };
-/** Between two looks at what no event tells. */
+/** Polling interval. */
 const pauseMs = 10;
 
 function isAlive(pid: number): boolean {
@@ -47,7 +47,7 @@ describe('a node that is a manager', () => {
     await rm(folder, { recursive: true });
   });
 
-  /** Its tsmanager is a few lines of shell. They find their configuration in `$1`, and are noted in `starts`. */
+  /** A shell script replaces tsmanager. It gets its configuration in `$1`, and each start is recorded in `starts`. */
   const open = (script: string, state = 'state', onChange = (): void => undefined): Membership => {
     const membership = new Membership({
       stateDirectory: join(folder, state),
@@ -66,7 +66,7 @@ describe('a node that is a manager', () => {
   const waits = 'while :; do sleep 0.1; done';
   const runs = `echo ready; ${waits}`;
 
-  it('runs one tsmanager, also when the host moves while its agent begins again', async () => {
+  it('runs one tsmanager even if the address changes during a restart', async () => {
     const before = open(`sleep 0.2; ${runs}`);
     await before.init({ ...addresses, spec: {} });
     await before.close();
@@ -78,16 +78,16 @@ describe('a node that is a manager', () => {
     assert.equal(pids.filter(isAlive).length, 1);
   });
 
-  it('is none any more when its first tsmanager does not start, and hears why', async () => {
+  it('leaves the cluster and reports the error if tsmanager fails its first start', async () => {
     const membership = open('exit 1');
     await assert.rejects(membership.init({ ...addresses, spec: {} }), /exit code 1.*see the agent log/);
     assert.equal(membership.member, undefined);
   });
 
-  it('can leave while its tsmanager is about to be started again', async () => {
+  it('can leave while tsmanager is restarting', async () => {
     const membership = open(runs);
     await membership.init({ ...addresses, spec: {} });
-    // The next start first waits for the end of one that an earlier agent is said to have left.
+    // The next start first waits for this fake orphan to exit.
     const lines = `trap 'echo asked > ${folder}/orphan; sleep 0.3; exit' TERM; echo waits > ${folder}/orphan; while :; do sleep 0.01; done`;
     const orphan = spawn('/bin/sh', ['-c', lines, join(folder, 'manager.json')]);
     await until('orphan', /waits/);
@@ -99,12 +99,12 @@ describe('a node that is a manager', () => {
     assert.equal(await read('starts'), `${first}\n`);
   });
 
-  /** As the leader tells of it. */
+  /** The leader's view of the node. */
   const nodeOf = (role: 'MANAGER' | 'WORKER', isMember: boolean): Node =>
     decode('Node', encode('Node', { spec: { role }, ...(isMember ? { manager: { raftId: 2 } } : {}) }));
   const joined = 'grep -q \'"mode":"join"\' "$1"';
 
-  /** Its agent starts anew, and knows another manager. */
+  /** Restarts the agent with another known manager. */
   const resume = async (script: string): Promise<Membership> => {
     const before = open(runs);
     await before.init({ ...addresses, spec: {} });
@@ -115,13 +115,13 @@ describe('a node that is a manager', () => {
     return membership;
   };
 
-  it('asks for its place once more when it was killed before it had noted that it has one', async () => {
+  it('repeats a join that was interrupted before it was saved', async () => {
     const membership = await resume(`${joined} || exit 1; echo joins > ${folder}/said; ${runs}`);
     membership.observe(nodeOf('MANAGER', true));
     await until('said', /joins/);
   });
 
-  it('goes on until Raft lets it go, and then keeps nothing of its place, even if it cannot run', async () => {
+  it('runs until removed from Raft, then deletes its state, even if it cannot start', async () => {
     const membership = await resume(`grep -qs heals ${folder}/said || exit 1; echo votes > ${folder}/said; exit 1`);
     await writeFile(join(folder, 'said'), 'heals');
     membership.observe(nodeOf('WORKER', true));
@@ -130,7 +130,7 @@ describe('a node that is a manager', () => {
     while (existsSync(join(folder, 'state', 'manager'))) await sleep(pauseMs);
   });
 
-  it('is in no cluster when its agent was killed before the new one answered', async () => {
+  it('discards an initialization that was interrupted', async () => {
     const killed = open(waits);
     const lost = assert.rejects(killed.init({ ...addresses, spec: {} }));
     await until('manager.json.pid', /\d/);

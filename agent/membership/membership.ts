@@ -31,7 +31,7 @@ import { movedRecord, otherManagers, ownAddress, recordOf, type Addresses } from
 import { TrustMonitor } from './trust-monitor.ts';
 
 export interface MembershipOptions {
-  /** `/var/lib/tallship`; the agent's part and the manager's lie below. */
+  /** `/var/lib/tallship`, which contains the agent's and the manager's directories. */
   readonly stateDirectory: string;
   /** `/run/tallship` */
   readonly runDirectory: string;
@@ -39,7 +39,7 @@ export interface MembershipOptions {
   readonly keyring?: Keyring;
   readonly managerCommand: readonly [string, ...string[]];
   readonly log: Log;
-  /** The node belongs to a cluster now, or (undefined) to none any more: the session begins or ends. */
+  /** Starts the session when the node joins a cluster, and ends it (undefined) when the node leaves. */
   readonly onChange: (member: Member | undefined) => Promise<void>;
 }
 
@@ -51,7 +51,7 @@ export interface Member extends MembershipRecord {
 
 export interface InitOptions extends Addresses {
   readonly spec: ClusterSpecInput;
-  /** State of an earlier cluster with which this one begins, taken by `tsctl cluster snapshot`. */
+  /** A file from `tsctl cluster snapshot` to restore. */
   readonly snapshotFile?: string;
 }
 
@@ -64,7 +64,7 @@ export interface JoinOptions extends Addresses {
 const certificateLifetimeMs = 90 * 24 * 3600_000;
 const retryMs = 1000;
 
-/** This node's place in a cluster: how it gets in, what role it has, and how it gets out. */
+/** Manages this node's cluster membership: joining, role changes and leaving. */
 export class Membership {
   readonly #options: MembershipOptions;
   readonly #store: IdentityStore;
@@ -77,7 +77,7 @@ export class Membership {
   readonly #trust = new TrustMonitor();
   #onRenewed: (() => void) | undefined;
   #retry: NodeJS.Timeout | undefined;
-  /** Joining, leaving and changes of role follow one another. */
+  /** Serializes joins, leaves and role changes. */
   #queue: Promise<unknown> = Promise.resolve();
 
   constructor(options: MembershipOptions) {
@@ -110,7 +110,7 @@ export class Membership {
     return { ...this.#record, nodeId, clusterId, role };
   }
 
-  /** Where the manager on this host answers, while there is one. */
+  /** The socket of this host's manager, if it runs one. */
   get managerSocket(): string {
     return join(this.#options.runDirectory, 'manager.sock');
   }
@@ -143,10 +143,7 @@ export class Membership {
     if (await this.#store.isWorker()) await this.#options.keyring?.forget();
   }
 
-  /**
-   * Takes up the place that the node had before the agent was restarted. Whoever wants another one meanwhile has to
-   * wait: two tsmanagers would write to one log.
-   */
+  /** Restores the membership after an agent restart. Concurrent requests wait, or two tsmanagers could write to one log. */
   resume(): Promise<void> {
     return this.#next(async () => {
       const stored = await this.#store.load();
@@ -173,7 +170,7 @@ export class Membership {
     });
   }
 
-  /** Makes a new cluster with this node as its first manager. Resolves with the node's id once the cluster answers. */
+  /** Creates a cluster with this node as its first manager. Resolves with the node ID once the API is ready. */
   init(options: InitOptions): Promise<string> {
     return this.#next(async () => {
       this.#refuseMember();
@@ -206,8 +203,8 @@ export class Membership {
   }
 
   /**
-   * Goes on as the only manager, after most of the others were lost for good. Refused while they answer, unless by
-   * force: there would be two clusters. Addresses that are empty stay as they are. Resolves with the node's id.
+   * Makes this node the only manager after a permanent loss of quorum. Unless forced, it is refused while other managers
+   * respond, because that would split the cluster. Empty addresses are left unchanged. Resolves with the node ID.
    */
   recover({ force, ...addresses }: Addresses & { readonly force: boolean }): Promise<string> {
     return this.#next(async () => {
@@ -277,7 +274,7 @@ export class Membership {
     this.recheck();
   }
 
-  /** The host is reached at another address now. Its containers run on; a manager tells the others as soon as it is back. */
+  /** Changes the node's addresses. Containers keep running; a manager restarts and announces its new address. */
   move(addresses: Addresses): Promise<void> {
     return this.#next(async () => {
       await this.#changeAddresses(addresses);
@@ -313,7 +310,7 @@ export class Membership {
     return this.#next(async () => this.#identity && this.#store.saveCredentials(this.#identity.credentials));
   }
 
-  /** The node as the leader has it: its role may have changed. */
+  /** Handles the leader's view of this node, whose role may have changed. */
   observe(node: Node): void {
     this.#node = node;
     if (this.#hasOutdatedRoots()) this.recheck();
@@ -329,7 +326,7 @@ export class Membership {
     this.#manager.refreshFiles();
   }
 
-  /** Stops tsmanager; the place in the cluster stays. */
+  /** Stops tsmanager without leaving the cluster. */
   async close(): Promise<void> {
     for (const check of this.#checks) check.stop();
     clearTimeout(this.#retry);
@@ -376,7 +373,7 @@ export class Membership {
     );
   }
 
-  /** The others are asked: without them this manager has no majority, or is the only one and may do what it likes. */
+  /** Only other managers are probed: without them, this one either has no quorum or is the only manager. */
   async #refuseSecondCluster(credentials: Credentials): Promise<void> {
     const record = this.#record;
     if (record === undefined) return;
@@ -389,7 +386,7 @@ export class Membership {
     );
   }
 
-  /** If there is one. When it does not come back, it is tried again later. */
+  /** Does nothing on a worker. A failed start is retried later. */
   async #restartManager(mode: 'restart' | 'recover'): Promise<void> {
     if (this.#identity?.role !== 'manager') return;
     await this.#manager.stop();
@@ -423,7 +420,7 @@ export class Membership {
     const node = this.#node;
     if (this.#identity === undefined || this.#record === undefined) return;
     const isManager = this.#manager.running || this.#identity.role === 'manager';
-    // Not heard of the leader yet, or it has still to take the member out of Raft: until then that must go on voting.
+    // The manager must keep voting until the leader confirms its removal from Raft.
     if (node === undefined || (node.spec.role === 'WORKER' && node.manager !== undefined)) {
       if (isManager) await this.#manager.start(this.#managerConfig({ mode: 'restart' }));
       return;
@@ -434,7 +431,7 @@ export class Membership {
     if (this.#identity.role !== wanted)
       throw new AppError('unavailable', `the certificate does not have the ${wanted} role yet`);
     if (wanted === 'worker') return this.#options.keyring?.forget();
-    // Whoever has its place on disk just goes on. That Raft knows it does not say so: it may have been killed before.
+    // `join` resumes from existing state. Being a Raft member does not imply having any: the join may have been interrupted.
     await this.#manager.start(this.#managerConfig({ mode: 'join', join: otherManagers(this.#record) }));
   }
 
@@ -471,7 +468,7 @@ export class Membership {
 
   async #forget(): Promise<void> {
     clearTimeout(this.#retry);
-    // First: the leader, which may be the manager of this host, is told.
+    // Notify the leader first, because it may be this host's manager.
     await this.#options.onChange(undefined);
     await this.#manager.forget(this.#managerPaths());
     this.#record = undefined;

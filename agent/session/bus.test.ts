@@ -29,7 +29,7 @@ interface TestServer {
   readonly next: () => Promise<TLSSocket>;
 }
 
-/** As much of a NATS server as a client needs to feel welcome. */
+/** A minimal NATS server that completes the handshake. */
 async function startServer(): Promise<TestServer> {
   const { key, certificate: cert, root: ca } = await issue('m1', 'manager');
   const server = createServer((socket) => {
@@ -45,7 +45,7 @@ async function startServer(): Promise<TestServer> {
   return { server, next: async () => (await guests.next()).value[0] };
 }
 
-it('comes back with the certificate that the node has by then', async () => {
+it('reconnects with the current certificate', async () => {
   const { server, next } = await startServer();
   let credentials = await issue('w1', 'worker');
   const bus = openBus({ name: 'w1', credentials: () => credentials, log });
@@ -60,7 +60,7 @@ it('comes back with the certificate that the node has by then', async () => {
   server.close();
 });
 
-it('keeps nothing in memory of what is published while it is cut off', async () => {
+it('does not buffer messages while disconnected', async () => {
   const { server, next } = await startServer();
   const credentials = await issue('w1', 'worker');
   const bus = openBus({ name: 'w1', credentials: () => credentials, log });
@@ -75,7 +75,7 @@ it('keeps nothing in memory of what is published while it is cut off', async () 
   await bus.close();
 });
 
-it('knocks no more once it is closed, though nobody has answered yet', async () => {
+it('stops retrying when closed before the first connection', async () => {
   let knocks = 0;
   const server = createServer((socket) => {
     knocks++;

@@ -1,4 +1,4 @@
-/** Volumes: folders and devices of this host that outlive the containers that use them. */
+/** Volumes: directories and devices of this host that outlive the containers that use them. */
 export { backUp, restore } from './archive.ts';
 export { openVolumeStore } from './store.ts';
 export type * from './types.ts';

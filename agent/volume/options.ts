@@ -4,7 +4,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { diskFileOptions } from '../host/index.ts';
 import type { Volume } from './types.ts';
 
-/** What mount(8) gets for a volume that is not just a folder. */
+/** What mount(8) gets for a volume that is not just a directory. */
 export interface VolumeDevice {
   readonly type: string;
   readonly device: string;
@@ -34,7 +34,7 @@ export function limitOf({ device, size }: Readonly<Record<string, string>>): num
   return size === undefined || device !== undefined ? undefined : parseSize(size);
 }
 
-/** Undefined for a volume that is a plain folder. */
+/** Undefined for a volume that is a plain directory. */
 export function deviceOf({ options, path }: Pick<Volume, 'options' | 'path'>): VolumeDevice | undefined {
   const { type = '', device = '', o = '', size } = options;
   if (limitOf(options) !== undefined) return { type: 'ext4', device: diskOf(dirname(path)), options: diskFileOptions };

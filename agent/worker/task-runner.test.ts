@@ -10,7 +10,7 @@ import { TaskRunner, type TaskPorts, type TaskRuntime } from './task-runner.ts';
 
 const log = createLog({ component: 'test', level: 'silent' });
 
-/** A runtime of one container in memory: the runner's order of calls is what is tested here, not the containers. */
+/** An in-memory runtime with one container, for testing the order of the runner's calls. */
 class OneContainer implements TaskRuntime {
   container: Container | undefined;
   readonly #ended = Promise.withResolvers<number>();
@@ -140,7 +140,7 @@ describe('TaskRunner', () => {
     assert.deepEqual(states, ['ACCEPTED', 'PREPARING', 'TASK_READY', 'STARTING', 'RUNNING', 'FAILED']);
   });
 
-  it('takes no more connections as soon as the process has ended', async () => {
+  it('stops routing connections as soon as the process exits', async () => {
     const { runtime, runner, reached } = run('RUNNING', { processEnd: () => Promise.resolve() });
     await reached('RUNNING');
     await setImmediate();
@@ -164,7 +164,7 @@ describe('TaskRunner', () => {
     assert.equal((await reached('SHUTDOWN')).status.exitCode, 143);
   });
 
-  it('stops a container once, though it becomes unhealthy while it ends', async () => {
+  it('stops a container once if it becomes unhealthy while stopping', async () => {
     const { runner, reached, runtime } = run('RUNNING');
     let stops = 0;
     runtime.stop = async () => {
@@ -180,7 +180,7 @@ describe('TaskRunner', () => {
     await reached('SHUTDOWN');
   });
 
-  it('stops an unhealthy container once, though the leader gives the task up as well', async () => {
+  it('stops an unhealthy container once if the leader also shuts the task down', async () => {
     const { runner, reached, runtime } = run('RUNNING');
     let stops = 0;
     runtime.stop = async () => {
@@ -195,14 +195,14 @@ describe('TaskRunner', () => {
     assert.equal(stops, 1);
   });
 
-  it('stops what still runs of a task that had failed before the agent began', async () => {
+  it('stops the container of a task that failed before the agent started', async () => {
     const runtime = new OneContainer();
     await runtime.start();
     run('RUNNING', { runtime }, 'FAILED');
     assert.equal((await runtime.wait()).exitCode, 143);
   });
 
-  it('never runs what was shut down while it was prepared', async () => {
+  it('never starts a task that was shut down during preparation', async () => {
     const prepared = Promise.withResolvers<void>();
     const { runner, reached, runtime } = run('RUNNING', {
       prepare: async (_, signal) => {
@@ -218,7 +218,7 @@ describe('TaskRunner', () => {
     assert.equal(runtime.container, undefined);
   });
 
-  it('does nothing more for a task that it has left to another runner', async () => {
+  it('ignores a task after handing it to another runner', async () => {
     const prepared = Promise.withResolvers<void>();
     const { runner, reached, runtime, states } = run('RUNNING', {
       prepare: async () => {
@@ -234,7 +234,7 @@ describe('TaskRunner', () => {
     assert.equal(states.at(-1), 'PREPARING');
   });
 
-  it('rejects what no attempt can bring up, with the reason', async () => {
+  it('rejects a task on a permanent error, with the reason', async () => {
     const { reached } = run('RUNNING', {
       prepare: () => Promise.reject(new AppError('notFound', 'there is no image web:9')),
     });

@@ -27,18 +27,18 @@ export interface WorkerOptions extends FenceOptions {
   readonly content: Pick<Content, 'localize'>;
   readonly networks: NetworkSync;
   readonly storage: NodeStorage;
-  /** Lets a container take connections to its service's published ports, or (undefined) no more. */
+  /** Routes a service's published ports to a container, or stops doing so if `serviceId` is undefined. */
   readonly serve: (containerId: string, serviceId: string | undefined) => Promise<void>;
   /** Where task logs go; see LogShipper. */
   readonly managers: () => readonly string[];
   readonly credentials: LogLinkPorts['credentials'];
   readonly publish: (subject: string, data: Uint8Array) => boolean;
-  /** Tells the leader of a new status. */
+  /** Reports a status change to the leader. */
   readonly report: (task: Task) => void;
   readonly log: Log;
 }
 
-/** Runs what the cluster assigned to this node: one TaskRunner per task. */
+/** Runs the tasks assigned to this node, with one TaskRunner each. */
 export class Worker {
   readonly #options: WorkerOptions;
   readonly #store: TaskStore;
@@ -58,7 +58,7 @@ export class Worker {
     this.#logs = new LogShipper({ ...options, nodeId: options.node.nodeId });
   }
 
-  /** Goes on with the tasks of the agent before. Those without a container wait for the leader, who sends what they need. */
+  /** Resumes the stored tasks. Those without a container wait for the leader to send their dependencies. */
   async start(): Promise<void> {
     const { runtime } = this.#options;
     this.#unsubscribe = runtime.subscribe((event) => {
@@ -77,13 +77,13 @@ export class Worker {
     }
   }
 
-  /** Every task's last status, for a leader that is new. */
+  /** The latest status of every task, to report to a new leader. */
   tasks(): readonly Task[] {
     return [...this.#runners.values()].map(({ task }) => task);
   }
 
   apply(assignments: Assignments): void {
-    // A complete list brings everything anew: what no task needs any more is forgotten, secrets above all.
+    // A complete list replaces all dependencies, so unused secrets are dropped.
     if (assignments.complete) {
       for (const known of [this.#secrets, this.#configs, this.#endpoints, this.#networks]) known.clear();
     }
@@ -100,14 +100,14 @@ export class Worker {
     if (assignments.complete) this.#removeStrays();
   }
 
-  /** Containers run on, and the next worker goes on with their tasks. */
+  /** Leaves containers running for the next agent to adopt. */
   async stop(): Promise<void> {
     this.#unsubscribe();
     for (const runner of this.#runners.values()) runner.leave();
     await this.#logs.close();
   }
 
-  /** The node left the cluster: none of its tasks may stay. */
+  /** Removes all tasks after the node has left the cluster. */
   async clear(): Promise<void> {
     await Promise.all([...this.#runners.keys()].map((id) => this.#remove(id)));
     await this.stop();
@@ -118,7 +118,7 @@ export class Worker {
     runner.update(task);
     runner.start();
     void runner.reload();
-    // The status on disk is what was last reached: writing the leader's word could only be older.
+    // Save the local status, which is never older than the leader's.
     this.#save(runner.task);
   }
 
@@ -180,7 +180,7 @@ export class Worker {
 
   #save(task: Task): void {
     this.#store.save(task).catch((error: unknown) => {
-      // The task itself goes on: after a restart the leader says again what it wants.
+      // The task keeps running. After a restart, the leader resends the assignment.
       this.#options.log.warn({ err: error, task: task.id }, 'cannot save the task state');
     });
   }

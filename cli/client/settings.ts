@@ -9,7 +9,7 @@ export interface Settings {
   readonly managerSocket: string;
   /** `host:port` of a manager elsewhere, called with the certificates in `certificates`. */
   readonly manager: string | undefined;
-  /** Folder with `node.key`, `node.crt` and `root.crt`. */
+  /** Directory with `node.key`, `node.crt` and `root.crt`. */
   readonly certificates: string;
 }
 

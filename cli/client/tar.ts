@@ -5,18 +5,18 @@ import { pipeline } from 'node:stream/promises';
 import { AppError } from '../../proto/rpc/error.ts';
 import { tarDialect } from './tar-dialect.ts';
 
-/** The system's tar packs and unpacks for us: it knows every kind of file, and refuses names that lead out of the folder. */
+/** The system's tar packs and unpacks for us: it knows every kind of file, and refuses names that lead out of the directory. */
 
 export interface Pack {
   readonly folder: string;
-  /** Names below the folder. */
+  /** Names below the directory. */
   readonly names: readonly string[];
-  /** Take exactly these names, not what is below folders among them. */
+  /** Take exactly these names, not what is below directories among them. */
   readonly exact?: boolean;
   /** The first part of each name becomes this. */
   readonly renameTo?: string;
   readonly followLinks?: boolean;
-  /** One more file from another folder. */
+  /** One more file from another directory. */
   readonly extra?: { readonly folder: string; readonly name: string };
 }
 
@@ -36,7 +36,7 @@ export function packFiles({ folder, names, exact = false, renameTo, followLinks 
   return tar.stdout;
 }
 
-/** Unpacks below a folder. `renameTo` replaces the first part of each name. */
+/** Unpacks below a directory. `renameTo` replaces the first part of each name. */
 export async function unpackFiles(archive: Readable, folder: string, renameTo?: string): Promise<void> {
   const rename = renameTo === undefined ? [] : tarDialect().rename(renameTo);
   // Without --ignore-zeros, tar may exit at the end marker while the stream is still open, which fails the pipeline.

@@ -101,12 +101,12 @@ describe('tsctl on other nodes', () => {
     assert.equal(engine.requests.length, 2);
   });
 
-  it('says which node does not answer', async () => {
+  it('names an unreachable node', async () => {
     const { code, err } = await tsctl('ps --node host2');
     assert.deepEqual([code, err], [4, 'tsctl: node host2 is down\n']);
   });
 
-  it('draws what the kernels have, and marks what is not as it should be', async () => {
+  it('draws the kernel state and marks drift', async () => {
     const { code, out, err } = await tsctl('network topology');
     assert.equal(code, 1, err);
     assert.match(out, /┌─ ✗ host1 10\.1\.0\.11 ─*┐/);
@@ -133,7 +133,7 @@ describe('tsctl on other nodes', () => {
     assert.equal((await tsctl('node promote --force host1')).code, 2);
   });
 
-  it('draws a host that left and joined again as it is now', async () => {
+  it('draws the current entry of a host that rejoined', async () => {
     manager.put('NODE', { id: 'n0', description: { hostname: 'host1' }, status: { state: 'DOWN' } });
     const { out } = await tsctl('network topology');
     manager.objects.delete('n0');
@@ -141,14 +141,14 @@ describe('tsctl on other nodes', () => {
     assert.doesNotMatch(out, /host1: the node is down/);
   });
 
-  it('shows the ids of nodes that were removed as short as others', async () => {
+  it('truncates the IDs of removed nodes', async () => {
     const { id } = manager.put('TASK', { serviceName: 'old', slot: 1, nodeId: 'x'.repeat(25) });
     assert.match((await tsctl('node ps')).out, /^\w+ {2,}old\.1 {2,}x{12} /m);
     assert.match((await tsctl('node ps --no-trunc')).out, / x{25} /);
     manager.objects.delete(id);
   });
 
-  it('says again that a manager is to go, if that is by force', async () => {
+  it('resubmits a demotion with --force', async () => {
     const before = manager.transactions.length;
     assert.equal((await tsctl('node demote host2')).code, 0);
     assert.equal(manager.transactions.length, before);

@@ -16,7 +16,7 @@ interface PruneFlags extends FilterFlags {
 interface Kind {
   readonly path: string;
   readonly warning: string;
-  /** Fields of the answer that name what went. */
+  /** The response field that lists the deleted objects. */
   readonly deleted: string;
   readonly withAll?: string;
 }
@@ -46,7 +46,7 @@ const kinds = {
 
 type KindName = keyof typeof kinds;
 
-/** Asks before something goes for good. Without a terminal there is nobody to ask: then `--force` must say it. */
+/** Confirms a deletion. Without a terminal, `--force` is required. */
 async function confirm(io: Io, what: string): Promise<void> {
   if (!isTerminal(io.stdin)) throw new AppError('invalid', `this removes ${what}: confirm with --force`);
   const reader = createInterface({ input: io.stdin, output: io.stderr });
@@ -70,7 +70,7 @@ async function prune(engine: Engine, kind: KindName, flags: PruneFlags): Promise
   return { removed, bytes: Number(answer['SpaceReclaimed'] ?? 0) };
 }
 
-/** Images come as `{Deleted}` or `{Untagged}`, all else as its id or name. */
+/** Images are listed as `{Deleted}` or `{Untagged}`, other objects by ID or name. */
 function nameOf(item: unknown): string {
   if (typeof item !== 'object' || item === null) return String(item);
   return 'Untagged' in item ? `untagged: ${String(item.Untagged)}` : `deleted: ${String(Reflect.get(item, 'Deleted'))}`;

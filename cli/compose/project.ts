@@ -45,7 +45,7 @@ export interface ProjectEnvironment {
   readonly read: (path: string) => Parsed<Uint8Array>;
   /** Short text that changes with the data. Secrets get a digest that is slow to guess from. */
   readonly digest: (data: Uint8Array, kind: 'secret' | 'config') => string;
-  /** The user's home folder, for `~`. */
+  /** The user's home directory, for `~`. */
   readonly home: string;
   /** Only warn when a secret or config cannot be read. The result must not be deployed. */
   readonly allowMissingData?: boolean;
@@ -57,6 +57,6 @@ export interface Conversion extends ProjectEnvironment {
   readonly projectDirectory: string;
   readonly report: Report;
   readonly warn: Report;
-  /** Folder to which paths written at this place are relative. */
+  /** Directory to which paths written at this place are relative. */
   readonly directoryOf: (at: SourcePosition) => string;
 }

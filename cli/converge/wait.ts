@@ -8,24 +8,21 @@ import { LiveLines } from '../output/live-lines.ts';
 import { judge, restartingAfterSuccess, type Goal, type Progress } from './judge.ts';
 
 export interface WaitOptions {
-  /** How long everything must stay well before it is believed: a program that ends at once runs for a moment too. */
+  /** How long services must stay converged. Even a program that exits immediately is briefly running. */
   readonly settleMs: number;
   readonly timeoutMs: number;
-  /** How far the tasks must have come; `healthy` when absent. */
+  /** The state that tasks must reach (default: `healthy`). */
   readonly until?: Goal;
   /** Shows no progress. */
   readonly quiet?: boolean;
 }
 
-/** A task that gets no node or address, and nothing else moving for so long, is a failure: nobody will make room by itself. */
+/** The wait fails if a task lacks a node or address and nothing progresses for this long. */
 const stuckMs = 15_000;
 
 export const defaultWait: WaitOptions = { settleMs: 2000, timeoutMs: 600_000 };
 
-/**
- * Resolves when all these services run as their specs say, with live progress on standard error. Throws with the reason of the
- * task concerned when one cannot.
- */
+/** Waits for the services to converge, showing progress on standard error. Throws with the failed task's reason. */
 export async function waitForServices(
   io: Io,
   control: Control,
@@ -78,7 +75,7 @@ function judgeIn(live: Live, before: Service, tasks: readonly Task[], goal?: Goa
   return judge(service, tasks, before, goal);
 }
 
-/** A log gets a line when a task has come or gone, a terminal also says what goes on in between. */
+/** Logs get a line when the task count changes. Terminals also show intermediate states. */
 function lineOf({ spec }: Service, progress: Progress | undefined, withDetail: boolean): string {
   if (progress === undefined) return spec.name;
   const { running, wanted, state, detail } = progress;
@@ -88,7 +85,7 @@ function lineOf({ spec }: Service, progress: Progress | undefined, withDetail: b
 const lastLinesMax = 10;
 const logsMsMax = 3000;
 
-/** What a program wrote last says mostly why it has failed. */
+/** A task's last log lines usually explain its failure. */
 async function showLastWords(io: Io, control: Control, { id, serviceName }: Task): Promise<void> {
   const signal = AbortSignal.any([io.signal, AbortSignal.timeout(logsMsMax)]);
   try {
@@ -98,11 +95,11 @@ async function showLastWords(io: Io, control: Control, { id, serviceName }: Task
       title = '';
     }
   } catch {
-    // The reason of the failure is told in any case.
+    // The failure is reported even without logs.
   }
 }
 
-/** Decides when the wait is over: all well for long enough, one failed, nothing moves, or the time is up. */
+/** Ends the wait when the services have settled, one has failed, progress has stalled or the timeout expires. */
 class Outcome {
   readonly #over = new AbortController();
   readonly #interrupted: AbortSignal;
@@ -135,7 +132,7 @@ class Outcome {
       return;
     }
     const situation = open.map(({ text }) => text).join('; ');
-    // The same situation goes on: its timer runs already.
+    // The timer for this state is already running.
     if (situation === this.#situation && this.#timer !== undefined) return;
     this.#situation = situation;
     clearTimeout(this.#timer);

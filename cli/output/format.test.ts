@@ -13,7 +13,7 @@ const value = {
   Empty: [],
 };
 
-test('templates print what Go prints', () => {
+test('template output matches Go', () => {
   const cases = {
     '{{.Name}}': 'web',
     '{{ .State.Running }}/{{.State.ExitCode}}': 'true/0',
@@ -44,7 +44,7 @@ test('templates print what Go prints', () => {
     assert.equal(renderTemplate(template, value), expected, template);
 });
 
-test('a broken template is refused with the place', () => {
+test('an invalid template is rejected with its position', () => {
   const cases = {
     '{{.Name': /'\{\{' is never closed/,
     '{{if .Name}}x': /\{\{if …\}\} has no matching/,
@@ -81,7 +81,7 @@ const rows = [
   { id: 'd', name: 'going down' },
 ];
 
-test('lists come in every form that people ask for', async () => {
+test('lists support every output format', async () => {
   assert.deepEqual(await listLines(listing, rows, {}), ['ID  CURRENT STATE', 'ab  up', 'd   going down']);
   assert.equal((await listLines(listing, rows, { output: 'wide' }))[1], 'ab  up             more');
   assert.deepEqual(await listLines(listing, rows, { quiet: true, trunc: false }), ['abc', 'd']);
@@ -103,7 +103,7 @@ test('lists come in every form that people ask for', async () => {
   assert.deepEqual(await listLines(listing, rows, {}, 16), ['CURRENT STATE', 'up', 'going down'], 'a narrow terminal');
 });
 
-test('sizes and times read as people say them', () => {
+test('sizes and times are human-readable', () => {
   assert.deepEqual(
     [decimalSize(0), decimalSize(999), decimalSize(1_234_567), binarySize(1536)],
     ['0B', '999B', '1.23MB', '1.5KiB'],

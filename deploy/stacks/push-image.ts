@@ -8,7 +8,7 @@ import type { ImageRecipe } from './make-image.ts';
 
 /** Makes an image and puts it into the lab's registry. Gives the reference by which every host can pull it. */
 export async function pushImage(lab: Lab, recipe: ImageRecipe): Promise<string> {
-  // Hosts of the lab share this machine's folder for temporary files.
+  // Hosts of the lab share this machine's directory for temporary files.
   const folder = await mkdtemp(join(tmpdir(), 'tallship-push-'));
   try {
     const archive = join(folder, 'image.tar');

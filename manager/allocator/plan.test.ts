@@ -10,10 +10,10 @@ import { applyAction } from './apply.ts';
 import { AllocatorModel } from './model.ts';
 import { planAllocation } from './plan.ts';
 
-/** A cluster whose allocator works only when it is told to. */
+/** A cluster whose allocator is stepped manually. */
 class World {
   readonly store: Store;
-  /** What the hosts have acknowledged of every network. */
+  /** The network version that all hosts have acknowledged. */
   acknowledged = 0;
   readonly #random = createRandom(1);
   readonly #projection: Projection<AllocatorModel>;
@@ -32,7 +32,7 @@ class World {
 
   /** Gives how many changes there were. */
   async allocate(): Promise<number> {
-    // The watch waits when nothing happened; a change of no importance wakes it.
+    // An unrelated change wakes the watch, which would otherwise block.
     await this.change((tx) => void tx.create('SECRET', { spec: { name: `tick${(this.#ids += 1)}` } }));
     const batch = await this.#watcher.next();
     if (batch.value !== undefined) this.#projection.note(batch.value);
@@ -42,7 +42,7 @@ class World {
     return actions.length;
   }
 
-  /** A new leader: all that was only in memory is gone. */
+  /** Simulates a new leader by dropping in-memory state. */
   forget(): void {
     this.#projection.drop();
   }
@@ -86,7 +86,7 @@ describe('the allocator', () => {
     await world.change((tx) => void tx.create('CLUSTER', { id: 'c1' }));
   });
 
-  it('gives every overlay network a subnet and a tunnel id of its own, of both families when asked', async () => {
+  it('allocates a unique subnet and VNI to each overlay, dual-stack on request', async () => {
     const a = await world.network({ name: 'a' });
     const b = await world.network({ name: 'b', ipv6: true });
     assert.deepEqual(subnetsOf(a), ['10.0.0.0/24']);
@@ -121,7 +121,7 @@ describe('the allocator', () => {
     assert.equal(await world.allocate(), 0);
   });
 
-  it('keeps clear of the hosts, of the routing mesh and of what users chose', async () => {
+  it('avoids host addresses, the routing mesh and user-defined subnets', async () => {
     await world.change((tx) => void tx.create('NODE', { status: { address: '10.0.0.7' } }));
     await world.network({ name: 'mine', subnets: [{ cidr: '10.0.1.0/24' }] });
     assert.deepEqual(subnetsOf(await world.network({ name: 'a' })), ['10.0.2.0/24']);
@@ -131,7 +131,7 @@ describe('the allocator', () => {
     assert.match(mesh.error, /the routing mesh/);
   });
 
-  it('tells tasks why they wait for a network, and serves them when it can', async () => {
+  it('reports why tasks wait for a network, and allocates once it can', async () => {
     await world.network({ name: 'mine', subnets: [{ cidr: '10.0.1.0/24' }] });
     const bad = await world.network({ name: 'b', subnets: [{ cidr: '10.0.0.0/16' }] });
     const service = await world.service({ name: 's', task: { networks: [{ network: bad.id }] } });
@@ -145,7 +145,7 @@ describe('the allocator', () => {
     assert.equal(world.store.view().get('TASK', task.id)?.status.state, 'PENDING');
   });
 
-  it('gives services stable addresses, and ports of the range that nobody has', async () => {
+  it('allocates stable virtual IPs and unused ports', async () => {
     const network = await world.network({ name: 'a' });
     const ports = [{ targetPort: 80 }, { targetPort: 81, publishedPort: 30_001 }];
     const one = await world.service({ name: 'one', ports, task: { networks: [{ network: network.id }] } });
@@ -171,7 +171,7 @@ describe('the allocator', () => {
     );
   });
 
-  it('says who holds a port that hosts cannot share', async () => {
+  it('names the owner of a conflicting port', async () => {
     await world.service({ name: 'mesh', ports: [{ targetPort: 80, publishedPort: 8080 }] });
     const service = await world.service({
       name: 'host',
@@ -181,7 +181,7 @@ describe('the allocator', () => {
     assert.equal(task.status.message, 'port 8080/tcp is already published by service mesh; choose another port');
   });
 
-  it('keeps freed addresses until every host has heard of it, also across leaders', async () => {
+  it('holds freed addresses until every host acknowledges, across leader changes', async () => {
     // Eight addresses: subnet, gateway, broadcast, the service, and four for tasks.
     const network = await world.network({ name: 'a', subnets: [{ cidr: '10.1.0.0/29' }] });
     const service = await world.service({ name: 's', task: { networks: [{ network: network.id }] } });
@@ -205,7 +205,7 @@ describe('the allocator', () => {
     assert.equal(world.store.view().get('TASK', late.id)?.status.state, 'PENDING');
   });
 
-  it('gives a task the fixed address that it asks for, also outside of the range for others, and only once', async () => {
+  it('allocates a static address only once, even outside the dynamic range', async () => {
     const network = await world.network({ name: 'a', subnets: [{ cidr: '10.1.0.0/24', range: '10.1.0.128/25' }] });
     const asks = (ipv4: string) => ({ task: { networks: [{ network: network.id, ipv4 }] } });
     const addressOf = (task: Task) => task.endpointIds.map((id) => world.store.view().get('ENDPOINT', id)?.ipv4);
@@ -221,7 +221,7 @@ describe('the allocator', () => {
     assert.deepEqual(addressOf(found(world.store.view().get('TASK', second.id))), ['10.1.0.7']);
   });
 
-  it('lets a fixed address go to its next owner at once when the host of the last one is down', async () => {
+  it('reassigns a static address immediately if its previous node is down', async () => {
     const network = await world.network({ name: 'a', subnets: [{ cidr: '10.1.0.0/24' }] });
     const service = await world.service({ name: 's', task: { networks: [{ network: network.id, ipv4: '10.1.0.7' }] } });
     const first = await world.task(service);
@@ -236,7 +236,7 @@ describe('the allocator', () => {
     assert.equal(world.store.view().get('TASK', second.id)?.status.state, 'PENDING');
   });
 
-  it('keeps the fixed address of one service from all others, whoever comes first', async () => {
+  it('reserves a static address regardless of allocation order', async () => {
     // Five addresses besides subnet, gateway and broadcast: one for each service, one promised, two for tasks.
     const network = await world.network({ name: 'a', subnets: [{ cidr: '10.1.0.0/29' }] });
     const fixed = await world.service({ name: 'one', task: { networks: [{ network: network.id, ipv4: '10.1.0.4' }] } });
@@ -269,7 +269,7 @@ describe('the allocator', () => {
     assert.deepEqual(placed.virtualAddresses, old.virtualAddresses);
   });
 
-  it('numbers nodes and gives each its place in the routing mesh', async () => {
+  it('assigns each node an index and a routing mesh address', async () => {
     await world.change((tx) => {
       for (const id of ['a', 'b']) tx.create('NODE', { id });
     });
@@ -284,7 +284,7 @@ describe('the allocator', () => {
     ]);
   });
 
-  it('never gives an address or port twice, whatever comes and goes and whoever leads', async () => {
+  it('never allocates an address or port twice under churn and leader changes', async () => {
     const step = fc.constantFrom('add', 'add', 'add', 'end', 'remove', 'service', 'leader', 'acknowledge');
     await fc.assert(
       fc.asyncProperty(fc.array(fc.tuple(step, fc.nat(20)), { maxLength: 40 }), async (steps) => {

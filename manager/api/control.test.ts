@@ -64,7 +64,7 @@ describe('control', () => {
     });
   });
 
-  it('stores a stack in one transaction, with names turned into ids whatever the order', async () => {
+  it('stores a stack in one transaction, resolving names in any order', async () => {
     const spec = {
       name: 'web',
       task: { container: { image: 'web', secrets: [{ source: 'key' }] }, networks: [{ network: 'front' }] },
@@ -81,7 +81,7 @@ describe('control', () => {
     assert.equal(secret.secret?.spec.data.length, 0);
   });
 
-  it('stores nothing when one change is wrong, and says what is', async () => {
+  it('reports an invalid change and stores nothing', async () => {
     const networks = [{ network: 'nowhere' }];
     await assert.rejects(
       change(
@@ -93,7 +93,7 @@ describe('control', () => {
     assert.equal(store.view().version, 0);
   });
 
-  it('refuses to remove what is in use, and lets a stack go as a whole', async () => {
+  it('refuses to remove objects in use, but removes an entire stack', async () => {
     const networks = [{ network: 'front' }];
     const [network, service] = await change(
       { action: 'CREATE', object: { network: { spec: { name: 'front' } } } },
@@ -156,7 +156,7 @@ describe('control', () => {
     await assert.rejects(create('b', '192.168.0.0/16'), /address 192\.168\.5\.2 of node a/);
   });
 
-  it('leaves a manager when all are demoted at once by different people', async () => {
+  it('keeps one manager under concurrent demotions', async () => {
     members = [member(1, true), member(2, true)];
     await store.update((tx) => {
       tx.create('CLUSTER', { id: 'c' });
@@ -187,7 +187,7 @@ describe('control', () => {
     await assert.rejects(change(demote('m2')), { message: /only 1 of 2 managers would be reachable/ });
     await change(demote('m3'));
     assert.equal(isForced('m3'), false);
-    // It still waits to leave Raft: saying it again, by force, is no empty change.
+    // Its removal from Raft is pending, so a forced demotion is not a no-op.
     await change({ ...demote('m3'), force: true });
     assert.equal(isForced('m3'), true);
     await change({ ...demote('m2'), force: true });
@@ -219,7 +219,7 @@ describe('control', () => {
     assert.equal(store.view().get('NODE', 'm3'), undefined);
   });
 
-  it('finds objects by id, its start, and name, and says when that is not clear', async () => {
+  it('finds objects by ID, ID prefix and name, and reports ambiguity', async () => {
     await store.update((tx) => {
       tx.create('NODE', { id: 'abcd1', description: { hostname: 'one' } });
       tx.create('NODE', { id: 'abcd2', description: { hostname: 'two' } });
@@ -237,7 +237,7 @@ describe('control', () => {
     await assert.rejects(control.Get(request, { ...local, peer: undefined }), { code: 'unauthenticated' });
     const peer = { nodeId: 'w', clusterId: 'c', role: 'worker' } as const;
     await assert.rejects(control.Get(request, { ...local, peer }), { code: 'forbidden' });
-    // The certificate says manager, the cluster does not any more.
+    // A demoted node that still has a manager certificate.
     await assert.rejects(control.Get(request, { ...local, peer: { ...peer, role: 'manager' } }), { code: 'forbidden' });
   });
 

@@ -36,7 +36,7 @@ async function issue(root: KeyAndCertificate, nodeId: string, role: 'worker' | '
   return { key, certificate: await issueCertificate(options), root: root.certificate };
 }
 
-/** An agent that sends everything back and is done when its caller is. */
+/** An agent that echoes its input and closes when its caller does. */
 class EchoAgent implements Duplex<TunnelFrame, TunnelFrameInput> {
   readonly #frames: TunnelFrame[] = [];
   #wake = Promise.withResolvers<void>();
@@ -74,8 +74,8 @@ describe('a manager that does not lead', () => {
   let client: Client<'Control'>;
 
   /**
-   * Two managers with one state; `leading` says which of them leads, 2 that neither does but each takes the other for
-   * the leader, and 3 that no other manager wants to know them.
+   * Two managers share one state. `leading` is the leader's index, 2 if each believes that the other leads, or 3 if their
+   * peers reject them.
    */
   const startManager = async (at: number): Promise<void> => {
     const credentials = await issue(root, `m${at}`, 'manager');
@@ -152,7 +152,7 @@ describe('a manager that does not lead', () => {
     });
   });
 
-  it('tells its own metrics, not those of the leader', async () => {
+  it('serves its own metrics, not those of the leader', async () => {
     leading = 0;
     assert.equal((await client.metrics({})).text, 'measured by m1');
   });
@@ -177,7 +177,7 @@ describe('a manager that does not lead', () => {
     });
   }
 
-  it('checks itself who may call, since the leader only sees a manager', async () => {
+  it('authorizes callers before forwarding, because the leader sees only a manager', async () => {
     leading = 0;
     const worker = connect('Control', { address: addresses[1] ?? '', credentials: await issue(root, 'w', 'worker') });
     await assert.rejects(worker.get({ kind: 'NODE', reference: 'w' }), { code: 'forbidden' });
@@ -190,7 +190,7 @@ describe('a manager that does not lead', () => {
     worker.close();
   });
 
-  it('ends calls to a leader without power as soon as another one leads', async () => {
+  it('aborts calls to a dead leader as soon as another is elected', async () => {
     const dead = createServer();
     dead.listen(0, '127.0.0.1');
     await once(dead, 'listening');
@@ -207,12 +207,12 @@ describe('a manager that does not lead', () => {
     dead.close();
   });
 
-  it('does not pass a call back and forth when two managers take each other for the leader', async () => {
+  it('does not forward in a loop when two managers name each other as leader', async () => {
     leading = 2;
     await assert.rejects(client.get({ kind: 'NODE', reference: 'w' }), { code: 'unavailable', message: /no leader/ });
   });
 
-  it('says so when it was removed, instead of asking for patience', async () => {
+  it('reports its removal instead of suggesting a retry', async () => {
     leading = 3;
     await assert.rejects(client.get({ kind: 'NODE', reference: 'w' }), {
       code: 'failedPrecondition',

@@ -11,7 +11,7 @@ import { actorHeader } from '../../proto/rpc/actor.ts';
 import type { RaftNode } from '../raft/index.ts';
 import { actorOf } from './access.ts';
 
-/** Marks a call that another manager has passed on, so that two managers who take each other for the leader do not go on for ever. */
+/** Marks a call that another manager has passed on, so that two managers who take each other for the leader do not go on forever. */
 const forwardedKey = 'ts-forwarded';
 
 type Forwarded = 'Control' | 'StateEncryption' | 'CertificateAuthority';

@@ -133,11 +133,11 @@ const anyWorld: fc.Arbitrary<World> = fc.record({
 const bySlot = (tasks: readonly Task[]): Map<number, Task[]> => Map.groupBy(tasks, (task) => task.slot);
 
 describe('planService', () => {
-  it('comes to rest when its plans are carried out', async () => {
+  it('converges when its plans are applied', async () => {
     await fc.assert(
       fc.asyncProperty(anyWorld, async (world) => {
         const store = await build(world);
-        // One thing may make room for the next: what is given up joins the history, and is forgotten with it afterwards.
+        // Several rounds are needed: a stopped task enters the history and is pruned later.
         for (let round = 0; round < 6; round += 1) await carryOut(store, planNow(store));
         assert.deepEqual(planNow(store), []);
       }),
@@ -145,7 +145,7 @@ describe('planService', () => {
     );
   });
 
-  it('never wants two tasks of one slot to run unless new ones start first', async () => {
+  it('runs one task per slot unless the order is start-first', async () => {
     await fc.assert(
       fc.asyncProperty(anyWorld, async (world) => {
         const store = await build(world);
@@ -166,7 +166,7 @@ describe('planService', () => {
     );
   });
 
-  it('gives up tasks whose node was removed, and says so', async () => {
+  it('abandons the tasks of a removed node, with a reason', async () => {
     const tasks = [running(1, 'a'), running(1, 'gone', { id: 'lost', desiredState: 'SHUTDOWN' })];
     const store = await build({ service: { spec: { name: 'web', replicas: 1 } }, tasks, nodes: readyNodes });
     await carryOut(store, planNow(store));
@@ -174,7 +174,7 @@ describe('planService', () => {
     assert.deepEqual([status?.state, status?.message], ['ORPHANED', 'its node was removed']);
   });
 
-  it('takes from the fullest nodes when it scales down, after what does not run yet', async () => {
+  it('scales down tasks that are not running first, then those on the fullest nodes', async () => {
     const tasks = [
       running(1, 'a'),
       running(2, 'a'),
@@ -209,7 +209,7 @@ describe('planService', () => {
     );
   });
 
-  it('moves tasks to other nodes one after the other, and none while one of them is not well', async () => {
+  it('moves tasks one at a time, and pauses while one is unhealthy', async () => {
     const service = { spec: { name: 'web', replicas: 3 } };
     const leaving = [1, 2].map((slot) => running(slot, 'a', { leaving: true }));
     const startsWith = async (third: TaskInput): Promise<number[]> =>
@@ -220,7 +220,7 @@ describe('planService', () => {
     assert.deepEqual(await startsWith(running(3, 'b', { status: { state: 'RUNNING', healthy: false } })), []);
   });
 
-  it('does not replace a task at once that failed while it only prepared', async () => {
+  it('delays replacing a task that failed during preparation', async () => {
     const failed = { slot: 1, nodeId: 'a', status: { state: 'REJECTED' as const, atMs: nowMs - 1000 } };
     const service = { spec: { name: 'web', replicas: 1 } };
     const tasks = [{ ...failed, desiredState: 'TASK_READY' as const }];
@@ -241,7 +241,7 @@ describe('planService', () => {
     });
   }
 
-  it('lets each task of a job end well once, no more of them at a time than it allows, and again for a new spec', async () => {
+  it('completes each job task once, limits concurrency, and reruns for a new spec', async () => {
     const spec = { name: 'job', mode: 'REPLICATED_JOB' as const, replicas: 4, maxConcurrent: 2 };
     const ended = (slot: number, state: TaskState, specVersion = 2): TaskInput => {
       return { slot, nodeId: 'a', specVersion, status: { state, atMs: 1 } };
@@ -256,7 +256,7 @@ describe('planService', () => {
     assert.deepEqual(await slotsStarted([1, 2, 3, 4].map((slot) => ended(slot, 'COMPLETE'))), []);
   });
 
-  it('runs a job with a schedule at its times only, and never beside the run before', async () => {
+  it('runs a scheduled job only on schedule and without overlap', async () => {
     const spec = {
       name: 'web',
       mode: 'REPLICATED_JOB',
@@ -278,7 +278,7 @@ describe('planService', () => {
     assert.deepEqual(planNow(store, nowMs + hourMs), [{ type: 'run', skips: true }]);
   });
 
-  it('calls a rollback that a user asked for what it is, from its beginning to its end', async () => {
+  it('reports a manual rollback as a rollback throughout', async () => {
     const update = { state: 'ROLLING_BACK', message: 'asked for' } as const;
     const service = { spec: { name: 'web', replicas: 1, task: { forceUpdate: 1 } }, specVersion: 2, update };
     const seen = async (tasks: readonly TaskInput[]): Promise<unknown[]> => {
@@ -293,7 +293,7 @@ describe('planService', () => {
     ]);
   });
 
-  it('rolls also those tasks back that run well under the failed spec', async () => {
+  it('also rolls back healthy tasks of the failed spec', async () => {
     const previousSpec = { name: 'web', replicas: 2 };
     const spec = { ...previousSpec, task: { forceUpdate: 1 }, update: { failureAction: 'FAILURE_ROLLBACK' } } as const;
     const update = { state: 'UPDATING', specVersion: 2, startedAtMs: 1 } as const;
@@ -301,7 +301,7 @@ describe('planService', () => {
     const tasks = [running(1, 'a', made), { slot: 2, nodeId: 'b', status: { state: 'FAILED' }, ...made } as const];
     const service = { specVersion: 2, spec, previousSpec, update };
     const store = await build({ service, tasks, nodes: readyNodes });
-    // A version of the store that is above those of the tasks, as in life.
+    // Advance the store version past those of the tasks, as in a real cluster.
     await store.update((tx) => tx.patch('SERVICE', 's', {}));
     await carryOut(store, planNow(store));
     const stopped = planNow(store).flatMap((action) => (action.type === 'stop' ? [action.taskId] : []));

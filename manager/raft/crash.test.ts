@@ -13,9 +13,9 @@ import type { ProcessConfig } from './testing/member.ts';
 class Process {
   readonly #file: string;
   readonly config: ProcessConfig;
-  /** What it said is stored. */
+  /** The writes that it acknowledged. */
   readonly stored: string[] = [];
-  /** As long as it leads, how many voters there are; else 0. */
+  /** The number of voters while it is the leader; otherwise 0. */
   voters = 0;
   answers = 0;
   state: readonly string[] | null = null;
@@ -30,7 +30,7 @@ class Process {
     await writeFile(this.#file, JSON.stringify({ ...this.config, start }));
     const program = fileURLToPath(new URL('testing/member.ts', import.meta.url));
     const child = spawn(process.execPath, [program, this.#file]);
-    // Writing to a process that was killed is what this test is about.
+    // Writes to killed processes are expected.
     child.stdin.on('error', () => undefined);
     child.stderr.pipe(process.stderr);
     this.#child = child;
@@ -95,7 +95,7 @@ async function findLeader(members: readonly Process[]): Promise<Process> {
 }
 
 describe('a cluster of processes', () => {
-  it('keeps every write that it confirmed, whatever is killed in the middle of work', async (test) => {
+  it('keeps every acknowledged write when members are killed under load', async (test) => {
     const cluster = await TestCluster.create();
     const members = await startProcesses(cluster, 3);
     test.after(async () => {
@@ -107,7 +107,7 @@ describe('a cluster of processes', () => {
       const before = victim.answers;
       for (let number = 0; number < 300; number += 1) victim.say(`${round}/${number} ${'x'.repeat(100)}`);
       await until(() => victim.answers > before + 20);
-      // In the last round, all at once: what is confirmed must be on the disks.
+      // The last round kills all members, so acknowledged writes must be on disk.
       const victims = round === 2 ? members : [victim];
       await Promise.all(victims.map((member) => member.kill()));
       for (const member of victims) await member.start({ mode: 'restart' });

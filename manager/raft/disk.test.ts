@@ -39,7 +39,7 @@ const metadataAt = (index: number, term: number): Snapshot['metadata'] => {
   return { index, term, confState: { ...emptyConfState, voters: [1, 2] } };
 };
 
-/** What a leader's snapshot looks like once it has arrived. */
+/** Writes a snapshot as if received from a leader. */
 async function receive(disk: Disk, directory: string, index: number, term: number): Promise<Snapshot> {
   const { path, snapshot } = await writeSnapshot(directory, metadataAt(index, term), emptyRoster, chunks('state'));
   await copyFile(path, disk.receivedPath(snapshot));
@@ -48,7 +48,7 @@ async function receive(disk: Disk, directory: string, index: number, term: numbe
 }
 
 describe('the disk of a Raft member', () => {
-  it('puts a received snapshot in the place of a log that lags or differs', async (test) => {
+  it('replaces a lagging or conflicting log with a received snapshot', async (test) => {
     const directory = await newDirectory(test);
     const disk = await open(directory);
     await disk.write([work({ entries: entries(1, 50, 1), term: 1, vote: 2, commit: 20 })]);
@@ -61,7 +61,7 @@ describe('the disk of a Raft member', () => {
     await again.close();
   });
 
-  it('removes received snapshots that nobody wanted', async (test) => {
+  it('removes unused received snapshots', async (test) => {
     const directory = await newDirectory(test);
     const disk = await open(directory);
     await disk.write([work({ entries: entries(1, 50, 1), term: 1, vote: 2, commit: 50 })]);
@@ -73,7 +73,7 @@ describe('the disk of a Raft member', () => {
     await disk.close();
   });
 
-  it('stands a crash between the snapshot and the log that goes on behind it', async (test) => {
+  it('survives a crash between installing a snapshot and updating the log', async (test) => {
     const directory = await newDirectory(test);
     const disk = await open(directory);
     await disk.write([work({ entries: entries(1, 50, 1), term: 1, vote: 2, commit: 20 })]);
@@ -89,7 +89,7 @@ describe('the disk of a Raft member', () => {
     }
   });
 
-  it('keeps the end of the log behind a snapshot of its own', async (test) => {
+  it('keeps the tail of the log after a local snapshot', async (test) => {
     const directory = await newDirectory(test);
     const disk = await open(directory);
     await disk.write([work({ entries: entries(1, 50, 1), term: 1, vote: 2, commit: 40 })]);
@@ -107,7 +107,7 @@ describe('the disk of a Raft member', () => {
     await again.close();
   });
 
-  it('reads what is no longer in memory from the log, as it was written last', async (test) => {
+  it('reads the latest version of evicted entries from disk', async (test) => {
     const directory = await newDirectory(test);
     const disk = await open(directory, 1);
     await disk.write([work({ entries: entries(1, 3000, 1), term: 1, vote: 2, commit: 10 })]);
@@ -137,7 +137,7 @@ describe('the disk of a Raft member', () => {
     await disk.close();
   });
 
-  it('writes a commit index that stands alone only with the next write', async (test) => {
+  it('defers a commit index update until the next write', async (test) => {
     const directory = await newDirectory(test);
     const disk = await open(directory);
     assert.equal(await disk.write([work({ entries: entries(1, 2, 1), term: 1, vote: 2, commit: 0 })]), true);

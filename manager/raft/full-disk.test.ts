@@ -6,7 +6,7 @@ import { describe, it } from 'node:test';
 import { TestCluster, until } from './testing/cluster.ts';
 
 describe('a manager whose disk is full (needs root: mounts a small disk)', () => {
-  it('refuses writes, hands over, and goes on by itself when there is room', async (test) => {
+  it('refuses writes, transfers leadership, and resumes once there is space', async (test) => {
     const cluster = await TestCluster.create();
     const disk = join(cluster.folder, 'n1');
     mkdirSync(disk);

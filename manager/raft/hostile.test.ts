@@ -34,7 +34,7 @@ describe('a member that hostile peers write to', () => {
       for (const batch of batches) await call.write({ clusterId, epoch: 1, ...batch });
       call.end();
     } catch {
-      // It was ended early; the answer says why.
+      // The stream was closed early; the response has the reason.
     }
     const { reason } = await call.answer;
     client.close();
@@ -56,14 +56,14 @@ describe('a member that hostile peers write to', () => {
     await assert.rejects(attack({ ...stranger, root: manager.root }, [send(heartbeat)]));
   });
 
-  it('lets nobody speak for another member', async () => {
+  it('rejects impersonation of another member', async () => {
     assert.match(await attack(manager, [{ sender: { ...evil, raftId: 1 } }]), /another member/);
     assert.match(await attack(manager, [{ messages: [encodeMessage(heartbeat)] }]), /malformed/);
     await attack(manager, [send(createMessage({ type: 'heartbeat', to: 1, from: 1, term: 99 }))]);
     assert.equal(await refusals('foreignId'), 2);
   });
 
-  it('goes on when a member says that it is where nobody can be', async () => {
+  it('survives a peer that advertises an invalid address', async () => {
     const ask = createMessage({ type: 'heartbeat', to: 1, from: 66, term: 1 });
     for (const address of ['', 'nowhere', '127.0.0.1:99999']) {
       await attack(manager, [{ ...send(ask), sender: { ...evil, address } }]);
@@ -71,7 +71,7 @@ describe('a member that hostile peers write to', () => {
     }
   });
 
-  it('drops what no healthy member sends, and stays as it was', async () => {
+  it('drops invalid messages without changing state', async () => {
     const leader = await cluster.leader();
     await leader.raft.propose(Buffer.from('a'));
     const before = leader.raft.status();
@@ -110,7 +110,7 @@ describe('a member that hostile peers write to', () => {
     client.close();
   });
 
-  it('takes in only managers, and only with an address', async () => {
+  it('admits only managers that have an address', async () => {
     const worker = await issueCredentials(cluster.root, 'w1', 'worker');
     for (const [credentials, address, code] of [
       [worker, '127.0.0.1:1', 'forbidden'],

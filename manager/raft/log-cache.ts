@@ -3,17 +3,14 @@ import { MemoryStorage, sliceLimited, type Entry, type Snapshot } from './core/i
 import type { Position } from './log/record.ts';
 import type { LogIndex } from './log/log-index.ts';
 
-/** What an entry takes beside its data. */
+/** Memory overhead per entry. */
 const entryOwnBytes = 256;
 
 function sizeOf(entries: readonly Entry[]): number {
   return entryDataBytes(entries) + entries.length * entryOwnBytes;
 }
 
-/**
- * Data come as pieces of buffers that everything in the process shares. Kept like that, a hundred bytes would hold on
- * to 64 KiB; so those that come together get a buffer of their own.
- */
+/** Copies a batch's data into its own buffer. Entries arrive as slices of shared buffers, where 100 bytes could retain 64 KiB. */
 function inOwnBuffer(entries: readonly Entry[]): Entry[] {
   const buffer = Buffer.allocUnsafeSlow(entryDataBytes(entries));
   let end = 0;
@@ -25,15 +22,15 @@ function inOwnBuffer(entries: readonly Entry[]): Entry[] {
   });
 }
 
-/** The log as the core reads it. Its end is in memory; what is older lies on disk, where only members that lag ask for it. */
+/** The core's view of the log. The tail is in memory; older entries are read from disk for lagging members. */
 export class LogCache extends MemoryStorage {
   readonly #logIndex: LogIndex;
   readonly #bytesMax: number;
-  /** Where terms begin in the part that is only on disk, after the entry before that part. Empty: all is in memory. */
+  /** Term boundaries of the disk-only part, starting with the entry before it. Empty if all entries are in memory. */
   #terms: Position[] = [];
   #bytes = 0;
 
-  /** `bytesMax`: of entries in memory. More only while they are not committed. */
+  /** `bytesMax` limits the entries in memory. Only uncommitted entries can exceed it. */
   constructor(snapshot: Snapshot, logIndex: LogIndex, bytesMax: number) {
     super(snapshot);
     this.#logIndex = logIndex;
@@ -48,7 +45,7 @@ export class LogCache extends MemoryStorage {
     return index < super.firstIndex() - 1 ? this.#terms.findLast((one) => one.index <= index)?.term : super.term(index);
   }
 
-  /** Older entries come as far as one read of the disk brings them. */
+  /** For evicted entries, returns only as many as one disk read yields. */
   override entries(low: number, high: number, bytesMax: number): readonly Entry[] | undefined {
     if (low >= super.firstIndex() || low < this.firstIndex()) return super.entries(low, high, bytesMax);
     return sliceLimited(this.#logIndex.read(low), 0, high - low, bytesMax);
@@ -81,7 +78,7 @@ export class LogCache extends MemoryStorage {
     this.#count();
   }
 
-  /** Lets go of the oldest half when there is too much. Only what is committed: nothing can take its place any more. */
+  /** Evicts the oldest half when over the limit. Only committed entries are evicted, because they cannot be overwritten. */
   trim(): void {
     if (this.#bytes <= this.#bytesMax) return;
     let index = super.firstIndex() - 1;

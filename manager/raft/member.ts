@@ -41,14 +41,13 @@ export interface MemberOptions extends Pick<RaftOptions, 'stateMachine' | 'log' 
 
 const inflightBytesMax = 16 * 1024 * 1024;
 const inflightMessagesMax = 256;
-/** Effects carried out before other work of the process gets its turn. */
+/** The number of Ready batches to process before yielding to the event loop. */
 const readiesPerTurn = 16;
 const leaderlessTimeoutsMax = 5;
 
 /**
- * One running member: the loop around the pure core. Whatever happens (a tick, a message, a proposal, a write that is
- * done) goes into the core; `#turn` then carries out what the core wants. Only the disk and the network are
- * asynchronous, and they answer through the core again.
+ * The event loop around the pure Raft core. Ticks, messages, proposals and completed writes are fed to the core, and `#turn`
+ * performs the resulting effects. Only the disk and the network are asynchronous; their results are fed back to the core.
  */
 export class Member implements RaftNode {
   readonly service: Implementation<'RaftTransport'>;
@@ -68,7 +67,7 @@ export class Member implements RaftNode {
   readonly #listeners = new Set<(leadership: Leadership) => void>();
   readonly #memberListeners = new Set<() => void>();
   readonly #endTicks: () => void;
-  /** What the listeners know. */
+  /** The leadership last reported to listeners. */
   #told: Leadership | undefined;
   #isTurnDue = false;
   #isInTurn = false;
@@ -78,7 +77,7 @@ export class Member implements RaftNode {
   #ticksUntilLeaving = 0;
   #refusal: string | undefined;
   #ending: Promise<void> | undefined;
-  /** Why nothing goes on here any more. */
+  /** The reason why this member stopped. */
   #ended: AppError | undefined;
 
   constructor(options: MemberOptions) {
@@ -130,7 +129,7 @@ export class Member implements RaftNode {
     });
   }
 
-  /** A member that has just been added is in no older snapshot: it needs a new one. */
+  /** A new member is missing from older snapshots, so it needs a new one. */
   #findSnapshotFor(receiver: number): Snapshot | undefined {
     const latest = this.#options.disk.latest?.snapshot;
     if (latest !== undefined && allIds(latest.metadata.confState).has(receiver)) return latest;
@@ -201,7 +200,7 @@ export class Member implements RaftNode {
         this.#core.reportSnapshot(raftId, result);
         this.#schedule();
       },
-      // The state in memory is whole.
+      // The in-memory state is intact.
       onSnapshotDamaged: () => this.#snapshotter.request(),
     };
   }
@@ -222,7 +221,7 @@ export class Member implements RaftNode {
   }
 
   #turn(): void {
-    // What comes up in the middle of a turn is seen at its end.
+    // Work that arrives during a turn is picked up at its end.
     if (this.#ended !== undefined || this.#isInTurn) return;
     this.#isInTurn = true;
     this.#orFail(() => {
@@ -239,7 +238,7 @@ export class Member implements RaftNode {
     this.#isInTurn = false;
   }
 
-  /** Whatever the core is told, it may have to read the disk for it, and find damage there. That is no matter of whoever told it. */
+  /** Any call into the core may read the disk and find corruption. That fails the member, not the caller. */
   #orFail<Result>(action: () => Result): Result | undefined {
     try {
       return action();
@@ -249,7 +248,7 @@ export class Member implements RaftNode {
     }
   }
 
-  /** Gives the core what callers want. Returns whether it has work. */
+  /** Passes pending requests to the core. Returns whether it has work. */
   #takeRequests(): boolean {
     this.#proposals.flush();
     this.#reads.flush();
@@ -259,7 +258,7 @@ export class Member implements RaftNode {
   #carryOut({ messages, readStates }: Ready): void {
     const isForOthers = ({ to }: Message): boolean => to !== appendThread && to !== applyThread;
     for (const message of messages) if (isForOthers(message)) this.#send(message);
-    // First, so that the others write while this member does.
+    // Send first, so that followers write in parallel with this member.
     this.#transport.flush();
     for (const message of messages) {
       if (message.to === appendThread) this.#writer.push(message);
@@ -284,17 +283,17 @@ export class Member implements RaftNode {
     this.#snapshotter.noteApplied(entryDataBytes(entries), entries.length);
   }
 
-  /** Writes are durable. A snapshot comes alone, and first becomes the state of this member. */
+  /** Handles durable writes. A snapshot arrives alone and is restored before it is acknowledged. */
   #finishWrites(messages: readonly Message[]): void | Promise<void> {
     const index = messages[0]?.snapshot?.metadata.index;
     if (index === undefined) return this.#tellWritten(messages);
     return this.#restore(index).then(() => this.#tellWritten(messages));
   }
 
-  /** Whoever was promised them may know, this member first of all. */
+  /** Delivers the responses that waited for these writes, including those to this member. */
   #tellWritten(messages: readonly Message[]): void {
     for (const { responses } of messages) this.#deliver(responses);
-    // At once, not in the next round: the answers to the leader are what everybody waits for.
+    // Flush now, because the commit waits for these responses.
     this.#transport.flush();
     this.#turn();
   }
@@ -317,7 +316,7 @@ export class Member implements RaftNode {
     }
   }
 
-  /** A message from another member. The turn comes at the end of its batch. */
+  /** Handles a peer's message. The turn runs at the end of the batch. */
   #step(message: Message): StepResult {
     if (this.#ended !== undefined) return 'ignored';
     const result = this.#orFail(() => this.#core.step(message)) ?? 'ignored';
@@ -341,12 +340,12 @@ export class Member implements RaftNode {
     this.#turn();
   }
 
-  /** There is nobody to wait for. */
+  /** A single voter need not wait for the election timeout. */
   #leadAlone(): void {
     if (this.#core.role === 'follower' && this.#replica.index === this.#core.committed) this.#core.campaign();
   }
 
-  /** Entries of a lost lead mostly turn out to be committed or replaced within moments. If not, nobody will ever tell. */
+  /** After leadership is lost, entries are usually committed or replaced quickly. Otherwise their outcome is unknown. */
   #forgetProposals(): void {
     const { tuning } = this.#options;
     this.#ticksWithoutLead = this.#core.role === 'leader' ? 0 : this.#ticksWithoutLead + 1;
@@ -354,8 +353,8 @@ export class Member implements RaftNode {
   }
 
   /**
-   * Only voters ask for votes when they hear nothing. Without this nobody would learn that a member without a vote has
-   * moved, and a removed one that knows of it would never be told to leave.
+   * Only voters campaign when the leader is silent. Without a greeting, peers would not learn a learner's new address, and a
+   * member that has applied its own removal would never be asked to leave.
    */
   #greet(): void {
     const { leader } = this.#core;
@@ -383,7 +382,7 @@ export class Member implements RaftNode {
     this.#ticksUntilLeaving = 0;
   }
 
-  /** Others may have room. Not too often: perhaps they have none either. */
+  /** Hands leadership to a member that may have disk space. Rate-limited, because the others may be full too. */
   #leaveFullDisk(): void {
     if (!this.#isDiskFull || this.#core.role !== 'leader') return;
     this.#ticksUntilLeaving -= 1;
@@ -392,7 +391,7 @@ export class Member implements RaftNode {
     this.transferLeader().catch(() => undefined);
   }
 
-  // Who leads.
+  // Leadership.
 
   #find(raftId: number): RaftPeer | undefined {
     return this.#transport.find(raftId);
@@ -417,7 +416,7 @@ export class Member implements RaftNode {
 
   #leadership(): Leadership {
     const { role, term } = this.#core;
-    // The first entry of its own term is the last thing that a new leader waits for: all older ones are applied then.
+    // A new leader is ready once it has applied an entry of its own term, and with it all earlier ones.
     return { term, leading: role === 'leader' && this.#replica.term === term, leader: this.#leader() };
   }
 
@@ -464,13 +463,13 @@ export class Member implements RaftNode {
     await this.#waits.until(isOver, 2 * this.#options.tuning.electionTicks, error, signal);
   }
 
-  /** The voter with the longest log among those that answer. */
+  /** The reachable voter with the longest log. */
   #findSuccessor(): number | undefined {
     const others = this.#core.status().members.filter(({ id, learner }) => id !== this.#core.id && !learner);
     return others.filter(({ id }) => this.#isReachable(id)).toSorted((a, b) => b.match - a.match)[0]?.id;
   }
 
-  // What others ask for.
+  // Requests.
 
   #checkAlive(): void {
     if (this.#ended !== undefined) throw this.#ended;
@@ -480,7 +479,7 @@ export class Member implements RaftNode {
     this.#checkAlive();
     if (this.#isDiskFull && this.#core.role === 'leader') throw this.#noSpace();
     const stopTimer = this.#metrics.proposalSeconds.startTimer();
-    // With nothing on its way there is nothing to wait for: all that came in the same packet is taken along.
+    // With nothing in flight, wait only for the proposals that arrived in the same packet.
     if (this.#proposals.count === 0) queueMicrotask(() => this.#turn());
     else this.#schedule();
     const place = await this.#proposals.add(data, signal);
@@ -530,7 +529,7 @@ export class Member implements RaftNode {
     await this.#end(new AppError('unavailable', 'this manager is stopping; try another one'));
   }
 
-  /** Nothing that this member knows can be trusted to go on from: better no member than a wrong one. */
+  /** Stops the member, because its state can no longer be trusted. */
   #fail(what: string, cause: unknown): void {
     if (this.#ended !== undefined) return;
     const error = new AppError('internal', `Raft has stopped on this manager: ${what}`, cause);

@@ -8,7 +8,7 @@ import type { RaftPeer } from './types.ts';
 
 const ids = [1, 2, 3];
 
-/** A core that takes every change and never hears of it again. */
+/** A core that accepts every change and never commits it. */
 class ForgetfulCore implements MembershipCore {
   readonly id = 1;
   role: Role = 'leader';
@@ -55,13 +55,13 @@ function create(core: MembershipCore, find: (raftId: number) => RaftPeer | undef
   });
 }
 
-it('a change that was lost with the lead is given up when the same member leads again', async () => {
+it('a change lost with leadership is rejected when the member is re-elected', async () => {
   const core = new ForgetfulCore();
   const membership = create(core);
   let outcome = 'none';
   membership.remove(3, false).catch((error: Error) => (outcome = error.message));
   await new Promise(setImmediate);
-  // Another one leads for a moment, and replaces all that nobody had heard of; then this one leads again.
+  // Another leader overwrites the unreplicated entries; then this member is re-elected.
   core.role = 'follower';
   for (let tick = 0; tick < 15; tick += 1) membership.tick();
   Object.assign(core, { role: 'leader', term: 4, lastIndex: 12 });
@@ -72,7 +72,7 @@ it('a change that was lost with the lead is given up when the same member leads 
   assert.match(outcome, /leadership was lost/);
 });
 
-it('a change that a snapshot may hold is not called lost', async () => {
+it('a change that a snapshot may contain is not reported as lost', async () => {
   const core = new ForgetfulCore();
   const membership = create(core);
   const change = assert.rejects(membership.remove(3, false), /check the node list before retrying/);
@@ -82,7 +82,7 @@ it('a change that a snapshot may hold is not called lost', async () => {
   await change;
 });
 
-it('nothing is left open when the member ends, whatever the leader was about to do by itself', async () => {
+it('stopping the member settles automatic changes too', async () => {
   const core = new ForgetfulCore();
   const membership = create(core, (raftId) => ({ raftId, nodeId: `n${raftId}`, address: 'moved:1' }));
   const first = assert.rejects(membership.remove(3, false), /the end/);

@@ -3,15 +3,15 @@ import type { ConfChange, Entry, RaftCore, Status } from './core/index.ts';
 import { changeOf, findNode, type Member, type Roster } from './roster.ts';
 import type { RaftPeer } from './types.ts';
 
-/** What changes of members need of the core. */
+/** The part of the core that membership changes use. */
 export type MembershipCore = Pick<RaftCore, 'id' | 'role' | 'term' | 'lastIndex' | 'proposeConfChange' | 'status'>;
 
 export interface MembershipOptions {
   readonly core: MembershipCore;
   readonly roster: () => Roster;
-  /** Where a member said that it can be reached. */
+  /** Looks up a member's advertised address. */
   readonly find: (raftId: number) => RaftPeer | undefined;
-  /** The member was heard from lately, or is this one. */
+  /** True for this member and for peers that responded recently. */
   readonly isReachable: (raftId: number) => boolean;
   readonly transfer: (raftId: number | undefined, signal?: AbortSignal) => Promise<void>;
   readonly notLeader: () => NotLeaderError;
@@ -33,13 +33,13 @@ interface Pending {
 /** One per tick. */
 const attemptsMax = 100;
 
-/** Changes of who is a member. The core takes one at a time, so they queue up here. */
+/** Queues membership changes, because the core accepts one at a time. */
 export class Membership {
   readonly #options: MembershipOptions;
   #last: Promise<unknown> = Promise.resolve();
   #pending: Pending | undefined;
   #onTick: (() => void)[] = [];
-  /** Ends all waiting. */
+  /** Once set, pending changes fail with this error. */
   #stopped: Error | undefined;
   #isLookingAfter = false;
   #committedBefore = 0;
@@ -48,14 +48,11 @@ export class Membership {
     this.#options = options;
   }
 
-  /**
-   * Adds a node without a vote, with a raft id that was never used. A node that was a member before has lost its disk:
-   * its old self goes first.
-   */
+  /** Adds a learner with an unused Raft ID. A node that is already a member has lost its disk, so its old ID is removed first. */
   async add(node: { nodeId: string; address: string }, signal?: AbortSignal): Promise<number> {
     return this.#inTurn(async () => {
       let raftId: number | undefined;
-      // Looked at anew for each attempt: what an earlier leader was asked for this node may have come through meanwhile.
+      // Recomputed for each attempt, because an earlier leader's change for this node may have committed meanwhile.
       const next = (): ConfChange => {
         const roster = this.#options.roster();
         const before = findNode(roster, node.nodeId);
@@ -133,15 +130,15 @@ export class Membership {
     return promise;
   }
 
-  /** Every applied entry passes here, after the membership has taken effect. */
+  /** Called for every applied entry, after its membership change has taken effect. */
   noteApplied(entry: Entry): void {
     const pending = this.#pending;
     if (pending === undefined || entry.index < pending.index) return;
-    // A snapshot brought what was there.
+    // A snapshot covered the entry, so its outcome is unknown.
     if (entry.index > pending.index) return this.#giveUp(pending);
     this.#pending = undefined;
     if (entry.term === pending.term) {
-      // The core puts an empty entry in the place of a change that is not possible.
+      // The core replaces an invalid change with an empty entry.
       pending.resolve(entry.type === 'normal' ? 'refused' : 'done');
     } else
       pending.reject(
@@ -160,7 +157,7 @@ export class Membership {
     if (core.role === 'leader') this.#lookAfter();
   }
 
-  /** This member leads again, with a log that ends before the change: nothing may ever take its place. */
+  /** This member was re-elected with a log that ends before the change, so that index may never be filled. */
   #isReplaced({ term, index }: Pending): boolean {
     const { core } = this.#options;
     return core.role === 'leader' && core.term !== term && core.lastIndex < index;
@@ -176,16 +173,16 @@ export class Membership {
     );
   }
 
-  /** What the leader does by itself: gives a vote to joined members that have caught up, and writes down new addresses. */
+  /** On the leader, promotes learners that have caught up and records changed addresses. */
   #lookAfter(): void {
     const status = this.#options.core.status();
-    // Everything that was committed one tick ago: nobody ever has all of the present moment.
+    // Use the previous tick's commit index, because under load no follower reaches the current one.
     const committed = this.#committedBefore;
     this.#committedBefore = status.hardState.commit;
     if (this.#isLookingAfter || committed === 0 || this.#findDue(status, committed) === undefined) return;
     this.#isLookingAfter = true;
     const act = async (): Promise<void> => {
-      // Looked at again: a change that went before may have made this one wrong.
+      // Recomputed, because a preceding change may have invalidated this one.
       const change = this.#findDue(this.#options.core.status(), committed);
       if (change !== undefined) await this.#propose(change);
     };

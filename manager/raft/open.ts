@@ -29,12 +29,9 @@ export const defaultTuning: Required<RaftTuning> = {
 };
 
 /**
- * Brings a member to life and resolves once its state is that of its disk; it then still has to hear of a leader, and
- * `service` must be served.
- *
- * Rejects with `failedPrecondition` if the directory is damaged or belongs to somebody else, with `notFound` if there
- * is nothing to restart, with `exhausted` if there is no room for a log, and with what the cluster answered if it does
- * not take this node in.
+ * Starts a member and resolves once it has loaded its state from disk. It knows no leader yet, and the caller must serve
+ * `service`. Rejects with `failedPrecondition` if the directory is damaged or another node's, `notFound` if there is nothing
+ * to restart, `exhausted` if the disk is full, or the cluster's error if the join is refused.
  */
 export async function openRaft(options: RaftOptions): Promise<RaftNode> {
   await mkdir(options.directory, { recursive: true, mode: 0o700 });
@@ -71,7 +68,7 @@ async function makeIdentity(options: RaftOptions): Promise<RaftIdentity> {
       `${directory} contains a Raft log but no identity file: move the directory aside first`,
     );
   }
-  // Of a cluster that was begun here and never came to life. A log that goes on from its state would come to another one than all others.
+  // Left by an interrupted bootstrap. Applying the cluster's log on top of it would make this member diverge.
   for (const name of names) if (name.startsWith('snapshot-')) await rm(join(directory, name), { force: true });
   const base = { format: 1 as const, clusterId, nodeId };
   if (start.mode === 'join') {
@@ -82,7 +79,7 @@ async function makeIdentity(options: RaftOptions): Promise<RaftIdentity> {
   }
   const epoch = (start.mode === 'bootstrap' ? start.epoch : undefined) ?? 1;
   await writeFirstSnapshot(options);
-  // Last: a directory with an identity is complete.
+  // Written last, because the identity marks the directory as complete.
   const identity = { ...base, raftId: firstRaftId, epoch, peers: [] };
   await writeIdentity(directory, identity);
   return identity;
@@ -90,7 +87,7 @@ async function makeIdentity(options: RaftOptions): Promise<RaftIdentity> {
 
 const firstRaftId = 1;
 
-/** A cluster begins with a snapshot of what its first member holds already. */
+/** A cluster starts from a snapshot of its first member's state. */
 async function writeFirstSnapshot({ directory, nodeId, address, stateMachine, cipher }: RaftOptions): Promise<void> {
   const member = { raftId: firstRaftId, nodeId, address, joining: false };
   const roster: Roster = { members: new Map([[member.raftId, member]]), highestId: member.raftId };
@@ -144,7 +141,7 @@ async function openDisk(options: Parameters<typeof Disk.open>[0]): ReturnType<ty
   }
 }
 
-/** Whom a member knows before its first snapshot. */
+/** The peers that a member knows before its first snapshot. */
 function rosterOf({ raftId, peers }: RaftIdentity): Roster {
   const members = new Map(peers.map((peer) => [peer.raftId, { ...peer, joining: false }]));
   return { members, highestId: Math.max(raftId, ...members.keys()) };

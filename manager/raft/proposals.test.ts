@@ -29,7 +29,7 @@ class FakeLog implements LogOfLeader {
 const bytes = (size = 1): Uint8Array => new Uint8Array(size).fill(1);
 
 describe('proposals', () => {
-  it('go into the log in one batch and are told their places', async () => {
+  it('are appended in one batch and resolve with their positions', async () => {
     const log = new FakeLog();
     const proposals = new Proposals(log, () => undefined, 1000);
     const places = Promise.all([proposals.add(bytes()), proposals.add(bytes()), proposals.add(bytes())]);
@@ -42,7 +42,7 @@ describe('proposals', () => {
     );
   });
 
-  it('gather while others are on their way, but never wait for nothing', async () => {
+  it('are batched only while others are in flight', async () => {
     const log = new FakeLog();
     const proposals = new Proposals(log, () => undefined, 1000);
     const all: Promise<unknown>[] = [];
@@ -64,7 +64,7 @@ describe('proposals', () => {
     await Promise.all(all);
   });
 
-  it('wait while too much is on its way', async () => {
+  it('wait at the in-flight limit', async () => {
     const log = new FakeLog();
     const proposals = new Proposals(log, () => undefined, 100);
     const all = [60, 60, 300].map((size) => proposals.add(bytes(size)));
@@ -79,7 +79,7 @@ describe('proposals', () => {
     assert.deepEqual(log.batches, [1, 1, 1]);
   });
 
-  it('are never forgotten when the lead is lost and won again', async () => {
+  it('always settle when leadership is lost and regained', async () => {
     const log = new FakeLog();
     const proposals = new Proposals(log, () => undefined, 1000);
     const lost = Array.from({ length: 5 }, () => proposals.add(bytes()));
@@ -100,7 +100,7 @@ describe('proposals', () => {
     );
   });
 
-  it('are refused by a member that does not lead, with the address of the one that does', async () => {
+  it('are rejected by a follower with the address of the leader', async () => {
     const log = new FakeLog();
     const leader = { raftId: 2, nodeId: 'n2', address: 'a:1' };
     const proposals = new Proposals(log, () => leader, 1000);
@@ -111,7 +111,7 @@ describe('proposals', () => {
     await assert.rejects(proposals.add(bytes()), { leader: 'a:1' });
   });
 
-  it('may be stored in spite of the end of the member, if they have a place in the log, and say so', async () => {
+  it('report an unknown outcome if the member stops after appending them', async () => {
     const log = new FakeLog();
     const proposals = new Proposals(log, () => undefined, 1);
     const [inLog, waiting] = [proposals.add(bytes()), proposals.add(bytes())];

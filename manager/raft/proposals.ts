@@ -15,18 +15,18 @@ interface Waiter {
   term: number;
 }
 
-/** What is asked of the core. */
+/** The part of the core that proposals use. */
 export type LogOfLeader = Pick<RaftCore, 'role' | 'term' | 'lastIndex' | 'proposeBatch'>;
 
 const proposalBytesMax = 8 * 1024 * 1024;
-/** Proposals that wait for their place in the log. */
+/** Limits on proposals that have not been appended to the log yet. */
 const waitingMax = { count: 100_000, bytes: 256 * 1024 * 1024 };
-/** What goes into the log, and so to the disk, in one piece. */
+/** The largest batch for one log append. */
 const batchBytesMax = 4 * 1024 * 1024;
 /**
- * About as many batches are on their way at a time. Each costs all members the same, however many entries it has. So
- * the next one waits until it is at least this part of what is on its way: at a steady rate of writes for this part of
- * a round trip, at worst for a whole one. Who writes alone never waits.
+ * The target number of batches in flight. A batch has a fixed cost on every member, so the next one waits until its size is
+ * at least 1/N of those in flight. That takes 1/N of a round trip under steady load, and a full one at worst. A single
+ * writer never waits.
  */
 const batchesOnTheirWay = 4;
 
@@ -42,7 +42,7 @@ function replacedError(): AppError {
   );
 }
 
-/** Writes that somebody waits for, from the call until the entry is applied here. */
+/** Tracks pending writes from the call until their entries are applied locally. */
 export class Proposals {
   readonly #core: LogOfLeader;
   readonly #leader: () => RaftPeer | undefined;
@@ -64,7 +64,7 @@ export class Proposals {
     return this.#waiting.length + this.#inLog.size;
   }
 
-  /** Takes a place in the queue. Nothing is written before `flush`. */
+  /** Queues a proposal. Nothing is written before `flush`. */
   async add(data: Uint8Array, signal?: AbortSignal): Promise<Proposed> {
     signal?.throwIfAborted();
     if (data.length === 0) throw new AppError('invalid', 'a proposal must not be empty');
@@ -89,7 +89,7 @@ export class Proposals {
   }
 
   #abandon(waiter: Waiter, reason: unknown): void {
-    // What has no place in the log yet will never get one.
+    // A proposal that is still queued can be withdrawn.
     const position = this.#waiting.indexOf(waiter);
     if (position !== -1) this.#takeWaiting(position, 1);
     waiter.reject(reason);
@@ -99,10 +99,7 @@ export class Proposals {
     for (const { data } of this.#waiting.splice(position, count)) this.#bytesWaiting -= data.length;
   }
 
-  /**
-   * Puts what waits into the log, unless more should come first: as much in one go as is good for the disk and as there
-   * is room.
-   */
+  /** Appends queued proposals to the log, within the size limits, unless the batch should grow first. */
   flush(): void {
     if (this.#core.role !== 'leader') {
       if (this.#waiting.length > 0) this.rejectWaiting(notLeaderError(this.#leader()));
@@ -130,11 +127,11 @@ export class Proposals {
       if (bytes > room) break;
       count += 1;
     }
-    // One always fits, whatever its size, if nothing else is on its way.
+    // With nothing in flight, one proposal is accepted regardless of its size.
     return count === 0 && this.#inLog.size === 0 ? 1 : count;
   }
 
-  /** Entries have been applied: whoever waits for them is told. */
+  /** Settles the proposals of applied entries. */
   noteApplied(entries: readonly Entry[]): void {
     if (this.#inLog.size === 0) return;
     for (const { index, term } of entries) {
@@ -146,8 +143,8 @@ export class Proposals {
   }
 
   /**
-   * A member that leads again may have lost entries of its former lead; nothing may ever take their place here. But
-   * another member may have them still, win the next election and store them.
+   * A re-elected leader may have lost entries of its earlier term, and their indexes may never be filled here. The outcome
+   * is unknown, because another member could still win an election and commit them.
    */
   #dropLost(): void {
     const { term, lastIndex } = this.#core;
@@ -164,7 +161,7 @@ export class Proposals {
     return waiter;
   }
 
-  /** Nobody will tell any more what becomes of the entries behind `index`. */
+  /** Rejects the proposals after `index`, whose outcome can no longer be determined. */
   giveUp(index = 0): void {
     const error = new AppError(
       'unavailable',
@@ -180,7 +177,7 @@ export class Proposals {
     for (const waiter of waiting) waiter.reject(error);
   }
 
-  /** The member ends. What it has sent to others may live on without it. */
+  /** Called when the member stops. Entries that it has replicated may still be committed. */
   rejectAll(error: Error): void {
     this.rejectWaiting(error);
     this.giveUp();

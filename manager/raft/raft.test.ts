@@ -36,10 +36,10 @@ describe('a Raft member alone', () => {
     assert.deepEqual(host.journal.texts, ['a', 'b', 'c']);
   });
 
-  it('reads all that it had confirmed as soon as it is back after a kill', async (test) => {
+  it('reads all acknowledged writes right after a crash', async (test) => {
     const cluster = await newCluster(test, 1);
     const host = await write(cluster, 'a');
-    // What a killed process leaves: nobody has written down how far entries were committed.
+    // After a kill, the latest commit index is not on disk.
     const left = `${host.directory}-left`;
     await cp(host.directory, left, { recursive: true });
     await host.stop();
@@ -49,7 +49,7 @@ describe('a Raft member alone', () => {
     assert.deepEqual(host.journal.texts, ['a']);
   });
 
-  it('starts from a snapshot and what came after it', async (test) => {
+  it('restarts from a snapshot and the entries after it', async (test) => {
     const cluster = await newCluster(test, 1, { entriesKept: 0 });
     const host = await write(cluster, 'a');
     await host.raft.snapshot();
@@ -61,7 +61,7 @@ describe('a Raft member alone', () => {
     assert.deepEqual(host.journal.texts, ['a', 'b']);
   });
 
-  it('says what is wrong with a proposal', async (test) => {
+  it('reports why a proposal is invalid', async (test) => {
     const cluster = await newCluster(test, 1);
     const { raft } = await cluster.leader();
     await assert.rejects(raft.propose(Buffer.alloc(0)), { code: 'invalid' });
@@ -73,7 +73,7 @@ describe('a Raft member alone', () => {
 });
 
 describe('a Raft cluster of three', () => {
-  it('goes on without its leader, which comes back and catches up', async (test) => {
+  it('survives the loss of its leader, which catches up on return', async (test) => {
     const cluster = await newCluster(test, 3);
     const first = await write(cluster, 'a');
     await first.stop({ handOver: false });
@@ -84,7 +84,7 @@ describe('a Raft cluster of three', () => {
     assert.deepEqual(first.journal.texts, ['a', 'b']);
   });
 
-  it('hands over when it stops, so that writes hardly wait', async (test) => {
+  it('transfers leadership on shutdown to keep writes available', async (test) => {
     const cluster = await newCluster(test, 3);
     const first = await cluster.leader();
     const heard: string[] = [];
@@ -95,7 +95,7 @@ describe('a Raft cluster of three', () => {
     assert.deepEqual(heard, [next.nodeId]);
   });
 
-  it('sends those who ask a follower to the leader, and answers reads everywhere', async (test) => {
+  it('redirects from a follower to the leader, and serves reads on every member', async (test) => {
     const cluster = await newCluster(test, 3);
     const leader = await cluster.leader();
     const follower = cluster.hosts.find((host) => host !== leader);
@@ -129,7 +129,7 @@ describe('a Raft cluster of three', () => {
     for (const { journal } of cluster.hosts) assert.deepEqual(journal.texts, ['a', 'b', 'c']);
   });
 
-  it('brings a member that was away for long back with a snapshot, and resumes it when the stream breaks', async (test) => {
+  it('sends a snapshot to a lagging member, and resumes an interrupted transfer', async (test) => {
     const cluster = await newCluster(test, 3, { entriesKept: 0 });
     const leader = await cluster.leader();
     const away = cluster.hosts.find((host) => host !== leader);
@@ -149,7 +149,7 @@ describe('a Raft cluster of three', () => {
     await until(() => away.journal.texts.length === 20);
     assert.deepEqual(away.journal.texts, leader.journal.texts);
     assert.ok(offsets.length > 5);
-    // The part that had arrived did not travel again.
+    // The received part was not sent again.
     assert.equal(
       new Set(offsets.filter((offset) => offset > 0)).size,
       offsets.filter((offset) => offset > 0).length - 2,
@@ -157,7 +157,7 @@ describe('a Raft cluster of three', () => {
   });
 });
 
-it('a leader whose snapshot is damaged makes a new one for who needs it', async (test) => {
+it('a leader replaces its damaged snapshot when a follower needs it', async (test) => {
   const cluster = await newCluster(test, 3, { entriesKept: 0 });
   const leader = await write(cluster, 'a');
   const away = cluster.hosts.find((host) => host !== leader);
@@ -176,7 +176,7 @@ it('a leader whose snapshot is damaged makes a new one for who needs it', async 
 });
 
 describe('the membership of a Raft cluster', () => {
-  it('takes a node in again that has lost its disk, as somebody new', async (test) => {
+  it('readmits a node that lost its disk as a new member', async (test) => {
     const cluster = await newCluster(test, 3);
     const leader = await write(cluster, 'a');
     const lost = cluster.hosts.findLast((host) => host !== leader);
@@ -191,11 +191,11 @@ describe('the membership of a Raft cluster', () => {
     await cluster.settle('a');
   });
 
-  it('takes a node in that has begun a cluster of its own, but not come far', async (test) => {
+  it('admits a node whose own bootstrap was interrupted', async (test) => {
     const cluster = await newCluster(test, 1);
     const leader = await write(cluster, 'a');
     const joining = await cluster.addHost();
-    // What is left when the process is killed before it has written down who it is.
+    // The state after a kill before the identity file was written.
     const metadata = { index: 1, term: 1, confState: { ...emptyConfState, voters: [1] } };
     await mkdir(joining.directory);
     await writeSnapshot(joining.directory, metadata, emptyRoster, Readable.from([Buffer.from('strange\n')]));
@@ -217,7 +217,7 @@ describe('the membership of a Raft cluster', () => {
     await cluster.settle('a');
   });
 
-  it('finds a member that has moved before it got a vote', async (test) => {
+  it('finds a learner whose address has changed', async (test) => {
     const cluster = await newCluster(test, 1);
     const leader = await cluster.leader();
     const moved = await cluster.addHost();
@@ -232,7 +232,7 @@ describe('the membership of a Raft cluster', () => {
     await cluster.settle('a');
   });
 
-  it('loses no quorum by removing a member, unless forced', async (test) => {
+  it('refuses a removal that would lose the quorum, unless forced', async (test) => {
     const cluster = await newCluster(test, 3);
     const leader = await cluster.leader();
     const [dead, alive] = cluster.hosts.filter((host) => host !== leader);
@@ -244,13 +244,13 @@ describe('the membership of a Raft cluster', () => {
     await leader.raft.remove(deadId);
     await leader.raft.remove(alive.raft.raftId);
     await write(cluster, 'alone');
-    // Whoever was removed is told so when it comes back.
+    // A removed member learns of its removal when it returns.
     await dead.start({ mode: 'restart' });
     await until(() => dead.raft.status().refusal !== undefined);
     assert.match(dead.raft.status().refusal ?? '', /removed/);
   });
 
-  it('is rebuilt from a survivor, and refuses those who come back', async (test) => {
+  it('recovers from a survivor and refuses former members', async (test) => {
     const cluster = await newCluster(test, 3);
     await write(cluster, 'a');
     await cluster.settle('a');

@@ -3,7 +3,7 @@ import { it } from 'node:test';
 import { emptyConfState, MemoryStorage, RawNode } from './core/index.ts';
 import { Reads } from './reads.ts';
 
-it('a read gives up when what it waits for never comes', async () => {
+it('a read times out if its index is never applied', async () => {
   const metadata = { index: 1, term: 1, confState: { ...emptyConfState, voters: [1] } };
   const storage = new MemoryStorage({ metadata, data: new Uint8Array(0) });
   const core = new RawNode({
@@ -22,7 +22,7 @@ it('a read gives up when what it waits for never comes', async () => {
     core.advance();
     reads.confirm(readStates);
   }
-  // The leader says up to where to wait, and then nothing more is heard of it.
+  // The leader sends the read index, then goes silent.
   const read = assert.rejects(reads.add(), { code: 'unavailable' });
   reads.flush();
   reads.confirm(core.ready().readStates);

@@ -28,7 +28,7 @@ export interface Recovery {
 }
 
 /**
- * Makes a survivor the only member of its cluster, after most managers were lost for good. For a directory that no
+ * Makes a survivor the only member of its cluster, after most managers were permanently lost. For a directory that no
  * running member uses; start it with `restart` afterwards.
  *
  * All that its log holds counts as committed: what somebody was told is stored may be there without this member knowing

@@ -4,38 +4,28 @@ import type { Log } from '../../proto/base/index.ts';
 import type { Credentials, Implementation } from '../../proto/rpc/index.ts';
 import type { ProgressState, Role } from './core/index.ts';
 
-/**
- * The public face of a Raft member. Nothing here knows what the bytes mean that it replicates: that is the `StateMachine`'s
- * matter.
- */
+/** The public interface of a Raft member. Replicated data is opaque here; the `StateMachine` interprets it. */
 
-/** A committed proposal at its place in the log. */
+/** A committed proposal and its log position. */
 export interface AppliedEntry {
   readonly index: number;
   readonly term: number;
   readonly data: Uint8Array;
 }
 
-/**
- * The state that all members hold alike. It lives in memory: after a start it is restored from a snapshot and the log
- * behind it.
- */
+/** The replicated in-memory state. At startup it is restored from a snapshot and the entries after it. */
 export interface StateMachine {
   /**
-   * Takes committed entries in order, each once per run, without gaps but for Raft's own entries. Synchronous and
-   * deterministic: the result depends on nothing but the state and the entries. A throw is a bug and ends the member
-   * (`onFailure`).
+   * Applies committed entries in order, once per run, omitting Raft's internal entries. Must be synchronous and
+   * deterministic. An exception stops the member (`onFailure`).
    */
   apply(entries: readonly AppliedEntry[]): void;
   /**
-   * The state of this very moment, as chunks of any size up to some MiB. `apply` goes on while they are read, and must
-   * not show in them. The reader may give up early.
+   * A point-in-time copy of the state, in chunks of up to a few MiB. Concurrent `apply` calls must not affect it. The reader
+   * may stop early.
    */
   capture(): AsyncIterable<Uint8Array>;
-  /**
-   * Replaces the whole state by what `capture` gave on some member. Chunks come in order, cut differently. `apply`
-   * waits for it.
-   */
+  /** Replaces the state with the output of any member's `capture`. Chunk boundaries may differ. `apply` is suspended meanwhile. */
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
   /** Snapshot settings that are part of the replicated state, as in `ClusterSpec`. 0 leaves a setting to the member's tuning. */
   snapshotSettings?():
@@ -44,10 +34,9 @@ export interface StateMachine {
 }
 
 /**
- * How a member comes to life. `bootstrap`: the first member of a new cluster, which starts with what its state machine
- * holds already (a restored snapshot, with an `epoch` above that of the cluster it came from, or nothing); `join`:
- * becomes a member of the one that any of `peers` (`host:port`) belongs to; `restart`: goes on with what the directory
- * says. `join` with a directory that has joined already is a restart.
+ * How a member starts. `bootstrap` creates a cluster from the state machine's content, which is empty or a restored snapshot
+ * (then `epoch` must exceed that of its source). `join` joins the cluster of `peers` (`host:port`), or restarts if the
+ * directory has already joined. `restart` resumes from the directory.
  */
 export type RaftStart =
   | { readonly mode: 'bootstrap'; readonly epoch?: number }
@@ -56,11 +45,11 @@ export type RaftStart =
 
 /** Timer and randomness, replaceable for simulations. */
 export interface RaftClock {
-  /** Milliseconds that never go back. */
+  /** Monotonic milliseconds. */
   now(): number;
   /** Calls `tick` about every `periodMs` until the returned function is called. */
   every(periodMs: number, tick: () => void): () => void;
-  /** Calls `run` when what is at hand has been dealt with: that much is one batch. */
+  /** Calls `run` after the pending events, which thus form one batch. */
   soon(run: () => void): void;
   /** A number in [0, 1): spreads election timeouts. */
   random(): number;
@@ -78,11 +67,11 @@ export interface RaftTuning {
   readonly proposalBytesMax?: number;
   /** Bytes of one log file: 8 MiB. */
   readonly segmentBytes?: number;
-  /** Bytes of the log's end that stay in memory; what is older is read from disk: 4 MiB. */
+  /** Bytes of the log's tail to cache in memory: 4 MiB. */
   readonly cacheBytes?: number;
   /** Log bytes after which a snapshot is taken: 32 MiB. */
   readonly snapshotLogBytes?: number;
-  /** Bytes of entries that travel or are applied in one piece: 1 MiB. */
+  /** Bytes of entries to send or apply in one batch: 1 MiB. */
   readonly messageBytes?: number;
   /** Entries kept behind a snapshot for members that lag a little, but at most `snapshotLogBytes`: 10,000. */
   readonly entriesKept?: number;
@@ -94,31 +83,28 @@ export interface RaftOptions {
    * unknown Raft IDs unless this member may be behind. When absent, the certificate is enough.
    */
   readonly isManager?: (nodeId: string) => boolean;
-  /** Log, snapshots and identity of this member; made if missing. Used by nobody else. */
+  /** Holds only this member's log, snapshots and identity. Created if missing. */
   readonly directory: string;
   /** Encrypts the log and snapshots, including existing ones. Without it, encrypted files are refused. */
   readonly cipher?: Cipher | undefined;
   readonly clusterId: string;
-  /** This node's id, as its certificate says. */
+  /** The node ID in this node's certificate. */
   readonly nodeId: string;
   /** `host:port` at which the other members reach this one's `service`. */
   readonly address: string;
   readonly start: RaftStart;
   readonly stateMachine: StateMachine;
-  /** Asked for each new connection, so that renewed certificates are used by themselves. */
+  /** Called for each new connection, to pick up renewed certificates. */
   readonly credentials: () => Credentials;
   readonly log: Log;
-  /**
-   * Told once when the member cannot go on: a disk that fails, a state machine that throws. The process should end and
-   * start again.
-   */
+  /** Called once on a fatal error, such as a disk failure or a state machine exception. The process should restart. */
   readonly onFailure: (error: Error) => void;
   readonly metrics?: Registry;
   readonly clock?: RaftClock;
   readonly tuning?: RaftTuning;
 }
 
-/** Who a member is. Raft ids are never used twice: a node that leaves and joins again gets a new one. */
+/** A member's identity. Raft IDs are never reused: a node that rejoins gets a new one. */
 export interface RaftPeer {
   readonly raftId: number;
   readonly nodeId: string;
@@ -128,7 +114,7 @@ export interface RaftPeer {
 
 export interface RaftMemberStatus extends RaftPeer {
   readonly voter: boolean;
-  /** Becomes a voter by itself when it has caught up. */
+  /** Is promoted to voter automatically once it has caught up. */
   readonly joining: boolean;
   /** The rest is known to the leader only. */
   readonly progress:
@@ -136,7 +122,7 @@ export interface RaftMemberStatus extends RaftPeer {
         readonly state: ProgressState;
         /** Highest index known to be on its disk. */
         readonly match: number;
-        /** Heard from within the last election timeout. */
+        /** Has responded within the last election timeout. */
         readonly reachable: boolean;
       }
     | undefined;
@@ -148,19 +134,16 @@ export interface RaftStatus {
   readonly epoch: number;
   readonly term: number;
   readonly role: Role;
-  /** This member leads and has applied all that its predecessors committed: only now may it decide anything. */
+  /** This member is the leader and has applied all entries of earlier terms, so it may make decisions. */
   readonly leading: boolean;
   readonly leader: RaftPeer | undefined;
   readonly committed: number;
   readonly applied: number;
   readonly lastIndex: number;
   readonly snapshotIndex: number;
-  /** The disk has no room: this member refuses proposals. */
+  /** Proposals are refused while the disk is full. */
   readonly diskFull: boolean;
-  /**
-   * Why another member wants nothing to do with this one: it was removed, or belongs to a time before a recovery. It
-   * has to leave and join again.
-   */
+  /** Why a peer rejects this member: it was removed, or its epoch predates a recovery. It must leave and rejoin. */
   readonly refusal: string | undefined;
   readonly members: readonly RaftMemberStatus[];
 }
@@ -172,8 +155,8 @@ export interface Leadership {
 }
 
 /**
- * One running member. Whatever only the leader can do rejects elsewhere with `NotLeaderError`, which names the leader's
- * address where it is known. All promises settle when the member stops.
+ * A running member. On a follower, leader-only methods reject with `NotLeaderError`, which has the leader's address if
+ * known. All promises settle when the member stops.
  */
 export interface RaftNode {
   readonly raftId: number;
@@ -189,23 +172,20 @@ export interface RaftNode {
    * entry on its way may be committed all the same.
    */
   propose(data: Uint8Array, signal?: AbortSignal): Promise<{ readonly index: number; readonly term: number }>;
-  /**
-   * Resolves when this member's state holds all that was committed before the call, on any member. Rejects with
-   * `unavailable` without a quorum.
-   */
+  /** Resolves when this member has applied everything committed before the call. Rejects with `unavailable` without a quorum. */
   linearizableRead(signal?: AbortSignal): Promise<void>;
 
   status(): RaftStatus;
-  /** Called, synchronously, on each change of leader or of `leading`. Returns what ends it. */
+  /** Calls the listener synchronously when the leader or `leading` changes. Returns an unsubscribe function. */
   onLeaderChange(listener: (leadership: Leadership) => void): () => void;
-  /** Called, synchronously, after each change of `status().members` that is committed. Returns what ends it. */
+  /** Calls the listener synchronously after each committed change of `status().members`. Returns an unsubscribe function. */
   onMembersChange(listener: () => void): () => void;
-  /** Leader only. Without `raftId` the most advanced voter takes over. Resolves when this member leads no more. */
+  /** Leader only. Defaults to the most up-to-date voter. Resolves when this member has stepped down. */
   transferLeader(raftId?: number, signal?: AbortSignal): Promise<void>;
 
   /**
-   * Leader only: takes a member out. Rejects with `failedPrecondition` if the members left could not form a quorum,
-   * unless `force`. To remove the leader, it hands over first and rejects with `NotLeaderError`: ask the new one.
+   * Leader only. Unless forced, rejects with `failedPrecondition` if the remaining members could not form a quorum. When
+   * removing itself, the leader transfers leadership and rejects with `NotLeaderError`; retry on the new leader.
    */
   remove(raftId: number, options?: { readonly force?: boolean; readonly signal?: AbortSignal }): Promise<void>;
 
@@ -213,6 +193,6 @@ export interface RaftNode {
   snapshot(): Promise<void>;
   /** Re-encrypts the log and snapshots while the member runs. Until this resolves, a restart needs both keys. */
   useKey(key: string): Promise<void>;
-  /** Hands over the lead if it has it (unless told not to), writes what waits, and ends all streams and timers. */
+  /** Transfers leadership unless `handOver` is false, flushes pending writes, and closes all streams and timers. */
   stop(options?: { readonly handOver?: boolean }): Promise<void>;
 }

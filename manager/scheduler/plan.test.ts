@@ -92,7 +92,7 @@ describe('a task that finds no node', () => {
     });
   }
 
-  it('names the most frequent reason first, and says it once', async () => {
+  it('lists each reason once, the most frequent first', async () => {
     const nodes = [
       { id: 'a', spec: { availability: 'DRAIN' as const } },
       { id: 'b', description: { resources: { memoryBytes: 5 } } },
@@ -108,7 +108,7 @@ describe('a task that finds no node', () => {
     assert.deepEqual(await plan({ spec: memory, nodes, tasks: [{ status: { state: 'PENDING', message } }] }), []);
   });
 
-  it('says that there are no nodes at all', async () => {
+  it('reports that there are no nodes', async () => {
     const [decision] = await plan({ nodes: [], tasks: [{}] });
     assert.equal(decision?.type === 'explain' && decision.message, 'no suitable node (the cluster has no nodes)');
   });
@@ -186,7 +186,7 @@ describe('tasks', () => {
     assert.deepEqual([after.get('a'), after.get('b')], [0, 3]);
   });
 
-  it('of a global service stay on the node that they were made for', async () => {
+  it('of a global service stay on their designated node', async () => {
     const decisions = await plan({ nodes, tasks: [{ nodeId: 'c' }, { nodeId: 'a' }] });
     assert.deepEqual(
       counts(decisions),
@@ -199,7 +199,7 @@ describe('tasks', () => {
     );
   });
 
-  it('find one when their service gives up the constraint for which they wait', async () => {
+  it('are placed once the blocking constraint is removed', async () => {
     const task = { placement: { constraints: ['node.labels.zone==a'] } };
     const store = await build({ spec: { task }, nodes: [{ id: 'a' }], tasks: [{}] });
     const model = SchedulerModel.of(store.view());
@@ -215,7 +215,7 @@ describe('tasks', () => {
     assert.deepEqual(decide(), ['assign']);
   });
 
-  it('that replace running ones may take their places, also where one per node is the limit', async () => {
+  it('can replace running ones despite a limit of one per node', async () => {
     const spec: ServiceSpecInput = { update: { order: 'START_FIRST' }, task: { placement: { maxReplicasPerNode: 1 } } };
     const old = nodeNames.map((id, at) => placed(id, { slot: at + 1 }));
     const decisions = await plan({ spec, nodes, tasks: [...old, { slot: 2 }] });

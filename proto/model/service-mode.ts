@@ -13,7 +13,7 @@ export function isGlobal(mode: ServiceMode): boolean {
   return mode === 'GLOBAL' || mode === 'GLOBAL_JOB';
 }
 
-/** Its tasks are to end well, not to run for ever. */
+/** Its tasks are to end well, not to run forever. */
 export function isJob(mode: ServiceMode): boolean {
   return mode === 'REPLICATED_JOB' || mode === 'GLOBAL_JOB';
 }

@@ -36,9 +36,9 @@ export interface CallOptions {
   readonly metadata?: Readonly<Record<string, string>>;
 }
 
-/** A stream that this side writes; `end` says that no more will come. */
+/** A request stream; `end` half-closes it. */
 export interface Sink<Request> {
-  /** Resolves when there is room for more. */
+  /** Waits while there is backpressure. */
   write(message: Request): Promise<void>;
   end(): void;
 }
@@ -91,7 +91,7 @@ type Plain<Method> = Method extends {
 
 type Capitalized<Name> = Name extends Capitalize<string & Name> ? Name : never;
 
-/** A service at the other end; methods carry the proto's names with a small first letter. */
+/** A remote service. Method names are the proto's, in lower camel case. */
 export type Client<Name extends ServiceName> = {
   readonly [
     Method in Exclude<keyof ClientsByService[Name], keyof grpc.Client> as Method extends Capitalized<Method>
@@ -105,7 +105,7 @@ export interface ConnectOptions {
   readonly address: string;
   /** Absent: plain text on a unix socket. */
   readonly credentials?: Credentials;
-  /** Without a certificate of our own yet: only the root (PEM) is checked; null where even that is not known yet. */
+  /** For a client without a certificate: the root (PEM) that verifies the server, or null if that is not known yet. */
   readonly root?: string | null;
   /** Who is making the current call, for events. */
   readonly actor?: () => string;
@@ -121,7 +121,7 @@ function channelCredentials({ credentials, root }: ConnectOptions): grpc.Channel
   return grpc.credentials.createSsl(Buffer.from(root));
 }
 
-/** Connects lazily: the first call opens the connection, a broken one is opened again. */
+/** Connects on the first call, and reconnects after a failure. */
 export function connect<Name extends ServiceName>(service: Name, options: ConnectOptions): Client<Name> {
   const definition = serviceDefinition(service);
   const secure = options.credentials !== undefined || options.root !== undefined;
@@ -178,7 +178,7 @@ function callerOf(client: grpc.Client, method: Method, { actor }: ConnectOptions
       const { metadata, settings } = prepare(options);
       const { callback, answer } = answered(options?.signal);
       const call = client.makeClientStreamRequest(path, encode, decode, metadata, settings, callback);
-      // An answer that nobody waits for must not end the process.
+      // Avoid an unhandled rejection if the response is never awaited.
       answer.catch(() => undefined);
       return { ...sinkOf(call, cancelWith(call, options?.signal)), answer, cancel: () => call.cancel() };
     };
@@ -202,7 +202,7 @@ function prepareCall(
   return { metadata, settings };
 }
 
-/** Who ends a call may say why: that is what its caller hears, and not only that it was cancelled. */
+/** Prefers the abort reason to gRPC's generic cancellation error. */
 function errorOf(error: grpc.ServiceError, signal: AbortSignal | undefined): AppError {
   const reason: unknown = signal?.reason;
   return reason instanceof AppError ? reason : fromServiceError(error);
@@ -218,7 +218,7 @@ function answered(signal: AbortSignal | undefined): { callback: Callback<object>
   return { callback, answer: promise };
 }
 
-/** A signal that is aborted with the caller's own or when the call ends, so that nobody waits on a dead stream. */
+/** Returns a signal that aborts with the caller's or when the call ends, so that writers do not block on a closed stream. */
 function cancelWith(call: Call & Partial<NodeJS.EventEmitter>, signal?: AbortSignal): AbortSignal {
   const ended = new AbortController();
   const cancel = (): void => call.cancel();
@@ -242,7 +242,7 @@ type Writable = Parameters<typeof writeTo<object>>[0] & {
 };
 
 function sinkOf(call: Writable, ended: AbortSignal): Sink<object> {
-  // Readers see the error; a writer without a reader must not end the process by it.
+  // Readers see the error. Without a reader, an unhandled error event would crash the process.
   call.on('error', () => undefined);
   return { write: (message) => writeTo(call, message, ended), end: () => call.end() };
 }

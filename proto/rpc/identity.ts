@@ -22,7 +22,7 @@ export interface Credentials {
 
 /** What `node:tls` needs of an end with these credentials. */
 export function secureContextOf({ certificate, key, root }: Credentials): SecureContextOptions {
-  // Whoever goes on with an earlier session shows no certificate: one that ran out meanwhile would count for ever.
+  // Whoever goes on with an earlier session shows no certificate: one that ran out meanwhile would count forever.
   const secureOptions = constants.SSL_OP_NO_TICKET;
   return { cert: certificate, key, ca: root, minVersion: 'TLSv1.3', secureOptions };
 }

@@ -7,7 +7,7 @@ import { messagesOf } from './messages.ts';
 const openStream = (): PassThrough => new PassThrough({ objectMode: true });
 
 describe('messages of a stream', () => {
-  it('come in order, to a reader that waits and to one that is late, up to the end', async () => {
+  it('arrive in order for waiting and late readers', async () => {
     const stream = openStream();
     const messages = messagesOf(stream);
     const first = messages.next();
@@ -19,7 +19,7 @@ describe('messages of a stream', () => {
     assert.deepEqual(seen, sent);
   });
 
-  it('hold up the sender while nobody reads', async () => {
+  it('apply backpressure while unread', async () => {
     const stream = openStream();
     const messages = messagesOf(stream);
     while (stream.write({})) await new Promise(setImmediate);
@@ -29,7 +29,7 @@ describe('messages of a stream', () => {
     await hasRoom;
   });
 
-  it('end with an error when the stream is cut off, and tell when the reader leaves', async () => {
+  it('fail on a broken stream, and signal when the reader stops', async () => {
     const broken = openStream();
     const waits = assert.rejects(messagesOf(broken).next(), { code: 'cancelled' });
     broken.destroy();

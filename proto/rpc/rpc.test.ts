@@ -36,7 +36,7 @@ async function issue(root: KeyAndCertificate, role: Identity['role'], lifetimeMs
   return { key, certificate, root: root.certificate };
 }
 
-/** Begins a call without the manners of gRPC's client. */
+/** Starts a raw call, without the gRPC client's checks. */
 function begin(port: number, path: string, { certificate, key, root }: Partial<Credentials>) {
   const options = { cert: certificate, key, ca: root, servername: serverName };
   const session = http2.connect(`https://127.0.0.1:${port}`, options).on('error', () => undefined);
@@ -95,7 +95,7 @@ describe('rpc', () => {
     assert.equal(task.status.state, 'NEW');
   });
 
-  it('tells the server who calls', async () => {
+  it('identifies the caller to the server', async () => {
     const client = connect('Dispatcher', { address, credentials: await issue(root, 'worker') });
     const state = await client.getNetworkState({ networkId: 'a' });
     assert.equal(state.version, 7);
@@ -103,7 +103,7 @@ describe('rpc', () => {
     client.close();
   });
 
-  it('turns away whoever has no valid certificate, or not the right one', async () => {
+  it('rejects missing, invalid and wrong certificates', async () => {
     for (const [role, lifetimeMs, code] of [
       ['worker', -1, 'unauthenticated'],
       ['operator', day, 'forbidden'],
@@ -132,7 +132,7 @@ describe('rpc', () => {
     await worker.stop(0);
   });
 
-  it('carries codes and sentences, but not the text of a bug', async () => {
+  it('transmits error codes and messages, but hides internal errors', async () => {
     const client = connect('Dispatcher', { address, credentials: await issue(root, 'worker') });
     await assert.rejects(client.getNetworkState({ networkId: 'none' }), {
       code: 'notFound',
@@ -167,7 +167,7 @@ describe('rpc', () => {
     await local.stop(100);
   });
 
-  it('refuses a message that is too large for its sender before it has come', { timeout: 10_000 }, async () => {
+  it("rejects a message over the caller's size limit before receiving it", { timeout: 10_000 }, async () => {
     const credentials = await issue(root, 'manager');
     const CertificateAuthority: Implementation<'CertificateAuthority'> = {
       GetRoot: async () => ({}),

@@ -26,7 +26,7 @@ export interface Outcome {
   readonly registersLost: number;
 }
 
-/** A lab that no other run has; with a folder of programs, those are run instead of the sources. */
+/** A lab that no other run has; with a directory of programs, those are run instead of the sources. */
 export function describeFaultsLab(hostCount: number, programs?: string): Lab {
   const spec = { name: `faults-${process.pid}`, hostCount, managerCount: 0 };
   return describeLab({ ...spec, ...(programs === undefined ? {} : { programs }) }, undefined);

@@ -1,7 +1,7 @@
 import { codeOf } from './sources.ts';
 import type { Import, SourceFile } from './sources.ts';
 
-/** What each top folder may import, beside itself. */
+/** What each top directory may import, beside itself. */
 const programs: Readonly<Record<string, readonly string[]>> = {
   proto: [],
   manager: ['proto'],
@@ -75,7 +75,7 @@ function placeOf(path: string): { readonly component: string; readonly layer: nu
   return { component: `${program} itself`, layer: known.length };
 }
 
-/** Folders of the two programs that no layer names: a new component needs a place in the design first. */
+/** Directories of the two programs that no layer names: a new component needs a place in the design first. */
 export function unknownComponents(paths: readonly string[]): string[] {
   const found = new Set<string>();
   for (const path of paths) {

@@ -4,7 +4,7 @@ import { dirname, join, relative, resolve } from 'node:path';
 
 export const projectDirectory = resolve(import.meta.dirname, '../..');
 
-/** A TypeScript file of the project, with what it imports. Paths are relative to the project's folder. */
+/** A TypeScript file of the project, with what it imports. Paths are relative to the project's directory. */
 export interface SourceFile {
   readonly path: string;
   readonly text: string;
@@ -28,7 +28,7 @@ export function listFiles(): string[] {
 }
 
 function listByGit(): string[] | undefined {
-  // The folder may belong to another user than the one who tests, as in many CI systems.
+  // The directory may belong to another user than the one who tests, as in many CI systems.
   const args = ['-c', 'safe.directory=*', 'ls-files', '-z', '--cached', '--others', '--exclude-standard'];
   const options = { cwd: projectDirectory, encoding: 'utf8', maxBuffer: 1 << 26, stdio: 'pipe' } as const;
   try {

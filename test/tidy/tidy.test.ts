@@ -21,11 +21,11 @@ function expectNone(breaches: readonly string[]): void {
   assert.equal(breaches.length, 0, `\n${breaches.join('\n')}`);
 }
 
-test('programs and components import only what is below them', () => {
+test('programs and components import only lower layers', () => {
   expectNone(sources.flatMap(checkImports));
 });
 
-test('every component of manager and agent has its place in the layers', () => {
+test('every manager and agent component belongs to a layer', () => {
   expectNone(unknownComponents(sources.map((file) => file.path).filter((path) => !isTest(path))));
 });
 
@@ -37,7 +37,7 @@ test('there are no import cycles between files, even through types', () => {
   expectNone(findFileCycles(sources));
 });
 
-test('pure files name no clock, chance, system or promise', () => {
+test('pure files use no clock, randomness, system module or async code', () => {
   expectNone(sources.filter((file) => isPure(file.path)).flatMap(checkPurity));
 });
 
@@ -46,11 +46,11 @@ test(`no source is longer than ${linesMax} lines`, () => {
   expectNone(long.filter((file) => file.lines > linesMax).map((file) => `${file.path}: ${file.lines} lines`));
 });
 
-test('zod is imported whole, so that the bundle can leave out what is not used', () => {
+test('zod is imported as a namespace, for tree shaking', () => {
   expectNone(sources.filter(({ text }) => /^import \{[^}]*\bz\b.*'zod'/m.test(text)).map(({ path }) => path));
 });
 
-test('the top of the repository holds exactly what the design names', () => {
+test('the top level of the repository has the expected entries', () => {
   const folders = ['proto', 'manager', 'agent', 'cli', 'deploy', 'test'];
   const files = ['package.json', 'package-lock.json', 'tsconfig.json', 'README.md', 'LICENSE'];
   const names = new Set(listFiles().map((path) => path.split('/')[0] ?? ''));

@@ -95,7 +95,7 @@ function keysOf(names: readonly string[]): Record<string, object> {
   return Object.fromEntries(names.map((name) => [name, {}]));
 }
 
-/** A relative folder is one below the last; always absolute and clean. */
+/** A relative directory is one below the last; always absolute and clean. */
 export function joinDirectory(current: string | undefined, path: string): string {
   const parts: string[] = [];
   for (const part of `${path.startsWith('/') ? '' : (current ?? '')}/${path}`.split('/')) {

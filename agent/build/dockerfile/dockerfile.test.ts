@@ -79,7 +79,7 @@ test('honours directives', () => {
   assert.equal(instructions[1]?.text, 'dir   C:\\');
 });
 
-test('points at the place of a fault', () => {
+test('reports the position of an error', () => {
   const cases: [string, RegExp][] = [
     ['FROM a\n\n  FOO bar', /^Dockerfile:3:3: .*unknown instruction: FOO\n3 \| {3}FOO bar\n {2}\| {3}\^$/],
     ['# only this', /no instructions/],
@@ -126,7 +126,7 @@ test('replaces variables with all their modifiers', () => {
   assert.throws(() => expandWord('"a', rules), /double-quote/);
 });
 
-test('parts words at blanks outside of quotes', () => {
+test('splits words at unquoted white space', () => {
   assert.deepEqual(splitWords('A=1 B="two words" C=x\\ y  D=\'a "b\'', '\\'), [
     'A=1',
     'B="two words"',

@@ -1,9 +1,9 @@
 /**
- * Shell patterns of `${name#pattern}` and its like. Regular expressions would do, but with a few stars in them they can take hours, and
- * a Dockerfile is anybody's: here no part of a text is tried twice.
+ * Shell patterns for `${name#pattern}` and similar expansions. Matching does not backtrack, because a regular expression
+ * from an untrusted Dockerfile could run for hours.
  */
 
-/** What stands between two stars: characters, undefined for a `?`. */
+/** The characters between two `*`; undefined represents `?`. */
 type Piece = readonly (string | undefined)[];
 
 function piecesOf(pattern: string): Piece[] {
@@ -22,7 +22,7 @@ function fits(text: string, piece: Piece, start: number): boolean {
   );
 }
 
-/** Where the piece stands next; -1 for nowhere. */
+/** The index of the next match, or -1. */
 function find(text: string, piece: Piece, from: number): number {
   for (let start = from; start + piece.length <= text.length; start++) if (fits(text, piece, start)) return start;
   return -1;
@@ -33,12 +33,12 @@ function findLast(text: string, piece: Piece, from: number): number {
   return -1;
 }
 
-/** The end of what fits the pieces from `start` on; -1 when nothing does. */
+/** The end of the match that begins at `start`, or -1. */
 function endOf(text: string, [first = [], ...others]: readonly Piece[], start: number, longest: boolean): number {
   let end = fits(text, first, start) ? start + first.length : -1;
   for (const [index, piece] of others.entries()) {
     if (end < 0) return -1;
-    // To take each piece where it comes first leaves the most to the others; how far all reaches is up to the last.
+    // The earliest match of each segment leaves the most text for the rest. Only the last segment determines the length.
     const next = longest && index === others.length - 1 ? findLast(text, piece, end) : find(text, piece, end);
     end = next < 0 ? -1 : next + piece.length;
   }
@@ -55,7 +55,7 @@ export function withoutSuffix(text: string, pattern: string, longest: boolean): 
   return text.slice(0, text.length - Math.max(0, end));
 }
 
-/** Puts something else in the place of the first part that fits, or of all. */
+/** Replaces the first match, or all matches. */
 export function withReplaced(text: string, pattern: string, replacement: string, all: boolean): string {
   const pieces = piecesOf(pattern);
   if (pattern === '') return text;
@@ -64,7 +64,7 @@ export function withReplaced(text: string, pattern: string, replacement: string,
   do {
     const start = find(text, pieces[0] ?? [], position);
     const end = start < 0 ? -1 : endOf(text, pieces, start, true);
-    // What does not follow here does not follow further on either.
+    // If the rest does not match here, it cannot match at a later offset.
     if (end < 0) break;
     result += text.slice(position, start) + replacement;
     position = end;

@@ -71,7 +71,7 @@ export async function copyStep(context: MountContext, instruction: Instruction, 
   });
 }
 
-/** `.` and names that end in a slash are folders. */
+/** `.` and names that end in a slash are directories. */
 function destinationOf({ settings }: StageState, destination: string): string {
   const path = joinDirectory(settings.config.WorkingDir, destination);
   const isDirectory = /(?:^|\/)\.{0,2}$/.test(destination);
@@ -152,7 +152,7 @@ async function remoteOrigin(session: Session, address: string, flags: CopyFlags)
   return { root, paths: [escapeGlob(name)], ignore: [], unpack: flags.unpack ?? false };
 }
 
-/** A rule is about what is in a named folder, and about files that a pattern has named. */
+/** A rule is about what is in a named directory, and about files that a pattern has named. */
 function exclusionsOf(path: string, rule: string): string[] {
   const clean = joinDirectory('/', path).slice(1);
   if (clean === '') return [rule];

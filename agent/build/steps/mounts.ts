@@ -17,11 +17,11 @@ import type { MountOptions } from './mount-options.ts';
 import { imageFrom } from './sources.ts';
 import type { Sources } from './sources.ts';
 
-/** A mount of RUN. Nothing is made for it until the step really runs. */
+/** A mount of RUN, which is created only if the step runs. */
 export interface PlannedMount {
-  /** What of it decides the step's result. */
+  /** The mount's contribution to the cache key. */
   readonly input: unknown;
-  /** Held while the step runs, when one step at a time may use it. */
+  /** Held while the step runs, for exclusive mounts. */
   readonly lock?: string;
   /** With the ids of the step's user namespace. */
   readonly open: (idMap: IdMap | undefined) => Promise<OpenMount>;
@@ -30,7 +30,7 @@ export interface PlannedMount {
 export interface OpenMount {
   readonly mount?: StepMount;
   readonly env?: readonly string[];
-  /** Takes away what was made for this step alone. */
+  /** Releases this step's resources. */
   readonly close?: () => Promise<void>;
 }
 
@@ -70,7 +70,7 @@ function targetOf({ state }: MountContext, options: MountOptions): string {
   return joinDirectory(state.settings.config.WorkingDir, target);
 }
 
-/** What a step writes to a bind mount is thrown away: it changes neither the context nor a stage nor what other steps see. */
+/** Writes to a bind mount are discarded, and never affect the context, a stage or other steps. */
 async function bindMount(context: MountContext, options: MountOptions, text: string): Promise<PlannedMount> {
   const { session, sources, stage } = context;
   const from = options.get('from');
@@ -106,7 +106,7 @@ interface WantedRoot {
   readonly idMap: IdMap | undefined;
 }
 
-/** A root with the files of an image, or with one path of the context: shared by all steps that only read, else the step's own. */
+/** A root with an image's files or a context path. Read-only mounts share it; a writable mount gets its own. */
 async function openRoot(
   { images, context, roots, id: build }: Session,
   { image, source, readOnly, idMap }: WantedRoot,
@@ -119,7 +119,7 @@ async function openRoot(
   return { path: (await make(id)).path, close: () => images.removeRoot(id) };
 }
 
-/** A folder that outlives the build. What is in it must not decide the result, so it is no part of the step's key. */
+/** A directory that persists across builds. Its content is not part of the cache key. */
 function cacheMount(context: MountContext, options: MountOptions, text: string): PlannedMount {
   const { session } = context;
   const target = targetOf(context, options);
@@ -128,7 +128,7 @@ function cacheMount(context: MountContext, options: MountOptions, text: string):
   const id = options.get('id') ?? target;
   const folder = join(session.cacheMounts, keyOf(id).slice(0, 32));
   const open = async (idMap: IdMap | undefined): Promise<OpenMount> => {
-    // Its files belong to those who have made them: others get their own.
+    // File owners differ in a user namespace, so such steps get a separate cache.
     const first = idMap === undefined ? folder : `${folder}-mapped`;
     const own = sharing === 'private' ? takeFree(session, first) : { folder: first };
     await session.locks.run(`make ${own.folder}`, async () => {
@@ -139,7 +139,7 @@ function cacheMount(context: MountContext, options: MountOptions, text: string):
   return { input: text, open, ...(sharing === 'locked' ? { lock: `mount ${folder}` } : {}) };
 }
 
-/** A private cache is for one step at a time: who comes while it is in use gets the next. */
+/** A private cache serves one step at a time. A concurrent step gets the next free one. */
 function takeFree({ usedMounts }: Session, first: string): { folder: string; close: () => Promise<void> } {
   let folder = first;
   for (let count = 2; usedMounts.has(folder); count++) folder = `${first}-${count}`;
@@ -150,7 +150,7 @@ function takeFree({ usedMounts }: Session, first: string): { folder: string; clo
   };
 }
 
-/** It gets its name last: a folder that is there has all that `from` gives it. */
+/** Renamed into place last, so an existing directory is always fully seeded from `from`. */
 async function makeCacheDirectory(
   { session, sources, stage }: MountContext,
   options: MountOptions,
@@ -170,7 +170,7 @@ async function makeCacheDirectory(
   renameSync(fresh, folder);
 }
 
-/** Sets owner and mode as the mount's options say. */
+/** Applies the mount's owner and mode options. */
 function give(path: string, options: MountOptions, mode: number, idMap: IdMap | undefined): void {
   const { uid, gid } = hostOwner({ uid: numberOf(options, 'uid'), gid: numberOf(options, 'gid') }, idMap);
   chownSync(path, uid, gid);
@@ -188,7 +188,7 @@ function tmpfsMount(context: MountContext, options: MountOptions, text: string):
   return { input: text, open: async () => ({ mount: { type: 'tmpfs', target, ...size } }) };
 }
 
-/** The content of a secret is no part of the key: a new password does not run the step again, as in BuildKit. */
+/** As in BuildKit, a secret's content is not part of the cache key. */
 async function openSecret(
   { session, state }: MountContext,
   options: MountOptions,

@@ -22,7 +22,7 @@ export function isAddress(text: string): boolean {
   return isUrl(text) || isRepository(text);
 }
 
-/** Fetches one file for ADD; gives the folder that holds it, and its name. */
+/** Fetches one file for ADD; gives the directory that holds it, and its name. */
 export async function downloadFile(
   session: Place,
   url: string,
@@ -49,7 +49,7 @@ export async function downloadFile(
   return { root, name };
 }
 
-/** Fetches one commit of a repository for ADD, if possible without its history; gives the folder that was asked for. */
+/** Fetches one commit of a repository for ADD, if possible without its history; gives the directory that was asked for. */
 export async function cloneRepository(session: Place, text: string, keepGitDirectory: boolean): Promise<string> {
   const [url = '', fragment = ''] = text.split('#');
   const [reference = '', folder = ''] = fragment.split(':');

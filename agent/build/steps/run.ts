@@ -197,8 +197,8 @@ function removeStubs(root: string, places: readonly string[]): void {
 }
 
 /**
- * Gives `use` a name for a path whose folder is held open. The command may have made links of the folders on the way: what they name
- * is looked for in the root, never on the host. Undefined when the folder is missing.
+ * Gives `use` a name for a path whose directory is held open. The command may have made links of the directories on the way: what they name
+ * is looked for in the root, never on the host. Undefined when the directory is missing.
  */
 function atPlace<T>(root: string, path: string, use: (held: string) => T): T | undefined {
   let folder: number;

@@ -11,26 +11,23 @@ import type { Draft, Message, MessageName } from './messages.ts';
 /** Lists become several headers of one name. */
 export type Metadata = Readonly<Record<string, string | readonly string[]>>;
 
-/** Messages both ways. Reading ends when the other side has ended the call well, and throws its error otherwise. */
+/** A bidirectional stream. Reading ends on an OK status and throws on any other. */
 export interface Call<Sent extends MessageName, Received extends MessageName> extends AsyncIterable<Message<Received>> {
-  /** Sends without waiting: for small messages between reading. */
+  /** Ignores backpressure, so use it only for small messages. */
   send(message: Draft<Sent>): void;
-  /** Resolves when there is room for more. */
+  /** Waits while there is backpressure. */
   write(message: Draft<Sent>): Promise<void>;
   end(): void;
   cancel(): void;
 }
 
-/**
- * A gRPC client on a connection that is already there: the one who dialled serves. grpc-js only talks over connections that it has
- * opened itself.
- */
+/** A gRPC client on an accepted connection, whose dialer is the server. grpc-js supports only connections that it opens itself. */
 export class GrpcConnection {
   readonly #session: ClientHttp2Session;
 
   constructor(connection: Duplex) {
     this.#session = connect('http://session', { createConnection: () => connection });
-    // A lost connection also ends every call, which tells it.
+    // Each call reports a lost connection itself.
     this.#session.on('error', () => undefined);
   }
 
@@ -72,7 +69,7 @@ export class GrpcConnection {
         try {
           for await (const bytes of readFrames(stream)) yield decode(received, bytes);
         } catch (error) {
-          // The stream's own error only says that it broke.
+          // The gRPC status is more specific than the stream error.
           await outcome;
           throw error;
         }
@@ -103,7 +100,7 @@ function gone(cause?: unknown): AppError {
   return new AppError('unavailable', 'the client session is closed', cause);
 }
 
-/** Resolves when the call has ended well; rejects with what the other side says of it. */
+/** Resolves on an OK status; otherwise rejects with the peer's error. */
 function outcomeOf(stream: ClientHttp2Stream, signal: AbortSignal): Promise<void> {
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   let error: unknown;
@@ -119,7 +116,7 @@ function outcomeOf(stream: ClientHttp2Stream, signal: AbortSignal): Promise<void
     else if (told['grpc-status'] === '0') resolve();
     else reject(errorOf(told));
   });
-  // Whoever reads the call hears of it.
+  // The call's reader receives the error.
   promise.catch(() => undefined);
   return promise;
 }

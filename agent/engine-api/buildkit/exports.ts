@@ -93,7 +93,7 @@ async function sendArchive(
   }
 }
 
-/** The files alone, as an archive or as a folder. */
+/** The files alone, as an archive or as a directory. */
 async function sendFiles(
   { images }: ApiContext,
   id: string,

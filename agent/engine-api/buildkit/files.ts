@@ -14,7 +14,7 @@ type Files = Pick<BuildRequest, 'context' | 'dockerfileDirectory' | 'contexts'>;
 /** What clients read from their standard input has an address of this host. */
 const sessionAddress = 'http://buildkit-session/';
 
-/** Where context and Dockerfile come from: folders of the client, unless it says otherwise. */
+/** Where context and Dockerfile come from: directories of the client, unless it says otherwise. */
 export function filesOf(
   { attributes, archive, session }: SolveOptions,
   sessions: PendingRegistry<ClientSession>,
@@ -22,7 +22,7 @@ export function filesOf(
   signal: AbortSignal,
 ): Files {
   const folder = (name: string, what: string): RemoteDirectory => {
-    // Compose lends a folder that several of its builds share by a session of its own.
+    // Compose lends a directory that several of its builds share by a session of its own.
     const id = attributes[`local-sessionid:${name}`] ?? session;
     if (id === '') throw new AppError('invalid', 'no build context: a session or a URL is required');
     const tell = (bytes: number, ended: boolean): void => trace.transfer(`load ${what}`, 'transferring:', bytes, ended);
@@ -47,20 +47,20 @@ export function filesOf(
   });
 }
 
-/** A folder whose session is looked for when its first file is needed. */
+/** A directory whose session is looked for when its first file is needed. */
 function lateDirectory(find: () => Promise<RemoteDirectory>): RemoteDirectory {
   let found: Promise<RemoteDirectory> | undefined;
   return { bring: async (request) => (await (found ??= find())).bring(request) };
 }
 
-/** `docker-image://shop/web:1`, `local:NAME` of a folder in the session, or an address. */
+/** `docker-image://shop/web:1`, `local:NAME` of a directory in the session, or an address. */
 function furtherContext(text: string, folder: (name: string) => RemoteDirectory): string | RemoteDirectory {
   const [, scheme, name = ''] = /^(docker-image:\/\/|local:)(.+)$/.exec(text) ?? [];
   if (scheme === undefined) return remoteContext(text);
   return scheme === 'local:' ? folder(name) : familiarName(name);
 }
 
-/** Only addresses: `context` may also be a folder of this host, which is none of a client's business. */
+/** Only addresses: `context` may also be a directory of this host, which is none of a client's business. */
 export function remoteContext(text: string): string {
   if (/^(?:https?:\/\/|git:\/\/|ssh:\/\/|git@)/.test(text)) return text;
   throw new AppError('invalid', `unable to prepare context: "${text}" is not an archive or repository URL`);

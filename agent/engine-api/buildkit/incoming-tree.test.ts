@@ -25,7 +25,7 @@ function newTree(): { readonly tree: IncomingTree; readonly root: string } {
   return { tree: new IncomingTree(root, join(folder, 'kept')), root };
 }
 
-test('makes folders, files and links as the client describes them', () => {
+test('makes directories, files and links as the client describes them', () => {
   const { tree, root } = newTree();
   assert.equal(tree.add(0, stat('a', { mode: directory + 0o700 })), false);
   assert.equal(tree.add(1, stat('a/f', { mode: 0o750 + 2 ** 23 })), true);

@@ -31,8 +31,8 @@ interface PendingFile {
 }
 
 /**
- * Files of a client as they arrive in a folder of this host. The client is not trusted: each name must lie in a folder that came before it,
- * so none leads through a link; and no link is ever followed.
+ * Writes an untrusted client's files into a local directory. Each entry's parent must be a directory received earlier, so no
+ * path traverses a symlink.
  */
 export class IncomingTree {
   readonly #root: string;
@@ -43,7 +43,7 @@ export class IncomingTree {
   #bytes = 0;
   #open = 0;
 
-  /** `kept`: folder with files of earlier builds by what the client says of them; each is linked instead of sent again. */
+  /** `kept` caches the files of earlier builds, keyed by their metadata. A cached file is hard-linked instead of transferred. */
   constructor(root: string, kept: string | undefined) {
     this.#root = root;
     this.#kept = kept;
@@ -53,12 +53,12 @@ export class IncomingTree {
     return this.#bytes;
   }
 
-  /** Files whose content is still to come. */
+  /** The number of files that await content. */
   get pending(): number {
     return this.#pending.size;
   }
 
-  /** Makes what has no content, and what is here already. True when the client must send the file's content. */
+  /** Creates an entry that is cached or has no content. Returns true if the client must send the content. */
   add(id: number, stat: Stat): boolean {
     this.#entries += 1;
     if (this.#entries > entriesMax) throw refuse(stat.path, `the context has more than ${entriesMax} entries`);
@@ -66,12 +66,12 @@ export class IncomingTree {
     const kind = kindOf(stat.mode);
     if (kind === 'file') return this.#makeFile(id, path, stat);
     if (kind === 'directory') this.#makeDirectory(path, stat);
-    // What is none of these is a pipe, a socket or a device: images get none from a context.
+    // FIFOs, sockets and devices in a context are skipped.
     if (kind === 'link') onlyNew(() => symlinkSync(stat.linkName, path));
     return false;
   }
 
-  /** The next piece of a file; an empty one ends it. */
+  /** Appends a chunk to a file. An empty chunk marks the end. */
   write(id: number, data: Buffer): void {
     const file = this.#pending.get(id);
     if (file === undefined) throw new AppError('invalid', `the client sent an unrequested file (${id})`);
@@ -86,7 +86,7 @@ export class IncomingTree {
     if (data.length === 0) this.#finish(id, file, file.descriptor);
   }
 
-  /** Sets the folders' times, which change with every file in them, and closes what was left open. */
+  /** Closes open files and sets directory times, which adding entries would have changed. */
   close(): void {
     for (const { descriptor } of this.#pending.values()) if (descriptor !== undefined) closeSync(descriptor);
     this.#pending.clear();
@@ -115,7 +115,7 @@ export class IncomingTree {
     return isNew;
   }
 
-  /** Another name of a file that came before; false when that one was left out. */
+  /** Creates a hard link to an earlier file. Returns false if that file was skipped. */
   #linkTo(name: string, path: string): boolean {
     const first = this.#placeOf(name);
     if (lstatSync(first, { throwIfNoEntry: false })?.isFile() !== true) return false;
@@ -130,7 +130,7 @@ export class IncomingTree {
       onlyNew(() => linkSync(kept, path));
       return true;
     } catch {
-      // A file has only so many names: then it comes once more.
+      // The file may have reached its hard link limit, so transfer it again.
       return false;
     }
   }
@@ -144,7 +144,7 @@ export class IncomingTree {
     const kept = this.#keptPath(stat);
     if (kept === undefined) return;
     mkdirSync(dirname(kept), { recursive: true, mode: 0o700 });
-    // One of an interrupted build may stand there.
+    // An interrupted build may have left a file here.
     rmSync(kept, { force: true });
     linkSync(path, kept);
   }
@@ -162,7 +162,7 @@ function setTime(path: string, { modTime }: Stat): void {
   lutimesSync(path, modTime / 1e9, modTime / 1e9);
 }
 
-/** Does nothing for a name that is there already: then false. */
+/** Returns false if the name already exists. */
 function onlyNew(make: () => void): boolean {
   try {
     make();

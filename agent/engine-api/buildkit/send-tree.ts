@@ -7,7 +7,7 @@ import { fromMode } from './file-mode.ts';
 import type { Draft } from './messages.ts';
 import { packetTypes } from './session.ts';
 
-/** Sends a folder to a client: first the list of all files, then the content of those that it asks for (fsutil, send.go). */
+/** Sends a directory to a client: first the list of all files, then the content of those that it asks for (fsutil, send.go). */
 export async function sendTree(call: Call<'Packet', 'Packet'>, root: string): Promise<void> {
   const files: string[] = [];
   for (const path of walk(root, '')) {
@@ -25,12 +25,12 @@ export async function sendTree(call: Call<'Packet', 'Packet'>, root: string): Pr
   }
 }
 
-/** Every folder before what is in it, each level in the order of its names' bytes. */
+/** Every directory before what is in it, each level in the order of its names' bytes. */
 function* walk(root: string, folder: string): Generator<string> {
   const entries = readdirSync(join(root, folder), { withFileTypes: true });
   const byBytes = entries.toSorted((a, b) => Buffer.compare(Buffer.from(a.name), Buffer.from(b.name)));
   for (const entry of byBytes) {
-    // Clients make neither devices nor sockets in a folder of theirs.
+    // Clients make neither devices nor sockets in a directory of theirs.
     if (!entry.isDirectory() && !entry.isFile() && !entry.isSymbolicLink()) continue;
     const path = join(folder, entry.name);
     yield path;

@@ -14,12 +14,12 @@ export const packetTypes = { stat: 0, request: 1, data: 2, end: 3, error: 4 } as
 
 const progressBytes = 1 << 20;
 
-/** What a client lends to its builds: files, secrets, its SSH agent, its registry logins and places for results. */
+/** The services that a client provides to its builds: files, secrets, the SSH agent, registry logins and export targets. */
 export class ClientSession {
   readonly #connection: GrpcConnection;
   readonly #sharedKey: string;
 
-  /** `sharedKey`: the same for builds of one folder of one client; empty when it has none. */
+  /** `sharedKey` identifies a client's context directory across builds. It may be empty. */
   constructor(connection: Duplex, sharedKey: string) {
     this.#connection = new GrpcConnection(connection);
     this.#sharedKey = sharedKey;
@@ -33,7 +33,7 @@ export class ClientSession {
     this.#connection.close();
   }
 
-  /** A folder by the name that the client gave it. `onProgress` hears now and then how many bytes have come in all. */
+  /** The client's directory of this name. `onProgress` periodically receives the total bytes transferred. */
   folder(name: string, onProgress: (bytes: number, ended: boolean) => void): RemoteDirectory {
     let before = 0;
     let told = 0;
@@ -58,7 +58,7 @@ export class ClientSession {
           tree.close();
           call.cancel();
           before += tree.bytes;
-          // Most steps bring nothing new: that is no news.
+          // Most steps transfer nothing and need no progress report.
           if (before !== endedWith) onProgress(before, true);
           endedWith = before;
         }
@@ -73,7 +73,7 @@ export class ClientSession {
     return (await unlessMissing(answer))?.data;
   }
 
-  /** The client's login to a registry (`host[:port]`); undefined for nobody. */
+  /** The client's login for a registry (`host[:port]`); undefined for anonymous access. */
   async login(registry: string, signal: AbortSignal): Promise<RegistryAuth | undefined> {
     // BuildKit clients know Docker Hub by its API host. Short names have no registry.
     const host = registry === '' || registry === dockerHub.name ? dockerHub.apiHost : registry;
@@ -97,7 +97,7 @@ export class ClientSession {
     return this.#connection.open('/moby.sshforward.v1.SSH/ForwardAgent', ['Bytes', 'Bytes'], { metadata, signal });
   }
 
-  /** An archive that the client reads from its standard input: `address` is what it says of the context. */
+  /** Streams an archive from the client's standard input. `address` is the context URL that the client sent. */
   async *upload(address: string, signal: AbortSignal): AsyncGenerator<Buffer> {
     const { pathname, host } = new URL(address);
     const metadata = { urlpath: pathname, urlhost: host };
@@ -105,14 +105,14 @@ export class ClientSession {
     for await (const { data } of call) yield data;
   }
 
-  /** Where the client takes a result: as `Bytes` of one file, or as `Packet`s of a folder. `index`: which of the exports it is. */
+  /** Opens export number `index`: `Bytes` for a single file, or `Packet`s for a directory. */
   target<Name extends 'Bytes' | 'Packet'>(type: Name, index: number, signal: AbortSignal): Call<Name, Name> {
     const metadata = { 'buildkit-attachable-exporter-id': String(index) };
     return this.#connection.open('/moby.filesync.v1.FileSend/DiffCopy', [type, type], { metadata, signal });
   }
 }
 
-/** Clients without the thing, or without the whole service, say so in several ways. */
+/** Clients report a missing item or service with several different errors. */
 async function unlessMissing<T>(answer: Promise<T>): Promise<T | undefined> {
   try {
     return await answer;
@@ -125,8 +125,8 @@ async function unlessMissing<T>(answer: Promise<T>): Promise<T | undefined> {
 const filterBytesMax = 32_000;
 
 /**
- * Tells the client what need not cross. Headers take plain characters only, and not many: then more files come than are needed, which
- * harms nobody.
+ * Filters for the files that the client sends. Headers are limited in size and character set; omitting a filter only
+ * transfers extra files.
  */
 function filtersOf({ paths, ignore }: FileSyncRequest): Metadata {
   const fits = (lines: readonly string[]): boolean =>
@@ -137,7 +137,7 @@ function filtersOf({ paths, ignore }: FileSyncRequest): Metadata {
   };
 }
 
-/** Takes what the client lists, and asks for the content of each file that is not here yet (fsutil, receive.go). */
+/** Reads the client's listing and requests the content of each uncached file (fsutil, receive.go). */
 async function receive(
   call: Call<'Packet', 'Packet'>,
   tree: IncomingTree,
@@ -151,7 +151,7 @@ async function receive(
     if (packet.type === packetTypes.end) call.end();
     else if (packet.type === packetTypes.data) tree.write(packet.id, packet.data);
     else if (packet.stat === null) isListed = true;
-    // Not waited for: a client that sends must be read, or both would wait.
+    // Not awaited: pausing reads while the client is sending would deadlock.
     else if (tree.add(id++, packet.stat)) call.send({ type: packetTypes.request, id: id - 1 });
     if (packet.type === packetTypes.data) onProgress(tree.bytes);
     if (isListed && tree.pending === 0 && packet.type !== packetTypes.end) call.send({ type: packetTypes.end });

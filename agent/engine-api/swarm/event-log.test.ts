@@ -19,7 +19,7 @@ function tell(cache: EventLog, events: readonly WatchEvent[]): string[] {
 }
 
 describe('events of the cluster', () => {
-  it('say what changes, not what there was', () => {
+  it('report changes, not the initial state', () => {
     const cache = new EventLog();
     assert.deepEqual(tell(cache, [service('CREATED', 'a', 1), caughtUp]), []);
     assert.deepEqual(
@@ -32,7 +32,7 @@ describe('events of the cluster', () => {
     );
   });
 
-  it('tell after a break what was missed, and nothing twice', () => {
+  it('report missed changes once after a reconnect', () => {
     const cache = new EventLog();
     tell(cache, [service('CREATED', 'a', 1), service('CREATED', 'b', 1), caughtUp]);
     cache.restart();

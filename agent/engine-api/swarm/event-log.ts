@@ -4,7 +4,7 @@ import { actorAttribute } from '../actor.ts';
 import { reachabilityOf, showAvailability, showNodeState, showRole } from './node-object.ts';
 import { updateStateOf } from './service-object.ts';
 
-/** One event of the whole cluster, in Docker's words. */
+/** A cluster event in Docker's format. */
 export interface SwarmEvent {
   readonly type: string;
   readonly action: 'create' | 'update' | 'remove';
@@ -13,7 +13,7 @@ export interface SwarmEvent {
   readonly timeMs: number;
 }
 
-/** What an event may tell of an object: Docker names those of these that have changed, with `.old` and `.new`. */
+/** An object's event attributes. Docker reports changed ones with the suffixes `.old` and `.new`. */
 interface Seen {
   readonly type: string;
   readonly name: string;
@@ -22,12 +22,12 @@ interface Seen {
 }
 
 /**
- * PURE: turns a watch into events. A watch begins with all that there is: the first time that says nothing new, later it tells what
- * was missed while there was no watch.
+ * PURE: converts a watch into events. Each watch starts with a full listing. The first listing produces no events; later
+ * ones reveal the changes missed between watches.
  */
 export class EventLog {
   #known = new Map<string, Seen>();
-  /** What the present watch has shown; undefined once it has caught up. */
+  /** The objects that the current watch has listed; undefined once it has caught up. */
   #shown: Set<string> | undefined = new Set();
   #isFirst = true;
   /** Who marked an object for removal, by id. The cluster completes the removal later. */
@@ -104,7 +104,7 @@ function describe(content: NonNullable<ReturnType<typeof unwrap>>): Seen | undef
   }
 }
 
-/** Networks change by themselves while they get their addresses; only what users do to them is told. */
+/** Ignores updates by the allocator, so that only users' changes produce events. */
 function networkVersion({ createdAtMs }: Network): number {
   return createdAtMs;
 }

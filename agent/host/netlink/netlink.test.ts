@@ -57,7 +57,7 @@ after(() => {
 
 const linkOf = async (socket: Netlink, name: string) => parseLink(await socket.ask(getLink(name)));
 
-test('a veth pair is born with one end in a bridge and the other in a second namespace', async () => {
+test('creates a veth pair with one end in a bridge and the other in a second namespace', async () => {
   const namespace = openSync(inner, 'r');
   await netlink.applyAll([createLink({ name: 'bridge0', kind: { kind: 'bridge' }, up: true })]);
   const bridge = await linkOf(netlink, 'bridge0');
@@ -73,7 +73,7 @@ test('a veth pair is born with one end in a bridge and the other in a second nam
   assert.deepEqual([device.mac, device.mtu, device.index], ['02:00:00:00:00:07', 1400, port.peerIndex]);
 });
 
-test('addresses and routes of both families are set and read back alike', async () => {
+test('IPv4 and IPv6 addresses and routes round-trip', async () => {
   using inside = Netlink.open(inner);
   const { index } = await linkOf(inside, 'eth0');
   const addresses = ['10.1.0.7/24', 'fd00:1::7/64'];
@@ -93,7 +93,7 @@ test('addresses and routes of both families are set and read back alike', async 
     assert.ok(routes.some((each) => each.destination === destination && each.gateway === gateway));
 });
 
-test('a tunnel device in the inner namespace keeps entries replaced, not doubled', async () => {
+test('tunnel entries in the inner namespace are replaced, not duplicated', async () => {
   const namespace = openSync(inner, 'r');
   const kind = { kind: 'vxlan', vni: 4097, local: '192.0.2.1', port: 4789, proxy: true } as const;
   await netlink.applyAll([createLink({ name: 'vx0', kind, namespace, mtu: 1400 })]);
@@ -122,7 +122,7 @@ test('a tunnel device in the inner namespace keeps entries replaced, not doubled
   assert.deepEqual([...(await forwarding()), ...(await known())], []);
 });
 
-test('rules by mark are read back as they were added', async () => {
+test('fwmark rules round-trip', async () => {
   const rules = (['ipv4', 'ipv6'] as const).map((family) => ({
     family,
     priority: 90,
@@ -135,7 +135,7 @@ test('rules by mark are read back as they were added', async () => {
   assert.deepEqual(seen, rules);
 });
 
-test('a refusal names the action, and the requests after it are still made', async () => {
+test('an error names the action, and later requests still run', async () => {
   const link = { name: 'spare0', kind: { kind: 'bridge' } } as const;
   const results = await netlink.apply([createLink(link), createLink(link), removeLink('none'), removeLink('spare0')]);
   assert.deepEqual(
@@ -146,14 +146,14 @@ test('a refusal names the action, and the requests after it are still made', asy
   assert.ok(results[1] instanceof KernelError);
 });
 
-test('more requests than one send may hold are all answered', async () => {
+test('a batch larger than one send is fully answered', async () => {
   const names = Array.from({ length: 600 }, (_, index) => `none${index}`);
   const results = await netlink.apply(names.map(removeLink));
   assert.deepEqual(new Set(results.map((error) => error?.errno)), new Set(['ENODEV']));
   assert.ok((await netlink.dump(linkDump.type, linkDump.body)).length > 1);
 });
 
-test('changes by others are heard as they happen', async () => {
+test('reports external changes', async () => {
   const heard = Promise.withResolvers<void>();
   const hear = (messages: readonly Message[] = []): void => {
     if (messages.map(parseLink).some(({ name, up }) => name === 'bridge0' && !up)) heard.resolve();
@@ -164,7 +164,7 @@ test('changes by others are heard as they happen', async () => {
   await heard.promise;
 });
 
-test('who missed changes and cannot enter the namespace at once hears again later', async () => {
+test('a monitor recovers from an overrun even if the namespace is briefly unavailable', async () => {
   const path = join(folder, 'closed');
   createNamespace(path);
   const sockets = Array.from({ length: 12 }, () => Netlink.open(path));
@@ -180,7 +180,7 @@ test('who missed changes and cannot enter the namespace at once hears again late
   const changes = Array.from({ length: 500 }, (_each, turn) => changeLink(index, { up: turn % 2 === 0 }));
   const done = Promise.all(sockets.map((socket) => socket.applyAll(changes)));
   await setImmediate();
-  // Nobody reads meanwhile, so that the kernel has to drop some.
+  // Block the reader, so that the kernel drops events.
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1000);
   await done;
   createNamespace(path);

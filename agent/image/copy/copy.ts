@@ -23,7 +23,7 @@ export interface CopyJob extends Selection {
   readonly target: string;
   /** Clean path below it; empty for the root. */
   readonly to: string;
-  /** Whether the user wrote the destination as a folder, with a closing slash. */
+  /** Whether the user wrote the destination as a directory, with a closing slash. */
   readonly toDirectory: boolean;
   /** For everything that is made; the sources' own when absent. */
   readonly owner?: Owner;
@@ -33,7 +33,7 @@ export interface CopyJob extends Selection {
   readonly unpack: boolean;
   /** Path for a temporary file. */
   readonly scratch: string;
-  /** COPY --parents: keeps the sources' own folders. */
+  /** COPY --parents: keeps the sources' own directories. */
   readonly parents: boolean;
   /** Of the container, where its ids are not the host's. */
   readonly idMap?: IdMap | undefined;
@@ -62,7 +62,7 @@ export async function copyFiles(job: CopyJob, context: JobContext): Promise<void
   }
 }
 
-/** A folder's content goes to the destination itself, a file into it when that is a folder. */
+/** A directory's content goes to the destination itself, a file into it when that is a directory. */
 function destinationOf(job: CopyJob, source: SelectedSource, to: ByteString, intoDirectory: boolean): ByteString {
   if (job.parents) return joinPath(to, source.kept);
   return source.isDirectory || !intoDirectory ? to : joinPath(to, baseName(source.name));
@@ -97,7 +97,7 @@ class Copier {
       return;
     }
     for (const file of source.files) {
-      // A folder that is there keeps its owner and mode.
+      // A directory that is there keeps its owner and mode.
       if (file.path === '' && source.isDirectory && destinationExists && !this.#job.parents) continue;
       this.#copyFile(file, joinFile(destination, file.path));
       if (performance.now() - this.#turnStartedMs < 50) continue;

@@ -1,4 +1,4 @@
-/** A file pattern of COPY and ADD (Go's `filepath.Match`, and `**` for any number of folders) as a regular expression. */
+/** A file pattern of COPY and ADD (Go's `filepath.Match`, and `**` for any number of directories) as a regular expression. */
 export function globToPattern(glob: string): RegExp {
   const body = glob.replace(
     /\*\*\/?|\*|\?|\[(\^?)([^\]]+)\]|\\(.)|[.+^${}()|\\]/g,

@@ -22,7 +22,7 @@ export function parseModeChange(text: string): ModeChange | undefined {
   return (mode, isDirectory) => steps.reduce((result, step) => step(result, isDirectory), mode);
 }
 
-/** `X` is `x` for folders, and for files that somebody may execute already; `u`, `g` and `o` stand for what these may do. */
+/** `X` is `x` for directories, and for files that somebody may execute already; `u`, `g` and `o` stand for what these may do. */
 function wantedBits(what: string, mode: number, isDirectory: boolean): number {
   const shift = shifts[what];
   if (shift !== undefined) return ((mode >> shift) & 7) * 0o111;

@@ -10,7 +10,7 @@ import { lstat } from '../tree/stack.ts';
 import { globToPattern, isGlob } from './glob.ts';
 
 export interface Selection {
-  /** Absolute folder that the paths are below. */
+  /** The absolute directory that `paths` are relative to. */
   readonly root: string;
   /** As COPY names them; a leading slash means the root. */
   readonly paths: readonly string[];
@@ -21,18 +21,18 @@ export interface Selection {
 }
 
 export interface SelectedFile {
-  /** Below the source that was named; empty for that itself. */
+  /** Relative to the source; empty for the source itself. */
   readonly path: ByteString;
   /** Where it is on this host. */
   readonly place: ByteString;
   readonly stat: Stats;
 }
 
-/** One source that a path or pattern named, with everything in it. Parents come before what is in them. */
+/** A matched source and its content, with parents before children. */
 export interface SelectedSource {
   /** Its name below the root. */
   readonly name: ByteString;
-  /** The part of the name that `COPY --parents` keeps: what stands behind a `/./` in the path, else all of it. */
+  /** The part that `COPY --parents` preserves: the path after `/./`, or else all of it. */
   readonly kept: ByteString;
   readonly isDirectory: boolean;
   readonly files: readonly SelectedFile[];
@@ -40,7 +40,7 @@ export interface SelectedSource {
 
 type Filter = (path: ByteString) => boolean;
 
-/** Finds what COPY and ADD mean. Throws `notFound` for a path that is not there, or excluded. */
+/** Resolves the sources of COPY and ADD. Throws `notFound` for a missing or excluded path. */
 export function selectSources({ root, paths, ignore: rules }: Selection): SelectedSource[] {
   const filter = ignoreFilter(rules);
   const top = toByteString(root);
@@ -91,7 +91,7 @@ function matching(root: ByteString, glob: string, filter: Filter): ByteString[] 
   return found;
 }
 
-/** A named source is followed when it is a link, inside the root only; links below it are taken as links. */
+/** A source that is a symlink is resolved within the root. Symlinks below it are preserved. */
 function selectSource(root: ByteString, name: ByteString, filter: Filter): Omit<SelectedSource, 'kept'> | undefined {
   const place = resolveInside(root, name);
   const stat = place === undefined ? undefined : lstat(place);
@@ -102,7 +102,7 @@ function selectSource(root: ByteString, name: ByteString, filter: Filter): Omit<
   return files.length === 0 ? undefined : { name, isDirectory: true, files };
 }
 
-/** An excluded folder still comes when a rule takes something in it back. */
+/** An excluded directory is still selected if a `!` rule includes something in it. */
 function directoryFiles(folder: SelectedFile, name: ByteString, filter: Filter): SelectedFile[] {
   const inside = readdirSync(fsPath(folder.place), 'latin1')
     .toSorted()
@@ -116,10 +116,10 @@ function directoryFiles(folder: SelectedFile, name: ByteString, filter: Filter):
   return inside.length > 0 || filter(name) ? [folder, ...inside] : [];
 }
 
-/** The real place of a name, as a process that has `root` as its root would find it. */
+/** Resolves a path as if chrooted to `root`. */
 function resolveInside(root: ByteString, name: ByteString): ByteString | undefined {
   const isText = toByteString(toText(name)) === name;
-  // The call takes text only: other names are found in their parent, and are not followed.
+  // The call accepts only text. Other names are looked up in their parent, without following symlinks.
   if (!isText) {
     const parent = resolveInside(root, parentOf(name));
     return parent === undefined ? undefined : `${parent}/${baseName(name)}`;

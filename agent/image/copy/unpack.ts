@@ -85,7 +85,7 @@ async function* plainChunks(path: ByteString): AsyncGenerator<Buffer> {
   }
 }
 
-/** Puts every entry below a folder, and gives it an owner. */
+/** Puts every entry below a directory, and gives it an owner. */
 class Below implements TarSink {
   readonly #writer: TreeWriter;
   readonly #folder: ByteString;
@@ -112,7 +112,7 @@ class Below implements TarSink {
   }
 }
 
-/** Unpacks an archive of this host below a folder of the tree. */
+/** Unpacks an archive of this host below a directory of the tree. */
 export async function unpackFile(
   path: ByteString,
   folder: ByteString,
@@ -126,7 +126,7 @@ export async function unpackFile(
 
 export interface UnpackJob {
   readonly path: string;
-  /** An existing folder. */
+  /** An existing directory. */
   readonly folder: string;
   readonly limits: TreeLimits;
 }

@@ -9,7 +9,7 @@ import type { RootDriver, RootLocation } from './driver.ts';
 
 /**
  * On btrfs each image gets one subvolume with its merged files, sharing their data with the layers, and each container a
- * snapshot of it. `root` is the store's folder.
+ * snapshot of it. `root` is the store's directory.
  */
 export function btrfsDriver(root: string, helpers: WorkerPool): RootDriver {
   const bases = join(root, 'subvolumes');
@@ -57,10 +57,10 @@ export function btrfsDriver(root: string, helpers: WorkerPool): RootDriver {
   };
 }
 
-/** Layers' folders have shorter names. */
+/** Layers' directories have shorter names. */
 const emptyBase = 'without-layers';
 
-/** The topmost layer's folder stands for the whole stack: a layer belongs to one stack only. */
+/** The topmost layer's directory stands for the whole stack: a layer belongs to one stack only. */
 function baseNameOf({ lower, idMap }: RootLocation): string {
   const name = lower[0] === undefined ? emptyBase : basename(lower[0]);
   return idMap === undefined ? name : `${name}+${digestOf(JSON.stringify(idMap)).slice(7, 19)}`;

@@ -31,7 +31,7 @@ import type { RootDriver, RootLocation } from './driver.ts';
 const lowerBytesMax = 3500;
 
 /**
- * Plain upper folders only: with these features a renamed folder or a changed mode would leave marks there that a commit could
+ * Plain upper directories only: with these features a renamed directory or a changed mode would leave marks there that a commit could
  * not turn into a layer.
  */
 const features = 'index=off,redirect_dir=off,metacopy=off';
@@ -91,7 +91,7 @@ async function prepare(place: RootLocation): Promise<{ path: string; mounted: bo
   return { path, mounted: true };
 }
 
-/** The union shows the upper folder's owner, mode and time as the root's: take them from the image. */
+/** The union shows the upper directory's owner, mode and time as the root's: take them from the image. */
 function makeUpper({ lower, idMap }: RootLocation, upper: string): void {
   const fresh = `${upper}.new`;
   rmSync(fresh, { recursive: true, force: true });
@@ -150,7 +150,7 @@ function dropMappedLayers(folder: string): void {
 function mountUnion(layers: readonly string[], path: string, options: string): void {
   const whole = layers.map(escaped).join(':');
   if (whole.length <= lowerBytesMax) return mount('overlay', path, 'overlay', 0, `lowerdir=${whole},${options}`);
-  // All layers lie in one folder: name it by a descriptor, which is shorter.
+  // All layers lie in one directory: name it by a descriptor, which is shorter.
   const parent = openSync(dirname(layers[0] ?? ''), 'r');
   try {
     const short = layers.map((layer) => `/proc/self/fd/${parent}/${basename(layer)}`).join(':');
@@ -180,7 +180,7 @@ async function remove(place: RootLocation): Promise<void> {
   await release(place);
   unmount(join(place.folder, 'disk'), { lazy: true, missingOk: true });
   dropMappedLayers(place.folder);
-  // Overlayfs leaves a folder without any rights in `work`; root may delete it all the same.
+  // Overlayfs leaves a directory without any rights in `work`; root may delete it all the same.
   const parts = ['root', 'work', 'upper', 'upper.new', 'empty', 'mapped', 'disk', 'disk.img'];
   await Promise.all(parts.map((part) => rm(join(place.folder, part), { recursive: true, force: true })));
 }

@@ -8,7 +8,7 @@ import { isTransient, isTransientStatus, TransientError } from './retry.ts';
 import { readBody } from './transport.ts';
 import type { HttpResponse } from './transport.ts';
 
-/** What is needed to reach one registry; plain data, so that it can be handed to a worker thread. */
+/** Connection settings for a registry. Plain data, so that they can be passed to a worker thread. */
 export interface RegistryAccess {
   readonly registry: string;
   readonly setting: RegistrySetting;
@@ -17,18 +17,18 @@ export interface RegistryAccess {
 
 export interface RemoteManifest {
   readonly body: Buffer;
-  /** As the registry says; the manifest's own `mediaType` goes before it. */
+  /** As reported by the registry. The manifest's own `mediaType` takes precedence. */
   readonly mediaType: string;
   readonly digest: string;
 }
 
 export interface RemoteBlob {
   readonly body: Readable;
-  /** Where the body starts: what was asked for, or 0 when the registry gives only whole blobs. */
+  /** The requested offset, or 0 if the registry does not support ranges. */
   readonly offset: number;
 }
 
-/** A manifest is a list of names; registries refuse larger ones too. */
+/** Registries enforce the same limit. */
 const manifestBytesMax = 4 << 20;
 
 const manifestTypes = [
@@ -39,8 +39,8 @@ const manifestTypes = [
 ];
 
 /**
- * Speaks the OCI distribution protocol with one registry, and for reads with its mirrors first. Errors are `AppError`s with
- * Docker's texts; `unavailable` may pass by itself.
+ * An OCI distribution client for one registry; reads try its mirrors first. Throws `AppError`s with Docker's messages, of
+ * which `unavailable` is retryable.
  */
 export class RegistryClient {
   readonly #registry: string;
@@ -50,7 +50,7 @@ export class RegistryClient {
   constructor({ registry, setting, auth }: RegistryAccess) {
     this.#registry = registry;
     this.#main = new Endpoint(setting.url ?? registry, setting, auth);
-    // A mirror is somebody else's server: it gets no credentials.
+    // Mirrors are third-party servers, so they get no credentials.
     this.#mirrors = (setting.mirrors ?? []).map((mirror) => new Endpoint(mirror, setting, {}));
   }
 
@@ -91,8 +91,8 @@ export class RegistryClient {
   }
 
   /**
-   * Starts an upload. With `from`, the registry first tries to take the blob over from that repository of its own; then there is
-   * nothing to upload and the result is undefined. Else it is the URL for `finishUpload`.
+   * Starts an upload and returns the URL for `finishUpload`. With `from`, tries a cross-repository mount first, and returns
+   * undefined if that succeeds.
    */
   async startUpload(
     repository: string,
@@ -155,7 +155,7 @@ export class RegistryClient {
     response.body.resume();
   }
 
-  /** Names of the registry's repositories, where it tells them; the first 100,000. */
+  /** The first 100,000 repository names, if the registry has a catalog. */
   catalog(signal?: AbortSignal): Promise<string[]> {
     return this.#list({ path: '/v2/_catalog?n=1000', scope: 'registry:catalog:*', key: 'repositories' }, '', signal);
   }
@@ -189,7 +189,7 @@ export class RegistryClient {
     for (const endpoint of [...this.#mirrors, this.#main]) endpoint.close();
   }
 
-  /** Mirrors first; what a mirror lacks or gets wrong is asked of the registry itself. */
+  /** Tries the mirrors, then falls back to the registry. */
   async #read<T>(
     repository: string,
     path: string,
@@ -236,7 +236,7 @@ export class RegistryClient {
     }
   }
 
-  /** The registry's own words, with the texts that Docker's clients look for. */
+  /** Combines the registry's error with the phrases that Docker clients match. */
   async #refusal(response: HttpResponse, repository: string): Promise<AppError> {
     const text = errorText(await readBody(response.body, manifestBytesMax).catch(() => Buffer.alloc(0)));
     const name = `${this.#registry}/${repository}`;

@@ -54,6 +54,6 @@ export function isTransient(error: unknown): boolean {
   if (error instanceof TransientError) return error.retryAfterMs <= retryAfterMsMax;
   if (error instanceof AppError) return error.code === 'unavailable' || error.code === 'timeout';
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
-  // A full disk or a missing folder on this side does not heal by asking the registry again.
+  // A full disk or a missing directory on this side does not heal by asking the registry again.
   return !['ENOSPC', 'EDQUOT', 'EROFS', 'ENOENT', 'EACCES', 'EIO', 'ABORT_ERR'].includes(code);
 }

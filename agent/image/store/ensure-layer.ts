@@ -71,7 +71,7 @@ async function makeLayer(parts: StoreContext, wanted: WantedLayer, options: RunO
   }
 }
 
-/** Waits for the unpacking also when the layer below has failed: its folder may not vanish under it. */
+/** Waits for the unpacking also when the layer below has failed: its directory may not vanish under it. */
 async function allOrFirstError<A, B>(pair: [Promise<A>, Promise<B> | B]): Promise<[A, B]> {
   await Promise.allSettled(pair);
   return await Promise.all(pair);

@@ -8,7 +8,7 @@ import type { Digest } from '../digest.ts';
 import type { Descriptor } from '../manifest.ts';
 import { replaceFile } from './durability.ts';
 
-/** One unpacked layer. Written once, after its folder is complete: a folder without a record is rubbish. */
+/** One unpacked layer. Written once, after its directory is complete: a directory without a record is rubbish. */
 export interface LayerRecord {
   readonly chainId: Digest;
   /** Chain id of the layer below; empty for the lowest. */
@@ -75,7 +75,7 @@ export class LayerStore {
     return join(this.#folders, layer.folder);
   }
 
-  /** A new empty folder to unpack into; it becomes a layer by `add`, or is deleted by `discard`. */
+  /** A new empty directory to unpack into; it becomes a layer by `add`, or is deleted by `discard`. */
   newDirectory(): string {
     const name = randomBytes(5).toString('base64url');
     mkdirSync(join(this.#folders, name), { mode: 0o755 });
@@ -95,7 +95,7 @@ export class LayerStore {
     const layer = this.#layers.get(chainId);
     if (layer === undefined) return 0;
     this.#layers.delete(chainId);
-    // The record goes first and at once: the layer may be unpacked anew while the old folder is being deleted.
+    // The record goes first and at once: the layer may be unpacked anew while the old directory is being deleted.
     rmSync(this.#recordPath(chainId), { force: true });
     await this.discard(layer.folder);
     return layer.bytes;

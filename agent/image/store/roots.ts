@@ -48,7 +48,7 @@ export class RootStore {
     mkdirSync(this.#folder, { recursive: true });
   }
 
-  /** Finishes removals that were interrupted: a folder without a record belongs to nobody. */
+  /** Finishes removals that were interrupted: a directory without a record belongs to nobody. */
   async open(): Promise<void> {
     for (const name of readdirSync(this.#folder)) {
       const record = this.#read(name);

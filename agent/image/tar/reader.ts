@@ -240,7 +240,7 @@ export class TarReader {
     const size = type === 'file' ? (sparseSize ?? realSize) : 0;
     if (!Number.isSafeInteger(size) || size < 0) throw new Error('has an entry with an invalid size');
     return {
-      // Before `ustar`, a folder was a file whose name ends in a slash.
+      // Before `ustar`, a directory was a file whose name ends in a slash.
       type: type === 'file' && path.endsWith('/') && size === 0 ? 'directory' : type,
       path,
       linkPath: bytes('linkpath') ?? this.#longLink ?? header.linkName,

@@ -2,7 +2,7 @@ import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { mount, unmount } from '../../host/index.ts';
 
-/** Makes a folder a disk of its own for the time of the work, and gives what fills it up. */
+/** Makes a directory a disk of its own for the time of the work, and gives what fills it up. */
 export async function onSmallDisk<T>(folder: string, size: string, work: (fill: () => void) => Promise<T>): Promise<T> {
   mkdirSync(folder, { recursive: true });
   mount('tmpfs', folder, 'tmpfs', 0, `size=${size}`);

@@ -2,7 +2,7 @@ import { KernelError, getAttribute, listAttributes, setAttribute } from '../../h
 import { fsPath } from '../tar/entry.ts';
 import type { ByteString } from '../tar/entry.ts';
 
-/** Marks a folder that hides everything below it in lower layers (kernel documentation, overlayfs). */
+/** Marks a directory that hides everything below it in lower layers (kernel documentation, overlayfs). */
 export const opaqueAttribute = 'trusted.overlay.opaque';
 
 /** What overlayfs keeps for itself: neither taken from archives nor written to them. */

@@ -9,7 +9,7 @@ import { joinPath } from './paths.ts';
 import { isOpaque, isWhiteout, lstat, mergedChild, mergedNames, mergedRoot } from './stack.ts';
 import type { Merged } from './stack.ts';
 
-/** One difference between a container's files and its image. Changed folders come before what is in them, sorted by name. */
+/** One difference between a container's files and its image. Changed directories come before what is in them, sorted by name. */
 export interface TreeChange {
   /** Below the root, without a leading slash. */
   readonly path: ByteString;
@@ -19,7 +19,7 @@ export interface TreeChange {
 }
 
 /**
- * `upper`: the folder holds only changes, as overlayfs writes them. `whole`: it is a complete root, to be compared file by file.
+ * `upper`: the directory holds only changes, as overlayfs writes them. `whole`: it is a complete root, to be compared file by file.
  */
 export type TreeForm = 'upper' | 'whole';
 
@@ -54,7 +54,7 @@ function* directoryChanges(outer: Comparison, folder: ByteString, below: Merged 
   // Containers work on while they are looked at, and may be removed.
   if (found === undefined || place === undefined) return;
   const names = new Set(found);
-  // An opaque folder hides all that lies below it, at any depth.
+  // An opaque directory hides all that lies below it, at any depth.
   const comparison = outer.complete || !isOpaque(place) ? outer : { ...outer, complete: true };
   if (comparison.complete) for (const name of mergedNames(below)) names.add(name);
   for (const name of [...names].toSorted()) {

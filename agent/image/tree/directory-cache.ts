@@ -7,36 +7,36 @@ import { baseName, joinPath, parentOf, shown } from './paths.ts';
 const linksMax = 40;
 
 /**
- * Finds the folder in which an entry goes, without ever following a link of the archive out of the root: each component is
- * looked at, and links are resolved as a process inside the container would see them.
+ * Resolves an entry's parent directory one component at a time. Symlinks resolve as they would inside the container, and
+ * cannot escape the root.
  */
 export class DirectoryCache {
   readonly #root: ByteString;
   readonly #isWhole: boolean;
-  /** Archive's name of a folder -> its real place below the root. */
+  /** Maps a directory's archive path to its resolved path under the root. */
   readonly #known = new Map<ByteString, ByteString>([['', '']]);
-  /** Folders that were needed but that the archive did not (yet) describe; the root is always needed. */
+  /** Parent directories without an archive entry so far, starting with the root. */
   readonly implied = new Set<ByteString>(['']);
 
-  /** `isWhole`: the root is a container's with all its layers. Links are then as a process there has them, and what they lead to is made. */
+  /** `isWhole` means a container's merged root, where missing symlink targets are created. */
   constructor(root: ByteString, isWhole: boolean) {
     this.#root = root;
     this.#isWhole = isWhole;
   }
 
-  /** The real place, below the root, of a clean path's parent. Makes missing folders. */
+  /** Resolves the parent of a normalized path under the root, creating missing directories. */
   parent(path: ByteString): ByteString {
     return this.#find(parentOf(path), 0);
   }
 
-  /** Whether a clean path is a folder, or a link to one inside the root. */
+  /** Whether a clean path is a directory, or a link to one inside the root. */
   isDirectory(path: ByteString): boolean {
     const descriptor = findInside(fsPath(this.#root), fsPath(path || '.'), openFlags.path | openFlags.directory);
     if (descriptor !== undefined) closeSync(descriptor);
     return descriptor !== undefined;
   }
 
-  /** Call it when something that may have been a folder was replaced. */
+  /** Invalidates the cache. Call after replacing an entry that may have been a directory. */
   forget(): void {
     this.#known.clear();
     this.#known.set('', '');
@@ -66,7 +66,7 @@ export class DirectoryCache {
     return this.#follow(place, readlinkSync(path, 'latin1'), links + 1);
   }
 
-  /** In a layer only into folders that are there: a link to a place that the archive lacks is an attempt to write elsewhere. */
+  /** In a layer, the target must exist: a dangling symlink is treated as an attempt to write outside it. */
   #follow(place: ByteString, target: ByteString, links: number): ByteString {
     const refusal = (): Error => new Error(`writes through the link "${shown(place)}" that escapes the root`);
     const parts = target.startsWith('/') ? [] : parentOf(place).split('/').filter(Boolean);

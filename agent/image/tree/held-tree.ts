@@ -6,7 +6,7 @@ import { baseName, parentOf } from './paths.ts';
 
 /**
  * A tree that others may change while it is read: that of a container, which may run and be hostile. Files are named through their
- * folder, held open, so that a link put on the way there never leads to the host's files.
+ * directory, held open, so that a link put on the way there never leads to the host's files.
  */
 export class HeldTree {
   readonly #root: ByteString;
@@ -17,7 +17,7 @@ export class HeldTree {
     this.#root = root;
   }
 
-  /** A name for a folder below the root, good until the next call; undefined when it is gone. */
+  /** A name for a directory below the root, good until the next call; undefined when it is gone. */
   folder(path: ByteString): ByteString | undefined {
     if (this.#folder !== path) this.#enter(path);
     return this.#descriptor === -1 ? undefined : `/proc/self/fd/${this.#descriptor}/.`;
@@ -29,7 +29,7 @@ export class HeldTree {
     return folder === undefined || path === '' ? folder : `${folder}/${baseName(path)}`;
   }
 
-  /** What is in a folder; undefined when it is gone. */
+  /** What is in a directory; undefined when it is gone. */
   names(folder: ByteString): ByteString[] | undefined {
     const place = this.folder(folder);
     try {

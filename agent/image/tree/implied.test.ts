@@ -17,7 +17,7 @@ function layer(...files: readonly string[]): string {
   return folder;
 }
 
-test('folders that a layer does not describe look as below', () => {
+test('directories that a layer does not describe look as below', () => {
   const lower = layer('tmp/x');
   chmodSync(join(lower, 'tmp'), 0o1777);
   const upper = layer('tmp/y', 'own/z');

@@ -18,9 +18,9 @@ import type { Merged } from './stack.ts';
 const linksMax = 40;
 
 /**
- * Some builders leave parent folders out of a layer. Such a folder must look as in the layers below, or else `/tmp` would lose its
- * sticky bit; and where the layers below have a link to a folder (`/bin` to `usr/bin`), its files belong there, or else they would
- * hide the whole system. `lower` is topmost first.
+ * Some builders omit parent directories from a layer. These inherit their metadata from lower layers, or `/tmp` would lose
+ * its sticky bit. If a lower layer has a symlink there (`/bin` to `usr/bin`), the files move to its target so that they do
+ * not hide it. `lower` is topmost first.
  */
 export function adoptImplied(folder: ByteString, implied: readonly ByteString[], lower: readonly ByteString[]): void {
   const below = mergedRoot(lower);
@@ -51,7 +51,7 @@ function lookUp(root: Merged, path: ByteString): Merged | undefined {
   return found;
 }
 
-/** The real path of a folder that is reached through links; undefined when it leads to none. */
+/** Resolves symlinks; undefined unless the result is a directory. */
 function resolveDirectory(root: Merged, path: ByteString): ByteString | undefined {
   const waiting = path.split('/').filter(Boolean);
   const real: ByteString[] = [];
@@ -70,7 +70,7 @@ function resolveDirectory(root: Merged, path: ByteString): ByteString | undefine
   return real.join('/');
 }
 
-/** Moves what the layer has in one folder to another, and gives the folders that had to be made for it. */
+/** Moves a directory's content within the layer, and returns the directories that it created. */
 function moveContent(folder: ByteString, from: ByteString, to: ByteString): ByteString[] {
   const made = makeParents(folder, to);
   for (const name of readdirSync(fsPath(`${folder}/${from}`), 'latin1')) {

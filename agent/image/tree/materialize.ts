@@ -19,7 +19,7 @@ import { mergedChild, mergedNames, mergedRoot } from './stack.ts';
 import type { Merged } from './stack.ts';
 
 /**
- * Copies what a stack of layers (topmost first) shows into an existing empty folder. File contents are shared with the layers
+ * Copies what a stack of layers (topmost first) shows into an existing empty directory. File contents are shared with the layers
  * where the file system can (btrfs, xfs).
  */
 export function materialize(layers: readonly ByteString[], target: ByteString, idMap?: IdMap): void {

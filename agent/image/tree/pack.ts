@@ -11,7 +11,7 @@ import { HeldTree } from './held-tree.ts';
 import { baseName, joinPath, parentOf } from './paths.ts';
 import { lstat } from './stack.ts';
 
-/** A part of an archive: bytes, or a file's content that the consumer reads in its own way. */
+/** Literal bytes, or a reference to file content for the consumer to read. */
 export type ArchivePart = Buffer | FileContent;
 
 export interface FileContent {
@@ -20,9 +20,9 @@ export interface FileContent {
 }
 
 export interface PackOptions {
-  /** Seconds since 1970; later times are set to it, so that equal trees give equal archives (`SOURCE_DATE_EPOCH`). */
+  /** Later timestamps are clamped to this Unix time, for reproducible archives (`SOURCE_DATE_EPOCH`). */
   readonly latestTime?: number | undefined;
-  /** Of the tree: the archive gets the container's own ids. */
+  /** Maps the tree's host IDs back to container IDs. */
   readonly idMap?: IdMap | undefined;
 }
 
@@ -37,7 +37,7 @@ class Packer {
     this.#options = options;
   }
 
-  /** Nothing for what vanished meanwhile, and for sockets, which archives cannot hold. Returns whether it is a folder. */
+  /** Skips sockets and files that have vanished. Returns whether the entry is a directory. */
   *entry(path: ByteString): Generator<ArchivePart, boolean> {
     const place = this.tree.place(path) ?? '';
     const stat = place === '' ? undefined : lstat(place);
@@ -81,7 +81,7 @@ function commonFields(path: ByteString, stat: Stats): TarEntry {
   return makeEntry({ path, uid, gid, mode: stat.mode & 0o7777, mtime: stat.mtimeMs / 1000 });
 }
 
-/** A file as an archive's entry; undefined for what archives cannot hold. `place` is where it is, `path` its name there. */
+/** The archive entry named `path` for the file at `place`; undefined for unsupported file types. */
 export function describeFile(path: ByteString, place: ByteString, stat: Stats): TarEntry | undefined {
   const type = typeOf(stat);
   if (type === undefined) return undefined;
@@ -115,7 +115,7 @@ function typeOf(stat: Stats): EntryType | undefined {
   return stat.isFIFO() ? 'fifo' : undefined;
 }
 
-/** A layer's archive out of the changes between a tree and the layers below it. */
+/** Packs the differences between a tree and its lower layers as a layer archive. */
 export function* packChanges(
   tree: ByteString,
   changes: Iterable<TreeChange>,
@@ -133,7 +133,7 @@ export function* packChanges(
   }
 }
 
-/** A whole tree, the root's own entry first. */
+/** Packs an entire tree, starting with its root. */
 export function* packTree(tree: ByteString, options: PackOptions = {}): Generator<ArchivePart> {
   const packer = new Packer(tree, options);
   try {
@@ -153,8 +153,8 @@ function* packDirectory(packer: Packer, folder: ByteString): Generator<ArchivePa
 }
 
 /**
- * Opens a file's content. By now a container may have put a link or a pipe in its place, which would lead to the host's files or hold
- * us up for ever: then undefined.
+ * Returns undefined if a container has replaced the file with a symlink, which could expose host files, or a FIFO, which
+ * would block.
  */
 export function openContent({ file }: FileContent): number | undefined {
   let descriptor: number;
@@ -169,10 +169,7 @@ export function openContent({ file }: FileContent): number | undefined {
   return undefined;
 }
 
-/**
- * Reads a file's content in pieces, exactly as long as its header says: one that shrinks or goes meanwhile is filled up with zeros, so
- * that the archive stays whole.
- */
+/** Yields exactly the size in the header. A file that shrinks or vanishes is padded with zeros to keep the archive valid. */
 export function* readContent(content: FileContent, buffer: Buffer): Generator<Buffer> {
   const { size } = content;
   const descriptor = openContent(content);

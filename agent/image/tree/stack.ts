@@ -7,7 +7,7 @@ import { opaqueAttribute } from './attributes.ts';
 
 /**
  * One path as seen through a stack of layers. `places` are the real paths that make it up, topmost first: one for a file, all
- * merged folders for a folder.
+ * merged directories for a directory.
  */
 export interface Merged {
   readonly stat: Stats;
@@ -27,12 +27,12 @@ export function isOpaque(path: ByteString): boolean {
   return getAttribute(fsPath(path), opaqueAttribute)?.toString() === 'y';
 }
 
-/** The root folder of a stack of layers, topmost first. */
+/** The root directory of a stack of layers, topmost first. */
 export function mergedRoot(layers: readonly ByteString[]): Merged | undefined {
   return merge(layers);
 }
 
-/** What a merged folder shows under a name; undefined when nothing, or only a whiteout. */
+/** What a merged directory shows under a name; undefined when nothing, or only a whiteout. */
 export function mergedChild(folder: Merged | undefined, name: ByteString): Merged | undefined {
   return folder === undefined ? undefined : merge(folder.places.map((place) => `${place}/${name}`));
 }
@@ -44,7 +44,7 @@ function merge(candidates: readonly ByteString[]): Merged | undefined {
     const stat = lstat(path);
     if (stat === undefined) continue;
     if (isWhiteout(stat)) break;
-    // A file below a folder is hidden by it.
+    // A file below a directory is hidden by it.
     if (top !== undefined && !stat.isDirectory()) break;
     top ??= stat;
     places.push(path);
@@ -53,7 +53,7 @@ function merge(candidates: readonly ByteString[]): Merged | undefined {
   return top === undefined ? undefined : { stat: top, places };
 }
 
-/** Names that a merged folder may show; `mergedChild` tells which are really there. */
+/** Names that a merged directory may show; `mergedChild` tells which are really there. */
 export function mergedNames(folder: Merged | undefined): Set<ByteString> {
   const names = new Set<ByteString>();
   if (folder?.stat.isDirectory() !== true) return names;

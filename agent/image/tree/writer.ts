@@ -32,16 +32,17 @@ export interface TreeLimits {
   readonly allowAbsoluteNames: boolean;
 }
 
-/** Names by which layers say what they delete (OCI layer specification, "Whiteouts"). */
+/** Names that mark deletions in a layer (OCI layer specification, "Whiteouts"). */
 const whiteoutPrefix = '.wh.';
 const opaqueMarker = '.wh..wh..opq';
 
 const createNew = constants.O_CREAT | constants.O_EXCL | constants.O_WRONLY | constants.O_NOFOLLOW;
 
 /**
- * Unpacks an archive into a folder. As a layer (then the folder is empty), whiteouts become what overlayfs understands: 0/0
- * devices and opaque folders; else its files join those that are there. Owners, modes, times, attributes, hard links, devices and holes are kept. Errors of the archive are plain `Error`s
- * whose text continues "the archive …"; the caller deletes the folder then.
+ * Unpacks an archive into a directory. A layer is unpacked into an empty one, and its whiteouts become overlayfs's 0/0
+ * devices and opaque directories; other archives are merged with existing files. Preserves owners, modes, times, xattrs,
+ * hard links, devices and holes. An invalid archive throws a plain `Error` whose message continues "the archive …", and the
+ * caller deletes the directory.
  */
 export class TreeWriter implements TarSink {
   readonly #root: ByteString;
@@ -49,7 +50,7 @@ export class TreeWriter implements TarSink {
   readonly #asLayer: boolean;
   readonly #idMap: IdMap | undefined;
   readonly #folders: DirectoryCache;
-  /** Set last: writing into a folder changes its time. */
+  /** Set last: writing into a directory changes its time. */
   readonly #directoryTimes = new Map<ByteString, number>();
   #descriptor = -1;
   #current: TarEntry | undefined;
@@ -57,7 +58,7 @@ export class TreeWriter implements TarSink {
   #entries = 0;
   #bytes = 0;
 
-  /** With an `idMap` the tree is that of a container with ids of its own. */
+  /** `idMap` is for a container in a user namespace. */
   constructor(root: ByteString, limits: TreeLimits, asLayer: boolean, idMap?: IdMap) {
     this.#root = root;
     this.#limits = limits;
@@ -70,7 +71,7 @@ export class TreeWriter implements TarSink {
     return this.#bytes;
   }
 
-  /** Folders that the archive needed but did not describe; lower layers know their owner and mode. */
+  /** Parent directories that have no entry in the archive. Their owner and mode come from lower layers. */
   get implied(): readonly ByteString[] {
     return [...this.#folders.implied];
   }
@@ -113,12 +114,12 @@ export class TreeWriter implements TarSink {
   /** After the last entry. */
   finish(): void {
     for (const [path, mtime] of this.#directoryTimes) {
-      // A later entry may have taken the folder's place.
+      // A later entry may have replaced the directory.
       if (lstatSync(fsPath(path), { throwIfNoEntry: false })?.isDirectory()) lutimesSync(fsPath(path), mtime, mtime);
     }
   }
 
-  /** Frees what an interrupted unpacking holds. */
+  /** Releases resources after an interrupted extraction. */
   abort(): void {
     if (this.#descriptor !== -1) closeSync(this.#descriptor);
     this.#descriptor = -1;
@@ -143,10 +144,10 @@ export class TreeWriter implements TarSink {
   #createDirectory(entry: TarEntry, place: ByteString): void {
     const path = fsPath(this.#path);
     const existing = lstatSync(path, { throwIfNoEntry: false });
-    // Copying `bin/` into a system where that is a link to `usr/bin` must not tear the system apart.
+    // Copying `bin/` must not replace a symlink such as `bin -> usr/bin`.
     if (!this.#asLayer && existing?.isSymbolicLink() === true && this.#folders.isDirectory(place)) return;
     if (existing?.isDirectory() !== true) {
-      // What the layer deletes and makes anew must not show the lower layer's content.
+      // A directory that the layer deletes and recreates must hide the lower layer's content.
       const overWhiteout = existing?.isCharacterDevice() === true && existing.rdev === 0;
       if (existing !== undefined) this.#remove();
       mkdirSync(path, 0o700);
@@ -177,7 +178,7 @@ export class TreeWriter implements TarSink {
     this.#replacing(() => makeNode(fsPath(this.#path), node));
   }
 
-  /** Tries first and looks later: hardly any archive names a path twice. */
+  /** Creates optimistically, because archives rarely contain a path twice. */
   #replacing<T>(create: () => T): T {
     try {
       return create();
@@ -203,7 +204,7 @@ export class TreeWriter implements TarSink {
     if (hidden === '' || hidden === '.' || hidden === '..') throw new Error(`has an invalid whiteout "${shown(name)}"`);
     const path = `${this.#root}/${joinPath(folder, hidden)}`;
     const existing = lstatSync(fsPath(path), { throwIfNoEntry: false });
-    // Whiteouts speak of lower layers only: what this layer itself brings stays.
+    // Whiteouts apply only to lower layers, not to this layer's own entries.
     if (existing?.isDirectory() === true) this.#makeOpaque(path);
     if (existing === undefined) makeNode(fsPath(path), { type: 'character', mode: 0, major: 0, minor: 0 });
   }

@@ -26,7 +26,7 @@ export interface LayerJob {
   readonly diffId: string;
   /** File for a copy of the archive as it arrives; empty for none. */
   readonly blobPath: string;
-  /** Empty folder to unpack into. */
+  /** Empty directory to unpack into. */
   readonly folder: string;
   readonly limits: TreeLimits;
 }
@@ -46,7 +46,7 @@ export interface JobContext {
   readonly onProgress: (bytes: number) => void;
 }
 
-/** Downloads, checks, keeps and unpacks a layer in one pass. On an error the caller deletes folder and file. */
+/** Downloads, checks, keeps and unpacks a layer in one pass. On an error the caller deletes directory and file. */
 export async function unpackLayer(job: LayerJob, context: JobContext): Promise<LayerResult> {
   const { chunks, close } = open(job, context.signal);
   const archive = new ArchiveTap(job.blobPath, context.onProgress);

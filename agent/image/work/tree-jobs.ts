@@ -115,7 +115,7 @@ class ArchiveFile {
 export interface CopyStackJob {
   /** Topmost first. */
   readonly layers: readonly string[];
-  /** An empty folder. */
+  /** An empty directory. */
   readonly target: string;
   readonly idMap?: IdMap | undefined;
 }

@@ -6,7 +6,7 @@ import type { LogTarget } from '../types.ts';
 import { extraFields } from './sink.ts';
 import type { LogSink } from './sink.ts';
 
-/** Where collectors that know Docker look: `ID-json.log` in the container's folder. */
+/** Where collectors that know Docker look: `ID-json.log` in the container's directory. */
 export function jsonPath({ directory, id }: Pick<LogTarget, 'directory' | 'id'>): string {
   return join(directory, `${id}-json.log`);
 }

@@ -25,7 +25,7 @@ const containers = [
 
 describe('tsctl on one host', () => {
   let engine: FakeEngine;
-  /** Settled by `start`, as the real engine answers a wait only when the container has ended. */
+  /** Resolved by `start`, because the real engine responds to a wait only after the container exits. */
   let started = Promise.withResolvers<void>();
   let isPulled = false;
   const tsctl = (line: string, stdin?: string): Promise<Outcome> =>
@@ -79,7 +79,7 @@ describe('tsctl on one host', () => {
           void started.promise.then(() => socket.end(Buffer.concat([frame(1, 'out\n'), frame(2, 'err\n')])));
         },
         'POST /exec/e1/start': (socket) => {
-          // Echoes: what comes in goes out, cut in odd places.
+          // Echoes the input, split at arbitrary offsets.
           socket.on('data', (chunk: Buffer) => {
             const text = frame(1, chunk.toString().replace(/^.*\r\n\r\n/s, ''));
             socket.write(text.subarray(0, 5));
@@ -112,7 +112,7 @@ describe('tsctl on one host', () => {
     assert.equal(stats.out, 'cccccccccccc|web|50.00%|1KiB / 4KiB|25.00%|0B / 0B|0B / 0B|0\n', stats.err);
   });
 
-  it('runs a container: pulls what is missing, shows both outputs, ends with its exit code', async () => {
+  it('run pulls a missing image, prints stdout and stderr, and returns the exit code', async () => {
     started = Promise.withResolvers();
     const { code, out, err } = await tsctl('run --rm -e A=b -p 8080:80 -v /data:/data:ro -m 64m new sh -c "exit 7"');
     assert.equal(code, 7, err);
@@ -126,18 +126,18 @@ describe('tsctl on one host', () => {
     assert.equal(engine.received('POST /containers/c1/wait')?.query.get('condition'), 'removed');
   });
 
-  it('gives a program its input and passes its exit code on', async () => {
+  it('forwards standard input and returns the exit code', async () => {
     const { code, out } = await tsctl('exec -i web cat', 'hello');
     assert.deepEqual([code, out], [3, 'hello']);
   });
 
-  it('goes on after a container that fails, and says so', async () => {
+  it('reports a failed container and continues with the others', async () => {
     const { code, out, err } = await tsctl('stop nothing web');
     assert.deepEqual([code, out], [1, 'web\n']);
     assert.match(err, /tsctl: no such thing/);
   });
 
-  it('copies files into a folder of a container', async () => {
+  it('copies files into a directory of a container', async () => {
     writeFileSync(join(engine.folder, 'a.txt'), 'content');
     const { code, err } = await tsctl('cp a.txt web:/tmp');
     assert.equal(code, 0, err);
@@ -145,7 +145,7 @@ describe('tsctl on one host', () => {
     assert.equal(execFileSync('tar', ['-xO', 'a.txt'], { input: archive }).toString(), 'content');
   });
 
-  it('builds from a folder without what .dockerignore names, and fails with the reason', async () => {
+  it('build honours .dockerignore and reports why it failed', async () => {
     const folder = join(engine.folder, 'app');
     mkdirSync(join(folder, 'node_modules/x'), { recursive: true });
     for (const name of ['node_modules/x/big', 'node_modules/keep', 'index.js']) writeFileSync(join(folder, name), name);
@@ -165,14 +165,14 @@ describe('tsctl on one host', () => {
     assert.equal(request?.query.get('buildargs'), '{"V":"1"}');
   });
 
-  it('puts a Dockerfile from standard input beside the context', async () => {
+  it('adds a Dockerfile from standard input to the context', async () => {
     await tsctl('build -f - app', 'FROM y\n');
     const request = engine.received('POST /build');
     const name = request?.query.get('dockerfile') ?? '';
     assert.equal(execFileSync('tar', ['-xO', name], { input: request?.body }).toString(), 'FROM y\n');
   });
 
-  it('says that the agent does not answer', async () => {
+  it('reports an unreachable agent', async () => {
     const { code, err } = await runTsctl('ps', { env: { ...engine.env, TALLSHIP_AGENT_SOCKET: '/nowhere.sock' } });
     assert.equal(code, 4);
     assert.match(err, /cannot connect to the agent on this host/);

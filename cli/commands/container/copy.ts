@@ -48,7 +48,7 @@ function containerPath(text: string): ContainerPath | undefined {
 
 interface PathStat {
   readonly name: string;
-  /** Go's mode bits: the highest one marks folders. */
+  /** Go's mode bits: the highest one marks directories. */
   readonly mode: number;
 }
 
@@ -63,7 +63,7 @@ function parseStat(header: string | string[] | undefined): PathStat {
   return JSON.parse(Buffer.from(text, 'base64').toString()) as PathStat;
 }
 
-/** As `cp -r` decides: into a folder that exists, else under the new name. A source that ends with `/.` means its contents. */
+/** As `cp -r` decides: into a directory that exists, else under the new name. A source that ends with `/.` means its contents. */
 async function copyOut({ io }: Context, engine: Engine, { container, path }: ContainerPath, to: string): Promise<void> {
   const answer = await engine.stream('GET', `/containers/${container}/archive`, { query: { path } });
   if (to === '-') {

@@ -20,7 +20,7 @@ export interface BuildContext {
 const addedName = '.dockerfile.tsctl';
 
 /**
- * What a build may read: the folder without what `.dockerignore` names. A Dockerfile from elsewhere, or from standard input, is put
+ * What a build may read: the directory without what `.dockerignore` names. A Dockerfile from elsewhere, or from standard input, is put
  * beside it; `file` may also be its text.
  */
 export async function openBuildContext(
@@ -95,7 +95,7 @@ function filesOf(root: string, dockerfile: string | undefined): string[] {
   const rules = readRules(root, dockerfile);
   const ignore = dockerignore.default({ ignorecase: false }).add([...rules]);
   const accepts = ignore.createFilter();
-  // With an exception somewhere, an ignored folder may still hold something that is wanted.
+  // With an exception somewhere, an ignored directory may still hold something that is wanted.
   const hasExceptions = rules.some((rule) => rule.startsWith('!'));
   const walk = (folder: string): string[] =>
     readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {

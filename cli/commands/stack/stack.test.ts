@@ -60,7 +60,7 @@ describe('tsctl stack', () => {
     assert.equal(manager.transactions.length, before);
   });
 
-  it('rolls new data of a config out as an update, and removes the old one once nobody can go back to it', async () => {
+  it('rolls out a changed config, and removes the old one once no rollback needs it', async () => {
     await writeFile(join(manager.folder, 'site.conf'), 'two');
     const { out } = await tsctl('stack deploy -c compose.yaml shop', { TAG: '2' });
     assert.match(out, /~ service shop_web: update\n/);
@@ -78,7 +78,7 @@ describe('tsctl stack', () => {
     assert.match((await tsctl('stack ps shop')).out, /shop_db\.1 .* host1 .* Running/);
   });
 
-  it('points at everything that is wrong, and stores nothing', async () => {
+  it('reports all errors and stores nothing', async () => {
     await writeFile(join(manager.folder, 'bad.yaml'), 'services:\n  web:\n    imagee: nginx\n  db:\n    image: 5\n');
     const before = manager.transactions.length;
     const { code, err } = await tsctl('stack deploy -c bad.yaml shop');
@@ -88,7 +88,7 @@ describe('tsctl stack', () => {
     assert.equal(manager.transactions.length, before);
   });
 
-  it('ends with the reason when a task fails', async () => {
+  it('exits with the reason when a task fails', async () => {
     manager.behaviour.onChange = (fake, changed) => {
       for (const { service } of changed) {
         if (service === undefined) continue;
@@ -125,7 +125,7 @@ describe('tsctl stack', () => {
     assert.equal((await tsctl('stack rm shop')).code, 3);
   });
 
-  it('builds and pushes images, and deploys them by their digest, so that an image pushed anew is an update', async () => {
+  it('builds, pushes and deploys by digest, so that a new image triggers an update', async () => {
     let digest = 'a'.repeat(64);
     const engine = await FakeEngine.start({
       'POST /build': { aux: { ID: 'sha256:1' } },
@@ -148,7 +148,7 @@ describe('tsctl stack', () => {
     await engine.stop();
   });
 
-  it('needs no registry for what it builds while there is only one host', async () => {
+  it('builds without a registry on a single host', async () => {
     let id = 'sha256:1';
     const engine = await FakeEngine.start({ 'POST /build': () => ({ aux: { ID: id } }) });
     const env = { TALLSHIP_AGENT_SOCKET: engine.socket };

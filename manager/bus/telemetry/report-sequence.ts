@@ -22,7 +22,7 @@ export class ReportSequence {
     this.#resend = resend;
   }
 
-  /** If the report is the next one, returns how many before it are lost for good. */
+  /** If the report is the next one, returns how many before it are permanently lost. */
   accept({ runId, sequence, oldestSequence }: NodeReport, nowMs: number): number | undefined {
     if (runId === this.#previousRunId) return undefined;
     if (runId !== this.#runId) {

@@ -15,7 +15,7 @@ const handlers: StepTable = {
   transferLeader: (raft, message) => withProgress(raft, message, startTransfer),
 };
 
-/** What a leader does with a message of its term. */
+/** Handles a message of the current term on the leader. */
 export function stepLeader(raft: RaftState, message: Message): StepResult {
   return handlers[message.type]?.(raft, message) ?? 'ignored';
 }
@@ -31,7 +31,7 @@ function withProgress(
 
 /** Appends proposals and sends them out. */
 export function propose(raft: RaftState, proposals: readonly Proposal[]): StepResult {
-  // A leader that was removed goes on for a while, but must not fill a log that it has no say in.
+  // A removed leader stays in office briefly, but must not accept proposals.
   if (raft.tracker.get(raft.id) === undefined) return 'proposalNotMember';
   if (raft.leadTransferee !== noNode) return 'proposalDuringTransfer';
   const pendingBefore = raft.pendingConfIndex;
@@ -44,7 +44,7 @@ export function propose(raft: RaftState, proposals: readonly Proposal[]): StepRe
   return 'accepted';
 }
 
-/** Replaces membership changes that are not possible now by empty entries, so that their place in the log stays. */
+/** Replaces invalid membership changes with empty entries, which preserves their indexes. */
 function admitChanges(raft: RaftState, proposals: readonly Proposal[]): readonly Proposal[] {
   return proposals.map((proposal, position) => {
     if (proposal.type === 'normal') return proposal;
@@ -67,7 +67,7 @@ function findRefusal(raft: RaftState, proposal: Proposal): string | undefined {
   const joint = isJoint(raft.tracker.confState);
   if (joint && change.steps.length > 0) return 'the joint configuration must be left first';
   if (!joint && change.steps.length === 0) return 'there is no joint configuration to leave';
-  // Nothing else is pending, so the change will meet the membership of now: what fails here would fail everywhere.
+  // No other change is pending, so every member will apply this one to the current membership, with the same result.
   const result = changeMembership(raft.tracker.confState, change);
   return 'error' in result ? result.error : undefined;
 }
@@ -81,8 +81,8 @@ function handleAppendResponse(raft: RaftState, message: Message, progress: Progr
 }
 
 /**
- * The follower's log differs. Its hint names the last place where its term was not above that of the refused entry. The
- * logs can only agree up to where this log's term is not above that of the hint either: skip all between at once.
+ * Handles a log conflict. The follower's hint is its last index whose term is at most the rejected entry's. The logs can
+ * match only where the leader's term is at most the hint's, so later entries are skipped in one step.
  */
 function retreat(raft: RaftState, message: Message, progress: Progress): void {
   const hint = Math.min(message.rejectHint, message.index);
@@ -95,7 +95,7 @@ function retreat(raft: RaftState, message: Message, progress: Progress): void {
 
 function proceed(raft: RaftState, message: Message, progress: Progress): void {
   const news = progress.acknowledge(message.index);
-  // An answer without news still ends the probing of a follower that has everything.
+  // A response that does not advance the match index still ends the probing of an up-to-date follower.
   if (!news && !(progress.match === message.index && progress.state === 'probe')) return;
   resumeFlow(raft, message, progress);
   // Only an index that is not committed yet can move the commit index.
@@ -107,7 +107,7 @@ function proceed(raft: RaftState, message: Message, progress: Progress): void {
     sendAppend(raft, progress, true);
   }
   if (progress.id === raft.id) return;
-  // The answer may have made room for several messages.
+  // The response may have freed several in-flight slots.
   while (sendAppend(raft, progress, false));
   if (progress.id === raft.leadTransferee && progress.match === raft.log.lastIndex) sendTimeoutNow(raft, progress.id);
 }
@@ -118,7 +118,7 @@ function resumeFlow(raft: RaftState, message: Message, progress: Progress): void
       progress.becomeReplicate();
       return;
     case 'snapshot':
-      // Whichever snapshot it got: what counts is that the log can take over from there.
+      // Any snapshot will do, provided that the log continues from it.
       if (progress.match + 1 < raft.log.firstIndex) return;
       raft.say?.('debug', `${raft.id} resumes replication to ${progress.id} at index ${progress.match + 1}`);
       progress.becomeProbe();
@@ -132,7 +132,7 @@ function resumeFlow(raft: RaftState, message: Message, progress: Progress): void
 function handleHeartbeatResponse(raft: RaftState, message: Message, progress: Progress): StepResult {
   progress.recentActive = true;
   progress.flowPaused = false;
-  // Either it lacks entries, whose messages may have been lost, or it is probed and only an answer ends that.
+  // The follower lacks entries, which may have been lost, or is being probed, which only an append response ends.
   if (progress.match < raft.log.lastIndex || progress.state === 'probe') sendAppend(raft, progress, true);
   countReadAck(raft, message);
   return 'accepted';
@@ -140,7 +140,7 @@ function handleHeartbeatResponse(raft: RaftState, message: Message, progress: Pr
 
 function startTransfer(raft: RaftState, _message: Message, progress: Progress): StepResult {
   if (progress.learner || progress.id === raft.leadTransferee) return 'ignored';
-  // Another target ends the transfer that is under way; the leader itself as target means just that.
+  // A new target aborts the current transfer. Naming the leader itself only aborts it.
   raft.leadTransferee = noNode;
   if (progress.id === raft.id) return 'ignored';
   // It has one election timeout.
@@ -158,7 +158,7 @@ function sendTimeoutNow(raft: RaftState, to: number): void {
   raft.send(draftMessage('timeoutNow', to));
 }
 
-/** Steps down if no quorum was heard from for an election timeout. */
+/** Steps down if a quorum has not responded within an election timeout. */
 export function checkQuorum(raft: RaftState): void {
   if (!raft.tracker.isQuorumActive()) {
     raft.say?.('warn', `${raft.id} steps down: lost contact with the quorum`);
@@ -167,7 +167,7 @@ export function checkQuorum(raft: RaftState): void {
   raft.tracker.markInactive(raft.id);
 }
 
-/** The transport could not deliver: an append is probably lost, so go on carefully. */
+/** An append was probably lost, so fall back to probing. */
 export function noteUnreachable(raft: RaftState, node: number): void {
   const progress = raft.role === 'leader' ? raft.tracker.get(node) : undefined;
   if (progress?.state === 'replicate') progress.becomeProbe();
@@ -176,9 +176,9 @@ export function noteUnreachable(raft: RaftState, node: number): void {
 export function noteSnapshotResult(raft: RaftState, node: number, finished: boolean): void {
   const progress = raft.role === 'leader' ? raft.tracker.get(node) : undefined;
   if (progress?.state !== 'snapshot') return;
-  // After a failure the probing must not start behind a snapshot that was never applied.
+  // After a failure, probing must not start from a snapshot that was never applied.
   if (!finished) progress.pendingSnapshot = 0;
   progress.becomeProbe();
-  // The follower's own answer, or the next heartbeat's, starts the flow.
+  // The next append or heartbeat response resumes replication.
   progress.flowPaused = true;
 }

@@ -13,7 +13,7 @@ import {
 const electionTicks = 10;
 const nothing = new Uint8Array(0);
 
-/** One node of a cluster whose clocks all run alike. */
+/** A node in a cluster without clock drift. */
 class Host {
   readonly id: number;
   readonly storage: MemoryStorage;
@@ -36,7 +36,7 @@ class Host {
     return new RawNode({
       id: this.id,
       storage: this.storage,
-      // The higher the id, the sooner it wants to lead.
+      // Higher IDs campaign sooner.
       random: () => 0.9 / this.id,
       electionTicks,
       heartbeatTicks: 1,
@@ -67,7 +67,7 @@ class Host {
 
 class Cluster {
   readonly hosts: readonly [Host, Host, ...Host[]];
-  /** Nobody hears them, and they hear nobody. */
+  /** Isolated hosts. */
   readonly cutOff = new Set<Host>();
   #contexts = 0;
 
@@ -105,7 +105,7 @@ class Cluster {
     }
   }
 
-  /** What the host's node answers at once, if anything. */
+  /** The result of a read, if it is served immediately. */
   read(host: Host): number | undefined {
     host.reads.length = 0;
     this.#contexts += 1;
@@ -116,7 +116,7 @@ class Cluster {
 }
 
 describe('a lease for reads', () => {
-  it('ends before there can be a successor', () => {
+  it('expires before a successor can be elected', () => {
     for (let age = 0; age < 2 * electionTicks; age += 1) {
       const cluster = new Cluster('leaseBased');
       const [old] = cluster.hosts;
@@ -130,7 +130,7 @@ describe('a lease for reads', () => {
     }
   });
 
-  it('is void once somebody else was told to lead', () => {
+  it('is void after a leadership transfer starts', () => {
     const cluster = new Cluster('leaseBased');
     const [old, next] = cluster.hosts;
     cluster.read(old);
@@ -143,7 +143,7 @@ describe('a lease for reads', () => {
     assert.equal(cluster.read(old), undefined);
   });
 
-  it('binds a follower that restarts, and one that hears of a higher term', () => {
+  it('binds a follower that restarts or sees a higher term', () => {
     for (const forget of [
       (host: Host): void => host.restart(),
       ({ id, node }: Host): void =>
@@ -168,7 +168,7 @@ function removalOf({ id }: Host): ConfChange {
 }
 
 describe('reads that wait for heartbeats', () => {
-  it('are not answered by a leader that is no member, without the only one that is left', () => {
+  it('are not served by a removed leader without the remaining voter', () => {
     const cluster = new Cluster('safe', 2);
     const [removed, last] = cluster.hosts;
     removed.node.proposeConfChange(removalOf(removed));

@@ -16,21 +16,20 @@ import {
   type StepResult,
 } from './types.ts';
 
-/** How a role answers each type of message; it ignores the types that are missing. */
+/** A role's handlers by message type. Other types are ignored. */
 export type StepTable = {
   readonly [Type in MessageType]?: (raft: RaftState, message: Message) => StepResult;
 };
 
 /**
- * What promises something about this node's disk must not leave before the disk has it. That holds for a candidate,
- * too: one that won without its own vote, and then forgot the term in a crash, could lead in it once more and give
- * other entries the same place.
+ * These messages are sent only after the state behind them is durable. That includes a candidate's: if it won without its
+ * own vote and lost the term in a crash, it could lead that term twice and write different entries at the same index.
  */
 const promises: ReadonlySet<Message['type']> = new Set(['appendResponse', 'vote', 'voteResponse', 'preVoteResponse']);
 
 /**
- * Everything that one node knows, and the few moves that all roles share. The rules live in the modules around it:
- * `step.ts` (terms, votes, candidates), `leader.ts`, `follower.ts`, `election.ts`, `replication.ts`, `reconfigure.ts`.
+ * A node's state and the transitions that all roles share. The rules are in `step.ts` (terms, votes, candidates),
+ * `leader.ts`, `follower.ts`, `election.ts`, `replication.ts` and `reconfigure.ts`.
  */
 export class RaftState {
   readonly settings: Settings;
@@ -43,28 +42,28 @@ export class RaftState {
   role: Role = 'follower';
   leader = noNode;
 
-  /** Ticks since the leader was heard from; on a leader, since the last quorum check. */
+  /** Ticks since the leader's last message; on a leader, since the last quorum check. */
   electionElapsed = 0;
   heartbeatElapsed = 0;
-  /** Since the start. Leases are counted in them, because they never go back. */
+  /** Ticks since startup: the monotonic clock for leases. */
   ticks = 0;
-  /** Leader only: until then nobody else can be elected, so reads need no question. */
+  /** Leader only: no other leader can be elected before this tick, so reads need no quorum round. */
   leaseEnd = 0;
-  /** Leader only: somebody was told to take over and may do so at any time, so there is no lease in this term any more. */
+  /** Leader only: a transfer target may take over at any time, which voids leases for this term. */
   hasOfferedLead = false;
-  /** Only with leases: until then this node helps nobody to the lead, because a leader that it answered relies on it. */
+  /** With leases, this node grants no vote before this tick, because the leader's lease depends on that. */
   loyalUntil = 0;
-  /** Drawn anew with each role or term, so that elections rarely collide. */
+  /** Randomized for each role and term, to avoid split votes. */
   electionTimeout = 0;
 
-  /** Leader only: who shall take over. */
+  /** Leader only: the target of a leadership transfer. */
   leadTransferee = noNode;
   /** Leader only: a membership change may be in the log up to here; the next one waits until it is applied. */
   pendingConfIndex = 0;
   /** Leader only: payload bytes that are appended but not applied. */
   uncommittedBytes = 0;
 
-  /** Reads that wait for heartbeats to come back. */
+  /** Reads that await heartbeat responses. */
   readonly reads = new ReadQueue();
   /** Reads that came before this leader has committed anything in its term. */
   earlyReads: Message[] = [];
@@ -72,7 +71,7 @@ export class RaftState {
 
   /** May leave at once. */
   messages: Message[] = [];
-  /** May leave once all that is unstable now is on disk. */
+  /** Sent once the current unstable state is durable. */
   messagesAfterAppend: Message[] = [];
 
   constructor(config: RaftConfig) {
@@ -100,7 +99,7 @@ export class RaftState {
     }
     this.term = hardState.term;
     this.vote = hardState.vote;
-    // It may have answered a leader the moment before it fell, unless this is the very first start of one that begins with members.
+    // The node may have extended a lease just before it crashed, unless this is its first start with an initial membership.
     if (hardState.term > 0 || this.log.lastIndex === 0) this.stayLoyal();
     this.log.commitTo(hardState.commit);
   }
@@ -134,7 +133,7 @@ export class RaftState {
     (isPromise ? this.messagesAfterAppend : this.messages).push(message);
   }
 
-  /** Forgets what belonged to the last role and, if `term` is new, to the last term. */
+  /** Clears the previous role's state and, if `term` is new, the previous term's. */
   reset(term: number): void {
     if (this.term !== term) {
       this.term = term;
@@ -159,7 +158,7 @@ export class RaftState {
     return electionTicks + Math.floor(random() * electionTicks);
   }
 
-  /** The leader was heard from. What it is answered may give it a lease. */
+  /** Called on a message from the leader, because the response may extend its lease. */
   stayLoyal(): void {
     if (this.settings.readOnly === 'leaseBased') this.loyalUntil = this.ticks + this.settings.electionTicks;
   }

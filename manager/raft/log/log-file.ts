@@ -14,17 +14,17 @@ export interface LogFileOptions {
   readonly directory: string;
   readonly segmentBytes: number;
   readonly cipher?: Cipher | undefined;
-  /** The disk has no room for the next segment, or has room again. What is on its way still fits, mostly. */
+  /** Called when there is no space for the next segment, or space again. Writes in flight usually still fit. */
   readonly onFull: (full: boolean) => void;
 }
 
-/** A segment that is written no more, and the highest index in it. */
+/** A finished segment and its highest index. */
 export interface OldSegment {
   readonly path: string;
   readonly lastIndex: number;
 }
 
-/** Where to go on writing. */
+/** The position at which writing resumes. */
 export interface LogEnd {
   readonly nextSegment: number;
   readonly nextSequence: number;
@@ -35,16 +35,16 @@ export interface LogEnd {
 
 const fullRetryMs = 1000;
 /**
- * Where writes usually take less time than this, it takes longer to hand one to another thread and to hear of its end
- * than to wait for it. Not for large ones: they keep the process from its other work for too long.
+ * Below this latency, a synchronous write is cheaper than a round trip through the thread pool. Large writes would block the
+ * event loop for too long.
  */
 const quick = { ms: 1, bytes: 64 * 1024 };
-/** Weight of the latest write in the usual time. */
+/** Weight of the latest write in the moving average. */
 const latestWeight = 1 / 8;
 
-/** The writing side of the log. One `write` at a time: the caller gathers what waits meanwhile. */
+/** The log's writer. Only one `write` may run at a time; the caller batches records meanwhile. */
 export class LogFile {
-  /** Where to read what was written. */
+  /** Locates written entries for reading. */
   readonly logIndex: LogIndex;
   readonly #options: LogFileOptions;
   readonly #closing = new AbortController();
@@ -54,15 +54,12 @@ export class LogFile {
   #hardState: HardState;
   #lastIndex = 0;
   #old: OldSegment[];
-  /** Made ahead, once the present segment is half full. */
+  /** Preallocated when the current segment is half full. */
   #next: Promise<Segment> | undefined;
   #compacting: Promise<unknown> = Promise.resolve();
-  /**
-   * A write has failed, and part of it may be on the disk. With something else over its beginning, the rest would look
-   * like damage at the next start.
-   */
+  /** A failed write may be partly on disk. Overwriting its start would make the rest look like corruption at the next startup. */
   #isBroken = false;
-  /** What a write usually takes, in milliseconds. */
+  /** Moving average of the write latency. */
   #usualMs = quick.ms;
 
   private constructor(options: LogFileOptions, segment: Segment, end: LogEnd) {
@@ -74,7 +71,7 @@ export class LogFile {
     this.logIndex = end.logIndex;
   }
 
-  /** Goes on in a segment of its own. Rejects when the disk has no room for one. */
+  /** Starts a new segment. Rejects if the disk is full. */
   static async start(options: LogFileOptions, end: LogEnd): Promise<LogFile> {
     const segment = await createSegment(
       options.directory,
@@ -99,17 +96,14 @@ export class LogFile {
     // Larger than a whole segment: the file grows.
     const header = encodeHeader(this.#segment.salt, this.#sequence, payload);
     const start = performance.now();
-    // Until it has come to its end.
+    // Cleared when the write completes.
     this.#isBroken = true;
     await this.#insist(() => writeAll(this.#segment.file, [header, payload], this.#offset));
     this.#isBroken = false;
     this.#note(records, header.length + payload.length, start);
   }
 
-  /**
-   * The same without letting go of the processor, where that is better. `false`: it is not, and `write` has to do it.
-   * Throws when the disk fails.
-   */
+  /** A synchronous `write`, if that is faster. Returns false if the caller must use `write`. Throws on a disk failure. */
   tryWriteSync(records: readonly LogRecord[]): boolean {
     if (this.#usualMs >= quick.ms) return false;
     const payload = this.#encode(records);
@@ -128,7 +122,7 @@ export class LogFile {
     return this.#offset + frameHeaderBytes + payload.length <= this.#segment.bytes;
   }
 
-  /** The first frame of a segment repeats the hard state, so that older segments may go. */
+  /** A segment's first frame repeats the hard state, so that older segments can be deleted. */
   #encode(records: readonly LogRecord[]): Buffer {
     const isFirst = this.#offset === firstFrameAt;
     const payload = encodeRecords(isFirst ? [{ entries: [], hardState: this.#hardState }, ...records] : records);
@@ -153,7 +147,7 @@ export class LogFile {
     const { directory, segmentBytes } = this.#options;
     const number = this.#segment.number + 1;
     this.#next ??= this.#insist(() => createSegment(directory, number, segmentBytes, this.#segment.isEncrypted));
-    // Whoever needs the segment sees the error.
+    // The error surfaces when the segment is needed.
     this.#next.catch(() => undefined);
   }
 
@@ -170,7 +164,7 @@ export class LogFile {
     await file.close();
   }
 
-  /** Tries again and again while there is no room. */
+  /** Retries while the disk is full. */
   async #insist<T>(action: () => Promise<T>): Promise<T> {
     for (let isFull = false; ;) {
       try {
@@ -206,10 +200,10 @@ export class LogFile {
     return done;
   }
 
-  /** Removes the segments that hold nothing behind `index`. */
+  /** Removes the segments that have no entry after `index`. */
   async compact(index: number): Promise<void> {
     this.logIndex.forget(index);
-    // One after the other, oldest first: those left must always be the end of the log.
+    // Delete sequentially, oldest first, so that the remaining segments are always a suffix of the log.
     this.#compacting = this.#compacting.then(() => this.#removeOld(index));
     await this.#compacting;
   }
@@ -222,7 +216,7 @@ export class LogFile {
     }
   }
 
-  /** A write that waits for room, now or later, rejects instead. */
+  /** Makes current and future writes reject instead of waiting for disk space. */
   stopWaiting(): void {
     this.#closing.abort();
   }

@@ -2,17 +2,17 @@ import { ByteReader, ByteWriter } from '../bytes.ts';
 import { entriesRoom, readEntries, writeEntries } from '../codec.ts';
 import type { Entry, HardState } from '../core/index.ts';
 
-/** A place in the log. */
+/** A log position. */
 export interface Position {
   readonly index: number;
   readonly term: number;
 }
 
-/** What is written in one go. It takes effect in the order of the fields. */
+/** A unit of writing. Its fields are applied in order. */
 export interface LogRecord {
-  /** A snapshot has taken the place of everything: the log goes on behind this position. */
+  /** A snapshot has replaced the log, which continues after this position. */
   readonly restart?: Position | undefined;
-  /** They replace whatever the log holds from the first one's index on. */
+  /** They overwrite the log from the first entry's index. */
   readonly entries: readonly Entry[];
   readonly hardState?: HardState | undefined;
 }
@@ -20,7 +20,7 @@ export interface LogRecord {
 /** The log as its records have made it. */
 export interface LogContents {
   readonly hardState: HardState;
-  /** The entry before the first one; `undefined`: older files are gone, and with them the knowledge of it. */
+  /** The position before the first entry; `undefined` if it was in a deleted segment. */
   readonly start: Position | undefined;
   readonly entries: Entry[];
 }
@@ -54,7 +54,7 @@ function writeRecord(writer: ByteWriter, { restart, entries, hardState }: LogRec
   }
 }
 
-/** `undefined` if the payload, although its checksum is right, is not what this version writes. */
+/** Returns `undefined` for a malformed payload with a valid checksum. */
 export function decodeRecords(payload: Buffer): LogRecord[] | undefined {
   const reader = new ByteReader(payload);
   const records: LogRecord[] = [];
@@ -71,7 +71,7 @@ function readRecord(reader: ByteReader): LogRecord {
   return { restart, entries, hardState };
 }
 
-/** Puts `added` in the place of everything from its first index on. */
+/** Truncates `entries` at the first index of `added`, then appends `added`. */
 export function replaceFrom(entries: Entry[], added: readonly Entry[]): void {
   const first = added[0]?.index;
   if (first === undefined) return;
@@ -79,7 +79,7 @@ export function replaceFrom(entries: Entry[], added: readonly Entry[]): void {
   for (const entry of added) entries.push(entry);
 }
 
-/** Plays a record. Returns what is wrong if it does not fit what came before it. */
+/** Replays a record. Returns the problem if it is inconsistent with the preceding ones. */
 export function applyRecord(contents: LogContents, record: LogRecord): LogContents | { readonly error: string } {
   let { start, entries } = contents;
   if (record.restart !== undefined) {
@@ -91,7 +91,7 @@ export function applyRecord(contents: LogContents, record: LogRecord): LogConten
     const firstKept = entries[0]?.index ?? (start === undefined ? first : start.index + 1);
     const next = firstKept + entries.length;
     if (first > next) return { error: `entries ${next} to ${first - 1} are missing` };
-    // All that came before is replaced: older files, which are gone, held what is before `first`.
+    // All retained entries are replaced, and the entry before `first` was in a deleted segment.
     if (first < firstKept) start = undefined;
     replaceFrom(entries, record.entries);
   }

@@ -15,44 +15,41 @@ export interface LinkOptions {
   readonly clock: RaftClock;
   readonly log: Log;
   readonly bytesSent: Counter.Internal;
-  /** Without a word from the peer for this long, the connection is taken for dead and made anew. */
+  /** Reconnect after this long without a message from the peer. */
   readonly silenceMs: number;
-  /** What was to be sent is lost. */
+  /** Called when queued messages are dropped. */
   readonly onLost: () => void;
-  /** The peer ended the stream because it wants nothing to do with this member. */
+  /** Called when the peer rejects this member. */
   readonly onRefused: (reason: string) => void;
 }
 
 const batchBytesMax = 1024 * 1024;
-/** More than the core ever has on its way: beyond it messages are dropped, as on any bad line. */
+/** Above the core's in-flight limit. Further messages are dropped, which Raft tolerates. */
 const queueBytesMax = 64 * 1024 * 1024;
-/**
- * A busy host may need several times the usual silence to set a connection up: each attempt gets more time, up to so
- * many times as much.
- */
+/** The connect timeout grows with each attempt, up to this multiple of `silenceMs`, to allow for a busy host. */
 const backoffMax = 5;
 const lateMs = 20;
 const backOffMs = { first: 20, max: 1000 };
 
-/** Messages to one member, over one long stream. Nothing here waits for any other member. */
+/** Sends messages to one member over a long-lived stream, independently of other members. */
 export class Link {
   readonly #options: LinkOptions;
   readonly #stopped = new AbortController();
   #queue: Buffer[] = [];
   #queueBytes = 0;
-  /** Told when there is something to send and no stream for it, or no more reason to wait for that. */
+  /** Wakes the connection loop when there is something to send, or when it should stop waiting. */
   #onWork: () => void = () => undefined;
   #stream: Sink<RaftBatchInput> | undefined;
   /** The peer takes nothing more for the moment. */
   #isFull = false;
-  /** The peer shall see this member, though there is no message for it. */
+  /** Connect even without a message to send. */
   #mustGreet = false;
-  /** Goes with the first batch of a stream. */
+  /** Sent with the first batch of a stream. */
   #sender: Self | undefined;
-  /** Ends a pause between two attempts. */
+  /** Cuts the retry delay short. */
   #retryNow: () => void = () => undefined;
   #session: AbortController | undefined;
-  /** News that can wait for `#lateTimer`. */
+  /** A commit update that is deferred until `#lateTimer` fires. */
   #late: Message | undefined;
   #lateTimer: NodeJS.Timeout | undefined;
   #lastHeardMs = 0;
@@ -68,8 +65,8 @@ export class Link {
   }
 
   /**
-   * An append without entries only tells the commit index, which the next append will bring anyway. It waits a moment
-   * for that: at a steady rate of writes this halves the number of messages.
+   * An empty append carries only the commit index, as the next append will. Delaying it briefly halves the messages under
+   * steady load.
    */
   send(message: Message): void {
     if (message.type !== 'append') this.#sendLate();
@@ -114,7 +111,7 @@ export class Link {
     if (this.#session !== undefined && clock.now() - this.#lastHeardMs > waitLimitMs) this.#session.abort();
   }
 
-  /** Sends what waits, as one batch: before this returns, if the peer has room for it. */
+  /** Sends the queue as one batch, synchronously unless there is backpressure. */
   flush(): void {
     const stream = this.#stream;
     if (stream === undefined) return this.#onWork();
@@ -125,11 +122,11 @@ export class Link {
       this.#isFull = false;
       this.flush();
     };
-    // A stream that breaks says why itself.
+    // The stream reports its own errors.
     stream.write(this.#takeBatch()).then(goOn, () => undefined);
   }
 
-  /** The peer was heard from, by whatever way. */
+  /** Records activity from the peer on any connection. */
   noteHeard(): void {
     this.#lastHeardMs = this.#options.clock.now();
     if (this.#session !== undefined) this.#failures = 0;
@@ -189,7 +186,7 @@ export class Link {
     });
   }
 
-  /** Holds a stream to the peer until it ends; returns why it did. */
+  /** Keeps a stream to the peer open, and returns the reason when it closes. */
   async #connect(): Promise<string> {
     const { self, peer, credentials, clock, onRefused } = this.#options;
     const session = new AbortController();
@@ -198,7 +195,7 @@ export class Link {
     this.#lastHeardMs = clock.now();
     let client: Client<'RaftTransport'> | undefined;
     try {
-      // Throws at an address that makes no sense, and a member may name any as its own.
+      // Throws for a malformed address, which a peer could have advertised.
       client = connect('RaftTransport', { address: peer.address, credentials: credentials() });
       const stream = client.stream({ signal });
       this.#stream = stream;

@@ -20,7 +20,7 @@ export interface NetworkOptions extends Pick<
   readonly log: Log;
   readonly metrics: RaftMetrics;
   readonly silenceMs: number;
-  /** What a snapshot message speaks of. */
+  /** The file to send for a snapshot message. */
   readonly snapshotFile: () => SnapshotFile | undefined;
 }
 
@@ -28,7 +28,7 @@ export interface NetworkOptions extends Pick<
 export class Network {
   readonly #options: NetworkOptions;
   readonly #links = new Map<number, Link>();
-  /** Where members said that they are, which may be newer than what the log says. */
+  /** The addresses that members advertised, which may be newer than those in the log. */
   readonly #seen = new Map<number, RaftPeer>();
   readonly #stopped = new AbortController();
 
@@ -37,9 +37,9 @@ export class Network {
   }
 
   send(message: Message): void {
-    // The last write ends after the network, and nobody would close what is opened for its answer.
+    // The last disk write can finish after the network has stopped, and its response would leak a connection.
     if (this.#stopped.signal.aborted) return;
-    // A read that is passed on for another member would look forged; that member asks again.
+    // A read forwarded on behalf of another member would look forged. That member retries.
     if (message.from !== this.#options.self.raftId) return;
     if (message.snapshot !== undefined) {
       void this.#sendSnapshot(message);
@@ -103,7 +103,7 @@ export class Network {
     return link;
   }
 
-  /** A member opened a stream and said where it is. */
+  /** Records the address that a member advertised on its stream. */
   noteAddress(peer: RaftPeer): void {
     this.#seen.set(peer.raftId, peer);
   }
@@ -113,8 +113,8 @@ export class Network {
   }
 
   /**
-   * Members that were removed need no stream. One that this member has not heard of yet may be the leader that is about
-   * to tell it so.
+   * Closes links to removed members. IDs newer than the roster are kept: one may be a leader whose addition is not applied
+   * here yet.
    */
   forgetRemoved({ members, highestId }: Roster): void {
     for (const [raftId, link] of this.#links) {

@@ -15,7 +15,7 @@ export type AdmitsUnknown = (nodeId: string, raftId: number) => boolean;
 const strangersMax = 64;
 
 /**
- * Decides who may speak as which member. A raft id belongs to one node for ever. Ids above all that this member has
+ * Decides who may speak as which member. A raft id belongs to one node forever. Ids above all that this member has
  * heard of are up to `admitsUnknown`, because the log that brings them may come from that very peer; whoever came first
  * keeps the id.
  */

@@ -1,6 +1,6 @@
 /**
- * Reads a peer's stream. It ends when the stream does, when that breaks, or as soon as the signal is aborted, even if
- * the peer says nothing any more. One listener for the whole stream: this is on the way of every message.
+ * Reads a peer's stream until it ends or fails, or the signal aborts, even if the peer is silent. This is a hot path, so one
+ * abort listener serves the entire stream.
  */
 export class Reader<T> {
   readonly #iterator: AsyncIterator<T>;
@@ -13,7 +13,7 @@ export class Reader<T> {
     signal.addEventListener('abort', () => this.stop(), { once: true });
   }
 
-  /** Ends it from this side, also for somebody who waits for the next one. */
+  /** Stops reading, and ends any pending read. */
   stop(): void {
     this.#isStopped = true;
     this.#give(undefined);

@@ -158,7 +158,7 @@ describe('a service', () => {
     );
   });
 
-  it('stays where it is while an agent is started again, but not for ever', async () => {
+  it('stays where it is while an agent is started again, but not forever', async () => {
     cluster = await SimulatedCluster.start({ seed: 13, nodes: 3 });
     const id = await cluster.create({ name: 'web', replicas: 6, task: image('web:1') });
     await cluster.clock.advance(5000);

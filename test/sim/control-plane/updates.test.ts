@@ -22,7 +22,7 @@ describe('an update', () => {
 
   afterEach(() => cluster.stop());
 
-  it('is paused when others have what its rollback needs, and holds up nobody else', async () => {
+  it('pauses when the resources for its rollback are taken, without blocking other services', async () => {
     cluster = await SimulatedCluster.start({ seed: 1, nodes: 2 });
     cluster.fate = (task) => (task.spec.container.image === 'web:2' ? 'FAILED' : 'RUNNING');
     const at = (publishedPort: number): { ports: object[] } => ({ ports: [{ targetPort: 80, publishedPort }] });
@@ -40,7 +40,7 @@ describe('an update', () => {
     assert.deepEqual(cluster.spread(other), [1, 1]);
   });
 
-  it('gives successors up that fail too often, while the old task serves on', async () => {
+  it('abandons replacements that keep failing while the old task keeps serving', async () => {
     cluster = await SimulatedCluster.start({ seed: 2, nodes: 2 });
     const attempts = new Set<string>();
     cluster.fate = (task) => {
@@ -58,7 +58,7 @@ describe('an update', () => {
     assert.deepEqual(new Set(images()), new Set(['web:1', undefined]));
   });
 
-  it('leaves the task of a global service alone while its node is paused, and comes to it afterwards', async () => {
+  it('defers a global task until its node is no longer paused', async () => {
     cluster = await SimulatedCluster.start({ seed: 3, nodes: 3 });
     const setTo = (availability: 'PAUSE' | 'ACTIVE'): Promise<number> =>
       cluster.store.update((tx) => {

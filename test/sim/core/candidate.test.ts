@@ -5,12 +5,12 @@ import { createRandom } from '../../../proto/base/random.ts';
 import { Host } from './host.ts';
 import { Witness } from './witness.ts';
 
-it('a candidate whose disk is slow and forgets does not lead twice in one term', () => {
+it('a candidate that loses unsynced writes does not lead twice in one term', () => {
   const witness = new Witness();
   const options = { async: true, random: createRandom(1), witness, voters: [1, 2, 3] };
   const hosts = [1, 2, 3].map((id) => new Host(id, options));
   const [first] = hosts as [Host, Host, Host];
-  /** `stuck`: the first host's disk does nothing. Only those of `side` hear each other. */
+  /** `stuck` stalls the first host's disk. Messages are delivered only within `side`. */
   const work = (side: readonly number[], stuck: boolean, rounds = 10): void => {
     let waiting: Message[] = [];
     for (let round = 0; round < rounds; round += 1) {
@@ -28,7 +28,7 @@ it('a candidate whose disk is slow and forgets does not lead twice in one term',
     }
   };
   first.node.campaign();
-  // Two rounds bring it all votes but its own; only one of the others hears what it writes.
+  // After two rounds it has every vote but its own. Only one follower receives its entries.
   work([1, 2, 3], true, 2);
   first.node.propose(Uint8Array.of(1));
   work([1, 2], true);

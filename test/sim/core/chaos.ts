@@ -7,18 +7,18 @@ import { Host } from './host.ts';
 import { Director, type Scene } from './scenes.ts';
 import { Witness } from './witness.ts';
 
-/** Simulated time that a scene stands for. */
+/** The simulated duration of a scene. */
 const sceneMs = 200;
-/** Longer than what fits into the messages of one round. */
+/** More than fit in one round's messages. */
 const proposalsMax = 30;
 
-/** Five cores, the messages between them, and an adversary who plays one short scene after the other with them. */
+/** Five Raft cores and their network, driven through a series of short fault scenes. */
 class CoreWorld {
   readonly dice: Dice;
   readonly witness = new Witness();
   readonly hosts: readonly Host[];
   readonly #director: Director;
-  /** Then the leader answers reads without a question, and trusts all clocks to run alike. */
+  /** With leases, the leader serves reads without a quorum round and assumes equal clock rates. */
   readonly #hasLeases: boolean;
   /** Then all members may be replaced at once. */
   readonly #hasJointChanges: boolean;
@@ -67,28 +67,28 @@ class CoreWorld {
     this.digest = crc32(`${this.hosts.map(({ node }) => `${node.term} ${node.committed}`).join()}`, this.digest);
   }
 
-  /** It may want to lead before it has done anything else. */
+  /** The host may campaign immediately. */
   #restart(host: Host, scene: Scene): void {
     host.crash();
     if (scene.candidate === undefined && this.dice.chance(0.5)) this.#campaign(host, scene);
   }
 
-  /** Where nobody leads, somebody soon wants to. */
+  /** Starts an election in a partition that has no leader. */
   #elect(side: readonly Host[], scene: Scene): void {
     const isLed = side.some(({ node }) => node.role === 'leader');
     if (side.length > 0 && this.dice.chance(isLed ? 0.03 : 0.3)) this.#campaign(this.dice.pick(side), scene);
   }
 
-  /** All who hear the candidate take their old leader for dead. */
+  /** Hosts in the candidate's partition time out on their previous leader. */
   #campaign(candidate: Host, { sides }: Scene): void {
     for (const { node } of sides.find((side) => side.includes(candidate)) ?? []) node.forgetLeader();
     candidate.node.campaign();
   }
 
-  /** Users write, read, and change the members, wherever somebody takes himself for the leader. */
+  /** Sends writes, reads and membership changes to hosts that believe they are the leader. */
   #ask(): void {
     for (const { node } of this.hosts.filter((host) => host.node.role === 'leader')) {
-      // A lease is short: who takes over within it must have little to catch up with.
+      // A lease is short, so a successor can take over during one only if it has few entries to catch up on.
       const writesMax = this.#hasLeases ? 2 : proposalsMax;
       for (let count = this.dice.below(writesMax); count > 0; count -= 1) node.propose(this.#newBytes());
       if (this.dice.chance(this.#hasLeases ? 0.03 : 0.3)) this.#changeMembership(node);
@@ -99,7 +99,7 @@ class CoreWorld {
     }
   }
 
-  /** Only nodes 4 and 5 come and go: with two voters a removed leader can lock up the other (see the core's README). */
+  /** Only nodes 4 and 5 are added and removed: with two voters, a removed leader can block the other (see the core's README). */
   #changeMembership(node: Host['node']): void {
     if (this.#hasJointChanges) return this.#replaceMembers(node);
     const operation = this.dice.pick(['addVoter', 'addVoter', 'addLearner', 'remove', 'remove'] as const);
@@ -110,10 +110,7 @@ class CoreWorld {
     }
   }
 
-  /**
-   * Any three or more vote next. Whether the old ones have their say until somebody ends that, or only until the leader
-   * does, chance decides.
-   */
+  /** Picks three or more new voters. Whether the joint configuration is left explicitly or automatically is random. */
   #replaceMembers(node: Host['node']): void {
     const { dice, hosts } = this;
     if (node.status().confState.votersOutgoing.length > 0) {
@@ -154,7 +151,7 @@ class CoreWorld {
     }
   }
 
-  /** Most of what is under way is lost with the connections; the rest comes late, some of it twice. */
+  /** Drops most messages in flight. The rest are delayed, and some duplicated. */
   #end(): void {
     const late = this.#network.filter(() => this.dice.chance(0.2));
     this.#network = [...late, ...late.filter(() => this.dice.chance(0.1))];
@@ -163,7 +160,7 @@ class CoreWorld {
       for (const { id } of this.dice.some(this.hosts, 0.2)) node.reportSnapshot(id, 'failed');
   }
 
-  /** From now on everything works, and the cluster must commit something new. */
+  /** Removes all faults. The cluster must then commit a new entry. */
   heal(): void {
     const calm = {
       sides: [this.hosts],
@@ -188,7 +185,7 @@ class CoreWorld {
   }
 }
 
-/** The core alone, in every order of events that its README allows. Thousands of such worlds take a minute. */
+/** Tests the core alone, in any order of events that its README allows. Thousands of runs take a minute. */
 export async function runCoreChaos({ seed, troubleMs = 40_000 }: ChaosOptions): Promise<Outcome> {
   const world = new CoreWorld(seed);
   let violation: Violation | undefined;

@@ -15,12 +15,12 @@ class Listener extends Witness {
   }
 }
 
-it('a write that its writer has lost may be stored all the same, and nobody says that it is not', async () => {
+it('a write that its leader lost can still commit, and is not reported as failed', async () => {
   const witness = new Listener();
   const options = { async: false, random: createRandom(1), witness, voters: [1, 2, 3, 4, 5] };
   const hosts = [1, 2, 3, 4, 5].map((id) => new Host(id, options));
   const [first, friend, rival] = hosts as [Host, Host, Host];
-  /** Only those of `side` hear each other. */
+  /** Delivers messages only within `side`. */
   const work = (side: readonly number[], isOver: () => boolean = () => false): void => {
     for (let round = 0; round < 20 && !isOver(); round += 1) {
       const sent = hosts.flatMap((host) => host.handleReady(false));
@@ -30,7 +30,7 @@ it('a write that its writer has lost may be stored all the same, and nobody says
       for (const { node } of hosts) if (node.role === 'leader') node.tick();
     }
   };
-  /** The second attempt is for those who learn only from the first one what the term is. */
+  /** A host with a stale term needs a second attempt. */
   const elect = (host: Host, side: readonly number[]): void => {
     for (let attempt = 0; attempt < 2 && host.node.role !== 'leader'; attempt += 1) {
       for (const { node } of hosts) node.forgetLeader();
@@ -46,7 +46,7 @@ it('a write that its writer has lost may be stored all the same, and nobody says
   const outcomes = Promise.allSettled(writes);
   proposals.flush();
   work([1, 2], () => friend.node.lastIndex === first.node.lastIndex);
-  // The rival, whom only the writer hears, replaces the writes there, but not on the friend's disk.
+  // The rival overwrites the writer's entries, but cannot reach the follower that also has them.
   elect(rival, [3, 4, 5]);
   work([1, 3], () => first.node.lastIndex === rival.node.lastIndex && first.node.term === rival.node.term);
   elect(first, [1, 4, 5]);

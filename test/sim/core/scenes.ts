@@ -1,42 +1,42 @@
 import type { Dice } from './dice.ts';
 import type { Host } from './host.ts';
 
-/** How the hosts get on with each other for a while. */
+/** Network and disk conditions for a number of rounds. */
 export interface Scene {
-  /** Those of one side hear each other, and nobody else. */
+  /** Partitions: hosts reach only those on the same side. */
   readonly sides: readonly (readonly Host[])[];
-  /** They lose power for a moment first. What a disk has not written by then is lost. */
+  /** Hosts that first lose power briefly, and with it their unsynced writes. */
   readonly falls: readonly Host[];
-  /** Who wants to lead from the start; absent: whoever likes to. */
+  /** The host that campaigns at the start; any host may if absent. */
   readonly candidate?: Host;
-  /** Whom the leader shall hand over to, from the start. */
+  /** The target of a leadership transfer at the start. */
   readonly heir?: Host;
-  /** Turns of everybody: an election takes four, a commit three more. */
+  /** An election takes four rounds, and a commit three more. */
   readonly rounds: number;
   /** Share of the messages that arrive in the round in which they are sent. */
   readonly speed: number;
   readonly loss: number;
-  /** Hosts whose disk, or state machine, stands still. */
+  /** Hosts whose disk or state machine is stalled. */
   readonly slowDisks: readonly Host[];
   readonly slowAppliers: readonly Host[];
-  /** Hosts whose core does not hear what the two have done. */
+  /** Hosts whose disk and state machine responses are delayed. */
   readonly slowAnswers: readonly Host[];
-  /** Hosts that hear the others, but are not heard. */
+  /** Hosts that can receive but not send. */
   readonly mute?: readonly Host[];
-  /** Hosts that are heard, but hear nobody. */
+  /** Hosts that can send but not receive. */
   readonly deaf?: readonly Host[];
 }
 
 const roundsMax = [5, 15, 30] as const;
 
-/** Chooses what comes next: mostly anything, sometimes a plot of several scenes that chance alone would hardly ever write. */
+/** Chooses the next scene: usually at random, sometimes from a scripted sequence that is unlikely to occur by chance. */
 export class Director {
   readonly #dice: Dice;
   readonly #hosts: readonly Host[];
   /** Leaders trust leases. */
   readonly #hasLeases: boolean;
   #plot: Scene[] = [];
-  /** They change rarely, so that others go on meanwhile. */
+  /** Changed rarely, so that the other hosts get ahead. */
   #slowDisks: readonly Host[] = [];
   #slowAppliers: readonly Host[] = [];
   #slowAnswers: readonly Host[] = [];
@@ -69,7 +69,7 @@ export class Director {
     return { sides, falls, rounds, ...flow, ...slow };
   }
 
-  /** Nobody, anybody, or a leader with at most one friend. */
+  /** No host, random hosts, or a leader with at most one follower. */
   #findOutsiders(): readonly Host[] {
     const dice = this.#dice;
     const leader = this.#hosts.find(({ node }) => node.role === 'leader') ?? dice.pick(this.#hosts);
@@ -77,9 +77,8 @@ export class Director {
   }
 
   /**
-   * Two take turns: each is elected without the other, and is then cut off with one friend while it writes. This leaves
-   * entries of several terms on several disks, none of them decided (figure 8 of the Raft paper), and a friend whose
-   * log is replaced again and again.
+   * Two hosts are elected in turn, and each is then isolated with one follower while it writes. This leaves uncommitted
+   * entries of several terms on several disks (figure 8 of the Raft paper), and repeatedly overwrites the follower's log.
    */
   #planRivalry(): Scene[] {
     const dice = this.#dice;
@@ -95,7 +94,7 @@ export class Director {
     }).flat();
   }
 
-  /** A leader is elected before its own disk knows of it, falls, and wants to lead again. */
+  /** A leader is elected before its vote is durable, crashes, and campaigns again. */
   #planRelapse(): Scene[] {
     const dice = this.#dice;
     const [leader, friend] = this.#hosts.toSorted(() => dice.random() - 0.5) as [Host, Host];
@@ -108,8 +107,8 @@ export class Director {
   }
 
   /**
-   * A leader with a lease loses the others just when they are about to choose the next one: as soon as they may, or
-   * sooner if they have forgotten what they promised.
+   * Isolates a leader that holds a lease just before the others elect a new one: at expiry, or earlier if they have
+   * forgotten the lease.
    */
   #planLease(): Scene[] {
     const dice = this.#dice;

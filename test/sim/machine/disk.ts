@@ -73,7 +73,7 @@ function overwrite(content: Buffer, position: number, data: Uint8Array): Buffer 
 
 type Names = Map<string, Inode>;
 
-/** The files of one machine. A sync makes content safe, a sync of the folder makes names safe, and nothing else does. */
+/** The files of one machine. A sync makes content safe, a sync of the directory makes names safe, and nothing else does. */
 export class Disk {
   /** No write may make a file larger. */
   isFull = false;

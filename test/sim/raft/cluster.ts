@@ -16,10 +16,10 @@ export interface ClusterOptions {
   readonly listener?: Listener;
 }
 
-/** After this long a removal has happened or was given up. */
+/** A removal completes or is abandoned within this time. */
 const removalMs = 15_000;
 
-/** Managers, their clients, and those who watch them. */
+/** Managers, their clients and their observers. */
 export class ManagerCluster {
   readonly world: World;
   readonly network: Network;
@@ -27,9 +27,9 @@ export class ManagerCluster {
   readonly managers: readonly Manager[];
   readonly clients: Clients;
   violation: Violation | undefined;
-  /** When somebody was last told to leave; it may take long to happen. */
+  /** When the latest removal was requested. It may complete much later. */
   removalAskedAtMs = -Infinity;
-  /** Told whenever a vote is given, before it leaves. */
+  /** Called before a granted vote is sent. */
   onVote: () => void = () => undefined;
   /** Raft ids of those that have stopped, while their process is still there. */
   readonly retired = new Set<number>();
@@ -87,7 +87,7 @@ export class ManagerCluster {
       this.report(new Violation('everything converges', 'the cluster never reached full membership'));
   }
 
-  /** Somebody who starts what is down and replaces what is beyond help, like the agents of real managers. */
+  /** Restarts stopped managers and replaces unrecoverable ones, as agents do. */
   #tend(): void {
     const { world } = this;
     for (const manager of this.managers) {
@@ -113,16 +113,13 @@ export class ManagerCluster {
     return leading.toSorted((a, b) => (b.status()?.term ?? 0) - (a.status()?.term ?? 0))[0];
   }
 
-  /**
-   * Two members gone at once may take what only they had, or the quorum: then nobody can keep any promise. Of one or
-   * two, one is too many.
-   */
+  /** Losing two members at once can lose entries or the quorum, which voids Raft's guarantees. So does losing one of one or two. */
   get mayLoseMember(): boolean {
     const isQuiet = this.world.nowMs > this.removalAskedAtMs + removalMs;
     return this.managers.length > 2 && isQuiet && this.isSettled && this.#isVoteKnown;
   }
 
-  /** Who does not know yet that a third one votes cannot do without the second. */
+  /** A member that does not know of the third voter yet still needs the second for a quorum. */
   get #isVoteKnown(): boolean {
     const isComplete = ({ members }: RaftStatus): boolean =>
       members.length === this.managers.length && members.every(({ voter }) => voter);
@@ -132,21 +129,21 @@ export class ManagerCluster {
     });
   }
 
-  /** Everybody is a member, has a vote, and holds what the leader holds. */
+  /** All managers are voters and have caught up with the leader. */
   get isSettled(): boolean {
     const status = this.leader()?.status();
     if (status === undefined || status.members.length !== this.managers.length) return false;
-    // The leader takes a moment to notice that somebody is gone; the world knows at once.
+    // The simulation knows of a failure before the leader detects it.
     if (this.managers.some((manager) => manager.isCorrupt || manager.status() === undefined)) return false;
     const isGood = ({ voter, progress }: (typeof status.members)[number]): boolean =>
       voter && progress?.state === 'replicate' && progress.reachable && progress.match >= status.committed;
     const addresses = new Set(this.managers.map(({ address }) => address));
     if (status.members.some(({ address }) => !addresses.has(address))) return false;
-    // The leader, too: others can decide what its own disk does not hold yet.
+    // This includes the leader, because followers can commit entries that are not on its disk yet.
     return status.members.every(isGood);
   }
 
-  /** Everything is repaired; then all must come to the same state, and writes must work. */
+  /** Removes all faults. The members must then converge and accept writes. */
   async heal(): Promise<void> {
     const { world, network } = this;
     world.tell('world', 'everything heals');
@@ -173,7 +170,7 @@ export class ManagerCluster {
     this.clients.check();
   }
 
-  /** Whatever a member was asked, it has to say something in the end. */
+  /** Every request must eventually settle. */
   checkAnswers(process?: SimProcess): void {
     const forgotten = this.clients.findForgotten(process);
     if (forgotten === undefined) return;

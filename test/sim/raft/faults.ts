@@ -2,7 +2,7 @@ import type { Line } from '../machine/network.ts';
 import type { ManagerCluster } from './cluster.ts';
 import type { Manager } from './manager.ts';
 
-/** Does one bad thing and says what, or `undefined` if this is no time for it. */
+/** Injects a fault and describes it, or returns `undefined` if it does not apply now. */
 export type Fault = (cluster: ManagerCluster, victim: Manager) => string | undefined;
 
 /** Mostly short, sometimes long enough for elections and snapshots. */
@@ -31,7 +31,7 @@ function cut(cluster: ManagerCluster, lines: readonly Line[]): number {
   return ms;
 }
 
-/** Both directions between each of one side and each of the other. */
+/** All links between the two groups, in both directions. */
 function linesBetween({ network }: ManagerCluster, some: readonly Manager[], others: readonly Manager[]): Line[] {
   return some.flatMap((a) =>
     others.flatMap((b) => [network.line(a.machine, b.machine), network.line(b.machine, a.machine)]),
@@ -42,7 +42,7 @@ function others(cluster: ManagerCluster, victim: Manager): Manager[] {
   return cluster.managers.filter((manager) => manager !== victim);
 }
 
-/** Asks the leader for something; what it answers does not matter. */
+/** Sends a request to the leader and ignores the result. */
 function ask(
   { world }: ManagerCluster,
   manager: Manager | undefined,
@@ -53,7 +53,7 @@ function ask(
   return true;
 }
 
-/** Many writes at once that nobody waits for, some of them larger than a file of the log. */
+/** Starts many writes without awaiting them, some larger than a log segment. */
 function writeLonely(cluster: ManagerCluster, leader: Manager): void {
   const { world } = cluster;
   ask(cluster, leader, async ({ program }) => {
@@ -69,7 +69,7 @@ export const faults = {
 
   powerOff: (cluster, victim) => stop(cluster, victim, 'powerOff'),
 
-  /** As when somebody restarts the service. Its process lives on for a moment: nothing may be left open then, and nothing may go on. */
+  /** A graceful restart. The process stays alive briefly, to detect leaked handles and background work. */
   retire(cluster, victim) {
     const { process, program } = victim;
     if (process === undefined || program === undefined) return undefined;
@@ -93,7 +93,7 @@ export const faults = {
 
   /** One power line for all. */
   blackout(cluster) {
-    // Rarely: nothing else happens in the dark.
+    // Kept rare, because a blackout exercises nothing else.
     if (cluster.world.chance(0.7)) return undefined;
     for (const manager of cluster.managers) {
       cluster.keepDown(manager, cluster.world.between(0, 1500));
@@ -178,14 +178,14 @@ export const faults = {
     return `the disk of ${name} is full ${seconds(ms)}`;
   },
 
-  /** The date jumps, as when somebody sets it; the time that timers count goes on. */
+  /** Steps the wall clock. The monotonic clock is unaffected. */
   clockJump({ world }, { machine }) {
     const ms = world.between(-1, 1) * (world.pick([2000, 60_000, 3_600_000]) ?? 0);
     machine.clockOffsetMs = ms;
     return `the clock of ${machine.name} is now ${(ms / 1000).toFixed(1)} s off`;
   },
 
-  /** Only when nothing else is missing: two lost disks may take what only they had. */
+  /** Only in an otherwise intact cluster: two lost disks could hold the only copies of an entry. */
   loseDisk(cluster, victim) {
     if (!cluster.mayLoseMember) return undefined;
     victim.replace();
@@ -201,7 +201,7 @@ export const faults = {
     return `on ${victim.machine.name} a bit of ${place} flips while it is off`;
   },
 
-  /** Whoever reads that place may notice; at the latest the next start does. Others may need it before. */
+  /** The corruption is detected by a read, possibly for a lagging peer, or else at the next start. */
   rotAtWork(cluster, victim) {
     const { world } = cluster;
     const { machine, process } = victim;
@@ -215,8 +215,8 @@ export const faults = {
   },
 
   /**
-   * Leaves entries of several terms on several disks, none of them decided: a leader writes what nobody hears, and
-   * falls (figure 8 of the Raft paper is the best known of the traps that this leads to).
+   * Leaves uncommitted entries of several terms on several disks: an isolated leader writes, then crashes. See figure 8 of
+   * the Raft paper.
    */
   loneWriter(cluster) {
     const { world } = cluster;
@@ -236,7 +236,7 @@ export const faults = {
     return `${leader.machine.name} replicates to ${heard?.machine.name ?? 'nobody'} and crashes after ${ms.toFixed(0)} ms`;
   },
 
-  /** Somebody votes and loses power before anything comes of it; then one who heard nothing of that asks for the same term. */
+  /** A member votes and loses power. Then another candidate requests its vote for the same term. */
   ballot(cluster, victim) {
     const { world } = cluster;
     const leader = cluster.leader();
@@ -278,7 +278,7 @@ export const faults = {
       : undefined;
   },
 
-  /** A leader is cut off while it writes; the others go on until it needs a snapshot, and let it lead again as soon as it has that. */
+  /** Isolates a writing leader until it needs a snapshot, and returns leadership to it right after it has installed one. */
   comeBack(cluster) {
     const { world } = cluster;
     const old = cluster.leader();
@@ -316,19 +316,19 @@ export const faults = {
     return asked ? `${victim.machine.name} is to leave the cluster` : undefined;
   },
 
-  /** Somebody gives a dead member up. It may come back. */
+  /** Removes a dead member, which may return later. */
   expel(cluster, victim) {
     const members = cluster.leader()?.status()?.members;
     const raftId = members?.find(({ nodeId }) => nodeId === victim.machine.name)?.raftId;
     if (victim.isRunning || raftId === undefined || cluster.managers.length < 3) return undefined;
-    // With one that will soon be lost, the others may be too few without this one.
+    // A corrupt member will soon fail, so this removal could cost the quorum.
     if (cluster.managers.some(({ isCorrupt }) => isCorrupt)) return undefined;
     cluster.removalAskedAtMs = cluster.world.nowMs;
     const asked = ask(cluster, cluster.leader(), async ({ program }) => program?.raft.remove(raftId, { force: true }));
     return asked ? `${victim.machine.name} is abandoned` : undefined;
   },
 
-  /** One at a time: if all moved at once, nobody could find anybody. */
+  /** One at a time: if all addresses changed at once, the members could not find each other. */
   move(cluster, victim) {
     if (!cluster.isSettled) return undefined;
     const told = stop(cluster, victim, 'kill');
@@ -337,8 +337,8 @@ export const faults = {
   },
 
   /**
-   * Most managers are lost for good, and one goes on alone. It has all that was committed, so nothing may be lost. One
-   * of the others comes back all the same: nobody may listen to it, and all have to join anew.
+   * Recovers from a survivor that has every committed entry, so nothing may be lost. One former member returns and must be
+   * refused; all must rejoin.
    */
   recover(cluster, victim) {
     if (!cluster.mayLoseMember) return undefined;
@@ -353,7 +353,7 @@ export const faults = {
 
 export type FaultName = keyof typeof faults;
 
-/** Those named, or those that chance likes. */
+/** The named faults, or a random selection. */
 export function chooseFaults(
   only: readonly FaultName[] | undefined,
   isLikely: (name: FaultName) => boolean,

@@ -1,9 +1,9 @@
 /**
- * An order that exists is found after some hundred. With many operations of unknown outcome nobody can try all: then
- * there is no verdict.
+ * A valid order usually takes a few hundred states. Many unknown outcomes make the search infeasible, and it ends without a
+ * verdict.
  */
 const statesMax = 100_000;
-/** In place of all values that nobody ever asked about. */
+/** Represents all values that no operation observed. */
 const anyOther = 'any other';
 
 /** One operation of a client on one register. */
@@ -12,14 +12,14 @@ export interface Operation {
   readonly client: string;
   readonly value: string;
   readonly expected: string;
-  /** Places in one order of all calls and answers. `answeredAt` is Infinity if nobody knows what became of it. */
+  /** Positions in the total order of calls and responses. `answeredAt` is Infinity if the outcome is unknown. */
   readonly calledAt: number;
   answeredAt: number;
   /** Of a swap that was answered. */
   swapped?: boolean;
 }
 
-/** What a register holds after the operation, or `undefined` if the operation cannot have come at this point. */
+/** The register's value after the operation, or `undefined` if the operation is impossible in this state. */
 function step(value: string, operation: Operation): string | undefined {
   if (operation.kind === 'write') return operation.value;
   if (operation.kind === 'read') return operation.value === value ? value : undefined;
@@ -31,19 +31,16 @@ function step(value: string, operation: Operation): string | undefined {
 const isUnknown = ({ answeredAt }: Operation): boolean => answeredAt === Infinity;
 
 /**
- * Whether the operations on one register can be put into an order that explains all answers and in which nothing comes
- * before its call or after its answer. Operations of unknown outcome may come at any time after their call, or never.
+ * Whether a register's operations have a sequential order that explains all responses, with each between its call and its
+ * response. An operation with an unknown outcome may take effect at any time after its call, or never.
  */
 export function isLinearizable(operations: readonly Operation[]): boolean {
-  // An unknown read says nothing.
+  // A read without a response constrains nothing.
   const all = operations.filter((operation) => operation.kind !== 'read' || !isUnknown(operation));
   return hasOrder(withoutIdleSwaps(all)) === true || hasOrder(all) !== false;
 }
 
-/**
- * Leaves out swaps of unknown outcome whose result nobody ever saw. An order hardly ever needs them, and each doubles
- * what there is to try.
- */
+/** Drops swaps with an unknown outcome whose value was never observed. They are rarely needed, and each doubles the search space. */
 function withoutIdleSwaps(operations: readonly Operation[]): readonly Operation[] {
   const isIdle = (operation: Operation): boolean => operation.kind === 'swap' && isUnknown(operation);
   let kept = operations.filter((operation) => !isIdle(operation));
@@ -61,7 +58,7 @@ function askedValues(operations: readonly Operation[]): ReadonlySet<string> {
   );
 }
 
-/** The search of Wing and Gong, with Lowe's memory of what was tried. `undefined`: it took too long. */
+/** Wing and Gong's search with Lowe's memoization. Returns `undefined` at the state limit. */
 function hasOrder(operations: readonly Operation[]): boolean | undefined {
   const asked = askedValues(operations);
   const isHidden = (operation: Operation): boolean =>
@@ -69,7 +66,7 @@ function hasOrder(operations: readonly Operation[]): boolean | undefined {
   const ordered = operations
     .toSorted((a, b) => a.calledAt - b.calledAt)
     .map((operation) => (isHidden(operation) ? { ...operation, value: anyOther } : operation));
-  // Those that were answered first: what nobody heard of may never have come.
+  // Try completed operations first, because the others may never have taken effect.
   const order = [...ordered.entries()].toSorted(([, a], [, b]) => Number(isUnknown(a)) - Number(isUnknown(b)));
   const tried = new Set<string>();
   const search = (done: bigint, value: string): boolean => {
@@ -86,9 +83,9 @@ function hasOrder(operations: readonly Operation[]): boolean | undefined {
       const bit = 1n << BigInt(at);
       if (operation.calledAt > firstAnswer || (done & bit) !== 0n) continue;
       const next = step(value, operation);
-      // What changes nothing and was never answered need not come.
+      // Skip no-ops with an unknown outcome.
       if (next === undefined || (next === value && isUnknown(operation))) continue;
-      // All hidden ones do the same, and the first has the most time for it.
+      // Unobserved writes are equivalent, and the earliest has the widest window.
       if (next === anyOther && hasTriedHidden) continue;
       if (search(done | bit, next)) return true;
       hasTriedHidden ||= next === anyOther;

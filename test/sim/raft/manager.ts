@@ -16,14 +16,14 @@ import type { Registers } from './registers.ts';
 import type { HashedState } from './witnessed.ts';
 import { Witnessed } from './witnessed.ts';
 
-/** What runs in a manager's process. */
+/** The program in a manager's process. */
 export interface Program {
   readonly raft: RaftNode;
   readonly registers: Registers;
   readonly services: Implementations;
 }
 
-/** What a program is given: everything for `openRaft` but the state machine, and who watches that. */
+/** The options for `openRaft` except the state machine, plus its observer. */
 export interface ProgramContext {
   readonly options: Omit<RaftOptions, 'stateMachine'>;
   /** The host's keyring, which outlasts the process; empty without encryption. */
@@ -38,7 +38,7 @@ export interface ManagerOptions {
   readonly boot: (life: ProgramContext) => Promise<Program>;
 }
 
-/** Small, so that logs and snapshots change often, and that news come in pieces. */
+/** Small limits force frequent segments and snapshots, and split replication into many messages. */
 const tuning = {
   segmentBytes: 8 * 1024,
   cacheBytes: 2 * 1024,
@@ -49,7 +49,7 @@ const tuning = {
 
 const directory = '/raft';
 
-/** A host that a manager runs on, in one life after the other. */
+/** A manager's host, across process restarts. */
 export class Manager {
   readonly machine: Machine;
   process: SimProcess | undefined;
@@ -58,7 +58,7 @@ export class Manager {
   readonly #options: ManagerOptions;
   /** Its disk is damaged: then it should refuse to start. */
   isCorrupt = false;
-  /** The others are lost for good: before it starts again, it is made the only member. */
+  /** Recover as the only member before the next start. */
   isSurvivor = false;
   readonly #dataKeys: string[] = [];
   #port = 2377;
@@ -74,12 +74,12 @@ export class Manager {
     return `${this.machine.address}:${this.#port}`;
   }
 
-  /** From its next start on it is reached elsewhere. */
+  /** Changes the address from the next start. */
   move(): void {
     this.#port += 1;
   }
 
-  /** Tells members apart that ran on this machine. */
+  /** Distinguishes the successive members on this machine. */
   get member(): string {
     return `${this.machine.name}, disk ${this.#disks}`;
   }
@@ -94,7 +94,7 @@ export class Manager {
     return program && this.process?.run(() => program.raft.status());
   }
 
-  /** The very first one makes the cluster, others join it; who was a member goes on. */
+  /** The first manager bootstraps, new ones join, and existing members restart. */
   start(peers: readonly string[]): void {
     const { machine, boot } = this.#options;
     const process = machine.start(machine.name);
@@ -106,7 +106,7 @@ export class Manager {
       boot(this.#makeLife(process, start)).then(
         (program) => {
           this.program = program;
-          // All that is on the disk was read and found whole: the damage did not matter.
+          // The disk was read without error, so the corruption was harmless.
           this.isCorrupt = false;
           machine.network.listen(this.address, process, program.services);
         },
@@ -115,7 +115,7 @@ export class Manager {
     });
   }
 
-  /** What an operator does. If it is interrupted, it is done again. */
+  /** Simulates an operator's recovery, which is repeated if interrupted. */
   #recover(process: SimProcess): void {
     const { machine } = this;
     process.run(() => {
@@ -158,7 +158,7 @@ export class Manager {
     const { machine, report } = this.#options;
     machine.world.tell(machine.name, `did not start: ${String(error)}`);
     if (this.isCorrupt) this.replace();
-    // No place in the cluster yet, or no room: it tries again. Everything else is damage that nobody did.
+    // A failed join or a full disk is retried. Corruption that was not injected is a bug.
     else if (toAppError(error).code === 'failedPrecondition') {
       report(new Violation('members start', `${machine.name}: ${String(error)}`));
     }

@@ -23,7 +23,7 @@ const quick = (disk: Disk): number => disk.quickMs;
 
 export class SimFileHandle {
   readonly #path: string;
-  /** `undefined`: a folder. */
+  /** `undefined`: a directory. */
   readonly #inode: Inode | undefined;
   readonly #syncsWrites: boolean;
 
