@@ -21,9 +21,18 @@ export function snapshotCommand(context: Context): Command {
     });
 }
 
+/** Retries across an election, until the first chunk has arrived. */
 export async function* fetchSnapshot(context: Context): AsyncGenerator<Uint8Array> {
-  const { api, signal } = await context.control();
-  for await (const { data } of api.snapshot({}, { signal })) yield data;
+  const control = await context.control();
+  const { first, chunks } = await control.call(async (api, options) => {
+    const stream = api.snapshot({}, options)[Symbol.asyncIterator]();
+    return { chunks: stream, first: await stream.next() };
+  });
+  try {
+    for (let next = first; next.done !== true; next = await chunks.next()) yield next.value.data;
+  } finally {
+    await chunks.return?.();
+  }
 }
 
 export async function saveSnapshot(
