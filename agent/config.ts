@@ -117,7 +117,7 @@ export const schema = z.strictObject({
         .number()
         .positive()
         .default(168)
-        .describe('How long they are kept while there is enough space.'),
+        .describe('How long unused images and build cache are kept while there is enough space.'),
     })
     .default({ collectImages: true, unusedImageHours: 168 })
     .describe('Disk pressure and image collection.'),

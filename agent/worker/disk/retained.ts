@@ -18,7 +18,7 @@ export function retainedImages(managers: () => readonly string[], credentials: (
         client.close();
       }
     }
-    throw new AppError('unavailable', 'no manager can tell which images are still needed', cause);
+    throw new AppError('unavailable', 'cannot get the list of required images from any manager', cause);
   };
   return (allowStale, signal) => (allowStale ? ask(false, signal).catch(() => ask(true, signal)) : ask(false, signal));
 }
