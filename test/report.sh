@@ -19,6 +19,12 @@ record() {
   return 1
 }
 
+flaky=()
+mark_flaky() {
+  flaky+=("$1")
+  sed -i "/^$1 /d" "$logs/results"
+}
+
 save_host_logs() {
   local directory
   for directory in "/var/tmp/tallship-lab/$TALLSHIP_TEST_LAB"/h*/log; do
@@ -34,12 +40,13 @@ summarize() {
   for name in $failures; do
     [ ! -d "$logs/$name" ] || tail -n 30 "$logs/$name"/*/agent.log
   done
-  for name in $failures; do
+  for name in "${flaky[@]}" $failures; do
     echo "--- $name"
     sed -n '/^✖ failing tests:/,$p' "$logs/$name.log" | grep -v '^ *at .*node:' || tail -n 100 "$logs/$name.log"
   done
   awk -v ms=$((SECONDS * 1000)) '{ all += $2; passed += $3; failed += $4; skipped += $5 } END {
     printf "\nℹ tests %d\nℹ suites 0\nℹ pass %d\nℹ fail %d\nℹ cancelled 0\nℹ skipped %d\nℹ todo 0\nℹ duration_ms %d\n", all, passed, failed, skipped, ms
   }' "$logs/results"
+  [ ${#flaky[@]} = 0 ] || echo "FLAKY, passed only on a second run: ${flaky[*]}"
   [ -z "$failures" ] || { echo "failed: $failures (full output in $logs)"; return 1; }
 }
