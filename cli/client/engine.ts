@@ -21,6 +21,8 @@ export interface EngineRequest {
 export interface Dialer {
   /** Opens a fresh byte stream to the API. */
   dial(): Duplex | Promise<Duplex>;
+  /** Repeats a request for as long as it is refused before it reaches the host. */
+  readonly retry?: <T>(send: () => Promise<T>) => Promise<T>;
   /** Names the other end in errors. */
   readonly name: string;
 }
@@ -68,6 +70,15 @@ export class Engine {
   }
 
   async #send(method: string, path: string, request: EngineRequest, extra: Record<string, string>): Promise<Answer> {
+    const send = (): Promise<Answer> => this.#sendOnce(method, path, request, extra);
+    const { retry } = this.#dialer;
+    // A stream cannot be sent twice.
+    const answer = await (retry === undefined || request.stream !== undefined ? send() : retry(send));
+    if ((answer.response.statusCode ?? 500) >= 400) throw await errorOf(answer.response);
+    return answer;
+  }
+
+  #sendOnce(method: string, path: string, request: EngineRequest, extra: Record<string, string>): Promise<Answer> {
     const body = request.body === undefined ? undefined : JSON.stringify(request.body);
     const headers = {
       host: 'tallship',
@@ -103,9 +114,7 @@ export class Engine {
       sent.flushHeaders();
       request.stream.on('error', (error) => sent.destroy(unreadable(error))).pipe(sent);
     }
-    const answer = await promise;
-    if ((answer.response.statusCode ?? 500) >= 400) throw await errorOf(answer.response);
-    return answer;
+    return promise;
   }
 
   #unreachable(error: Error): AppError {
