@@ -12,6 +12,7 @@ import {
   listTasks,
   onHost,
   openOwnCluster,
+  tolerateStalls,
   replicasOf,
   tsctl,
 } from './cluster.ts';
@@ -70,6 +71,7 @@ function step(name: string, run: () => Promise<void>): void {
 describe('a single-host Compose project on three hosts', { skip }, () => {
   before(async () => {
     cluster = await openOwnCluster('project', { hostCount: 3, managerCount: 3 });
+    await tolerateStalls(cluster);
     await Promise.all(officialImages(traefik ?? '').map((image) => pushImage(cluster.lab, image)));
     await onHost(cluster, 'h1', ['cp', '-r', join(import.meta.dirname, 'compose-project/project'), project]);
   });

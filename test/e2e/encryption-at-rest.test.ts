@@ -9,6 +9,7 @@ import {
   listNodes,
   onHost,
   openOwnCluster,
+  tolerateStalls,
   waitLimitMs,
   type Cluster,
 } from './cluster.ts';
@@ -38,6 +39,7 @@ function hasRotated(host: string): Promise<void> {
 describe('encryption at rest', () => {
   before(async () => {
     cluster = await openOwnCluster('rest', { hostCount: 4, managerCount: 3 });
+    await tolerateStalls(cluster);
     await pushImage(cluster.lab, { name: 'idle:1', programs: [], command: ['sleep', '3600'] });
     await shell(
       'h1',
@@ -78,7 +80,7 @@ describe('encryption at rest', () => {
   });
 
   it('stays unlocked when the agent restarts, as in an upgrade', async () => {
-    await shell('h3', `sed -i '1s/{/{ "snapshots": { "intervalHours": 0.0003 },/' /etc/tallship/agent.yaml`);
+    await shell('h3', `sed -i '1s/{/{ "snapshots": { "intervalHours": 0.002 },/' /etc/tallship/agent.yaml`);
     await killAgent(cluster, 'h3');
     await eventually('h3 takes a snapshot', async () => (await shell('h3', 'ls snapshots/*/*.snapshot')) !== '');
   });

@@ -6,7 +6,18 @@ import { after, before, describe, it } from 'node:test';
 import { down, mainAddress } from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
-import { converged, deploy, eventually, fetchOn, inTask, killAgent, onHost, openOwnCluster, tsctl } from './cluster.ts';
+import {
+  converged,
+  deploy,
+  eventually,
+  fetchOn,
+  inTask,
+  killAgent,
+  onHost,
+  openOwnCluster,
+  tolerateStalls,
+  tsctl,
+} from './cluster.ts';
 import type { Cluster } from './cluster.ts';
 
 const deployDirectory = join(import.meta.dirname, '../../deploy');
@@ -41,6 +52,7 @@ async function startPrometheus(): Promise<void> {
 describe('metrics', { skip: skipUnless(findProgram('prometheus'), 'prometheus is not installed') }, () => {
   before(async () => {
     cluster = await openOwnCluster('metrics', { hostCount: 2, managerCount: 1 });
+    await tolerateStalls(cluster);
     const enable = async (host: string): Promise<void> => {
       assert.equal(await scrape(host), '', 'the port is closed by default');
       await onHost(cluster, host, ['sed', '-i', '1s/{/{ "metricsAddress": ":9323",/', '/etc/tallship/agent.yaml']);

@@ -4,7 +4,16 @@ import { after, before, describe, it } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
-import { deploy, eventually, killAgent, onHost, openOwnCluster, tsctl, waitLimitMs } from './cluster.ts';
+import {
+  deploy,
+  eventually,
+  killAgent,
+  onHost,
+  openOwnCluster,
+  tolerateStalls,
+  tsctl,
+  waitLimitMs,
+} from './cluster.ts';
 import type { Cluster } from './cluster.ts';
 
 /* Two hosts on different sides of the router. Faults and open connections are in agent/network/wireguard/tunnel.test.ts. */
@@ -43,6 +52,7 @@ async function readablePaths(): Promise<string[]> {
 describe('network encryption', { skip }, () => {
   before(async () => {
     cluster = await openOwnCluster('wireguard', { hostCount: 2, managerCount: 1 });
+    await tolerateStalls(cluster);
     const command = ['busybox', 'httpd', '-f', '-p', '80', '-h', '/www'];
     await pushImage(cluster.lab, {
       name: 'test/box:1',

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { execResult, routerName, type RunResult } from '../../deploy/lab/index.ts';
-import { eventually, killAgent, onHost, waitLimitMs, type Cluster } from './cluster.ts';
+import { killAgent, onHost, waitLimitMs, type Cluster } from './cluster.ts';
 
 /** Sets up an ordinary user on the lab's router, who can log in to some hosts over SSH. Each host has its own /run and /etc. */
 
@@ -32,7 +32,7 @@ const startSshd = `
 
 /** Runs a shell script as alice, in her home directory. Her group is the hosts' socket group. */
 export function asUser(cluster: Cluster, script: string, host = routerName, group = 'users'): Promise<RunResult> {
-  const user = ['setpriv', '--reuid', uid, '--regid', group, '--clear-groups'];
+  const user = ['nice', '-n', '15', 'setpriv', '--reuid', uid, '--regid', group, '--clear-groups'];
   const shell = ['sh', '-ec', `export HOME=${base}/home PATH=${base}/programs/${bin}:$PATH; cd; ${script}`];
   return execResult(cluster.lab, host, [...user, ...shell], { timeoutMs: waitLimitMs });
 }
@@ -47,10 +47,7 @@ export async function setUpSsh(cluster: Cluster, hosts: readonly string[]): Prom
     const hostKey = await run(host, addUser + startSshd, key.stdout);
     await run(routerName, `cat >>${base}/home/.ssh/known_hosts`, `${host} ${hostKey.trim()}\n`);
     await run(host, `sed -i.saved '1s|{|{ "socketGroup": "users",|' /etc/tallship/agent.yaml`);
-    const managerSocket = (): Promise<string> => run(host, 'stat -c %z /run/tallship/manager.sock');
-    const old = await managerSocket();
     await killAgent(cluster, host);
-    await eventually(`the new manager on ${host} listens`, async () => (await managerSocket()) !== old);
     await run(host, 'mv /etc/tallship/agent.yaml.saved /etc/tallship/agent.yaml');
   }
 }
