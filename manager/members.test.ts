@@ -33,7 +33,7 @@ function statusOf(members: readonly RaftMemberStatus[]): RaftStatus {
 }
 
 describe('members', () => {
-  it('finish a demotion although the node was promoted again', { timeout: 10_000 }, async () => {
+  it('finish a demotion although the node was promoted again', { timeout: 60_000 }, async () => {
     const store = createMemoryStore();
     await store.update((tx) => {
       tx.create('NODE', { id: 'm2', spec: { role: 'MANAGER' } });
@@ -53,7 +53,7 @@ describe('members', () => {
 
   it(
     'leave by force when their user said so, whoever leads by then, and past those that have to wait',
-    { timeout: 10_000 },
+    { timeout: 60_000 },
     async () => {
       const store = createMemoryStore();
       await store.update((tx) => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decode, encode } from 'dns-packet';
 import type { RecordType } from 'dns-packet';
-import fc from 'fast-check';
+import { fc } from '../../proto/testing/fast-check.ts';
 import type { NameSource } from '../network/index.ts';
 import { answerOwn, parseQuery, refuseName, reverseAddress } from './answer.ts';
 

@@ -25,6 +25,7 @@ if (inOwnMounts(import.meta.filename)) {
     runtime = await host.open();
     const container = runtime.get('survivor');
     assert.equal(container.status, 'running');
+    while ((await logText(runtime, container.id)) === '') await new Promise((resolve) => setTimeout(resolve, 5));
     assert.equal(await logText(runtime, container.id), 'up\n');
     assert.equal((await runtime.execCollect(container.id, { command: ['echo', 'hi'] })).output, 'hi\n');
     await runtime.stop(container.id, { signal: 'KILL' });
@@ -41,7 +42,6 @@ if (inOwnMounts(import.meta.filename)) {
     await Promise.all([runtime.start(plain.id), runtime.start(lasting.id)]);
     const pids = [plain, lasting].map(({ id }) => runtime.get(id).pid);
     await runtime.close();
-    for (const pid of pids) process.kill(pid, 'SIGTERM');
     for (const pid of pids) process.kill(pid, 'SIGKILL');
     for (const { id } of [plain, lasting]) {
       while (!existsSync(join(host.directory, 'run/exits', id))) await new Promise((resolve) => setTimeout(resolve, 5));

@@ -62,7 +62,8 @@ describe('Session', () => {
           // The first session loses a message: number 2 never comes.
           if (sessions === 1) await stream.write({ assignments: { sequence: 3 } });
         }
-        if (sessions === 2 && message.reports.length > 0 && heard.some(({ heartbeat }) => heartbeat !== undefined))
+        if (message.heartbeat !== undefined) await stream.write({ heartbeat: {} });
+        if (sessions >= 2 && message.reports.length > 0 && heard.some(({ heartbeat }) => heartbeat !== undefined))
           seen.resolve();
       }
     });

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '../../proto/testing/fast-check.ts';
 import { decodeMessage, encodeMessage } from './codec.ts';
 import { createMessage, type Entry, type Message } from './core/index.ts';
 import { decodeContent, encodeContent } from './snapshot-file.ts';

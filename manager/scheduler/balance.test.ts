@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '../../proto/testing/fast-check.ts';
 import type { TaskInput } from '../../proto/gen/tallship/v1/Task.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
 import { planMoves } from './balance.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '../testing/fast-check.ts';
 import { cidrAt, containsAddress, formatAddress, formatCidr, overlaps, parseAddress, parseCidr } from './index.ts';
 
 const cidr = (text: string): NonNullable<ReturnType<typeof parseCidr>> => {

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { after, before, describe, it } from 'node:test';
 import { connect as connectTls, type ConnectionOptions } from 'node:tls';
-import fc from 'fast-check';
+import { fc } from '../testing/fast-check.ts';
 import { createRoot, createSigningRequest, issueCertificate, type KeyAndCertificate } from './certificates.ts';
 import { directProtocol } from './direct.ts';
 import { decodeFailure, encodeFrame, FrameReader, type Frame } from './direct-frames.ts';

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import { runInThisContext } from 'node:vm';
-import fc from 'fast-check';
+import { fc } from './fast-check.ts';
 
 /** `TALLSHIP_FUZZ_SEED` and `TALLSHIP_FUZZ_RUNS` explore beyond the inputs that every test run checks. */
 const parameters = {
-  seed: Number(process.env['TALLSHIP_FUZZ_SEED'] ?? 1),
   numRuns: Number(process.env['TALLSHIP_FUZZ_RUNS'] ?? 200),
 };
 

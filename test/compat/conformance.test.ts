@@ -3,6 +3,7 @@ import { request } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { after, before, describe, it } from 'node:test';
 import * as z from 'zod';
+import { until } from '../../deploy/lab/index.ts';
 import { calls } from './api-calls.ts';
 import type { Call } from './api-calls.ts';
 import { operations, problemsOf } from './api-shapes.ts';
@@ -53,6 +54,19 @@ function remember(body: unknown, last: Map<string, string>): void {
   if (data?.Version !== undefined) last.set('version', `${data.Version.Index}`);
 }
 
+/** A new cluster changes in the background: its node reports in, which makes a new version, and tasks follow their service. */
+function askWhenSettled(socket: string, call: Call, last: Map<string, string>): Promise<Answer> {
+  return until(`${call.operation} has settled`, async () => {
+    const answer = await ask(socket, call, last);
+    const text = JSON.stringify(answer.body);
+    if (text === '[]' && ['GET /nodes', 'GET /tasks'].includes(call.operation)) return undefined;
+    if (!text.includes('update out of sequence')) return answer;
+    const inspect = { operation: `GET ${call.path?.replace(/\/update.*/, '')}`, status: 200 };
+    remember((await ask(socket, inspect, last)).body, last);
+    return undefined;
+  });
+}
+
 describe("Docker's reference of the Engine API", { skip: noClient }, () => {
   let hosts: DockerHosts;
   before(async () => (hosts = await openDockerHosts(1)));
@@ -63,7 +77,7 @@ describe("Docker's reference of the Engine API", { skip: noClient }, () => {
     const last = new Map<string, string>();
     const problems: string[] = [];
     for (const call of calls) {
-      const answer = await ask(socket, call, last);
+      const answer = await askWhenSettled(socket, call, last);
       remember(answer.body, last);
       const found = problemsOf(call.operation, answer);
       if (answer.status !== call.status) found.unshift(`status ${answer.status}: ${JSON.stringify(answer.body)}`);

@@ -48,7 +48,7 @@ export const subjects: readonly Subject[] = [
     about: 'run: limits, namespaces, rights, files, and what else can be asked for',
     rows: [
       ['docker run --rm --cpus 0.5 --cpuset-cpus 0 box:1 grep Cpus_allowed_list /proc/self/status', /\s0$/],
-      ['docker run --rm --pids-limit 5 box:1 sh -c "for i in 1 2 3 4 5 6; do sleep 1 & done"', /can't fork/, 2],
+      ['docker run --rm --pids-limit 5 box:1 sh -c "for i in 1 2 3 4 5 6; do sleep 1000 & done"', /can't fork/, 2],
       ['docker run --rm --memory 16m --memory-swap 16m box:1 sh -c "tail /dev/zero"', /^(Killed)?$/, 137],
       [
         'docker run --rm --storage-opt size=20m box:1 dd if=/dev/zero of=/large bs=1M count=30',
@@ -110,10 +110,13 @@ export const subjects: readonly Subject[] = [
       ['docker run --rm --mount type=tmpfs,target=/x,tmpfs-size=1m box:1 df -k /x', /\s1024\s/],
       ['docker run --rm --restart always box:1 true', /conflicting options/i, 125],
       [
-        'docker run -d --name first -v /shared --expose 81 -P --stop-signal USR1 --stop-timeout 1 box:1 sh -c "trap \'exit 5\' USR1; touch /shared/f; while :; do sleep 0.1; done"',
+        'docker run -d --name first -v /shared --expose 81 -P --stop-signal USR1 --stop-timeout 60 box:1 sh -c "trap \'exit 5\' USR1; touch /shared/f; while :; do sleep 0.1; done"',
         new RegExp(`^${id}$`),
       ],
-      ['docker run --rm --volumes-from first -v /shared box:1 ls /shared', /^f$/],
+      [
+        'docker run --rm --volumes-from first -v /shared box:1 sh -c "until [ -e /shared/f ]; do sleep 0.1; done; ls /shared"',
+        /^f$/,
+      ],
       ["docker run --rm --pid container:first box:1 sh -c \"tr '\\0' ' ' </proc/1/cmdline\"", /^sh -c trap/],
       ['docker run --rm --link first:friend box:1 grep -c friend /etc/hosts', /^1$/],
       ['docker port first', /^81\/tcp -> 0\.0\.0\.0:\d+(\n81\/tcp -> (\[::\]|::):\d+)?$/],
@@ -183,7 +186,10 @@ export const subjects: readonly Subject[] = [
       ],
       ['docker wait seen', /^0$/],
       ['docker logs seen 2>/dev/null', /^one$/],
-      ['docker logs --tail 1 --timestamps seen', /^\d{4}-\d\d-\d\dT\S+Z two$/],
+      ['docker logs seen 2>&1 >/dev/null', /^two$/],
+      // The two streams are separate pipes, so either line may be logged last.
+      ['docker logs --tail 1 --timestamps seen', /^\d{4}-\d\d-\d\dT\S+Z (one|two)$/],
+      ['test "$(docker logs --tail 1 seen 2>&1)" = "$(docker logs seen 2>&1 | tail -n 1)"', /^$/],
       ['docker logs none', /No such container: none/, 1],
       ['docker diff seen', /^C \/tmp\nA \/tmp\/new$/],
       ['docker rm -v seen', /^seen$/],
@@ -293,7 +299,7 @@ export const subjects: readonly Subject[] = [
       ['docker volume inspect --format "{{.Name}} {{.Scope}}" data', /^data local$/],
       ['docker run --rm -v data:/d box:1 sh -c "echo kept >/d/f"', /^$/],
       [
-        'docker run --rm --mount type=volume,source=data,target=/d,readonly box:1 sh -c "cat /d/f; touch /d/g"',
+        'docker run --rm --mount type=volume,source=data,target=/d,readonly box:1 sh -c "cat /d/f; touch /d/g 2>&1"',
         /^kept\n.*Read-only file system$/,
         1,
       ],

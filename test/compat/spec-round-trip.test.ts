@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '../../proto/testing/fast-check.ts';
 import { dataSpec, nodeSpec } from '../../agent/engine-api/mapping/cluster.ts';
 import { overlay, type Json } from '../../agent/engine-api/mapping/mapping.ts';
 import { refuseKeys } from '../../agent/engine-api/refuse.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '../../../proto/testing/fast-check.ts';
 import { decodeConfChange, encodeConfChange, leaveJoint } from './conf-change-codec.ts';
 import type { ConfChange } from './types.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '../../../proto/testing/fast-check.ts';
 import { Inflights } from './inflights.ts';
 
 it('Inflights behaves like a plain queue, however it grows and wraps around', () => {

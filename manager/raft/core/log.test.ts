@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '../../../proto/testing/fast-check.ts';
 import { entriesSize } from './entry-size.ts';
 import { MemoryStorage } from './memory-storage.ts';
 import { RaftLog } from './log.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '../../../proto/testing/fast-check.ts';
 import { changeMembership, leaveJoint, parseConfState } from './membership.ts';
 import { emptyConfState } from './memory-storage.ts';
 import { jointVote } from './quorum.ts';

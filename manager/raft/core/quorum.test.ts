@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '../../../proto/testing/fast-check.ts';
 import { jointIndex, jointVote, majorityIndex, majorityVote } from './quorum.ts';
 
 const self = (value: number): number => value;

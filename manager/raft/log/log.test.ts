@@ -3,7 +3,7 @@ import { cp, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import fc from 'fast-check';
+import { fc } from '../../../proto/testing/fast-check.ts';
 import type { Entry } from '../core/index.ts';
 import { openLog } from './open-log.ts';
 import type { LogContents, LogRecord } from './record.ts';

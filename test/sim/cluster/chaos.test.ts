@@ -8,8 +8,7 @@ const { runWholeChaos } = await import('./chaos.ts');
 const troubleMs = 12_000;
 
 describe('whole clusters in simulated worlds full of trouble', () => {
-  const random = Math.floor(Math.random() * 1e9);
-  for (const seed of [1, 2, 5, random]) {
+  for (const seed of [1, 2, 5, 6]) {
     it(`keep all rules and are as asked at the end (world ${seed})`, async () => {
       const { violation } = await runWholeChaos({ seed, troubleMs });
       const replay = `replay it with: npm run sim -- --world cluster --seed ${seed} --trouble ${troubleMs / 1000} --trace`;

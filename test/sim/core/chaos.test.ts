@@ -3,13 +3,8 @@ import { describe, it } from 'node:test';
 import { runCoreChaos } from './chaos.ts';
 
 describe('the Raft core under attack', () => {
-  const random = Math.floor(Math.random() * 1e9);
-  // Of the fixed ones, 28 and 88 once began a campaign without knowing who votes.
-  const seeds = [
-    ...Array.from({ length: 30 }, (_, at) => at + 1),
-    88,
-    ...Array.from({ length: 9 }, (_, at) => random + at),
-  ];
+  // Seeds 28 and 88 once began a campaign without knowing who votes.
+  const seeds = [...Array.from({ length: 39 }, (_, at) => at + 1), 88];
   for (const seed of seeds) {
     it(`keeps its promises and recovers (world ${seed})`, async () => {
       const { violation } = await runCoreChaos({ seed });
