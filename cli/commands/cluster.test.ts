@@ -69,6 +69,15 @@ describe('tsctl cluster', () => {
     }
   });
 
+  it('waits for a leader before it saves a snapshot', async () => {
+    manager.behaviour.beforeCall = () => {
+      delete manager.behaviour.beforeCall;
+      throw new AppError('unavailable', 'the managers have no leader at the moment');
+    };
+    const file = join(manager.folder, 'late');
+    assert.equal((await tsctl(`cluster snapshot ${file}`)).out, `${file}: 8 bytes\n`);
+  });
+
   it('saves the state, and leaves no part of its keys when that fails', async () => {
     const file = join(manager.folder, 'saved');
     assert.equal((await tsctl(`cluster snapshot ${file}`)).out, `${file}: 8 bytes\n`);

@@ -199,6 +199,7 @@ export class FakeManager {
       AdoptVolume: async () => ({}),
       RotateToken: async () => this.all('CLUSTER')[0] ?? {},
       Snapshot: async function* snapshot() {
+        before('Snapshot');
         yield { data: Buffer.from('snapshot') };
         before('Snapshot ended');
       },
