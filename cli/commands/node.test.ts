@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { Duplex } from 'node:stream';
 import { after, before, describe, it } from 'node:test';
 import type { TunnelFrame } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
-import type { Duplex as RpcStream } from '../../proto/rpc/index.ts';
+import { AppError, type Duplex as RpcStream } from '../../proto/rpc/index.ts';
 import { FakeEngine } from '../testing/fake-engine.ts';
 import { FakeManager } from '../testing/fake-manager.ts';
 import { runTsctl, type Outcome } from '../testing/run-tsctl.ts';
@@ -99,6 +99,19 @@ describe('tsctl on other nodes', () => {
       assert.match(out, /^CONTAINER ID/);
     }
     assert.equal(engine.requests.length, 2);
+  });
+
+  it('waits out an election and the reconnection of a ready node, but not for a node that is down', async (t) => {
+    const notConnected = 'node is not connected; wait until it is ready';
+    const refusals = [notConnected, 'the managers have no leader at the moment', notConnected];
+    t.after(() => delete manager.behaviour.beforeCall);
+    manager.behaviour.beforeCall = (method) => {
+      const refusal = method === 'Tunnel' ? refusals.shift() : undefined;
+      if (refusal !== undefined) throw new AppError('unavailable', refusal);
+    };
+    assert.equal((await tsctl('ps --node n2')).err, `tsctl: ${notConnected}\n`);
+    const { code, err } = await tsctl('ps --node n1');
+    assert.deepEqual([code, err, refusals], [0, '', []]);
   });
 
   it('names an unreachable node', async () => {
