@@ -51,6 +51,7 @@ async function add(context: Context, destinations: readonly string[], flags: Add
   const candidates = await preflight(io, fleet, logins, { ...flags, layout, isManager: flags.role === 'manager' });
   refuseConflicts(candidates, layout.nodes);
   const notes: string[] = [];
+  const joined: Candidate[] = [];
   await withProgress(io, candidates, async (candidate, report) => {
     const { name, host, login } = candidate;
     const isNew = nodeIdOf(candidate.facts) === undefined;
@@ -70,14 +71,15 @@ async function add(context: Context, destinations: readonly string[], flags: Add
     const { spec, status } = await control.get('NODE', nodeId);
     const saved = sshContextOf(context);
     if (spec.role === 'MANAGER' && saved !== undefined) new ContextStore(io.env).save(withManager(saved, login));
-    if (isNew) notes.push(...(await tunnelWarnings(control, { ...candidate, facts })));
+    if (isNew) joined.push({ ...candidate, facts });
     report(`ready as ${spec.role.toLowerCase()} ${facts.hostname} (${status.address})`);
   });
-  for (const line of notes) note(io, line);
+  const warnings = await Promise.all(joined.map((candidate) => tunnelWarnings(control, candidate)));
+  for (const line of [...notes, ...warnings.flat()]) note(io, line);
   for (const { facts } of candidates) print(io, facts.hostname);
 }
 
-/** VXLAN can only be probed after the join: nodes accept it from members alone. */
+/** Tunnels can be probed only once all hosts have joined: nodes accept them from members alone. */
 async function tunnelWarnings(control: Control, { name, host, facts }: Candidate): Promise<string[]> {
   const { findings } = await examine(host, facts, await loadLayout(control), { isManager: false });
   const problems = findings.filter(({ check, status }) => check === 'reachability' && status !== 'ok');
