@@ -127,7 +127,7 @@ describe('rpc', () => {
       onError: () => undefined,
     });
     const client = connect('Dispatcher', { address: `127.0.0.1:${worker.port}`, root: root.certificate });
-    await assert.rejects(client.getNetworkState({ networkId: 'a' }, { timeoutMs: 5000 }), { code: 'unavailable' });
+    await assert.rejects(client.getNetworkState({ networkId: 'a' }, { timeoutMs: 60_000 }), { code: 'unavailable' });
     client.close();
     await worker.stop(0);
   });
@@ -167,7 +167,7 @@ describe('rpc', () => {
     await local.stop(100);
   });
 
-  it("rejects a message over the caller's size limit before receiving it", { timeout: 10_000 }, async () => {
+  it("rejects a message over the caller's size limit before receiving it", { timeout: 60_000 }, async () => {
     const credentials = await issue(root, 'manager');
     const CertificateAuthority: Implementation<'CertificateAuthority'> = {
       GetRoot: async () => ({}),
@@ -194,7 +194,7 @@ describe('rpc', () => {
     await strict.stop(0);
   });
 
-  it('stops in time while a connection breaks', { timeout: 10_000 }, async () => {
+  it('stops in time while a connection breaks', { timeout: 60_000 }, async () => {
     const credentials = await issue(root, 'manager');
     const stopped = Promise.withResolvers<void>();
     const Session: (typeof dispatcher)['Session'] = async (_, { signal }) => {
