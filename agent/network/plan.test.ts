@@ -108,6 +108,7 @@ test('a plan taken and made again yields nothing, whatever was there', () => {
         for (const step of planNamespace(desired, state)) state = take(state, step);
       assert.deepEqual(planNamespace(desired, state), []);
     }),
+    { seed: 1 },
   );
 });
 

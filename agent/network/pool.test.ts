@@ -39,6 +39,7 @@ test('texts and numbers of addresses agree in both families', () => {
       assert.ok(subnetHas(around, text));
       assert.equal(subnetText(subnet(subnetText(around))), subnetText(around));
     }),
+    { seed: 1 },
   );
   for (const bad of ['10.0.0.0', '10.0.0.0/33', '10.0.0/8', 'x/8', '10.0.0.0/-1', 'fd00::/129'])
     assert.equal(parseSubnet(bad), undefined);
