@@ -14,10 +14,12 @@ export async function testUpstream(
   name: string,
 ): Promise<ResolverTest['servers'][number]> {
   const packet = encode({ type: 'query', id: 1, flags: RECURSION_DESIRED, questions: [{ name, type: 'A' }] });
-  const answers = await Promise.all(
-    Array.from({ length: copies }, () => forwardQuery({ packet, transport: 'udp', server, namespace })),
-  );
-  const answer = answers.find((each) => each !== undefined);
+  const ask = async (): Promise<Buffer | undefined> => {
+    const queries = Array.from({ length: copies }, () => forwardQuery({ packet, transport: 'udp', server, namespace }));
+    return (await Promise.all(queries)).find((each) => each !== undefined);
+  };
+  // If the agent stalls, all copies time out before their answers are read.
+  const answer = (await ask()) ?? (await ask());
   if (answer === undefined) return { address: server.address };
   const code = answer.readUInt8(3) & 15;
   return { address: server.address, status: responseCodes[code] ?? `RCODE ${code}` };

@@ -6,6 +6,7 @@ import type { BurstOptions, BurstResult } from './burst.ts';
 import { checked } from './libc.ts';
 import { inNamespace } from './namespace.ts';
 import { addressBytes } from './netlink/index.ts';
+import { attachFilter } from './packet-tap.ts';
 import { setDontFragment, optionsOf } from './path-mtu.ts';
 import { RawReader } from './raw-socket.ts';
 import { socketAddress } from './sockets.ts';
@@ -38,6 +39,14 @@ export async function sendEchoes(address: string, options: EchoOptions): Promise
   using reader = new RawReader(socket, (packet) => {
     if (isReply(packet, id, family)) burst.countReply();
   });
+  // A raw socket gets all ICMP from the peer. While the agent stalls, concurrent probes would fill its queue and displace the replies.
+  const start = family.withHeader ? 20 : 0;
+  attachFilter(socket, [
+    [
+      { at: start, size: 1, value: family.reply },
+      { at: start + 4, size: 2, value: id },
+    ],
+  ]);
   setDontFragment(socket, address);
   const name = socketAddress(address, 0);
   if (connect(socket, name, name.length) !== 0) return { sent: 0, received: 0 };

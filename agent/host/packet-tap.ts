@@ -18,7 +18,7 @@ const receiveFrom: (
 /** Without the header of the link, which is another on each kind of device. */
 const packetsNotWaitingCloseOnExec = { domain: 17, type: 2 | 0o4000 | 0o2000000 };
 const allProtocols = 3;
-const attachFilter = { level: 1, option: 26 };
+const filterOption = { level: 1, option: 26 };
 const forceReceiveBuffer = 33;
 const queueBytes = 2 << 20;
 const leavingType = 4;
@@ -83,19 +83,13 @@ export function linkLayerAddress(etherType: number): Buffer {
 
 /** The socket receives nothing until it is bound, and by then the filter is in place. */
 export function openPacketSocket(etherType: number, patterns: readonly (readonly PacketCondition[])[]): number {
-  const filter = filterOf(patterns);
   const { domain, type } = packetsNotWaitingCloseOnExec;
   const descriptor = checked(socketCall(domain, type, 0), 'open a packet capture socket');
   try {
-    // struct sock_fprog
-    const program = Buffer.alloc(16);
-    program.writeUInt16LE(filter.length / 8);
-    program.writeBigUInt64LE(koffi.address(filter), 8);
-    const { level, option } = attachFilter;
-    checked(setsockopt(descriptor, level, option, program, program.length), 'attach a packet filter');
+    attachFilter(descriptor, patterns);
     const queueSize = Buffer.alloc(4);
     queueSize.writeUInt32LE(queueBytes);
-    setsockopt(descriptor, level, forceReceiveBuffer, queueSize, queueSize.length);
+    setsockopt(descriptor, filterOption.level, forceReceiveBuffer, queueSize, queueSize.length);
     const everyDevice = linkLayerAddress(etherType);
     checked(bind(descriptor, everyDevice, everyDevice.length), 'bind a packet capture socket');
     return descriptor;
@@ -103,6 +97,17 @@ export function openPacketSocket(etherType: number, patterns: readonly (readonly
     closeSync(descriptor);
     throw error;
   }
+}
+
+/** Makes a socket queue only the headers of packets that match one of the patterns. */
+export function attachFilter(descriptor: number, patterns: readonly (readonly PacketCondition[])[]): void {
+  const filter = filterOf(patterns);
+  // struct sock_fprog
+  const program = Buffer.alloc(16);
+  program.writeUInt16LE(filter.length / 8);
+  program.writeBigUInt64LE(koffi.address(filter), 8);
+  const { level, option } = filterOption;
+  checked(setsockopt(descriptor, level, option, program, program.length), 'attach a packet filter');
 }
 
 const load = { 1: 0x30, 2: 0x28, 4: 0x20 } as const;

@@ -436,7 +436,7 @@ export class HostNetwork implements ContainerNetwork {
 
   /** What this host's kernel really has, with every difference to what it should have. */
   observe(): Promise<Observation> {
-    return observeHost(this.#context);
+    return observeHost(this.#context, () => Promise.all([this.#lock.settled(), this.#sandboxes.settled()]));
   }
 
   /** The latest measurements of the data path to other nodes. */

@@ -13,16 +13,21 @@ import type { NetworkRecord, SandboxRecord } from './records.ts';
 
 /** The kernel lags behind the desired state while containers start and stop. Only a difference that outlasts these pauses is drift. */
 const recheckDelaysMs = [250, 750, 2000];
+/** A change that hangs must not hide the drift that it causes. */
+const settleMsMax = 5000;
 
-/** The kernel's state, its drift from the desired state, and freshly measured paths. */
-export async function observeHost(context: Context): Promise<Observation> {
+/** The kernel's state, its drift from the desired state, and freshly measured paths. `settled` awaits the agent's pending changes. */
+export async function observeHost(context: Context, settled: () => Promise<unknown>): Promise<Observation> {
+  // A read fails if a network is removed in the middle of it.
+  const read = (): Promise<Observation> => readKernel(context).catch(() => readKernel(context));
   const paths = await context.paths.refresh();
-  let observation = await readKernel(context);
+  let observation = await read();
   for (const delayMs of recheckDelaysMs) {
     if (observation.differences.length === 0) break;
     const before = new Set(observation.differences);
+    await Promise.race([settled(), sleep(settleMsMax, undefined, { ref: false })]);
     await sleep(delayMs);
-    const again = await readKernel(context);
+    const again = await read();
     observation = { ...again, differences: again.differences.filter((difference) => before.has(difference)) };
   }
   const encryption = await context.wireguard.observe();

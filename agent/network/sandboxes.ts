@@ -170,6 +170,11 @@ export class Sandboxes {
     if (owner !== undefined) await this.#repair(owner.request.containerId);
   }
 
+  /** Resolves when the changes that are under way have ended. */
+  settled(): Promise<void> {
+    return this.#lock.settled();
+  }
+
   /** Leaves containers as they are. */
   close(): void {
     for (const reconciler of this.#reconcilers.values()) reconciler[Symbol.dispose]();

@@ -4,6 +4,7 @@ import { collectTopology, collectWorkloads } from '../collect.ts';
 import { hostNamed, observationOf, type Topology } from '../model.ts';
 import type { HostPath } from '../paths.ts';
 import { isChanging, retirementTest, startingTaskIds, type Workloads } from '../workloads.ts';
+import { isConfirmed } from './confirm.ts';
 import { checkContainers, symptomOf, type PairResult } from './containers.ts';
 import { checkHosts, checkServices } from './hosts.ts';
 import { checkNodePaths } from './node-paths.ts';
@@ -18,9 +19,26 @@ export interface CheckReport {
   readonly pairs: readonly PairResult[];
 }
 
+const runsMax = 3;
+
 /** Tests the whole cluster. `outbound` is a `host[:port]` that containers should be able to reach. */
 export async function runCheck(context: Context, outbound: string | undefined): Promise<CheckReport> {
-  const topology = await collectTopology(context);
+  let before = await collectTopology(context);
+  let previous: readonly Section[] = [];
+  for (let run = 1; ; run++) {
+    const { remaining: after, ...report } = await checkOnce(context, before, outbound);
+    const { passed, sections } = report;
+    if (passed || run === runsMax || isConfirmed({ sections, before, after }, previous)) return report;
+    [before, previous] = [after, sections];
+  }
+}
+
+/** If a test fails, `remaining` is the topology as read again afterwards. */
+async function checkOnce(
+  context: Context,
+  topology: Topology,
+  outbound: string | undefined,
+): Promise<CheckReport & { remaining: Topology }> {
   const workloads = await collectWorkloads(context);
   const nodes = context.hasManager ? await (await context.control()).list('NODE') : [];
   const startedAtMs = Date.now();
@@ -34,7 +52,8 @@ export async function runCheck(context: Context, outbound: string | undefined): 
     checkHosts(check),
   ]);
   const isFaulty = (pair: PairResult): boolean => symptomOf(pair) !== undefined;
-  const remaining = containers.pairs.some(isFaulty) ? await collectTopology(context) : topology;
+  const hasFailed = containers.pairs.some(isFaulty) || [nodePaths, containers, ...others.flat()].some(hasProblem);
+  const remaining = hasFailed ? await collectTopology(context) : topology;
   const after = await collectWorkloads(context);
   const hasLeft = departureTest(topology, remaining, after);
   const starting = startingTaskIds(workloads, startedAtMs);
@@ -65,9 +84,12 @@ export async function runCheck(context: Context, outbound: string | undefined): 
     ...others.flat(),
     checkServices(check),
   ].map((section) => ({ ...section, findings: section.findings.flatMap(discount) }));
-  const passed = faulty === 0 && sections.every(({ findings }) => findings.every(({ level }) => level !== 'problem'));
-  return { passed, sections, paths, pairs };
+  const passed = faulty === 0 && !sections.some(hasProblem);
+  return { passed, sections, paths, pairs, remaining };
 }
+
+const hasProblem = ({ findings }: Pick<Section, 'findings'>): boolean =>
+  findings.some(({ level }) => level === 'problem');
 
 /** Returns a test of whether a container, by name, has stopped or is about to. */
 function departureTest(before: Topology, after: Topology, workloads: Workloads): (container: string) => boolean {

@@ -29,6 +29,8 @@ export const concurrentHosts = 16;
 /** Each section traces this many of its failures to their cause, and lists the rest. */
 export const tracesMax = 6;
 
+export const notRun = 'the test could not run';
+
 /** A request that fails must neither pass as a success nor end the whole check. */
 export function failedToTest(subject: string, error: unknown, containers: readonly string[] = []): Finding {
   const { code, message } = toAppError(error);
@@ -36,7 +38,7 @@ export function failedToTest(subject: string, error: unknown, containers: readon
   // The container has stopped since it was listed.
   return {
     level: code === 'notFound' ? 'untested' : 'problem',
-    message: `${subject}: the test could not run: ${message}`,
+    message: `${subject}: ${notRun}: ${message}`,
     containers,
   };
 }
