@@ -21,6 +21,8 @@ export interface TraceReport {
   readonly addresses: readonly string[];
   readonly port: number;
   readonly traces: readonly Trace[];
+  /** Backends about which the traces say nothing. */
+  readonly untested?: readonly string[];
   /** A fault that belongs to no single trace, such as a service without a healthy task. */
   readonly reason?: string;
 }
@@ -29,11 +31,12 @@ export function hasFailed(report: TraceReport): boolean {
   return report.traces.length === 0 || [report, ...report.traces].some(({ reason }) => reason !== undefined);
 }
 
-export function drawTrace({ name, addresses, port, traces, reason }: TraceReport, paint: Paint): string[] {
+export function drawTrace({ name, addresses, port, traces, untested, reason }: TraceReport, paint: Paint): string[] {
   const isNodes = addresses.length === 0 || traces.some(({ way }) => way.to?.containerId === '');
   const isName = !addresses.includes(name) && !traces.some(({ way }) => way.entry === name);
   const behind = traces.length === 1 ? 'one task' : `${traces.length} tasks`;
-  const isBalanced = traces.length !== addresses.length || traces.some(({ way }) => !addresses.includes(way.address));
+  const traced = new Set(traces.map(({ way }) => way.address));
+  const isBalanced = traced.size !== addresses.length || addresses.some((address) => !traced.has(address));
   return [
     ...(!isNodes && (isName || isBalanced)
       ? [
@@ -42,6 +45,7 @@ export function drawTrace({ name, addresses, port, traces, reason }: TraceReport
         ]
       : []),
     ...traces.flatMap((trace) => [...drawOne(trace, port, paint), '']),
+    ...(untested === undefined ? [] : [paint('yellow', `not tested: ${untested.join(', ')}`), '']),
     ...(reason === undefined ? [] : [paint('red', `✗ ${reason}`), '']),
   ].slice(0, -1);
 }

@@ -19,15 +19,55 @@ const samples = { container: 100, other: 20 };
 const handshakes = { rounds: 5, concurrent: 4 };
 /** The kernel repeats a lost SYN after one second. */
 const retransmitMs = 1000;
+/** A published port picks its backend at random, so reaching a certain one takes several connections. */
+const published = { connectionsMax: 40, backendsMax: 8 };
 
 /** Traces one path. Only if the first attempt shows a fault does a second one confirm it and look into the firewalls. */
 export async function follow(agents: Agents, way: TracePath, port: number): Promise<Trace> {
-  const first = await attempt(
-    agents,
-    way,
-    { port, samples: way.to === undefined ? samples.other : samples.container },
-    false,
-  );
+  const target = { port, samples: way.to === undefined ? samples.other : samples.container };
+  return diagnose(agents, way, await attempt(agents, way, target, false));
+}
+
+/** Like `follow`, but with a trace for each backend of a published port. It ends with the first that fails. */
+export async function followAll(agents: Agents, way: TracePath, port: number): Promise<Trace[]> {
+  const first = await follow(agents, way, port);
+  const traces = [first];
+  const backends = new Set(candidatesOf(agents.topology, way, port).map(({ to }) => to.containerId));
+  const wanted = Math.min(backends.size, published.backendsMax);
+  // Echo requests end at the entry node, whichever backend is picked.
+  const measured = first.quality === undefined ? {} : { quality: first.quality };
+  for (let count = 1; count < published.connectionsMax; count++) {
+    if (traces.length >= wanted || traces.at(-1)?.reason !== undefined) break;
+    const next = await attempt(agents, way, { port }, false);
+    const trace = await diagnose(agents, way, { ...next, ...measured });
+    if (trace.reason !== undefined || !traces.some((each) => isSameBackend(each, trace))) traces.push(trace);
+  }
+  return traces;
+}
+
+const isSameBackend = (one: Pick<Trace, 'way'>, other: Pick<Trace, 'way'>): boolean =>
+  one.way.to?.containerId === other.way.to?.containerId;
+
+/** An answer from another backend says nothing about the one that failed. */
+async function repeat(agents: Agents, way: TracePath, failed: Attempt): Promise<Attempt> {
+  for (let count = 0; count < published.connectionsMax; count++) {
+    const next = await attempt(agents, way, { port: failed.port }, true);
+    if (next.outcome !== 'answered' || isSameBackend(next, failed)) return next;
+    if (count === 0 && (await alwaysAnswers(agents, way, failed.port))) return next;
+  }
+  return failed;
+}
+
+/** Much cheaper than captures, for a backend that has been removed since it failed. */
+async function alwaysAnswers(agents: Agents, { from, address }: TracePath, port: number): Promise<boolean> {
+  const targets = Array.from({ length: handshakes.concurrent }, () => ({ address, port }));
+  for (let count = 0; count < published.connectionsMax; count += targets.length)
+    if ((await agents.probeAll(from, targets)).some(({ outcome }) => outcome !== 'answered')) return false;
+  return true;
+}
+
+async function diagnose(agents: Agents, way: TracePath, first: Attempt): Promise<Trace> {
+  const { port } = first;
   const closed = closedPort(first);
   if (closed !== undefined) return traceOf(first, first.quality, closed);
   const quality = await confirmed(agents, first);
@@ -35,7 +75,7 @@ export async function follow(agents: Agents, way: TracePath, port: number): Prom
     const counted = await attempt(agents, way, { port: 0, count: samples.container }, true);
     return traceOf(counted, quality, explainLoss(counted, quality));
   }
-  const last = first.outcome === 'answered' ? first : await attempt(agents, way, { port }, true);
+  const last = first.outcome === 'answered' ? first : await repeat(agents, way, first);
   if (last.outcome !== 'answered') {
     const tunnel = brokenTunnel(last.way, last.stations);
     const wireguard = tunnel?.encrypted ? await diagnoseWireguard(agents, tunnel) : undefined;
@@ -79,7 +119,9 @@ async function confirmed(agents: Agents, { way, port, quality }: Attempt): Promi
   for (let round = 0; round < handshakes.rounds; round++) {
     results.push(...(await agents.probeAll(way.from, targets)));
     if (results.every(({ outcome }) => outcome !== 'answered')) return undefined;
-    if (results.some(({ tookMs }) => tookMs >= retransmitMs)) return quality;
+    // A stalled agent delays all handshakes of one round.
+    const slow = results.filter(({ tookMs }) => tookMs >= retransmitMs).length;
+    if (slow > 0 && slow !== targets.length) return quality;
   }
   return { ...quality, sent: results.length, loss: 0 };
 }

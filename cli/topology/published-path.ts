@@ -1,5 +1,5 @@
-import type { CaptureResult } from '../../proto/model/index.ts';
-import { hostNamed, observationOf, supportsDiagnosis, withoutPrefix, type Topology } from './model.ts';
+import type { CaptureResult, ProbeTarget } from '../../proto/model/index.ts';
+import { hostNamed, observationOf, shortName, supportsDiagnosis, withoutPrefix, type Topology } from './model.ts';
 import { parseTarget, type PublishedRoute, type TraceEndpoint, type TracePath } from './trace-path.ts';
 
 /** PURE. Where a connection to a node's own address goes. A published port has several routes, and only a capture shows which it took. */
@@ -8,16 +8,18 @@ export interface Candidate extends PublishedRoute {
   readonly to: TraceEndpoint;
 }
 
+function targetsOf(topology: Topology, host: string, { address, port }: ProbeTarget): { name: string; port: number }[] {
+  const { publishedPorts = [], addresses = [] } = hostNamed(topology, host) ?? {};
+  return publishedPorts
+    .filter((each) => each.protocol === 'tcp' && each.port === port)
+    .filter(({ hostIp }) => hostIp === '' || hostIp === address || !addresses.includes(address))
+    .flatMap(({ targets }) => targets.map(parseTarget))
+    .filter(({ name }) => name.includes(':') === address.includes(':'));
+}
+
 export function candidatesOf(topology: Topology, { entry, address }: TracePath, port: number): Candidate[] {
   if (entry === undefined) return [];
-  const targetsOn = (host: string): { name: string; port: number }[] =>
-    (hostNamed(topology, host)?.publishedPorts ?? [])
-      .filter((each) => each.protocol === 'tcp' && each.port === port)
-      .filter(
-        ({ hostIp }) => hostIp === '' || hostIp === address || !hostNamed(topology, host)?.addresses?.includes(address),
-      )
-      .flatMap(({ targets }) => targets.map(parseTarget))
-      .filter(({ name }) => name.includes(':') === address.includes(':'));
+  const targetsOn = (host: string): { name: string; port: number }[] => targetsOf(topology, host, { address, port });
   const localTo = (host: string): Candidate[] =>
     targetsOn(host).flatMap(({ name: taskAddress, port: targetPort }) =>
       (hostNamed(topology, host)?.containers ?? [])
@@ -30,6 +32,27 @@ export function candidatesOf(topology: Topology, { entry, address }: TracePath, 
       .flatMap(({ name }) => localTo(name).map((candidate) => ({ ...candidate, meshAddress }))),
   );
   return [...localTo(entry), ...remote].filter(({ to }) => supportsDiagnosis(topology, to.host));
+}
+
+/** The backends of a published port that none of the paths `taken` reached. One that cannot be traced is given by its address. */
+export function untestedBackends(
+  topology: Topology,
+  way: TracePath,
+  port: number,
+  taken: readonly TracePath[],
+): string[] {
+  if (way.entry === undefined) return [];
+  const candidates = candidatesOf(topology, way, port);
+  const missed = candidates.filter(({ to }) => !taken.some((each) => each.to?.containerId === to.containerId));
+  const unknown = targetsOf(topology, way.entry, { address: way.address, port }).filter(
+    ({ name }) => !candidates.some(({ meshAddress, taskAddress }) => (meshAddress ?? taskAddress) === name),
+  );
+  return [
+    ...new Set([
+      ...missed.map(({ to }) => `${shortName(to.container)} on ${to.host}`),
+      ...unknown.map(({ name }) => name),
+    ]),
+  ];
 }
 
 /** Completes the path with the route on which the probe got furthest. */

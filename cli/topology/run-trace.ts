@@ -6,9 +6,10 @@ import { Agents } from './agents.ts';
 import { collectTopology, collectWorkloads } from './collect.ts';
 import { hasFailed, type Trace, type TraceReport } from './draw-trace.ts';
 import { containerNames, explainKnownName, explainUnknownName, type FailedLookup } from './explain-name.ts';
-import { follow } from './follow.ts';
+import { followAll } from './follow.ts';
 import { mapLimited } from './map-limited.ts';
 import { observationOf, shortName, supportsDiagnosis, type Host, type Topology } from './model.ts';
+import { untestedBackends } from './published-path.ts';
 import { traceNodes } from './trace-nodes.ts';
 import {
   backendsOf,
@@ -21,7 +22,8 @@ import {
 } from './trace-path.ts';
 import { isServing, noHealthyTask, retirementTest, type Workloads } from './workloads.ts';
 
-const attemptsMax = 3;
+/** During a rollout, each attempt can meet another task that is being replaced. */
+const attemptsMax = { updating: 3, replaced: 8 };
 const concurrentTraces = 8;
 
 /**
@@ -31,8 +33,9 @@ const concurrentTraces = 8;
 export async function runTrace(context: Context, from: string, to: string, known?: Topology): Promise<TraceReport> {
   const { name, port } = parseTarget(to);
   for (let attempt = 1; ; attempt++) {
-    const topology = (attempt === 1 ? known : undefined) ?? (await collectTopology(context));
+    // Read first, so that a rollout that ends while the hosts are read is noticed.
     const workloads = await collectWorkloads(context);
+    const topology = (attempt === 1 ? known : undefined) ?? (await collectTopology(context));
     const source = findSource(topology, workloads, from);
     if (source.containerId === '' && port === 0 && findHost(topology, name) !== undefined)
       return runNodeTrace(context, from, name, topology);
@@ -44,7 +47,7 @@ export async function runTrace(context: Context, from: string, to: string, known
       involved,
     );
     const failed = await running.then(hasFailed, () => true);
-    if (!failed || attempt === attemptsMax || !(await hasChanged(context, workloads, involved))) return running;
+    if (!failed || attempt >= attemptsFor(workloads, await collectWorkloads(context), involved)) return running;
   }
 }
 
@@ -77,10 +80,14 @@ async function traceOnce(agents: Agents, lookup: FailedLookup, port: number, inv
   const targets = [...new Set(addresses.flatMap((address) => backendsOf(topology, from, address)))];
   const ways = targets.map((address) => pathTo(topology, from, address));
   involved.push(...ways.flatMap(({ to }) => to?.container ?? []));
-  const [traces, audit] = await Promise.all([
-    mapLimited(ways, concurrentTraces, (way) => follow(agents, way, port)),
+  const [followed, audit] = await Promise.all([
+    mapLimited(ways, concurrentTraces, (way) => followAll(agents, way, port)),
     agents.audit(from),
   ]);
+  const traces = followed.flat();
+  const taken = traces.map(({ way }) => way);
+  involved.push(...taken.flatMap(({ to }) => to?.container ?? []));
+  const untested = ways.flatMap((way) => untestedBackends(topology, way, port, taken));
   const virtual = addresses.filter((address) => !targets.includes(address));
   const service = workloads.services.find(
     ({ spec, ports }) =>
@@ -92,7 +99,14 @@ async function traceOnce(agents: Agents, lookup: FailedLookup, port: number, inv
     (service && noHealthyTask(workloads, service)) ??
     (await testVirtualAddresses(agents, from, { addresses: virtual, port, traces })) ??
     audit.problems.find((problem) => addresses.some((address) => problem.includes(` for ${address} `)));
-  return { name, addresses, port, traces, ...(reason === undefined ? {} : { reason }) };
+  return {
+    name,
+    addresses,
+    port,
+    traces,
+    ...(untested.length === 0 ? {} : { untested }),
+    ...(reason === undefined ? {} : { reason }),
+  };
 }
 
 /** The traces go to the tasks directly, so the load-balancing rule needs a test of its own. */
@@ -113,10 +127,12 @@ async function testVirtualAddresses(
   return undefined;
 }
 
-async function hasChanged(context: Context, before: Workloads, involved: readonly string[]): Promise<boolean> {
-  const now = await collectWorkloads(context);
-  const isRollingOut = [before, now].some(({ services }) => services.some(({ update }) => update.state === 'UPDATING'));
-  return involved.some(retirementTest(now)) || isRollingOut;
+function attemptsFor(before: Workloads, now: Workloads, involved: readonly string[]): number {
+  if (involved.some(retirementTest(now))) return attemptsMax.replaced;
+  const isUpdating = [before, now].some(({ services }) =>
+    services.some(({ update }) => ['UPDATING', 'ROLLING_BACK'].includes(update.state)),
+  );
+  return isUpdating ? attemptsMax.updating : 1;
 }
 
 function findSource(topology: Topology, workloads: Workloads, reference: string): TraceEndpoint {

@@ -25,8 +25,20 @@ const trace = 'trace d_client server:80';
 const works = /^0: .*replied in/s;
 
 export const faults: readonly Fault[] = [
-  { name: 'a closed port', expect: { 'trace d_client server:82': /^1: .*nothing listens on port 82 in d_server.1/s } },
-  { name: 'a misspelt name', expect: { 'trace d_client sevrer:80': /^3: .*did you mean "server"\?/ } },
+  {
+    name: 'a closed port',
+    expect: { 'trace d_client server:82': /^1: .*nothing listens on port 82 in d_server.1; listening ports: 80\n/s },
+  },
+  {
+    name: 'a port bound to loopback',
+    expect: { 'trace d_client server:81': /^1: .*d_server.1 listens on port 81 on loopback only/s },
+  },
+  {
+    name: 'a misspelt name',
+    expect: {
+      'trace d_client sevrer:80': /^3: .*d_client.1 cannot resolve the name "sevrer"; did you mean "server"\?/,
+    },
+  },
   {
     name: 'no common network',
     expect: { 'trace d_client d_apart': /^3: .*shares no network with service d_apart.*d_default.*d_inner/ },
@@ -50,6 +62,14 @@ export const faults: readonly Fault[] = [
     expect: {
       'trace h1 h2': /^1: .*4789\/udp.*answers other traffic/s,
       topology: /^1: .*h1: no reply from h2 over VXLAN\n/s,
+    },
+  },
+  {
+    name: 'the VXLAN port blocked by an INPUT rule',
+    ...rule('h2', `INPUT ${vxlan} -j DROP`),
+    expect: {
+      [trace]: /^1: .*the firewall on h2 drops the packets/s,
+      check: /^1: .*h1 d_client\.1 +h2 d_server\.1/s,
     },
   },
   {

@@ -1,8 +1,19 @@
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { down } from '../../deploy/lab/index.ts';
+import { down, mainAddress } from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
-import { deploy, eventually, listServices, onHost, openOwnCluster, replicasOf, tryTsctl, tsctl } from './cluster.ts';
+import {
+  converged,
+  deploy,
+  eventually,
+  listServices,
+  onHost,
+  openOwnCluster,
+  replicasOf,
+  tolerateStalls,
+  tryTsctl,
+  tsctl,
+} from './cluster.ts';
 import type { Cluster } from './cluster.ts';
 import { faults, rule } from './diagnosis-faults.ts';
 import type { Fault } from './diagnosis-faults.ts';
@@ -18,6 +29,7 @@ const shell = (host: string, script: string): Promise<string> =>
 
 before(async () => {
   cluster = await openOwnCluster('diagnosis', { hostCount: 2, managerCount: 1 });
+  await tolerateStalls(cluster);
   const command = ['busybox', 'httpd', '-f', '-p', '80', '-h', '/bin'];
   await pushImage(cluster.lab, { name: 'test/box:1', programs: [], command, exposedPorts: [] });
   const box = { image: cluster.image, init: true };
@@ -25,7 +37,12 @@ before(async () => {
     networks: { inner: { internal: true } },
     services: {
       client: { ...box, command: ['busybox', 'sleep', '3600'], deploy: on('h1') },
-      server: { ...box, ports: ['8107:80'], deploy: on('h2') },
+      server: {
+        ...box,
+        command: ['sh', '-c', `busybox httpd -p 127.0.0.1:81; exec ${command.join(' ')}`],
+        ports: ['8107:80'],
+        deploy: on('h2'),
+      },
       apart: { ...box, networks: ['inner'], deploy: on('h1') },
       idle: { ...box, deploy: { replicas: 0 } },
     },
@@ -42,7 +59,10 @@ before(async () => {
     `VIP=${vip?.ipv4}`,
     `SERVER=${address}`,
   ];
-  await expectEventually('topology', /^0: .*2 of 2 up/s);
+  await eventually('the server answers through its virtual IP and the mesh', async () => {
+    await shell('h1', `$IN_CLIENT curl -sm 3 $VIP; curl -sm 3 ${mainAddress('h1')}:8107`);
+    return true;
+  });
 });
 after(() => down(cluster.lab));
 
@@ -77,7 +97,9 @@ test('a healthy cluster raises no alarm, even if a host drops all ICMP', () =>
   during(rule('h2', 'INPUT -p icmp -j DROP'), () =>
     expectAll({
       check: /^0: all answer.*2 of 2 up.*2 of 2 work, 2 tested with full-size.*2 of 2 accept connections/s,
-      'trace d_client server:80': /^0: .*100 of 100 probes answered, round trip \S+ ms, packets up to 1450 bytes pass/s,
+      'trace d_client.1 server': /^0: .*replied.*h1 +tunnel to h2 +→ +←\n +h2 +tunnel from h1 +→ +←/s,
+      'trace d_client server:80':
+        /^0: .*d_client\.1 to d_server\.1 \S+ port 80: replied.*100 of 100 probes answered, round trip \S+ ms, packets up to 1450 bytes pass/s,
     }),
   ));
 
@@ -102,7 +124,18 @@ test('a rollout raises no alarm', async () => {
     return (await listServices(cluster)).some(({ update }) => update.state === 'UPDATE_COMPLETED');
   });
   for (const output of outputs) assert.match(output, /^0: /);
-  await tsctl(cluster, ['service', 'rm', 'd_idle']);
+});
+
+test('a trace to a published port reaches every backend, and finds the one that fails', async (t) => {
+  t.after(() => tsctl(cluster, ['service', 'rm', 'd_idle']));
+  const byHost = Map.groupBy(await converged(cluster, 'd_idle', 3), ({ host }) => host);
+  const [host, replicas] = [...byHost].find(([, { length }]) => length > 1) ?? assert.fail();
+  const command = `trace ${host === 'h1' ? 'h2' : 'h1'} ${host}:8109`;
+  const reached = replicas.map(({ task }) => `(?=.*container d_idle.${task.slot} +→ +←)`).join('');
+  await expectEventually(command, new RegExp(`^0: (?!.*not tested:)${reached}`, 's'));
+  const { task } = replicas[0] ?? assert.fail();
+  await shell(host, `${enter(task.status.containerId)} iptables -A INPUT -p tcp -j REJECT`);
+  await expectAll({ [command]: new RegExp(`^1: .*the firewall in d_idle.${task.slot} drops the packets`, 's') });
 });
 
 test('an MTU black hole is repaired without a command, and then reported', () =>

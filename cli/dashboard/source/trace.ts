@@ -7,8 +7,14 @@ import type { Health, TracedPath, TraceRequest } from '../api.ts';
 import { latency } from '../view/text.ts';
 
 export async function trace(context: Context, { kind, from, to }: TraceRequest): Promise<TracedPath[]> {
-  const { name, port, traces, reason } = await (kind === 'tunnel' ? runNodeTrace : runTrace)(context, from, to);
+  const { name, port, traces, untested, reason } = await (kind === 'tunnel' ? runNodeTrace : runTrace)(
+    context,
+    from,
+    to,
+  );
   const paths = traces.map((one) => describePath(one, port));
+  if (untested !== undefined)
+    paths.push({ title: 'Not tested', health: 'unknown', verdict: untested.join(', '), hops: [] });
   if (reason === undefined && paths.length > 0) return paths;
   return [{ title: name, health: 'failed', verdict: reason ?? 'no task serves this address', hops: [] }, ...paths];
 }

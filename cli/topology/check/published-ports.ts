@@ -1,6 +1,6 @@
 import type { ObservedPort } from '../../../proto/model/index.ts';
 import type { Trace } from '../draw-trace.ts';
-import { follow } from '../follow.ts';
+import { followAll } from '../follow.ts';
 import { mapLimited } from '../map-limited.ts';
 import { hostNamed } from '../model.ts';
 import { hostEndpoint, pathTo } from '../trace-path.ts';
@@ -12,7 +12,11 @@ interface PortTest {
   readonly client: string;
   readonly address: string;
   readonly port: number;
+  readonly backends: number;
 }
+
+/** A published port picks its backend at random. */
+const connections = { perBackend: 8, max: 24 };
 
 /** Connects to every published TCP port on every node. */
 export async function checkPublishedPorts(context: CheckContext): Promise<Section> {
@@ -24,11 +28,12 @@ export async function checkPublishedPorts(context: CheckContext): Promise<Sectio
     const next = hosts[(index + 1) % hosts.length] ?? host;
     return portsOf(host)
       .filter(({ protocol }) => protocol === 'tcp')
-      .map(({ hostIp, port }): PortTest => {
+      .map(({ hostIp, port, targets }): PortTest => {
+        const backends = targets.filter((target) => target.startsWith('[') === (hostIp || own).includes(':')).length;
         const isRemote = next !== host && (hostIp === '' || hostIp === own);
         return isRemote
-          ? { host, client: next, address: own, port }
-          : { host, client: host, address: hostIp || localAddress(context, host, own), port };
+          ? { host, client: next, address: own, port, backends }
+          : { host, client: host, address: hostIp || localAddress(context, host, own), port, backends };
       });
   });
   let answered = 0;
@@ -37,11 +42,7 @@ export async function checkPublishedPorts(context: CheckContext): Promise<Sectio
     concurrentHosts,
     async ([client, own]) => {
       try {
-        const results = await agents.probeAll(
-          hostEndpoint(client),
-          own.map(({ address, port }) => ({ address, port })),
-        );
-        const failed = own.filter((_, index) => results[index]?.outcome !== 'answered');
+        const failed = await failingTests(context, client, own);
         answered += own.length - failed.length;
         return failed;
       } catch (error) {
@@ -62,6 +63,22 @@ export async function checkPublishedPorts(context: CheckContext): Promise<Sectio
     findings.push({ level: 'untested', message: `published ports other than TCP: ${[...others].join(', ')}` });
   const summary = `${answered} of ${tests.length} accept connections${hosts.length === 1 ? ' from the host itself' : ''}`;
   return { name: 'published ports', summary: tests.length === 0 ? 'none to test' : summary, findings };
+}
+
+/** Connects in rounds, so that a small listen queue does not overflow. */
+async function failingTests({ agents }: CheckContext, client: string, tests: readonly PortTest[]): Promise<PortTest[]> {
+  const failed = new Set<PortTest>();
+  for (let round = 0; round < connections.max; round++) {
+    const due = tests.filter(
+      (test) => !failed.has(test) && round <= Math.max(0, test.backends - 1) * connections.perBackend,
+    );
+    const results = await agents.probeAll(
+      hostEndpoint(client),
+      due.map(({ address, port }) => ({ address, port })),
+    );
+    for (const [index, test] of due.entries()) if (results[index]?.outcome !== 'answered') failed.add(test);
+  }
+  return [...failed];
 }
 
 /** A node behind 1:1 NAT may be unable to reach its own advertised address. */
@@ -85,14 +102,17 @@ async function investigate(
   const local = client === host ? address : localAddress(context, host, address);
   const worksLocally = async (): Promise<boolean> =>
     (await agents.probe(hostEndpoint(host), { address: local, port })).outcome === 'answered';
-  const trace = (from: string, to: string): Promise<Trace> =>
-    follow(agents, pathTo(agents.topology, hostEndpoint(from), to), port);
+  const trace = async (from: string, to: string): Promise<Trace | undefined> =>
+    (await followAll(agents, pathTo(agents.topology, hostEndpoint(from), to), port)).find(
+      ({ reason }) => reason !== undefined,
+    );
   try {
     if (!shouldTrace) {
       const message = `${subject} does not answer ${client}; run \`tsctl network trace ${client} ${host}:${port}\``;
       return { level: (await worksLocally()) ? 'warning' : 'problem', message, ...about };
     }
     let result = await trace(client, address);
+    if (result === undefined) return undefined;
     // A provider's firewall often admits only a load balancer, and TS-USER exists to restrict clients.
     const isFiltered =
       (result.cause === 'underlay' && result.stations[1]?.there === 'missed' && client !== host) ||
@@ -100,8 +120,8 @@ async function investigate(
     if (isFiltered && (await worksLocally()))
       return { level: 'warning', message: `${subject} answers only the host itself, not ${client}: ${result.reason}` };
     if (isFiltered) result = await trace(host, local);
+    if (result === undefined) return undefined;
     const { cause, reason, way } = result;
-    if (reason === undefined) return undefined;
     const mayBeRollout = cause === 'listener' || cause === 'unknown';
     const involved = mayBeRollout ? { ...about, containers: way.to === undefined ? [] : [way.to.container] } : {};
     return { level: cause === 'user-rule' ? 'warning' : 'problem', message: `${subject}: ${reason}`, ...involved };
