@@ -14,7 +14,7 @@ export class NetworkVersions {
   readonly digests: Record<string, number> = {};
   readonly #bus: Bus;
   readonly #onChange: () => void;
-  readonly #announced = new Map<string, number>();
+  readonly #subscribed = new Set<string>();
   readonly #fetching = new Set<string>();
 
   constructor(bus: Bus, onChange: () => void) {
@@ -25,10 +25,9 @@ export class NetworkVersions {
   receive({ assignments, heartbeat }: ManagerMessage, client: DispatcherClient): void {
     if (assignments !== undefined) this.#assign(assignments, client);
     for (const { networkId, version } of heartbeat?.networks ?? []) {
-      // The real agent fetches at once. Waiting for one more response keeps this process's own lag from loading the leader.
-      if ((this.versions.get(networkId) ?? 0) < (this.#announced.get(networkId) ?? 0))
-        void this.#fetch(networkId, client);
-      this.#announced.set(networkId, version);
+      // A real agent that is behind fetches the whole network again. Decoding that for every host would stall this process.
+      if (this.versions.has(networkId)) this.#set(networkId, version);
+      else void this.#fetch(networkId, client);
     }
   }
 
@@ -41,11 +40,10 @@ export class NetworkVersions {
     }
     if (nodesFeed in this.digests) return;
     if (published !== undefined) this.#set(meshNetworkId, published.version);
-    for (const { id } of networks.filter((network) => !this.#announced.has(network.id))) {
-      this.#announced.set(id, 1);
+    for (const { id } of networks.filter((network) => !this.#subscribed.has(network.id))) {
+      this.#subscribed.add(id);
       this.#bus.subscribe(`ts.net.${id}`, (data) => {
-        const { version, baseVersion } = versionsOf(data);
-        if (baseVersion === this.versions.get(id)) this.#set(id, version);
+        if (this.versions.has(id)) this.#set(id, versionOf(data));
       });
       void this.#fetch(id, client);
     }
@@ -66,15 +64,9 @@ export class NetworkVersions {
   }
 }
 
-/** Fields 2 and 6 of a NetworkState. */
-function versionsOf(data: Uint8Array): { version: number; baseVersion: number } {
+/** Field 2 of a NetworkState. */
+function versionOf(data: Uint8Array): number {
   const reader = protobuf.Reader.create(data);
-  const found = { version: 0, baseVersion: 0 };
-  while (reader.pos < reader.len) {
-    const tag = reader.uint32();
-    if (tag >>> 3 === 2) found.version = reader.uint32();
-    else if (tag >>> 3 === 6) found.baseVersion = reader.uint32();
-    else reader.skipType(tag & 7);
-  }
-  return found;
+  for (let tag = reader.uint32(); tag >>> 3 !== 2; tag = reader.uint32()) reader.skipType(tag & 7);
+  return reader.uint32();
 }
