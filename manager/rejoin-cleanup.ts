@@ -48,6 +48,8 @@ export function startRejoinCleanup({ store, raft, clock, log }: RejoinCleanupOpt
         for (const hostname of changed) pending.add(hostname);
       },
       async work() {
+        // Nodes have no hostname before their first session, and thousands may join at once.
+        pending.delete('');
         for (const hostname of pending) {
           const nodes = store.view().nodesWithHostname(hostname);
           const replaced = nodes.filter((old) => nodes.some((node) => replaces(node, old)));

@@ -31,8 +31,7 @@ export function meshSubnet(view: View): string {
 }
 
 /** Moves nodes whose mesh address is outside the mesh subnet. */
-export function planMeshMove(view: View): Action[] {
-  const subnet = meshSubnet(view);
+export function planMeshMove(view: View, subnet: string): Action[] {
   return view.list('NODE').flatMap(({ id, network }): Action[] => {
     const { number, ingressIpv6: ipv6, ingressMac: mac } = network;
     const ipv4 = nthAddress(subnet, number);

@@ -34,8 +34,10 @@ export class AllocatorModel implements Model {
   /** Endpoints in quarantine: id -> network. */
   readonly quarantine = new Map<string, string>();
 
-  /** The mesh subnet may have to change. */
-  meshIsStale = true;
+  /** Undefined when it may have to change. */
+  meshSubnet: string | undefined;
+  /** How many nodes are in each host network. */
+  readonly #hostNetworks = new Map<string, number>();
 
   /** Ids to look at, by kind. What cannot be served yet stays. */
   readonly todo = {
@@ -77,7 +79,7 @@ export class AllocatorModel implements Model {
         else this.#task(event.object);
         return;
       case 'CLUSTER':
-        this.meshIsStale = true;
+        this.meshSubnet = undefined;
         return;
       case 'SECRET':
       case 'CONFIG':
@@ -105,8 +107,16 @@ export class AllocatorModel implements Model {
     if (!this.networks.has(id)) this.networks.set(id, new NetworkAddresses(spec.name, subnets, isPromised));
   }
 
+  #countHostNetwork(cidr: string, by: 1 | -1): void {
+    const before = this.#hostNetworks.get(cidr) ?? 0;
+    if (before === 0 || before + by === 0) this.meshSubnet = undefined;
+    if (before + by === 0) this.#hostNetworks.delete(cidr);
+    else this.#hostNetworks.set(cidr, before + by);
+  }
+
   #node(now: Node | undefined, before: Node | undefined): void {
-    this.meshIsStale ||= now?.description.networks.join() !== before?.description.networks.join();
+    for (const cidr of now?.description.networks ?? []) this.#countHostNetwork(cidr, 1);
+    for (const cidr of before?.description.networks ?? []) this.#countHostNetwork(cidr, -1);
     if (now === undefined) {
       if (before !== undefined) this.nodeNumbers.release(before.network.number);
     } else if (now.network.number === 0) {

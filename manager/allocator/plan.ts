@@ -45,13 +45,14 @@ const later: Planned = { waits: [] };
 
 /** Serves everything in the model's `todo` that can be served now, in the order in which one needs the other. */
 export function planAllocation(input: AllocatorInput): Action[] {
-  const { todo, meshIsStale } = input.model;
-  input.model.meshIsStale = false;
+  const { todo, meshSubnet: known } = input.model;
+  const mesh = known ?? meshSubnet(input.view);
+  input.model.meshSubnet = mesh;
   return [
-    ...(meshIsStale ? planMeshMove(input.view) : []),
+    ...(known === undefined ? planMeshMove(input.view, mesh) : []),
     ...planFreeing(input),
     ...drain(todo.ended, (id) => planRelease(id, input), passActionsMax),
-    ...drain(todo.nodes, (id) => planNode(id, input)),
+    ...drain(todo.nodes, (id) => planNode(id, mesh, input)),
     ...drain(todo.networks, (id) => planNetwork(id, input)),
     ...drain(todo.services, (id) => planService(id, input)),
     ...drain(todo.tasks, (id) => planTask(id, input), passActionsMax),
@@ -104,13 +105,13 @@ function planRelease(taskId: string, { view }: AllocatorInput): Action[] {
   });
 }
 
-function planNode(id: string, { view, model, random }: AllocatorInput): Planned {
+function planNode(id: string, mesh: string, { view, model, random }: AllocatorInput): Planned {
   const cluster = view.cluster();
   const node = view.get('NODE', id);
   if (node === undefined || node.network.number !== 0) return [];
   const number = cluster === undefined ? undefined : model.nodeNumbers.take();
   if (cluster === undefined || number === undefined) return later;
-  const ingress = { ipv4: nthAddress(meshSubnet(view), number), ipv6: nthAddress(ingressIpv6(cluster.id), number) };
+  const ingress = { ipv4: nthAddress(mesh, number), ipv6: nthAddress(ingressIpv6(cluster.id), number) };
   return [{ type: 'node', id, number, ingress, mac: newMac(model, random) }];
 }
 
