@@ -5,7 +5,7 @@ import type { Hello } from '../../proto/gen/tallship/v1/Hello.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { AppError, NotLeaderError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
-import type { Batch, ChangeEvent, Store } from '../store/index.ts';
+import type { Batch, ChangeEvent, Store, Transaction } from '../store/index.ts';
 import { Broadcaster } from './broadcaster.ts';
 import { relayContent } from './content-relay.ts';
 import { ContentReplicator } from './content-replicator.ts';
@@ -254,7 +254,7 @@ export class Dispatcher implements Running {
   /** The node is ready from here on. */
   async #welcome(nodeId: string, { description, address, vtepAddress }: Hello): Promise<void> {
     this.#liveness.heard(nodeId, this.#options.clock.now());
-    await this.#options.store.update((tx) => {
+    await this.#updateFor(nodeId, (tx) => {
       const node = tx.get('NODE', nodeId);
       if (node === undefined) throw removedError(nodeId);
       refuseUnencryptedAgent({ ...node, description }, tx.view.cluster());
@@ -265,6 +265,12 @@ export class Dispatcher implements Running {
       };
       if (!isEqual({ ...node, ...next }, node)) tx.patch('NODE', nodeId, next);
     });
+  }
+
+  /** A write that the node's further messages wait for. */
+  #updateFor(nodeId: string, build: (tx: Transaction) => void): Promise<void> {
+    const { store, clock } = this.#options;
+    return this.#liveness.pauseDuring(nodeId, store.update(build), () => clock.now());
   }
 
   /** Without this word the node would count as restarting for a while, because its host still answers. */
@@ -297,7 +303,7 @@ export class Dispatcher implements Running {
     }
     const { description } = message;
     if (description !== undefined) {
-      await this.#options.store.update((tx) => {
+      await this.#updateFor(nodeId, (tx) => {
         const node = tx.get('NODE', nodeId);
         if (node !== undefined && !isEqual(node.description, description)) tx.patch('NODE', nodeId, { description });
       });

@@ -36,7 +36,9 @@ export class HeartbeatMonitor {
   #check(lastMs: number): void {
     const { clock, liveness, periodMs, log } = this.#options;
     const leastMs = periodMs() / checksPerPeriod;
-    const waitMs = Math.max(leastMs, liveness.nextSilence(lastMs) - lastMs);
+    const leftMs = liveness.nextSilence(lastMs) - lastMs;
+    // Only a late timer reveals a stall of this process, so a node's last period is covered by short ones.
+    const waitMs = Math.max(leastMs, leftMs < 2 * leastMs ? leftMs : leftMs - periodMs());
     this.#cancel = clock.after(waitMs, () => {
       const nowMs = clock.now();
       const lateMs = nowMs - lastMs - waitMs;

@@ -21,6 +21,7 @@ export class Liveness {
   readonly #awaited: Set<string>;
   /** None of them is silent before this, which advances while others are still arriving. */
   #awaitedUntilMs = 0;
+  readonly #unread = new Set<string>();
 
   constructor(periodMs: () => number, nodeIds: readonly string[], nowMs: number, spreadMs = (): number => 0) {
     this.#spreadMs = spreadMs;
@@ -34,6 +35,17 @@ export class Liveness {
     if (this.#awaited.delete(nodeId) && this.#spreadMs() > 0)
       this.#awaitedUntilMs = nowMs + graceSpreads * this.#spreadMs();
     this.#nodes.set(nodeId, { heardMs: nowMs, deadlineMs: nowMs + missedMax * this.#periodMs() });
+  }
+
+  /** The node's messages are not read until `work` ends, so it cannot be silent meanwhile. */
+  async pauseDuring(nodeId: string, work: Promise<unknown>, now: () => number): Promise<void> {
+    this.#unread.add(nodeId);
+    try {
+      await work;
+    } finally {
+      this.#unread.delete(nodeId);
+      if (this.#nodes.has(nodeId)) this.heard(nodeId, now());
+    }
   }
 
   /** This manager itself stood still, and nobody could be heard, or its date was set (negative: back): nobody is to blame. */
@@ -50,7 +62,7 @@ export class Liveness {
   wait(nodeId: string, nowMs: number): boolean {
     const silence = this.#nodes.get(nodeId);
     if (silence === undefined || nowMs - silence.heardMs > restartMsMax + graceSpreads * this.#spreadMs()) return false;
-    this.#nodes.set(nodeId, { ...silence, deadlineMs: nowMs + this.#periodMs() });
+    this.#nodes.set(nodeId, { ...silence, deadlineMs: Math.max(silence.deadlineMs, nowMs + this.#periodMs()) });
     return true;
   }
 
@@ -67,6 +79,7 @@ export class Liveness {
   }
 
   isSilent(nodeId: string, nowMs: number): boolean {
+    if (this.#unread.has(nodeId)) return false;
     if (this.#awaited.has(nodeId) && nowMs < this.#awaitedUntilMs) return false;
     const silence = this.#nodes.get(nodeId);
     return silence !== undefined && silence.deadlineMs < nowMs;

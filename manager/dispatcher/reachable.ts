@@ -16,7 +16,8 @@ export function isHostAlive(address: string): Promise<boolean> {
       socket.destroy();
       resolve(answer);
     };
-    socket.setTimeout(timeoutMs, () => finish(false));
+    // After a stall of this process, timers run before a response that has long arrived is read.
+    socket.setTimeout(timeoutMs, () => setImmediate(finish, false));
     socket.once('connect', () => finish(true));
     socket.once('error', (error: NodeJS.ErrnoException) => finish(error.code === 'ECONNREFUSED'));
   });

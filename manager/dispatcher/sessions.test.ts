@@ -100,6 +100,21 @@ describe('a session with an agent', () => {
     assert.match(String(await Promise.race([ended, setImmediate('it goes on')])), /must reconnect/);
   });
 
+  it('keeps a node ready while its heartbeats wait behind a slow write', async () => {
+    const { line } = begin();
+    await setImmediate();
+    isSlow = true;
+    line.send({ description: { hostname: 'renamed' } });
+    await clock.advance(10_000);
+    assert.equal(underway.length, 1, 'only the description is written');
+    isSlow = false;
+    for (const commit of underway.splice(0)) commit();
+    await clock.advance(2900);
+    assert.equal(store.view().get('NODE', 'a')?.status.state, 'READY');
+    await clock.advance(600);
+    assert.equal(store.view().get('NODE', 'a')?.status.state, 'DOWN');
+  });
+
   it('does not begin any more when the dispatcher has stopped in the meantime', async () => {
     await store.update((tx) => void tx.patch('NODE', 'a', { status: { state: 'DOWN', message: '', address: '' } }));
     isSlow = true;
