@@ -1,5 +1,4 @@
 import { hash } from 'node:crypto';
-import { runAtOnce, type Steps } from '../../proto/base/steps.ts';
 import type { FeedPage } from '../../proto/gen/tallship/v1/FeedPage.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { asReady, encodeFeedPage } from '../../proto/rpc/feed-page.ts';
@@ -10,6 +9,7 @@ type Item<L extends List = List> = FeedPage[L][number];
 interface Entry {
   readonly list: List;
   readonly item: Item;
+  readonly hash: number;
 }
 
 /** A changed item; no entry means that it was removed. */
@@ -46,6 +46,8 @@ export class Feed {
   readonly #entries = new Map<string, Entry>();
   /** The sealed state of the items that have changed since. */
   readonly #previous = new Map<string, Entry | undefined>();
+  readonly #changes = new Map<string, Change[1]>();
+  #digest = 0;
   readonly #log: Increment[] = [];
   #snapshot: { readonly digest: number; readonly pages: readonly Page[] } | undefined;
 
@@ -68,33 +70,25 @@ export class Feed {
     const entry = this.#entries.get(id);
     if (isEqual(entry?.item, item)) return false;
     if (!this.#previous.has(id)) this.#previous.set(id, entry);
-    if (item === undefined) this.#entries.delete(id);
-    else this.#entries.set(id, { list, item });
+    const next = item && { list, item, hash: hashOf(item) };
+    if (next === undefined) this.#entries.delete(id);
+    else this.#entries.set(id, next);
+    this.#digest = (this.#digest + digestModulus - (entry?.hash ?? 0)) % digestModulus;
+    this.#digest = (this.#digest + (next?.hash ?? 0)) % digestModulus;
+    const previous = this.#previous.get(id)?.item;
+    const isOnlyReady = previous !== undefined && 'ready' in previous && isEqual(asReady(previous), item);
+    this.#changes.set(id, isOnlyReady ? 'ready' : next);
     return true;
   }
 
-  /** Turns the changes since the last call into one increment. */
+  /** Turns the changes since the last call into one increment. There may be very many, so `set` does the costly part. */
   seal(): void {
-    runAtOnce(this.sealInSteps());
-  }
-
-  /** The feed must not be used until the last step. */
-  *sealInSteps(): Steps {
     const baseDigest = this.sealed.digest;
-    let digest = baseDigest;
-    const changes: Change[] = [];
-    for (const [id, previous] of this.#previous) {
-      const entry = this.#entries.get(id);
-      digest = (digest + digestModulus - hashOf(previous)) % digestModulus;
-      digest = (digest + hashOf(entry)) % digestModulus;
-      const isOnlyReady =
-        previous !== undefined && 'ready' in previous.item && isEqual(asReady(previous.item), entry?.item);
-      changes.push([id, isOnlyReady ? 'ready' : entry]);
-      yield;
-    }
+    this.sealed = { version: this.version, digest: this.#digest };
+    if (this.#digest !== baseDigest)
+      this.#log.push({ baseDigest, ids: [...this.#changes.keys()], pages: paginate([...this.#changes]) });
     this.#previous.clear();
-    this.sealed = { version: this.version, digest };
-    if (digest !== baseDigest) this.#log.push({ baseDigest, ids: changes.map(([id]) => id), pages: paginate(changes) });
+    this.#changes.clear();
   }
 
   /** Drops old increments. An agent that still needs them is sent the full state. */
@@ -127,8 +121,8 @@ export class Feed {
   }
 }
 
-function hashOf(entry: Entry | undefined): number {
-  return entry === undefined ? 0 : Number.parseInt(hash('sha256', JSON.stringify(entry.item)).slice(0, 13), 16);
+function hashOf(item: Item): number {
+  return Number.parseInt(hash('sha256', JSON.stringify(item)).slice(0, 13), 16);
 }
 
 function paginate(changes: readonly Change[]): Page[] {

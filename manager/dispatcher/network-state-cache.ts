@@ -25,7 +25,7 @@ export class NetworkStateCache {
     for (const service of view.list('SERVICE')) cache.lookAtService(service.id, view);
     for (const endpoint of view.list('ENDPOINT')) yield cache.lookAtEndpoint(endpoint.id, view);
     cache.#changed.clear();
-    for (const feed of cache.#networks.values()) yield* feed.sealInSteps();
+    for (const feed of cache.#networks.values()) yield feed.seal();
     return cache;
   }
 

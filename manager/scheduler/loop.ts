@@ -1,8 +1,9 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import { runInSlices } from '../../proto/base/steps.ts';
 import { Projection, type Batch, type Store } from '../store/index.ts';
 import { applyDecision } from './apply.ts';
 import { SchedulerModel } from './model.ts';
-import { planAssignments } from './plan.ts';
+import { planInSteps } from './plan.ts';
 
 export interface SchedulerOptions {
   readonly store: Store;
@@ -25,7 +26,7 @@ export function startScheduler({ store, clock, log }: SchedulerOptions): Running
           const view = store.view();
           const nowMs = clock.now();
           const data = model.data.begin(view, nowMs);
-          const decisions = planAssignments(model, view, nowMs, data);
+          const decisions = await runInSlices(planInSteps(model, view, nowMs, data));
           // Locations first: whenever the leader fails, no task has started on data that the store does not know.
           const writes = model.data.finish(data, nowMs);
           if (writes.length > 0 && (await store.updateMany(writes, (tx, write) => write(tx))).length > 0) {

@@ -80,8 +80,8 @@ export class SchedulerModel implements Model {
   }
 
   failuresOf(serviceId: string, nodeId: string, nowMs: number): number {
-    const times = this.#failures.get(serviceId)?.get(nodeId) ?? [];
-    return times.filter((atMs) => atMs > nowMs - failureMemoryMs).length;
+    const times = this.#failures.get(serviceId)?.get(nodeId);
+    return times?.filter((atMs) => atMs > nowMs - failureMemoryMs).length ?? 0;
   }
 
   #load(nodeId: string): NodeLoad {

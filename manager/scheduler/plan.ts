@@ -1,3 +1,4 @@
+import { runAtOnce, type Steps } from '../../proto/base/steps.ts';
 import type { Service, Task } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
 import { findCandidates, requirementsOf, takeFor } from './candidates.ts';
@@ -7,24 +8,27 @@ import type { Requirements } from './filters.ts';
 import type { Group, SchedulerModel } from './model.ts';
 import { DataPlacer, hasAffinity, type Pass } from './place-with-data.ts';
 
+const nodesJudgedPerStep = 20;
+
+export function planAssignments(model: SchedulerModel, view: View, nowMs: number): Decision[] {
+  return runAtOnce(planInSteps(model, view, nowMs, model.data.begin(view, nowMs)));
+}
+
 /**
  * Chooses a node for every waiting task, or explains why there is none. Assignments are counted in the model, and their
  * data is claimed in `data`, immediately.
  */
-export function planAssignments(
-  model: SchedulerModel,
-  view: View,
-  nowMs: number,
-  data: DataContext = model.data.begin(view, nowMs),
-): Decision[] {
+export function* planInSteps(model: SchedulerModel, view: View, nowMs: number, data: DataContext): Steps<Decision[]> {
   const decisions: Decision[] = [];
   for (const group of model.groups.values()) {
     if (group.triedAt === model.chances) continue;
     for (const decision of placeGroup(group, view, { model, data, nowMs })) {
       if (decision.type === 'assign') decisions.push(reserve(decision, model));
       else if (isNews(decision)) decisions.push(decision);
+      yield;
     }
     group.triedAt = model.chances;
+    yield model.nodes.size / nodesJudgedPerStep;
   }
   return decisions;
 }
