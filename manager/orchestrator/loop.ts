@@ -12,8 +12,8 @@ const taskHistoryDefault = 5;
 const tasksPlannedPerMs = 100;
 /** On a slow or busy leader, a service also rests for a multiple of the time that planning it took. */
 const slowRest = { factor: 10, msMax: 2000 };
-/** In a service this large, a task that merely starts leads to a plan only after the delay. */
-const routine = { replicasMin: 1000, delayMs: 10_000 };
+/** In a cluster this large, a task that merely starts leads to a plan only after the delay. */
+const routine = { tasksMin: 1000, delayMs: 10_000 };
 /** Further services wait for the next pass: a longer one would block the event loop and overflow the watch. */
 const passTasksMax = 5000;
 
@@ -184,7 +184,7 @@ function matters(previous: Task | undefined, task: Task): boolean {
 /** The first task of its slot is starting, and no update or job waits for it. */
 function isRoutineStart(task: Task, view: View): boolean {
   const service = view.get('SERVICE', task.serviceId);
-  if (service === undefined || service.spec.replicas < routine.replicasMin || isJob(service.spec.mode)) return false;
+  if (service === undefined || view.count('TASK') < routine.tasksMin || isJob(service.spec.mode)) return false;
   if (service.update.state === 'UPDATING' || service.update.state === 'ROLLING_BACK') return false;
   const isStarting = task.desiredState === 'RUNNING' && !isFinal(task.status.state) && !task.leaving;
   return isStarting && task.specVersion === service.specVersion && view.tasksOfSlot(service.id, task).length === 1;
