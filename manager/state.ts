@@ -7,6 +7,7 @@ import type { ManagerConfig } from './config.ts';
 import { openRaft, recoverRaft, type RaftNode, type RaftStart } from './raft/index.ts';
 import { restoreCluster, seedCluster } from './seed.ts';
 import { Store } from './store/index.ts';
+import { createPacer } from './store/pacer.ts';
 
 export interface StateOptions {
   readonly config: ManagerConfig;
@@ -28,6 +29,7 @@ export async function openState(options: StateOptions): Promise<State> {
   const log = createLog({ component: 'raft' });
   const opened: { raft?: RaftNode } = {};
   const store: Store = new Store({
+    pace: createPacer(Date.now),
     proposer: {
       propose: async (data) => opened.raft?.propose(data) ?? store.apply([{ data }]),
     },

@@ -30,3 +30,17 @@ it('a large cluster redials its leader once, and then spreads out', () => {
   assert.deepEqual(attemptsAfter(10_000, [redirect]), ['new 5000']);
   assert.deepEqual(attemptsAfter(10_000, [timeout, timeout]), ['any 5050', 'any 5100']);
 });
+
+it('only a large cluster waits longer for the welcome after each timeout', () => {
+  const waitsOf = (spreadMs: number): number[] => {
+    const policy = new ReconnectPolicy(() => 0.5);
+    policy.connected();
+    policy.spreadMs = spreadMs;
+    return [timeout, timeout, redirect, timeout].map((error) => {
+      policy.next({ address: 'old', error, lastedMs: 0 });
+      return policy.welcomeTimeoutMs;
+    });
+  };
+  assert.deepEqual(waitsOf(0), [5000, 5000, 5000, 5000]);
+  assert.deepEqual(waitsOf(2000), [5000, 10_000, 10_000, 15_000]);
+});

@@ -5,6 +5,7 @@ const backoffMs = { first: 50, max: 1000 };
 const stableMs = 5000;
 /** Later attempts are spread over this part of the leader's window. */
 const retrySpreadShare = 0.2;
+const welcomeTimeout = { msMin: 5000, factorMax: 6 };
 
 export interface Failure {
   readonly address: string | undefined;
@@ -18,13 +19,21 @@ export class ReconnectPolicy {
   spreadMs = 0;
   readonly #random: () => number;
   #backoffMs = backoffMs.first;
+  #timeouts = 0;
   #stage: 'connected' | 'redialing' | 'searching' = 'searching';
 
   constructor(random: () => number) {
     this.#random = random;
   }
 
+  /** In a large cluster it grows with each timeout: an agent that gives up wastes its handshake and queues again. */
+  get welcomeTimeoutMs(): number {
+    const factor = this.spreadMs === 0 ? 1 : Math.min(1 + this.#timeouts, welcomeTimeout.factorMax);
+    return factor * Math.max(welcomeTimeout.msMin, this.spreadMs / 2);
+  }
+
   connected(): void {
+    this.#timeouts = 0;
     this.#stage = 'connected';
     this.spreadMs = 0;
   }
@@ -35,6 +44,7 @@ export class ReconnectPolicy {
     const delayMs = this.#backoffMs * (0.5 + this.#random());
     this.#backoffMs = Math.min(this.#backoffMs * 2, backoffMs.max);
     const isSilence = error instanceof AppError && error.code === 'cancelled';
+    if (isSilence && this.#stage !== 'connected') this.#timeouts += 1;
     if (this.#stage === 'connected' && this.spreadMs > 0 && !(error instanceof NotLeaderError) && !isSilence) {
       // If only this connection broke, the leader will not wait for the whole window.
       this.#stage = 'redialing';

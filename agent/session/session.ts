@@ -30,7 +30,6 @@ export interface SessionPorts {
 
 /** The leader is taken for gone after as many heartbeat periods without any message. */
 const silentPeriodsMax = 4;
-const welcomeTimeoutMs = 5000;
 /** Each reported state is a Raft write. These are sent only if the task is still in one of them after the delay. */
 const transientStates: ReadonlySet<unknown> = new Set(['ACCEPTED', 'PREPARING', 'TASK_READY']);
 const transientDelayMs = 50;
@@ -112,7 +111,7 @@ export class Session {
     const client = connect('Dispatcher', { address, credentials: this.#ports.credentials() });
     const ended = new AbortController();
     const stream = client.session({ signal: AbortSignal.any([ended.signal, this.#stopped.signal]) });
-    const silence = new Deadline(Math.max(welcomeTimeoutMs, this.#reconnect.spreadMs / 2), () => ended.abort());
+    const silence = new Deadline(this.#reconnect.welcomeTimeoutMs, () => ended.abort());
     let heartbeat: NodeJS.Timeout | undefined;
     let sequence = 0;
     try {

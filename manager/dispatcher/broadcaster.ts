@@ -5,6 +5,8 @@ import type { AgentSession } from './session.ts';
 /** At most 1,000 messages a second per queue, and fewer while the event loop is busy. */
 const sliceSessionsMax = 16;
 const slicePauseMs = 16;
+/** A pause that ends late lengthens the next one: a busy leader sends fewer, larger messages. */
+const busyPause = { factor: 3, msMax: 150 };
 
 /**
  * Paces the messages to agents. Changes accumulate while a session waits for its turn, so the number of messages is
@@ -62,6 +64,7 @@ class PacedQueue {
   readonly #serve: (session: AgentSession) => void;
   #allowance = sliceSessionsMax;
   #sliceStartMs = 0;
+  #lateMs = 0;
   #cancelPause: (() => void) | undefined;
 
   constructor(clock: Clock, serve: (session: AgentSession) => void) {
@@ -82,6 +85,7 @@ class PacedQueue {
       this.#allowance -= 1;
       this.#serve(session);
     }
+    this.#lateMs = 0;
   }
 
   stop(): void {
@@ -90,7 +94,10 @@ class PacedQueue {
 
   /** Continues with the next slice. */
   pause(): void {
-    this.#cancelPause ??= this.#clock.after(slicePauseMs, () => {
+    const pauseMs = slicePauseMs + Math.min(busyPause.factor * this.#lateMs, busyPause.msMax);
+    const dueMs = this.#clock.now() + pauseMs;
+    this.#cancelPause ??= this.#clock.after(pauseMs, () => {
+      this.#lateMs = Math.max(0, this.#clock.now() - dueMs);
       this.#cancelPause = undefined;
       this.#sliceStartMs = -Infinity;
       this.send();

@@ -14,6 +14,7 @@ const attemptsMax = 20;
 /** Bounds of one log entry: larger batches would hold up heartbeats and other writers. */
 const entryActionsMax = 500;
 const entryBytesMax = 1024 * 1024;
+const bulkItemsMin = 128;
 
 /** All that the store knows of Raft. */
 export interface Proposer {
@@ -25,6 +26,8 @@ export interface Proposer {
 
 export interface StoreOptions extends Partial<TransactionContext> {
   readonly proposer: Proposer;
+  /** Awaited before each entry of a large `updateMany`. */
+  readonly pace?: () => Promise<void>;
 }
 
 interface Pending {
@@ -34,14 +37,16 @@ interface Pending {
 /** The replicated state: reads are local and immediate, writes go through the proposer. */
 export class Store {
   readonly #proposer: Proposer;
+  readonly #pace: StoreOptions['pace'];
   readonly #context: TransactionContext;
   readonly #watchers = new Set<Watcher>();
   /** Our own proposals by transaction id, until they have been applied. */
   readonly #pending = new Map<string, Pending>();
   #view = View.empty();
 
-  constructor({ proposer, now = Date.now, newId: makeId = newId }: StoreOptions) {
+  constructor({ proposer, pace, now = Date.now, newId: makeId = newId }: StoreOptions) {
     this.#proposer = proposer;
+    this.#pace = pace;
     this.#context = { now, newId: makeId };
   }
 
@@ -95,6 +100,7 @@ export class Store {
   ): Promise<Item[]> {
     const leftOut: Item[] = [];
     for (let start = 0; start < items.length;) {
+      if (items.length >= bulkItemsMin) await this.#pace?.();
       let end = start;
       let skipped: Item[] = [];
       await this.update((tx) => {
