@@ -1,5 +1,5 @@
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { existsSync } from 'node:fs';
+import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { run as runProgram } from '../../deploy/lab/run.ts';
 import { ScaleCluster } from './scale/cluster.ts';
@@ -20,7 +20,7 @@ const presets = {
 };
 
 export const parts = Object.keys(presets);
-export const options = ['agents', 'tasks', 'services', 'managers', 'timeout', 'baseline', 'programs'];
+export const options = ['agents', 'tasks', 'services', 'managers', 'timeout', 'heartbeat', 'baseline', 'programs'];
 
 type Results = Map<string, number>;
 
@@ -43,6 +43,7 @@ export async function run(chosen: readonly string[], given: ReadonlyMap<string, 
         services: count('services', preset.services),
         managers,
         timeout: count('timeout', 600),
+        ...(given.has('heartbeat') && { heartbeat: count('heartbeat', 1) }),
       };
       console.log(
         `\n${part}: ${Object.entries(size)
@@ -50,18 +51,24 @@ export async function run(chosen: readonly string[], given: ReadonlyMap<string, 
           .join(' ')}`,
       );
       const own = await measure('current', current, size);
-      if (baseline !== 'none') compare(own, await measureCommit(baseline, size), baseline);
+      if (baseline !== 'none') compare(own, await measure(baseline, await bundleOf(baseline), size), baseline);
     }
   }
 }
 
-async function measureCommit(commit: string, size: Size): Promise<Results> {
-  const work = await mkdtemp(join(tmpdir(), 'tallship-scale-'));
+/** Builds a commit once, and returns the directory of its programs. */
+async function bundleOf(commit: string): Promise<string> {
+  const cache = join(project, 'dist/baselines');
+  const bundle = join(cache, (await runProgram('git', ['-C', project, 'rev-parse', '--verify', commit])).trim());
+  if (existsSync(bundle)) return join(bundle, 'bin');
+  await mkdir(cache, { recursive: true });
+  const work = await mkdtemp(`${bundle}-`);
   try {
     const build =
       'git -C "$1" archive "$2" | tar -x; ln -s "$1/node_modules" .; node_modules/.bin/node deploy/bundle.ts';
     await runProgram('env', ['-C', work, 'sh', '-ec', build, 'sh', project, commit]);
-    return await measure(commit, join(work, 'dist/tallship/bin'), size);
+    await rename(join(work, 'dist/tallship'), bundle);
+    return join(bundle, 'bin');
   } finally {
     await rm(work, { recursive: true, force: true });
   }

@@ -65,6 +65,12 @@ export class ScaleCluster {
     await lab.down(this.#lab);
   }
 
+  async setHeartbeatPeriod(heartbeatPeriodMs: number): Promise<void> {
+    const cluster = (await this.control.list({ kind: 'CLUSTER' })).objects[0]?.cluster;
+    const object = { cluster: { ...cluster, spec: { ...cluster?.spec, heartbeatPeriodMs } } };
+    await this.control.change({ changes: [{ action: 'UPDATE', object }] });
+  }
+
   /** Issues certificates for more simulated agents and hands them to the load generator, which it starts the first time. */
   async addAgents(total: number): Promise<void> {
     const token = (await this.tsctl('cluster token worker --quiet')).trim();

@@ -12,11 +12,14 @@ export interface Size {
   readonly managers: number;
   /** For each phase, in seconds. */
   readonly timeout: number;
+  /** In seconds, instead of each version's default. */
+  readonly heartbeat?: number;
 }
 
 export type Report = (measure: string, value: number) => void;
 
 const samples = 5;
+const progressPeriodMs = 15_000;
 /** Longer than a leader takes to mark a silent node down and replace its tasks. */
 const failoverWatchMs = 10_000;
 
@@ -33,11 +36,13 @@ export class Scenario {
   }
 
   async run(): Promise<void> {
+    if (this.#size.heartbeat !== undefined) await this.#cluster.setHeartbeatPeriod(1000 * this.#size.heartbeat);
     await this.#join(1);
     const empty = await this.#latencies('empty');
     await this.#phase('join', () => this.#join(this.#size.agents));
     const nodes = await this.#cluster.nodes();
     await this.#scale(nodes);
+    this.#report('join and scale: sessions lost', (await this.#cluster.load()).sessions - this.#size.agents);
     const full = await this.#latencies('full');
     this.#report('full / empty: scale by one', full.scaling / empty.scaling);
     this.#report('full / empty: service ls', full.listing / empty.listing);
@@ -185,7 +190,15 @@ export class Scenario {
   }
 
   async #untilLoad(what: string, test: (status: LoadStatus) => boolean): Promise<void> {
-    await this.#until(what, async () => test(await this.#cluster.load()));
+    let printedAtMs = performance.now();
+    await this.#until(what, async () => {
+      const status = await this.#cluster.load();
+      if (performance.now() - printedAtMs > progressPeriodMs) {
+        printedAtMs = performance.now();
+        console.error(`    waiting until ${what}: ${JSON.stringify(status)}`);
+      }
+      return test(status);
+    });
   }
 
   async #until(what: string, test: () => Promise<boolean>): Promise<void> {
