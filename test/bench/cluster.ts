@@ -1,33 +1,54 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { exec, type Lab } from '../../deploy/lab/index.ts';
-import { boxImage, onSwarm, onTallship } from './two-systems.ts';
+import { countOption, interleaved, Results, watchClientLoad } from './comparison.ts';
+import { Replicas } from './docker-client.ts';
+import { boxImage, withBothSystems, type System } from './two-systems.ts';
 
-/** Services on three hosts: Tallship beside Docker Swarm, driven by the same client through the same API. */
+/** Scales a service on three hosts, beside Docker Swarm. */
 
-type Results = Readonly<Record<string, number>>;
+export const options: readonly string[] = ['rounds', 'tasks'];
 
-const project = import.meta.dirname;
-
-async function probe(lab: Lab, socket: string): Promise<Results> {
-  // Both systems get the time to come to rest first.
-  await sleep(3000);
-  const node = `${project}/../../node_modules/.bin/node`;
-  const command = [node, `${project}/cluster-probe.ts`, socket, boxImage];
-  const output = await exec(lab, 'h1', command, { timeoutMs: 600_000 });
-  return JSON.parse(output.trim().split('\n').at(-1) ?? '{}') as Results;
+/** Cleanup continues after tasks are reported as stopped, and must not fall into the other system's turn. */
+async function waitUntilIdle(system: System): Promise<void> {
+  const periodMs = 250;
+  for (let attempt = 0; attempt < 60; attempt++) {
+    const before = system.cpuMs();
+    await sleep(periodMs);
+    if (system.cpuMs() - before < periodMs / 5) return;
+  }
 }
 
-export async function run(): Promise<void> {
-  const own = await onTallship(probe);
-  const peer = await onSwarm(probe);
-  console.log(
-    `${'3 hosts, all managers'.padEnd(36)}${'Tallship'.padStart(12)}${'Swarm 20.10'.padStart(14)}${'ratio'.padStart(8)}`,
+async function compare(systems: readonly System[], rounds: number, tasks: number): Promise<void> {
+  const results = new Results(systems);
+  const sides = await Promise.all(
+    systems.map(async (system) => {
+      const service = await Replicas.create(system.api('h1'), boxImage);
+      // The first tasks bring the image to every host.
+      await service.scale(6);
+      await service.scale(0);
+      await waitUntilIdle(system);
+      return { system, service };
+    }),
   );
-  for (const [name, value] of Object.entries(own)) {
-    const other = peer[name] ?? Number.NaN;
-    const seconds = (ms: number): string => `${(ms / 1000).toFixed(2)} s`;
-    console.log(
-      `${name.padEnd(36)}${seconds(value).padStart(12)}${seconds(other).padStart(14)}${(value / other).toFixed(2).padStart(7)}x`,
-    );
+  for (const [count, repeats] of [
+    [1, 5],
+    [tasks, rounds],
+  ] as const) {
+    for (const { system, service } of interleaved(sides, repeats)) {
+      const cpuBefore = system.cpuMs();
+      for (const target of [count, 0]) {
+        const load = watchClientLoad();
+        results.add(system, `scale ${count - target} to ${target}, s`, (await service.scale(target)) / 1000, load());
+      }
+      await waitUntilIdle(system);
+      results.add(system, `scale to ${count} and back, CPU s`, (system.cpuMs() - cpuBefore) / 1000);
+    }
   }
+  results.print();
+}
+
+export function run(_: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
+  const [rounds, tasks] = [countOption(given, 'rounds', 3), countOption(given, 'tasks', 100)];
+  return withBothSystems({ name: 'cluster', hostCount: 3, managerCount: 3 }, (systems) =>
+    compare(systems, rounds, tasks),
+  );
 }

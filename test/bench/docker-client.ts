@@ -3,12 +3,44 @@ import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 
+/** Exits at once on SIGTERM, so that no grace period is measured. */
+export const idleCommand: readonly string[] = ['sh', '-c', 'trap "exit 0" TERM; while :; do sleep 3600 & wait; done'];
+
+interface NodeView {
+  readonly ID: string;
+  readonly Description: { readonly Hostname: string };
+  readonly Status: { readonly State: string };
+  readonly ManagerStatus?: { readonly Leader?: boolean; readonly Reachability: string };
+}
+
 /** The same small client for both systems: they speak the same API, so they are measured from the same place. */
 export class DockerClient {
   readonly socketPath: string;
 
   constructor(socketPath: string) {
     this.socketPath = socketPath;
+  }
+
+  /** The daemon's components, as it reports them. */
+  async versions(): Promise<string> {
+    const { Components } = await this.call<{ Components: { Name: string; Version: string }[] }>('GET', '/version');
+    return Components.filter(({ Version }) => Version !== '')
+      .map(({ Name, Version }) => `${Name} ${Version}`)
+      .join(', ');
+  }
+
+  nodes(): Promise<readonly NodeView[]> {
+    return this.call('GET', '/nodes');
+  }
+
+  /** `docker run --rm IMAGE true`. */
+  async runAndRemove(image: string): Promise<void> {
+    const body = { Image: image, Cmd: ['true'], HostConfig: { AutoRemove: true } };
+    const { Id } = await this.call<{ Id: string }>('POST', '/containers/create', body);
+    await Promise.all([
+      this.call('POST', `/containers/${Id}/wait?condition=removed`),
+      this.call('POST', `/containers/${Id}/start`),
+    ]);
   }
 
   /** The parsed answer. Throws with the API's own message. */
@@ -49,7 +81,7 @@ export class DockerClient {
 
 interface TaskView {
   readonly ID: string;
-  readonly DesiredState: string;
+  readonly NodeID: string;
   readonly Status: { readonly State: string; readonly ContainerStatus?: { readonly ContainerID?: string } };
 }
 
@@ -72,15 +104,15 @@ export class Replicas {
     this.#id = id;
   }
 
-  static async create(
-    docker: DockerClient,
-    options: { image: string; network: string; args: readonly string[] },
-  ): Promise<Replicas> {
+  /** Creates an overlay network, and on it a service without replicas. */
+  static async create(docker: DockerClient, image: string, taskTemplate: object = {}): Promise<Replicas> {
+    await docker.call('POST', '/networks/create', { Name: 'bench', Driver: 'overlay', Attachable: true });
     const { ID } = await docker.call<{ ID: string }>('POST', '/services/create', {
       Name: `bench-${Date.now()}`,
       TaskTemplate: {
-        ContainerSpec: { Image: options.image, Args: options.args },
-        Networks: [{ Target: options.network }],
+        ContainerSpec: { Image: image, Args: idleCommand },
+        Networks: [{ Target: 'bench' }],
+        ...taskTemplate,
       },
       Mode: { Replicated: { Replicas: 0 } },
       // Swarm's virtual addresses need a kernel module that many kernels lack.
@@ -106,10 +138,12 @@ export class Replicas {
     await this.#docker.call('DELETE', `/services/${this.#id}`);
   }
 
+  tasks(): Promise<readonly TaskView[]> {
+    return this.#docker.call('GET', `/tasks?filters=${encodeURIComponent(JSON.stringify({ service: [this.#id] }))}`);
+  }
+
   async #isSettled(replicas: number): Promise<boolean> {
-    const filters = encodeURIComponent(JSON.stringify({ service: [this.#id] }));
-    const tasks = await this.#docker.call<readonly TaskView[]>('GET', `/tasks?filters=${filters}`);
-    const live = tasks.filter(
+    const live = (await this.tasks()).filter(
       ({ Status }) => !['complete', 'shutdown', 'failed', 'rejected', 'remove'].includes(Status.State),
     );
     return live.length === replicas && live.every(({ Status }) => Status.State === 'running');

@@ -1,161 +1,132 @@
-import {
-  cut,
-  describeLab,
-  down,
-  exec,
-  formCluster,
-  hostNames,
-  initOf,
-  powerOff,
-  registryAddress,
-  until,
-  up,
-  type Lab,
-} from '../../deploy/lab/index.ts';
-import { pushImage } from '../../deploy/stacks/push-image.ts';
-import type { ObjectOfKind } from '../../proto/model/index.ts';
-import { connect, type Client } from '../../proto/rpc/index.ts';
-import { quantile } from './samples.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { cut, exec, powerOff, until } from '../../deploy/lab/index.ts';
+import { countOption, interleaved, Results } from './comparison.ts';
+import { Replicas, type DockerClient } from './docker-client.ts';
+import { boxImage, withBothSystems, type Layout, type System } from './two-systems.ts';
 
-/** How long a cluster of three managers and a worker needs to get over the loss of a host or a manager. */
+/** How long three managers and a worker take to recover from the loss of a host or of the leader, beside Docker Swarm. */
 
-type Control = Client<'Control'>;
-type Node = ObjectOfKind['NODE'];
+interface Settings extends Pick<Layout, 'clusterSpec' | 'dockerSettings'> {
+  readonly title: string;
+  readonly taskTemplate?: object;
+}
 
-const box = { name: 'bench/box:1', programs: [], command: ['sleep', '1000000'] };
+const variants: Readonly<Record<string, Settings>> = {
+  defaults: { title: 'Default settings.' },
+  equal: {
+    title:
+      "Equal node heartbeats, no restart delay, and elections after 3 Raft heartbeats. Neither system's Raft tick is configurable.",
+    clusterSpec: { Dispatcher: { HeartbeatPeriod: 1e9 } },
+    dockerSettings: { 'swarm-raft-heartbeat-tick': 1, 'swarm-raft-election-tick': 3 },
+    taskTemplate: { RestartPolicy: { Condition: 'any', Delay: 0 } },
+  },
+};
+
+export const parts: readonly string[] = Object.keys(variants);
+export const options: readonly string[] = ['kills'];
+
 const replicas = 8;
-const leaderKills = 3;
+const managers = ['h1', 'h2', 'h3'];
 const worker = 'h4';
-const pollMs = 20;
-/** A manager that hangs is not asked for longer: the next question may find a leader. */
-const answerTimeoutMs = 500;
-/** Catches hangs only. */
-const timeoutMs = 60_000;
+/** A request to a lost leader may hang, while the next one would succeed. */
+const retryMs = 100;
 
-interface Row {
-  readonly what: string;
-  readonly 'Tallship, s': string;
+/** Seconds from `start` until the first attempt succeeds. Slow attempts overlap. */
+async function timeUntil(what: string, holds: () => Promise<boolean>, start = performance.now()): Promise<number> {
+  let end: number | undefined;
+  const attempt = async (): Promise<void> => {
+    if (await holds().catch(() => false)) end ??= performance.now();
+  };
+  const poll = (): Promise<number | undefined> => Promise.race([attempt(), sleep(retryMs)]).then(() => end);
+  return ((await until(what, poll, { timeoutMs: 120_000 })) - start) / 1000;
 }
 
-function row(what: string, ms: number): Row {
-  return { what, 'Tallship, s': (ms / 1000).toFixed(2) };
-}
-
-/** The manager on a host, asked from outside of the lab. */
-async function controlOf(lab: Lab, host: string): Promise<Control> {
-  return connect('Control', { address: `unix:/proc/${await initOf(lab, host)}/root/run/tallship/manager.sock` });
-}
-
-/** Asks until the answer is yes, and gives the time since `began`. */
-async function timeUntil(what: string, holds: () => Promise<boolean>, began = performance.now()): Promise<number> {
-  await until(what, async () => ((await holds().catch(() => false)) ? true : undefined), {
-    timeoutMs,
-    pauseMs: pollMs,
-  });
-  return performance.now() - began;
-}
-
-/** Pulls the plug: nothing tells the others, as the end of processes would. */
-async function loseHost(lab: Lab, host: string): Promise<void> {
+/** Cuts the link first, so that no closed connection tells the others. */
+async function loseHost({ lab }: System, host: string): Promise<void> {
   await cut(lab, host);
   await powerOff(lab, host);
 }
 
-async function write(control: Control): Promise<boolean> {
-  const spec = { name: `write-${process.hrtime.bigint()}`, data: Buffer.from('x') };
-  await control.change(
-    { changes: [{ action: 'CREATE', object: { config: { spec } } }] },
-    { timeoutMs: answerTimeoutMs },
-  );
+async function killManager({ name, lab }: System, host: string): Promise<void> {
+  const pidFile = name === 'Swarm' ? '/run/docker.pid' : '/run/tallship/manager.json.pid';
+  await exec(lab, host, ['sh', '-c', `kill -KILL $(cat ${pidFile})`]);
+}
+
+async function write(api: DockerClient): Promise<boolean> {
+  await api.call('POST', '/configs/create', { Name: `write-${process.hrtime.bigint()}`, Data: btoa('x') });
   return true;
 }
 
-async function listNodes(control: Control): Promise<Node[]> {
-  const { objects } = await control.list({ kind: 'NODE' }, { timeoutMs: answerTimeoutMs });
-  return objects.flatMap(({ node }) => node ?? []);
-}
-
-/** Waits until all managers vote and answer; gives the hosts of the leader and of another one. */
-async function findManagers(control: Control): Promise<{ leader: string; other: string }> {
-  let managers: Node[] = [];
-  await timeUntil('all managers are reachable', async () => {
-    managers = (await listNodes(control)).filter(({ manager }) => manager !== undefined);
-    return (
-      managers.length === 3 && managers.every(({ manager }) => manager?.voter && manager.reachability === 'REACHABLE')
-    );
+/** Waits until every manager accepts writes and is reachable, and returns the leader's host. */
+async function findLeader(system: System): Promise<string> {
+  for (const host of managers) await timeUntil(`${host} accepts a write`, () => write(system.api(host)));
+  return until('all managers are reachable', async () => {
+    const nodes = await system
+      .api('h1')
+      .nodes()
+      .catch(() => []);
+    const reachable = nodes.filter(({ ManagerStatus }) => ManagerStatus?.Reachability === 'reachable');
+    if (reachable.length < managers.length) return undefined;
+    return reachable.find(({ ManagerStatus }) => ManagerStatus?.Leader)?.Description.Hostname;
   });
-  const hostOf = (leads: boolean): string =>
-    managers.find(({ manager }) => manager?.leader === leads)?.description.hostname ?? '';
-  return { leader: hostOf(true), other: hostOf(false) };
 }
 
-/** Breaks the leader and writes through another manager until that works. */
-async function loseLeader(lab: Lab, breakIt: (host: string) => Promise<unknown>): Promise<number> {
-  const first = await controlOf(lab, 'h1');
-  const { leader, other } = await findManagers(first);
-  first.close();
-  const control = await controlOf(lab, other);
-  await write(control);
-  const began = performance.now();
-  await breakIt(leader);
-  const ms = await timeUntil('a write is accepted', () => write(control), began);
-  control.close();
-  return ms;
+/** Breaks the leader, and writes through the other managers until one succeeds. */
+async function timeElection(system: System, leader: string, fault: typeof loseHost): Promise<number> {
+  const others = managers.filter((host) => host !== leader).map((host) => system.api(host));
+  const start = performance.now();
+  await fault(system, leader);
+  return timeUntil('a write is accepted', () => Promise.any(others.map(write)), start);
 }
 
-async function loseWorker(lab: Lab): Promise<readonly Row[]> {
-  const control = await controlOf(lab, 'h1');
-  await findManagers(control);
-  const nodeId = (await listNodes(control)).find(({ description }) => description.hostname === worker)?.id;
+async function loseWorker(system: System, { taskTemplate }: Settings, results: Results): Promise<void> {
+  const api = system.api('h1');
+  const { Spec } = await api.call<{ Spec: { Dispatcher: { HeartbeatPeriod: number } } }>('GET', '/swarm');
+  results.add(system, 'node heartbeat period, s', Spec.Dispatcher.HeartbeatPeriod / 1e9);
+  const service = await Replicas.create(api, boxImage, taskTemplate);
+  await service.scale(replicas);
+  const id = (await api.nodes()).find(({ Description }) => Description.Hostname === worker)?.ID;
   const isDown = async (): Promise<boolean> =>
-    (await listNodes(control)).some(({ id, status }) => id === nodeId && status.state === 'DOWN');
-  const areElsewhere = async (): Promise<boolean> => {
-    const { objects } = await control.list({ kind: 'TASK' }, { timeoutMs: answerTimeoutMs });
-    const serving = objects.filter(({ task }) => task?.status.state === 'RUNNING' && task.desiredState === 'RUNNING');
-    return serving.filter(({ task }) => task?.nodeId !== nodeId).length === replicas;
-  };
-  const began = performance.now();
-  await loseHost(lab, worker);
-  const [downMs, elsewhereMs] = await Promise.all([
-    timeUntil('the worker is down', isDown, began),
-    timeUntil('its tasks run elsewhere', areElsewhere, began),
-  ]);
-  control.close();
-  return [
-    row('worker powered off: marked down', downMs),
-    row('worker powered off: all tasks run elsewhere', elsewhereMs),
-  ];
+    (await api.nodes()).some(({ ID, Status }) => ID === id && Status.State === 'down');
+  const areElsewhere = async (): Promise<boolean> =>
+    (await service.tasks()).filter(({ NodeID, Status }) => NodeID !== id && Status.State === 'running').length ===
+    replicas;
+  if (await areElsewhere()) throw new Error(`${system.name} placed no task on ${worker}`);
+  const start = performance.now();
+  await loseHost(system, worker);
+  results.add(system, 'worker powered off: marked down, s', await timeUntil('the worker is down', isDown, start));
+  results.add(
+    system,
+    'worker powered off: tasks run elsewhere, s',
+    await timeUntil('its tasks run elsewhere', areElsewhere, start),
+  );
+  await service.remove();
 }
 
-async function measure(lab: Lab): Promise<readonly Row[]> {
-  const image = `${registryAddress}/${box.name}`;
-  await exec(lab, 'h1', ['tsctl', 'service', 'create', '--name', 'web', '--replicas', String(replicas), image]);
-  const workerRows = await loseWorker(lab);
-  const gaps: number[] = [];
-  const kill = (host: string): Promise<string> =>
-    exec(lab, host, ['sh', '-c', 'kill -KILL $(cat /run/tallship/manager.json.pid)']);
-  for (let count = 0; count < leaderKills; count += 1) gaps.push(await loseLeader(lab, kill));
-  const median = quantile(gaps, 0.5);
-  const ms = await loseLeader(lab, (leader) => loseHost(lab, leader));
-  return [
-    ...workerRows,
-    row(`leading manager killed: a write is accepted (median of ${leaderKills})`, median),
-    row('leader powered off: a write is accepted', ms),
-  ];
-}
-
-export async function run(): Promise<readonly Row[]> {
-  const lab = describeLab({ name: 'bench', hostCount: 4, managerCount: 3 }, undefined);
-  await up(lab, 'agent');
-  try {
-    await formCluster(lab);
-    await pushImage(lab, box);
-    console.log(`${hostNames(lab.spec).length} hosts, 3 managers, ${replicas} tasks`);
-    console.log(
-      'Default settings differ: Tallship sends a heartbeat every 1 s, Swarm every 5 s. The worker rows mostly reflect that.',
+async function compare(systems: readonly System[], settings: Settings, kills: number): Promise<void> {
+  const results = new Results(systems);
+  for (const system of systems) await loseWorker(system, settings, results);
+  for (const system of interleaved(systems, kills)) {
+    const leader = await findLeader(system);
+    results.add(system, 'leader killed: next write, s', await timeElection(system, leader, killManager));
+    // tsagent restarts tsmanager by itself.
+    if (system.name === 'Swarm') await system.startDaemon(leader);
+  }
+  for (const system of systems)
+    results.add(
+      system,
+      'leader powered off: next write, s',
+      await timeElection(system, await findLeader(system), loseHost),
     );
-    return await measure(lab);
-  } finally {
-    await down(lab);
+  results.print();
+}
+
+export async function run(selected: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
+  const kills = countOption(given, 'kills', 3);
+  for (const [name, settings] of Object.entries(variants)) {
+    if (selected.length > 0 && !selected.includes(name)) continue;
+    console.log(settings.title);
+    const layout = { ...settings, name, hostCount: managers.length + 1, managerCount: managers.length };
+    await withBothSystems(layout, (systems) => compare(systems, settings, kills));
   }
 }

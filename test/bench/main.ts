@@ -15,6 +15,8 @@ const benches: Readonly<Record<string, () => Promise<Bench>>> = {
   scheduler: () => import('./scheduler.ts'),
   compose: () => import('./compose.ts'),
   cluster: () => import('./cluster.ts'),
+  'control-api': () => import('./control-api.ts'),
+  memory: () => import('./memory.ts'),
   scale: () => import('./scale.ts'),
   failover: () => import('./failover.ts'),
   flows: () => import('./flows.ts'),

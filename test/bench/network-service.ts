@@ -1,11 +1,22 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { exec, hostNames, mainAddress, until, type Lab } from '../../deploy/lab/index.ts';
+import { hostNames, initOf, mainAddress, routerName, until } from '../../deploy/lab/index.ts';
+import { idleCommand } from './docker-client.ts';
 import { watchName, type End, type Path } from './network-paths.ts';
-import { boxImage } from './two-systems.ts';
+import { boxImage, type System } from './two-systems.ts';
 
 /** A service on an overlay network, made and watched through the API that both systems share. */
 
-interface Task extends End {
+interface NamespaceEnd extends End {
+  /** The network namespace's path on this machine. */
+  readonly namespace: string;
+}
+
+export interface ServicePath extends Path {
+  readonly server: NamespaceEnd;
+  readonly client: NamespaceEnd;
+}
+
+interface Task extends NamespaceEnd {
   readonly containerId: string;
   readonly address: string;
   readonly startedMs: number;
@@ -18,12 +29,12 @@ interface ContainerView {
 }
 
 const serviceName = 'bench-net';
-const trafficPort = 9000;
+export const trafficPort = 9000;
 const publishedPort = 9001;
 const spec = {
   Name: serviceName,
   TaskTemplate: {
-    ContainerSpec: { Image: boxImage, Args: ['sh', '-c', 'trap "exit 0" TERM; while :; do sleep 3600 & wait; done'] },
+    ContainerSpec: { Image: boxImage, Args: idleCommand },
     Networks: [{ Target: 'bench' }],
     RestartPolicy: { Condition: 'none' },
   },
@@ -39,12 +50,10 @@ const watcherStartMs = 1000;
 const withReplicas = (count: number): object => ({ ...spec, Mode: { Replicated: { Replicas: count } } });
 
 export class NetworkService {
-  readonly lab: Lab;
-  readonly #socket: string;
+  readonly #system: System;
 
-  constructor(lab: Lab, socket: string) {
-    this.lab = lab;
-    this.#socket = socket;
+  constructor(system: System) {
+    this.#system = system;
   }
 
   async create(): Promise<void> {
@@ -79,7 +88,7 @@ export class NetworkService {
    * Ways between two hosts of one subnet. On the way to the other subnet the lab's router cuts what tunnels carry into
    * single packets, which costs either system more than all the rest.
    */
-  async paths(): Promise<Path[]> {
+  async paths(): Promise<ServicePath[]> {
     const tasks = await this.#settled(3);
     const on = (host: string): Task => {
       const task = tasks.find((each) => each.host === host);
@@ -87,9 +96,20 @@ export class NetworkService {
       return task;
     };
     const [server, client] = [on('h1'), on('h3')];
-    const outside = { server: { ...server, enter: [] }, client: { ...client, enter: [] } };
+    const hostOf = ({ host }: Task): NamespaceEnd => ({
+      host,
+      enter: [],
+      namespace: `${this.#system.root(host)}/proc/1/ns/net`,
+    });
+    const outside = { server: hostOf(server), client: hostOf(client) };
+    const router = {
+      host: routerName,
+      enter: [],
+      namespace: `/proc/${await initOf(this.#system.lab, routerName)}/ns/net`,
+    };
     const address = mainAddress(server.host);
     return [
+      { name: 'loopback', server: router, client: router, address: '127.0.0.1', port: trafficPort },
       { name: 'hosts', ...outside, address, port: trafficPort },
       { name: 'overlay', server, client, address: server.address, port: trafficPort },
       { name: 'published port', server, client: outside.client, address, port: publishedPort },
@@ -97,7 +117,7 @@ export class NetworkService {
   }
 
   #watch(end: End, count: number): Promise<number> {
-    return watchName(this.lab, end, `tasks.${serviceName}`, count);
+    return watchName(this.#system.lab, end, `tasks.${serviceName}`, count);
   }
 
   #settled(count: number): Promise<readonly [Task, Task, ...Task[]]> {
@@ -111,27 +131,25 @@ export class NetworkService {
 
   async #tasks(): Promise<Task[]> {
     const lists = await Promise.all(
-      hostNames(this.lab.spec).map(async (host) => {
+      hostNames(this.#system.lab.spec).map(async (host) => {
         const all = await this.#call<{ Id: string }[]>(host, 'GET', `/containers/json?filters=${ofService}`);
         const views = all.map(({ Id }) => this.#call<ContainerView>(host, 'GET', `/containers/${Id}/json`));
-        return (await Promise.all(views)).map((view) => taskOf(host, view));
+        return (await Promise.all(views)).map((view) => taskOf(this.#system, host, view));
       }),
     );
     return lists.flat().filter(({ address }) => address !== '');
   }
 
-  async #call<Answer>(host: string, method: string, path: string, body?: object): Promise<Answer> {
-    const data = body === undefined ? [] : ['-H', 'Content-Type: application/json', '-d', JSON.stringify(body)];
-    const head = ['curl', '-sS', '--fail-with-body', '--unix-socket', this.#socket, '-X', method, ...data];
-    const text = await exec(this.lab, host, [...head, `http://docker/v1.41${path}`]);
-    return (text.trim() === '' ? undefined : JSON.parse(text)) as Answer;
+  #call<Answer>(host: string, method: string, path: string, body?: object): Promise<Answer> {
+    return this.#system.api(host).call(method, path, body);
   }
 }
 
-function taskOf(host: string, { Id, State, NetworkSettings }: ContainerView): Task {
+function taskOf(system: System, host: string, { Id, State, NetworkSettings }: ContainerView): Task {
   return {
     host,
     enter: ['nsenter', '-t', String(State.Pid), '-n'],
+    namespace: `${system.root(host)}/proc/${State.Pid}/ns/net`,
     containerId: Id,
     address: NetworkSettings.Networks['bench']?.IPAddress ?? '',
     startedMs: Date.parse(State.StartedAt),

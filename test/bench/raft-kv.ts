@@ -7,10 +7,9 @@ import * as http2 from 'node:http2';
  */
 
 const prefixBytes = 5;
-const headers = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' };
 const answerHeaders = { ':status': 200, 'content-type': 'application/grpc' };
 
-const paths = { Put: '/etcdserverpb.KV/Put', Range: '/etcdserverpb.KV/Range' };
+export const paths = { Put: '/etcdserverpb.KV/Put', Range: '/etcdserverpb.KV/Range' };
 export type Call = keyof typeof paths;
 
 function field(tag: number, bytes: Uint8Array): Buffer {
@@ -36,7 +35,7 @@ export function decodePair(bytes: Uint8Array): { key: string; value: Uint8Array 
   return { key: Buffer.from(parts[0] ?? []).toString(), value: parts[1] ?? new Uint8Array(0) };
 }
 
-function frame(message: Uint8Array): Buffer {
+export function frame(message: Uint8Array): Buffer {
   const bytes = Buffer.alloc(prefixBytes + message.length);
   bytes.writeUInt32BE(message.length, 1);
   bytes.set(message, prefixBytes);
@@ -50,44 +49,6 @@ function collect(stream: http2.Http2Stream, onEnd: (message: Buffer) => void): v
   stream.on('end', () =>
     onEnd((chunks.length === 1 && chunks[0] ? chunks[0] : Buffer.concat(chunks)).subarray(prefixBytes)),
   );
-}
-
-export class KvClient {
-  readonly #url: string;
-  #session: http2.ClientHttp2Session | undefined;
-
-  constructor(address: string) {
-    this.#url = `http://${address}`;
-  }
-
-  async call(name: Call, request: Buffer, timeoutMs = 30_000): Promise<Buffer> {
-    const stream = this.#connect().request({ ...headers, ':path': paths[name] });
-    return new Promise((resolve, reject) => {
-      let status: unknown;
-      const noteStatus = (fields: http2.IncomingHttpHeaders): void => void (status = fields['grpc-status'] ?? status);
-      stream.on('response', noteStatus);
-      stream.on('trailers', noteStatus);
-      stream.on('error', reject);
-      stream.setTimeout(timeoutMs, () => stream.close(http2.constants.NGHTTP2_CANCEL));
-      collect(stream, (answer) =>
-        status === '0' ? resolve(answer) : reject(new Error(`${name}: status ${String(status)}`)),
-      );
-      stream.on('close', () => reject(new Error(`${name}: no answer`)));
-      stream.end(frame(request));
-    });
-  }
-
-  #connect(): http2.ClientHttp2Session {
-    if (this.#session !== undefined && !this.#session.closed && !this.#session.destroyed) return this.#session;
-    this.#session = http2.connect(this.#url);
-    // Every call tells it.
-    this.#session.on('error', () => undefined);
-    return this.#session;
-  }
-
-  close(): void {
-    this.#session?.destroy();
-  }
 }
 
 export function serveKv(address: string, answer: (call: Call, request: Buffer) => Promise<Buffer>): void {

@@ -1,4 +1,4 @@
-import { spawn, type ChildProcess } from 'node:child_process';
+import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -13,7 +13,7 @@ import {
   issueCertificate,
   type KeyAndCertificate,
 } from '../../proto/rpc/certificates.ts';
-import { fetchPrograms } from './peer-programs.ts';
+import { peerFile } from './newest-peers.ts';
 import type { MemberConfig } from './raft-member.ts';
 
 /** The two systems of the Raft bench: three members each, as processes on this machine, with fsync and with mTLS between them. */
@@ -35,7 +35,7 @@ export interface System {
 
 const size = 3;
 /** As in `manager/tsmanager`. */
-const nodeFlags = ['--max-semi-space-size=8'];
+const nodeFlags = ['--max-semi-space-size=8', '--heap-growing-percent=100'];
 
 /** A member whose process `start` makes, again and again. */
 function memberOf(clientAddress: string, start: () => ChildProcess): Member {
@@ -85,7 +85,7 @@ export async function startOurs(folder: string, disk: 'encrypted' | 'clear' = 'e
   }
   const findLeader = async (): Promise<Member | undefined> =>
     members.find(({ clientAddress }) => leads.get(clientAddress) === size);
-  return { name: 'tallship', members, findLeader };
+  return { name: `Raft library, ${disk}`, members, findLeader };
 }
 
 async function configure(
@@ -123,8 +123,8 @@ function startMember(program: string, config: MemberConfig, leads: Map<string, n
   return child;
 }
 
-export async function startEtcd(folder: string): Promise<System> {
-  const program = join(fetchPrograms(['etcd-server']).at(-1) ?? '', 'etcd');
+export async function startEtcd(folder: string, program = peerFile('usr/bin/etcd')): Promise<System> {
+  const version = /Version: (\S+)/.exec(execFileSync(program, ['--version'], { encoding: 'utf8' }))?.[1];
   const places = await Promise.all(
     Array.from({ length: size }, async (_, at) => {
       return { name: `etcd-${at + 1}`, peer: `https://${await freeAddress()}`, client: await freeAddress() };
@@ -155,5 +155,5 @@ export async function startEtcd(folder: string): Promise<System> {
     if (!metrics.every((text) => /^etcd_server_has_leader 1$/m.test(text))) return undefined;
     return members[metrics.findIndex((text) => /^etcd_server_is_leader 1$/m.test(text))];
   };
-  return { name: 'etcd', members, findLeader };
+  return { name: `etcd ${version}`, members, findLeader };
 }

@@ -1,11 +1,13 @@
 import { createReadStream } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { exec } from '../../deploy/lab/index.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { exec, registryAddress } from '../../deploy/lab/index.ts';
 import { run } from '../../deploy/lab/run.ts';
 import { makeImage } from '../../deploy/stacks/make-image.ts';
 import { pushArchive } from '../../deploy/stacks/push-image.ts';
-import type { DockerClient } from './docker-client.ts';
+import { idleCommand, type DockerClient } from './docker-client.ts';
+import { peerFile } from './newest-peers.ts';
 import type { Engine, Engines } from './runtime-hosts.ts';
 import { withDirectory, writeArchive, writeLayer } from './runtime-images.ts';
 import { quantile, type Comparison, type Sample } from './samples.ts';
@@ -13,9 +15,9 @@ import { quantile, type Comparison, type Sample } from './samples.ts';
 type Measurement = (engines: Engines) => Promise<readonly Comparison[]>;
 type Samples = Readonly<Record<Engine['name'], Sample[]>>;
 
-const box = 'bench/box:1';
-/** Ends at once when asked to, so that no grace period is measured. */
-const patient = ['sh', '-c', 'trap "exit 0" TERM; while :; do sleep 3600 & wait; done'];
+const box = `${registryAddress}/bench/box:1`;
+/** The kernel cleans up after a container in the background, which must not slow down the next one. */
+const pauseMs = 100;
 
 async function measure({ cpuMs }: Engine, work: () => Promise<unknown>): Promise<Sample> {
   const [start, cpuBefore] = [performance.now(), cpuMs()];
@@ -31,7 +33,7 @@ async function interleave(
 ): Promise<Samples> {
   const samples: Samples = { Tallship: [], Docker: [] };
   for (let round = 0; round <= rounds; round++) {
-    for (const engine of all) {
+    for (const engine of round % 2 === 0 ? all : all.toReversed()) {
       const sample = await work(engine, round);
       if (round > 0) samples[engine.name].push(sample);
     }
@@ -61,24 +63,26 @@ async function loadBox({ all }: Engines): Promise<void> {
   });
 }
 
-async function create(docker: DockerClient, command: readonly string[], hostConfig: object = {}): Promise<string> {
-  const request = { Image: box, Cmd: command, HostConfig: hostConfig };
+async function create(docker: DockerClient, command: readonly string[]): Promise<string> {
+  const request = { Image: box, Cmd: command, HostConfig: {} };
   return (await docker.call<{ Id: string }>('POST', '/containers/create', request)).Id;
 }
 
 const start = (docker: DockerClient, id: string) => docker.call('POST', `/containers/${id}/start`);
 const remove = (docker: DockerClient, id: string) => docker.call('DELETE', `/containers/${id}?force=1`);
 
-async function runOnce(docker: DockerClient): Promise<void> {
-  const id = await create(docker, ['true'], { AutoRemove: true });
-  const gone = docker.call('POST', `/containers/${id}/wait?condition=removed`);
-  await start(docker, id);
-  await gone;
+/** Requests that make the daemon do next to nothing: an upper bound of the client's share in the other rows. */
+async function measureClient(engines: Engines): Promise<Comparison[]> {
+  const byApi = await interleave(engines, 200, (engine) => measure(engine, () => engine.docker.read('GET', '/_ping')));
+  const byCommand = await interleave(engines, 10, (engine) =>
+    measure(engine, () => run(engines.client, ['-H', `unix://${engine.docker.socketPath}`, 'volume', 'ls'])),
+  );
+  return [compare('client overhead: ping by API', byApi), compare('client overhead: docker volume ls', byCommand)];
 }
 
 async function measureRun(engines: Engines): Promise<Comparison[]> {
   await loadBox(engines);
-  const byApi = await interleave(engines, 60, (engine) => measure(engine, () => runOnce(engine.docker)));
+  const byApi = await interleave(engines, 60, (engine) => measure(engine, () => engine.docker.runAndRemove(box)));
   const byCommand = await interleave(engines, 40, (engine) => {
     const words = ['-H', `unix://${engine.docker.socketPath}`, 'run', '--rm', box, 'true'];
     return measure(engine, () => run(engines.client, words));
@@ -91,38 +95,44 @@ async function measureRun(engines: Engines): Promise<Comparison[]> {
   ];
 }
 
-/** What a container costs without anything around it. */
-async function bareStarts({ lab, all: [own] }: Engines): Promise<Sample> {
-  const count = 40;
-  const prepare = `
-    mkdir -p /run/bare/rootfs/bin && cd /run/bare && cp "$(command -v busybox)" rootfs/bin/true && rm -f config.json && crun spec
-    sed -i 's/"terminal": true/"terminal": false/; s/"sh"/"true"/' config.json`;
-  const work = `
-    cd /run/bare
-    for i in $(seq ${count}); do
-      s=$EPOCHREALTIME; crun --cgroup-manager=cgroupfs run bare$i; e=$EPOCHREALTIME; echo $((\${e/./} - \${s/./}))
-    done`;
-  await exec(lab, 'h1', ['bash', '--norc', '-ec', prepare]);
-  const cpuBefore = own.cpuMs();
-  const microseconds = (await exec(lab, 'h1', ['bash', '--norc', '-ec', work])).trim().split('\n').map(Number);
-  return { ms: quantile(microseconds, 0.5) / 1000, cpuMs: (own.cpuMs() - cpuBefore) / count };
+const prepareBare = `
+  mkdir -p /run/bare/rootfs/bin && cd /run/bare && cp "$(command -v busybox)" rootfs/bin/true && rm -f config.json && crun spec
+  sed -i 's/"terminal": true/"terminal": false/; s/"sh"/"true"/' config.json`;
+
+/**
+ * Two runs of crun without network, image or seccomp: one after the same pause as the engines get, and one straight after it.
+ * The second can be faster, because the first move into a cgroup after a pause may wait for an RCU grace period.
+ */
+async function runBare({ lab }: Engines): Promise<Sample[]> {
+  const script = `cd /run/bare; TIMEFORMAT='%3R %3U %3S'; sleep ${pauseMs / 1000}
+    for name in first second; do time crun --cgroup-manager=cgroupfs run $name; done 2>&1`;
+  const lines = (await exec(lab, 'h1', ['bash', '--norc', '-ec', script])).trim().split('\n');
+  return lines.map((line) => {
+    const [real = 0, user = 0, system = 0] = line.split(' ').map(Number);
+    return { ms: real * 1000, cpuMs: (user + system) * 1000 };
+  });
 }
 
 async function measureStart(engines: Engines): Promise<Comparison[]> {
   await loadBox(engines);
-  const bare = await bareStarts(engines);
+  await exec(engines.lab, 'h1', ['sh', '-ec', prepareBare]);
+  const bare: Sample[][] = [];
   const starts = await interleave(engines, 30, async (engine) => {
-    const id = await create(engine.docker, patient);
+    if (engine.name === 'Tallship') bare.push(await runBare(engines));
+    const id = await create(engine.docker, idleCommand);
+    await sleep(pauseMs);
     const sample = await measure(engine, () => start(engine.docker, id));
     await remove(engine.docker, id);
     return sample;
   });
-  const whole = compare('start by API', starts);
-  return [whole, { name: 'start by API, against a bare crun run', own: whole.own, peer: bare }];
+  const againstBare = ['crun run', 'back-to-back crun run'].map((name, index) =>
+    compare(`start by API, against ${name}`, { ...starts, Docker: bare.flatMap((runs) => runs[index] ?? []) }),
+  );
+  return [compare('start by API', starts), ...againstBare];
 }
 
 async function startAndStop(docker: DockerClient): Promise<void> {
-  const id = await create(docker, patient);
+  const id = await create(docker, idleCommand);
   await start(docker, id);
   await docker.call('POST', `/containers/${id}/stop`);
   await docker.call('DELETE', `/containers/${id}`);
@@ -157,7 +167,7 @@ async function measureExec(engines: Engines): Promise<Comparison[]> {
   await loadBox(engines);
   const ids = new Map<Engine, string>();
   for (const engine of engines.all) {
-    const id = await create(engine.docker, patient);
+    const id = await create(engine.docker, idleCommand);
     await start(engine.docker, id);
     ids.set(engine, id);
   }
@@ -198,19 +208,33 @@ function renderDockerfile(mark: string): string {
 async function measureBuild(engines: Engines): Promise<Comparison[]> {
   await loadBox(engines);
   return withDirectory(async (folder) => {
-    const context = join(folder, 'context.tar');
     for (const name of ['a', 'b']) await writeFile(join(folder, name), name.repeat(10_000));
+    // Runs on the engine's host, which has no route to a public registry.
+    const buildx = ({ host, socket }: Engine, ...args: readonly string[]): Promise<string> => {
+      const environment = [`DOCKER_HOST=unix://${socket}`, 'DOCKER_CONFIG=/run/docker-client'];
+      return exec(engines.lab, host, [
+        'env',
+        ...environment,
+        peerFile('usr/libexec/docker/cli-plugins/docker-buildx'),
+        ...args,
+      ]);
+    };
+    console.log(`Both build through ${(await buildx(engines.all[1], 'version')).trim()}; Docker uses BuildKit.`);
+    const overhead = await interleave(engines, 3, (engine) => measure(engine, () => buildx(engine, 'inspect')));
     const build = (engine: Engine): Promise<Sample> =>
-      measure(engine, () => engine.docker.follow('POST', '/build?t=bench/built:1', createReadStream(context)));
+      measure(engine, () => buildx(engine, 'build', '-t', `${registryAddress}/bench/built:1`, folder));
     const cached: Samples = { Tallship: [], Docker: [] };
     const cold = await interleave(engines, 3, async (engine, round) => {
       await writeFile(join(folder, 'Dockerfile'), renderDockerfile(`${engine.name}-${round}`));
-      await run('tar', ['-C', folder, '-cf', context, 'Dockerfile', 'a', 'b']);
       const sample = await build(engine);
       cached[engine.name].push(await build(engine));
       return sample;
     });
-    return [compare('build of 20 steps, cold', cold), compare('build of 20 steps, cached', cached)];
+    return [
+      compare('build of 20 steps, cold', cold),
+      compare('build of 20 steps, cached', cached),
+      compare('client overhead: buildx inspect', overhead),
+    ];
   });
 }
 
@@ -266,6 +290,7 @@ async function measureLogs(engines: Engines): Promise<Comparison[]> {
 }
 
 export const measurements: Readonly<Record<string, Measurement>> = {
+  client: measureClient,
   run: measureRun,
   start: measureStart,
   many: measureMany,

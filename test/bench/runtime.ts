@@ -7,7 +7,7 @@ import { formatMs, type Comparison } from './samples.ts';
 
 export const parts = Object.keys(measurements);
 
-const columns = [38, 12, 14, 8, 12] as const;
+const columns = [44, 12, 14, 8, 12] as const;
 
 function line(...cells: readonly string[]): string {
   return cells
@@ -24,10 +24,8 @@ function print({ name, own, peer }: Comparison): void {
 export async function run(wanted: readonly string[]): Promise<void> {
   const engines = await openEngines();
   try {
-    if (wanted.length === 0 || wanted.includes('build')) {
-      console.log("The build rows compare with Docker's legacy builder (POST /build), not with BuildKit.");
-    }
-    console.log(line('median', 'Tallship', 'Docker 20.10', 'ratio', 'CPU time'));
+    for (const { name, docker } of engines.all) console.log(`${name}: ${await docker.versions()}`);
+    console.log(line('median', 'Tallship', 'Docker', 'ratio', 'CPU time'));
     // Both come to rest first.
     await sleep(2000);
     for (const [name, measure] of Object.entries(measurements)) {
