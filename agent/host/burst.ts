@@ -47,10 +47,12 @@ export class Burst {
       send(sequence);
       drain();
     }
-    const timer = setTimeout(this.#complete.resolve, waitMs);
-    await this.#complete.promise;
-    clearTimeout(timer);
-    drain();
+    if (this.#received < count) {
+      const timer = setTimeout(this.#complete.resolve, waitMs);
+      await this.#complete.promise;
+      clearTimeout(timer);
+      drain();
+    }
     const rttMs = this.#rttMs;
     return { sent: count, received: this.#received, ...(rttMs === undefined ? {} : { rttMs }) };
   }

@@ -34,6 +34,8 @@ export class VxlanProbe implements Disposable {
   readonly #source: VxlanSource;
   readonly #bursts = new Map<string, Burst>();
   readonly #replies = new ArpSocket((address) => this.#bursts.get(address)?.countReply());
+  /** The same probe is sent every second. */
+  readonly #encoded = new WeakMap<VxlanTarget, { readonly frame: Buffer; readonly name: Buffer }>();
   #socket: number | undefined;
   #closed = false;
 
@@ -43,16 +45,19 @@ export class VxlanProbe implements Disposable {
 
   /** ARP has no sequence numbers, so bursts to one target must not overlap. Only the requests are padded to `bytes`. */
   async send(target: VxlanTarget, options: BurstOptions): Promise<BurstResult> {
-    const frame = this.#frame(target.mac, arpEtherType, arpProbe(this.#source.mac, target.ipv4));
-    const padded = Buffer.concat(
-      [frame],
-      Math.max(frame.length, (options.bytes ?? 0) - optionsOf(target.vtep).headers),
-    );
+    const encoded = this.#encoded.get(target) ?? {
+      frame: this.#frame(target.mac, arpEtherType, arpProbe(this.#source.mac, target.ipv4)),
+      name: socketAddress(target.vtep, this.#source.port),
+    };
+    this.#encoded.set(target, encoded);
+    const { frame, name } = encoded;
+    const bytes = options.bytes === undefined ? 0 : options.bytes - optionsOf(target.vtep).headers;
+    const padded = bytes > frame.length ? Buffer.concat([frame], bytes) : frame;
     const burst = new Burst(options);
     this.#replies.drain();
     this.#bursts.set(target.ipv4, burst);
     try {
-      return await this.#run(burst, target, padded);
+      return await this.#run(burst, name, padded);
     } finally {
       this.#bursts.delete(target.ipv4);
     }
@@ -60,21 +65,19 @@ export class VxlanProbe implements Disposable {
 
   /** Sends an IPv4 packet that the peer decapsulates and then discards. A capture there shows how many copies arrived. */
   async sendOneWay(target: VxlanTarget, packet: Buffer, options: BurstOptions): Promise<void> {
-    await this.#run(new Burst(options), target, this.#frame(unusedMac, ipv4EtherType, packet));
+    await this.#run(
+      new Burst(options),
+      socketAddress(target.vtep, this.#source.port),
+      this.#frame(unusedMac, ipv4EtherType, packet),
+    );
   }
 
   /** Sends empty datagrams to another port of a peer. */
   async sendEmpty(vtep: string, port: number, options: BurstOptions): Promise<void> {
-    await this.#run(new Burst(options), { vtep }, Buffer.alloc(0), port);
+    await this.#run(new Burst(options), socketAddress(vtep, port), Buffer.alloc(0));
   }
 
-  #run(
-    burst: Burst,
-    { vtep }: Pick<VxlanTarget, 'vtep'>,
-    data: Buffer,
-    port = this.#source.port,
-  ): Promise<BurstResult> {
-    const name = socketAddress(vtep, port);
+  #run(burst: Burst, name: Buffer, data: Buffer): Promise<BurstResult> {
     return burst.run(
       () => sendTo(this.#open(), data, data.length, doNotWait, name, name.length),
       () => this.#replies.drain(),
