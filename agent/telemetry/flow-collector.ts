@@ -3,7 +3,7 @@ import type { Log } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { dnsFailuresPerReportMax, FlowTotals, type NodeReport } from '../../proto/model/telemetry.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
-import type { SandboxRecord } from '../network/records.ts';
+import { withoutPrefixLength, type SandboxRecord } from '../network/records.ts';
 import { FlowNames, type LocalContainer, type NamedFlow, type NetworkView } from './flow-names.ts';
 import type { Family, FlowKey } from './flow-rules.ts';
 import { FlowTable, missingKernelFeature } from './flow-table.ts';
@@ -65,7 +65,12 @@ export class FlowCollector {
       };
       watched.sandbox = sandbox;
       this.#watched.set(containerId, watched);
-      for (const family of familiesOf(sandbox)) if (!watched.tables.has(family)) await this.#install(watched, family);
+      for (const family of familiesOf(sandbox)) {
+        const table = watched.tables.get(family);
+        if (table === undefined) await this.#install(watched, family);
+        // It fails if the container has deleted the table, which a later read notices.
+        else await table.update(this.#overlayAddresses(sandbox, family)).catch(() => undefined);
+      }
     });
   }
 
@@ -87,7 +92,11 @@ export class FlowCollector {
     this.#stopped = [];
     for (const [containerId, watched] of Array.from(this.#watched)) {
       await this.#lock.run(containerId, () => this.#read(watched, names, false));
-      await this.sync(containerId);
+      if (
+        watched.tables.size < familiesOf(watched.sandbox).length ||
+        watched.sandbox !== this.#options.view.sandboxes.get(containerId)
+      )
+        await this.sync(containerId);
       watched.failedLookups.clear();
       await setImmediate();
     }
@@ -110,6 +119,12 @@ export class FlowCollector {
     return new FlowNames(this.#options.view, [...this.#stopped, ...this.#watched.values()]);
   }
 
+  #overlayAddresses({ endpoints }: SandboxRecord, family: Family): string[] {
+    return endpoints
+      .filter(({ endpoint }) => this.#options.view.networks.get(endpoint.networkId)?.driver === 'overlay')
+      .flatMap(({ endpoint }) => withoutPrefixLength(endpoint[family]) || []);
+  }
+
   #release(containerId: string): void {
     const tables = this.#watched.get(containerId)?.tables;
     for (const table of tables?.values() ?? []) table[Symbol.dispose]();
@@ -122,7 +137,7 @@ export class FlowCollector {
     let table: FlowTable | undefined;
     try {
       table = new FlowTable(sandbox.path, family);
-      await table.install();
+      await table.install(this.#overlayAddresses(sandbox, family));
       tables.set(family, table);
     } catch (error) {
       table?.[Symbol.dispose]();

@@ -1,5 +1,5 @@
 import * as nft from '../host/index.ts';
-import type { ConntrackField, KernelRequest, NftExpression, NftSet, NftTable } from '../host/index.ts';
+import type { ConntrackField, KernelRequest, NftChain, NftExpression, NftSet, NftTable } from '../host/index.ts';
 
 export type Family = NftTable['family'];
 /** Whether the container opened the connection or accepted it. */
@@ -55,11 +55,17 @@ export function parseKey(key: Buffer): FlowKey {
   };
 }
 
-const rendered: Partial<Record<Family, readonly KernelRequest[]>> = {};
+type Hook = 'input' | 'output';
 
-/** Creates the table in a container's namespace. It is the same for all containers, and never changes a packet's fate. */
+const hooks: readonly Hook[] = ['output', 'input'];
+const inboundDirection: Readonly<Record<Hook, Direction>> = { input: 'original', output: 'reply' };
+const chainOf = (family: Family, name: Hook): NftChain => ({ table: flowTable(family), name });
+/** What is the same for all containers is encoded once. */
+const rendered: Record<'table' | 'rules', Partial<Record<Family, readonly KernelRequest[]>>> = { table: {}, rules: {} };
+
+/** Creates the table in a container's namespace, without rules. */
 export function flowTableRequests(family: Family): readonly KernelRequest[] {
-  return (rendered[family] ??= [
+  return (rendered.table[family] ??= [
     nft.newTable(flowTable(family)),
     ...sides.flatMap((side) =>
       (['original', 'reply'] as const).map((direction) =>
@@ -67,22 +73,42 @@ export function flowTableRequests(family: Family): readonly KernelRequest[] {
       ),
     ),
     nft.newCounterSet(overflowSet(family), [nft.conntrackField.status], 64),
-    ...chainRequests(family, 'output', { original: 'outbound', reply: 'inbound' }),
-    ...chainRequests(family, 'input', { original: 'inbound', reply: 'outbound' }),
+    ...hooks.map((at) => nft.newChain(chainOf(family, at), { type: 'filter', priority, at })),
   ]);
+}
+
+export const flushRuleRequests = (family: Family): KernelRequest[] =>
+  hooks.map((at) => nft.flushChain(chainOf(family, at)));
+
+/** The rules never change a packet's fate. Connections to `overlayAddresses` are left to their sources, which halves the cost. */
+export function flowRuleRequests(family: Family, overlayAddresses: readonly string[]): KernelRequest[] {
+  const skipping = hooks.flatMap((at) =>
+    overlayAddresses.map((address) =>
+      nft.newRule(chainOf(family, at), [
+        ...inDirection(inboundDirection[at]),
+        at === 'input' ? nft.loadDestination(family) : nft.loadSource(family),
+        nft.matches(nft.addressBytes(address)),
+        nft.acceptPacket,
+      ]),
+    ),
+  );
+  return [...skipping, ...(rendered.rules[family] ??= hooks.flatMap((at) => countingRules(family, at)))];
 }
 
 const byte = (value: number): Buffer => Buffer.from([value]);
 
-function chainRequests(family: Family, at: 'input' | 'output', sideOf: Record<Direction, Side>): KernelRequest[] {
-  const chain = { table: flowTable(family), name: at };
-  const counting = (['original', 'reply'] as const).map((direction) => [
-    nft.loadConntrack(nft.conntrackField.direction),
-    nft.matches(byte(nft.conntrackDirection[direction])),
-    ...nft.countIn(flowSet(family, sideOf[direction], direction).name, keyFields(family, sideOf[direction])),
-  ]);
+const inDirection = (direction: Direction): NftExpression[] => [
+  nft.loadConntrack(nft.conntrackField.direction),
+  nft.matches(byte(nft.conntrackDirection[direction])),
+];
+
+function countingRules(family: Family, at: Hook): KernelRequest[] {
+  const chain = chainOf(family, at);
+  const counting = (['original', 'reply'] as const).map((direction) => {
+    const side = direction === inboundDirection[at] ? 'inbound' : 'outbound';
+    return [...inDirection(direction), ...nft.countIn(flowSet(family, side, direction).name, keyFields(family, side))];
+  });
   return [
-    nft.newChain(chain, { type: 'filter', priority, at }),
     ...[...ignoredPackets(family), ...counting].map((rule) => nft.newRule(chain, [...rule, nft.acceptPacket])),
     nft.newRule(chain, nft.countIn(overflowSet(family).name, [nft.conntrackField.status])),
   ];

@@ -102,6 +102,20 @@ for (const [family, ip, host, vip] of [
     assert.deepEqual((await table.read()).flows, []);
     assert.doesNotMatch(run('nft', 'list', 'ruleset'), /invalid/);
   });
+
+  test(`leaves inbound ${family} overlay connections to their source, and notices traffic after an idle time`, async (t) => {
+    const { table, run } = await openNamespace(t, family);
+    const countedSides = async (address: string): Promise<string[]> => {
+      run('bash', '--norc', '-c', `! (: >/dev/tcp/${address}/81) 2>/dev/null`);
+      return (await table.read()).flows.map(({ side }) => side);
+    };
+    await table.update([host]);
+    for (let idle = 0; idle < 4; idle++) assert.deepEqual((await table.read()).flows, []);
+    assert.deepEqual(await countedSides(host), ['outbound']);
+    assert.deepEqual(await countedSides(vip), ['outbound', 'inbound']);
+    await table.update([]);
+    assert.deepEqual(await countedSides(host), ['outbound', 'inbound']);
+  });
 }
 
 test('a port scan fills the table, is counted as dropped, and leaves room again', async (t) => {

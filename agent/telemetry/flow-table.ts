@@ -1,8 +1,19 @@
 import type { FlowCounts } from '../../proto/model/telemetry.ts';
 import { deleteTable, KernelError, Netlink, newTable, readCounters, removeAddresses } from '../host/index.ts';
-import { elementsMax, flowSet, flowTable, flowTableRequests, overflowSet, parseKey, sides } from './flow-rules.ts';
+import {
+  elementsMax,
+  flowRuleRequests,
+  flowSet,
+  flowTable,
+  flowTableRequests,
+  flushRuleRequests,
+  overflowSet,
+  parseKey,
+  sides,
+} from './flow-rules.ts';
 import type { Direction, Family, FlowKey, Side } from './flow-rules.ts';
 import { FlowTracker, statusBit } from './flow-tracker.ts';
+import { TrafficWatch } from './traffic-watch.ts';
 
 export interface CountedFlow {
   readonly side: Side;
@@ -29,18 +40,26 @@ const statusBytes = 4;
 /** The flow counters of one address family in one namespace, which stays alive until this is disposed. Calls must not overlap. */
 export class FlowTable implements Disposable {
   readonly #netlink: Netlink;
+  readonly #traffic: TrafficWatch;
+  readonly #resources: DisposableStack;
   readonly #family: Family;
   /** By the kernel's key without the status. */
   readonly #entries: Record<Side, Map<string, Entry>> = { outbound: new Map(), inbound: new Map() };
   #overflow = { packets: 0, attempts: 0 };
+  /** A read that found flows may have missed others, while the kernel resized a set. */
+  #hadFlows = false;
+  #overlayAddresses: readonly string[] = [];
 
   constructor(namespace: string, family: Family) {
-    this.#netlink = Netlink.open(namespace, 'netfilter');
+    using resources = new DisposableStack();
+    this.#netlink = resources.use(Netlink.open(namespace, 'netfilter'));
+    this.#traffic = resources.use(new TrafficWatch(namespace));
+    this.#resources = resources.move();
     this.#family = family;
   }
 
-  /** Replaces a table that an earlier agent left. */
-  async install(): Promise<void> {
+  /** Replaces a table that an earlier agent left. Inbound connections to `overlayAddresses` are not counted. */
+  async install(overlayAddresses: readonly string[] = []): Promise<void> {
     // A transaction that deletes something makes the kernel wait for an RCU grace period, which a starting container should not.
     const isPresent = await readCounters(this.#netlink, overflowSet(this.#family)).then(
       () => true,
@@ -49,7 +68,19 @@ export class FlowTable implements Disposable {
     await this.#netlink.transact([
       ...(isPresent ? [deleteTable(flowTable(this.#family))] : []),
       ...flowTableRequests(this.#family),
+      ...flowRuleRequests(this.#family, overlayAddresses),
     ]);
+    this.#overlayAddresses = overlayAddresses;
+  }
+
+  /** For a container that has joined or left a network. The counters are kept. */
+  async update(overlayAddresses: readonly string[]): Promise<void> {
+    if (overlayAddresses.join() === this.#overlayAddresses.join()) return;
+    await this.#netlink.transact([
+      ...flushRuleRequests(this.#family),
+      ...flowRuleRequests(this.#family, overlayAddresses),
+    ]);
+    this.#overlayAddresses = overlayAddresses;
   }
 
   remove(): Promise<void> {
@@ -58,8 +89,7 @@ export class FlowTable implements Disposable {
 
   /** What happened since the previous call. `dropped` counts the connections for which the table had no room. */
   async read(last: boolean = false): Promise<{ flows: CountedFlow[]; dropped: number }> {
-    for (const side of sides) for (const direction of directions) await this.#readSet(side, direction);
-    const dropped = await this.#readOverflow();
+    const dropped = this.#traffic.isIdle() && !last && !this.#hadFlows ? 0 : await this.#readSets();
     const flows: CountedFlow[] = [];
     for (const side of sides) {
       const incomplete = dropped > 0 && this.#mayHaveOverflowed(side);
@@ -69,18 +99,24 @@ export class FlowTable implements Disposable {
         if (counts !== undefined) flows.push({ side, key: entry.key, counts });
       }
     }
+    this.#hadFlows = flows.length > 0;
     if (!last) for (const side of sides) await this.#removeIdle(side);
     return { flows, dropped };
   }
 
   [Symbol.dispose](): void {
-    this.#netlink.close();
+    this.#resources.dispose();
   }
 
   /** A flood of clients must not hide the failures of the container's own connections. */
   #mayHaveOverflowed(side: Side): boolean {
     const crowded = sides.filter((one) => this.#entries[one].size > crowdedFlows);
     return crowded.length === 0 || crowded.includes(side);
+  }
+
+  async #readSets(): Promise<number> {
+    for (const side of sides) for (const direction of directions) await this.#readSet(side, direction);
+    return this.#readOverflow();
   }
 
   async #readSet(side: Side, direction: Direction): Promise<void> {

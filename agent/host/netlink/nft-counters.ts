@@ -73,6 +73,12 @@ export function countIn(set: string, fields: readonly ConntrackField[]): NftExpr
 export const loadTransportByte = (offset: number): NftExpression =>
   expression('payload', numbered([1, register], [2, 2], [3, offset], [4, 1]));
 
+export const loadSource = (family: 'ipv4' | 'ipv6'): NftExpression =>
+  expression(
+    'payload',
+    numbered([1, register], [2, 1], [3, family === 'ipv4' ? 12 : 8], [4, family === 'ipv4' ? 4 : 16]),
+  );
+
 export const maskWith = (mask: Buffer): NftExpression =>
   expression('bitwise', [
     ...numbered([1, register], [2, register], [3, mask.length]),
