@@ -1,67 +1,70 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as labs from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import type { Service } from '../../proto/model/index.ts';
+import type { Route, TrafficRequest, TrafficResult } from './flows-traffic.ts';
 import { quantile } from './samples.ts';
 
 /**
  * The cost of recording flows: two hosts of one cluster, one with `flows: false`, take turns. Client and server share a host and an
- * overlay network. Without VXLAN between them, the counters' share of the work is at its largest.
+ * overlay network. Without VXLAN between them, the counters' share of the work is at its largest. A second pair of containers on
+ * the host without flows is the control: `off/off` shows the error of the method.
  */
 
 export const parts: readonly string[] = ['quick'];
 
 const box = { name: 'bench/box:1', programs: [], command: ['sleep', '86400'] };
 const image = `${labs.registryAddress}/${box.name}`;
-const traffic = `${process.execPath} ${join(import.meta.dirname, 'network-traffic.ts')}`;
+const port = 9000;
 const hosts = { on: 'h2', off: 'h3' } as const;
 const api = 'curl -sf --unix-socket /run/tallship/agent.sock';
 
 interface Host {
   readonly sh: (script: string) => Promise<string>;
-  /** Runs a command in the client's network namespace. */
-  readonly client: string;
-  readonly vip: string;
+  /** Two, each between its own client and server. */
+  readonly routes: readonly Route[];
 }
 
-async function prepare(lab: labs.Lab, name: string, clients: number): Promise<Host> {
+async function prepare(lab: labs.Lab, name: string, containers: number): Promise<Host> {
   const sh = async (script: string, on: string = name): Promise<string> =>
     (await labs.exec(lab, on, ['sh', '-ec', script], { timeoutMs: 120_000 })).trim();
   await sh(`sed -i '1a flows: ${name === hosts.on},' /etc/tallship/agent.yaml; kill -9 $(cat /run/lab/agent.pid)`);
   await labs.waitForAgent(lab, name);
-  // Both ends share a CPU, so that time measures work and not wake-ups.
-  const start = async (role: string, replicas: number): Promise<string> => {
+  const namespaces = `/proc/${await labs.initOf(lab, name)}/root/run/tallship/network/namespaces`;
+  const start = async (role: string, replicas: number): Promise<string[]> => {
     await sh(
       `tsctl service create --name ${role}-${name} --replicas ${replicas} --network bench --constraint node.hostname==${name} ${image}`,
       'h1',
     );
-    const pid = await sh(
-      `tsctl container inspect --format '{{.State.Pid}}' $(tsctl ps -q --filter name=${role} | head -1)`,
-    );
-    return `nsenter -n -t ${pid} taskset -c 0`;
+    return (await sh(`tsctl ps -q --no-trunc --filter name=${role}`)).split('\n').map((id) => join(namespaces, id));
   };
-  const [server, client] = [await start('server', 1), await start('client', clients)];
-  await sh(`${server} iperf3 -s -D; setsid ${server} ${traffic} serve >/dev/null 2>&1 </dev/null &`);
+  const roles = ['server', 'control'];
+  const [clients, ...servers] = await Promise.all([
+    start('client', containers - roles.length),
+    ...roles.map((role) => start(role, 1)),
+  ]);
   await sh(`tsctl create --name starter ${image}`);
   const services: Service[] = JSON.parse(await sh('tsctl service ls -o json', 'h1'));
-  return {
-    sh,
-    client,
-    vip: services.find(({ spec }) => spec.name === `server-${name}`)?.virtualAddresses[0]?.ipv4 ?? '',
-  };
+  const routes = roles.map((role, index) => ({
+    client: clients[index] ?? '',
+    server: servers[index]?.[0] ?? '',
+    address: services.find(({ spec }) => spec.name === `${role}-${name}`)?.virtualAddresses[0]?.ipv4 ?? '',
+  }));
+  return { sh, routes };
 }
 
-const measurements: Readonly<Record<string, (host: Host) => Promise<number>>> = {
-  'throughput, Gbit/s': async ({ sh, client, vip }) =>
-    JSON.parse(await sh(`${client} iperf3 -c ${vip} -n 1G -J`)).end.sum_received.bits_per_second / 1e9,
-  'connections/s': async ({ sh, client, vip }) => 1e6 / Number(await sh(`${client} ${traffic} begin ${vip} 9000`)),
-  'container start, ms': async ({ sh }) => {
-    const post = `${api} -X POST http://localhost/containers/starter`;
-    return 1000 * Number(await sh(`${post}/start -w '%{time_total}'; ${post}/stop?t=0`));
-  },
-};
+function sendTraffic(request: TrafficRequest): TrafficResult {
+  const command = [process.execPath, join(import.meta.dirname, 'flows-traffic.ts'), JSON.stringify(request)];
+  return JSON.parse(execFileSync('taskset', ['-c', '0', ...command], { encoding: 'utf8', timeout: 180_000 }));
+}
+
+async function startMs({ sh }: Host): Promise<number> {
+  const post = `${api} -X POST http://localhost/containers/starter`;
+  return 1000 * Number(await sh(`${post}/start -w '%{time_total}'; ${post}/stop?t=0`));
+}
 
 /** Percent of one CPU. */
 async function idleCpu({ sh }: Host, durationMs: number): Promise<number> {
@@ -80,30 +83,43 @@ async function memoryMiB({ sh }: Host): Promise<number> {
 
 /** The ratio is the median of the rounds' ratios, which cancels drift. */
 function row(what: string, rounds: readonly (readonly number[])[]): object {
-  const median = (value: (on: number, off: number) => number): number =>
+  const median = (column: number): string =>
     quantile(
-      rounds.map(([on = NaN, off = NaN]) => value(on, off)),
+      rounds.map((values) => values[column] ?? NaN),
       0.5,
-    );
+    ).toFixed(2);
+  const ratio = (column: number): string =>
+    describeMedian(rounds.map((values) => (values[column] ?? NaN) / (values[1] ?? NaN)));
   return {
     what,
-    on: median((on) => on).toFixed(2),
-    off: median((_, off) => off).toFixed(2),
-    'on/off': median((on, off) => on / off).toFixed(3),
+    on: median(0),
+    off: median(1),
+    'on/off': ratio(0),
+    ...(rounds[0]?.length === 3 && { 'off/off': ratio(2) }),
   };
 }
 
-async function compare(lab: labs.Lab, size: { rounds: number; containers: number; idleMs: number }): Promise<object[]> {
-  const pair = await Promise.all([hosts.on, hosts.off].map((name) => prepare(lab, name, size.containers - 1)));
-  const rows: object[] = [];
-  for (const [what, measure] of Object.entries(measurements)) {
-    const rounds = Array.from({ length: size.rounds }, (): number[] => []);
-    for (const [round, values] of rounds.entries()) {
-      const turns = [...pair.entries()];
-      for (const [index, host] of round % 2 === 0 ? turns : turns.toReversed()) values[index] = await measure(host);
-    }
-    rows.push(row(what, rounds));
-  }
+/** With its 95% confidence interval: the median's rank has a standard deviation of half the root of the count. */
+function describeMedian(values: readonly number[]): string {
+  const at = (deviations: number): string =>
+    quantile(values, 0.5 + deviations / 2 / Math.sqrt(values.length)).toFixed(3);
+  return values.length < 6 ? at(0) : `${at(0)} (${at(-2)}-${at(2)})`;
+}
+
+async function compare(
+  lab: labs.Lab,
+  size: { rounds: number; starts: number; containers: number; idleMs: number },
+): Promise<object[]> {
+  const pair = await Promise.all([prepare(lab, hosts.on, size.containers), prepare(lab, hosts.off, size.containers)]);
+  const [on, off] = pair;
+  const starts: number[][] = [];
+  while (starts.length < size.starts) starts.push([await startMs(on), await startMs(off)]);
+  const { rates, connections } = sendTraffic({
+    routes: [...on.routes.slice(0, 1), ...off.routes],
+    port,
+    rounds: size.rounds,
+  });
+  const rows = Object.entries({ ...rates, 'container start, ms': starts }).map(([what, rounds]) => row(what, rounds));
   rows.push(
     row(`idle agent with ${size.containers} containers, % CPU`, [
       await Promise.all(pair.map((host) => idleCpu(host, size.idleMs))),
@@ -115,12 +131,12 @@ async function compare(lab: labs.Lab, size: { rounds: number; containers: number
     'network',
     'flows',
     '--since=1h',
-    '--filter=port=9000',
+    `--filter=port=${port}`,
     '--format={{.Source}} {{.Connections}}',
   ]);
   assert.equal(
     recorded.trim(),
-    `client-${hosts.on} ${size.rounds * 1000}`,
+    `client-${hosts.on} ${connections}`,
     'one host records every connection, and the other none',
   );
   return rows;
@@ -140,8 +156,8 @@ export async function run(selected: readonly string[]): Promise<object[]> {
     return await compare(
       lab,
       selected.includes('quick')
-        ? { rounds: 3, containers: 5, idleMs: 10_000 }
-        : { rounds: 21, containers: 20, idleMs: 20_000 },
+        ? { rounds: 200, starts: 6, containers: 5, idleMs: 10_000 }
+        : { rounds: 600, starts: 30, containers: 20, idleMs: 20_000 },
     );
   } finally {
     await labs.down(lab);
