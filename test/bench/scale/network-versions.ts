@@ -45,8 +45,8 @@ export class NetworkVersions {
       this.#bus.subscribe(`ts.net.${id}`, (data) => {
         if (this.versions.has(id)) this.#set(id, versionOf(data));
       });
-      void this.#fetch(id, client);
     }
+    for (const { id } of networks) if (!this.versions.has(id)) void this.#fetch(id, client);
   }
 
   async #fetch(networkId: string, client: DispatcherClient): Promise<void> {

@@ -64,9 +64,8 @@ export class Scenario {
       await this.#setReplicas(services, (at) => Math.floor((tasks + at) / count));
       await this.#untilLoad('all tasks are running', (load) => load.running >= running + tasks);
       this.#report('scale: tasks per second', (1000 * tasks) / ((await this.#untilStored(nodes)) - startMs));
-      await this.#until('all agents have the endpoints', async () => {
+      await this.#untilLoad('all agents have the endpoints', async ({ version }) => {
         // Between two rounds no agent is behind either.
-        const { version } = await this.#cluster.load();
         await sleep(1000);
         const load = await this.#cluster.load();
         return load.behind === 0 && load.version === version;
@@ -189,7 +188,7 @@ export class Scenario {
     await this.#cluster.control.change({ changes });
   }
 
-  async #untilLoad(what: string, test: (status: LoadStatus) => boolean): Promise<void> {
+  async #untilLoad(what: string, test: (status: LoadStatus) => boolean | Promise<boolean>): Promise<void> {
     let printedAtMs = performance.now();
     await this.#until(what, async () => {
       const status = await this.#cluster.load();
