@@ -9,9 +9,9 @@ import type { Route, TrafficRequest, TrafficResult } from './flows-traffic.ts';
 import { quantile } from './samples.ts';
 
 /**
- * The cost of recording flows: two hosts of one cluster, one with `flows: false`, take turns. Client and server share a host and an
- * overlay network. Without VXLAN between them, the counters' share of the work is at its largest. A second pair of containers on
- * the host without flows is the control: `off/off` shows the error of the method.
+ * The cost of recording flows: hosts of one cluster with and without `flows: false` take turns. Traffic goes through a virtual IP on an
+ * overlay network, across hosts and within one, where the counters' share of the work is at its largest. A second pair of containers
+ * without flows is the control: `off/off` shows the error of the method.
  */
 
 export const parts: readonly string[] = ['quick'];
@@ -19,7 +19,8 @@ export const parts: readonly string[] = ['quick'];
 const box = { name: 'bench/box:1', programs: [], command: ['sleep', '86400'] };
 const image = `${labs.registryAddress}/${box.name}`;
 const port = 9000;
-const hosts = { on: 'h2', off: 'h3' } as const;
+/** The hosts of each pair share a subnet. */
+const hosts = { on: 'h2', off: 'h3', remoteOn: 'h4', remoteOff: 'h5' } as const;
 const api = 'curl -sf --unix-socket /run/tallship/agent.sock';
 
 interface Host {
@@ -31,7 +32,9 @@ interface Host {
 async function prepare(lab: labs.Lab, name: string, containers: number): Promise<Host> {
   const sh = async (script: string, on: string = name): Promise<string> =>
     (await labs.exec(lab, on, ['sh', '-ec', script], { timeoutMs: 120_000 })).trim();
-  await sh(`sed -i '1a flows: ${name === hosts.on},' /etc/tallship/agent.yaml; kill -9 $(cat /run/lab/agent.pid)`);
+  await sh(
+    `sed -i '1a flows: ${name === hosts.on || name === hosts.remoteOn},' /etc/tallship/agent.yaml; kill -9 $(cat /run/lab/agent.pid)`,
+  );
   await labs.waitForAgent(lab, name);
   const namespaces = `/proc/${await labs.initOf(lab, name)}/root/run/tallship/network/namespaces`;
   const start = async (role: string, replicas: number): Promise<string[]> => {
@@ -43,7 +46,7 @@ async function prepare(lab: labs.Lab, name: string, containers: number): Promise
   };
   const roles = ['server', 'control'];
   const [clients, ...servers] = await Promise.all([
-    start('client', containers - roles.length),
+    containers > roles.length ? start('client', containers - roles.length) : [],
     ...roles.map((role) => start(role, 1)),
   ]);
   await sh(`tsctl create --name starter ${image}`);
@@ -55,6 +58,9 @@ async function prepare(lab: labs.Lab, name: string, containers: number): Promise
   }));
   return { sh, routes };
 }
+
+const routesBetween = (clients: Host, servers: Host): Route[] =>
+  servers.routes.map((route, index) => ({ ...route, client: clients.routes[index]?.client ?? '' }));
 
 function sendTraffic(request: TrafficRequest): TrafficResult {
   const command = [process.execPath, join(import.meta.dirname, 'flows-traffic.ts'), JSON.stringify(request)];
@@ -110,16 +116,22 @@ async function compare(
   lab: labs.Lab,
   size: { rounds: number; starts: number; containers: number; idleMs: number },
 ): Promise<object[]> {
-  const pair = await Promise.all([prepare(lab, hosts.on, size.containers), prepare(lab, hosts.off, size.containers)]);
-  const [on, off] = pair;
+  const [on, off, remoteOn, remoteOff] = await Promise.all([
+    prepare(lab, hosts.on, size.containers),
+    prepare(lab, hosts.off, size.containers),
+    prepare(lab, hosts.remoteOn, 2),
+    prepare(lab, hosts.remoteOff, 2),
+  ]);
+  const pair = [on, off];
   const starts: number[][] = [];
   while (starts.length < size.starts) starts.push([await startMs(on), await startMs(off)]);
-  const { rates, connections } = sendTraffic({
-    routes: [...on.routes.slice(0, 1), ...off.routes],
-    port,
-    rounds: size.rounds,
-  });
-  const rows = Object.entries({ ...rates, 'container start, ms': starts }).map(([what, rounds]) => row(what, rounds));
+  const traffic = (place: string, serversOn: Host, serversOff: Host): { rows: object[]; connections: number } => {
+    const routes = [...routesBetween(on, serversOn).slice(0, 1), ...routesBetween(off, serversOff)];
+    const { rates, connections } = sendTraffic({ routes, port, rounds: size.rounds });
+    return { rows: Object.entries(rates).map(([what, rounds]) => row(`${place}: ${what}`, rounds)), connections };
+  };
+  const runs = [traffic('two hosts', remoteOn, remoteOff), traffic('one host', on, off)];
+  const rows = [...runs.flatMap((each) => each.rows), row('container start, ms', starts)];
   rows.push(
     row(`idle agent with ${size.containers} containers, % CPU`, [
       await Promise.all(pair.map((host) => idleCpu(host, size.idleMs))),
@@ -136,7 +148,7 @@ async function compare(
   ]);
   assert.equal(
     recorded.trim(),
-    `client-${hosts.on} ${connections}`,
+    runs.map(({ connections }) => `client-${hosts.on} ${connections}`).join('\n'),
     'one host records every connection, and the other none',
   );
   return rows;
@@ -145,7 +157,7 @@ async function compare(
 export async function run(selected: readonly string[]): Promise<object[]> {
   const programs = process.env['TALLSHIP_TEST_BUNDLE'];
   const lab = labs.describeLab(
-    { name: 'flowbench', hostCount: 3, managerCount: 1, ...(programs && { programs }) },
+    { name: 'flowbench', hostCount: 5, managerCount: 1, ...(programs && { programs }) },
     undefined,
   );
   await labs.up(lab, 'agent');
@@ -157,7 +169,7 @@ export async function run(selected: readonly string[]): Promise<object[]> {
       lab,
       selected.includes('quick')
         ? { rounds: 200, starts: 6, containers: 5, idleMs: 10_000 }
-        : { rounds: 600, starts: 30, containers: 20, idleMs: 20_000 },
+        : { rounds: 400, starts: 30, containers: 20, idleMs: 20_000 },
     );
   } finally {
     await labs.down(lab);
