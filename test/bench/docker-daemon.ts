@@ -4,15 +4,9 @@ import { exec, execResult, registryAddress, until, type Lab } from '../../deploy
 export const dockerSocket = '/run/docker.sock';
 
 /** Starts Docker on a host of a lab, in the host's own namespaces, and waits until it answers. */
-export async function startDocker(
-  lab: Lab,
-  host: string,
-  programs: readonly string[],
-  settings: object = {},
-): Promise<void> {
-  await exec(lab, host, ['tee', '/run/daemon.json'], { input: JSON.stringify(settings) });
+export async function startDocker(lab: Lab, host: string, programs: readonly string[]): Promise<void> {
   const folders = '--data-root /var/lib/tallship/docker --exec-root /run/docker --pidfile /run/docker.pid';
-  const daemon = `dockerd --config-file /run/daemon.json -H unix://${dockerSocket} ${folders} --insecure-registry ${registryAddress}`;
+  const daemon = `dockerd -H unix://${dockerSocket} ${folders} --insecure-registry ${registryAddress}`;
   const path = `PATH=${programs.join(':')}:$PATH`;
   await exec(lab, host, ['sh', '-c', `${path} setsid ${daemon} >/run/docker.log 2>&1 </dev/null &`]);
   const answers = async (): Promise<true | undefined> => {

@@ -6,7 +6,7 @@ import { boxImage, withBothSystems, type Layout, type System } from './two-syste
 
 /** How long three managers and a worker take to recover from the loss of a host or of the leader, beside Docker Swarm. */
 
-interface Settings extends Pick<Layout, 'clusterSpec' | 'dockerSettings'> {
+interface Settings extends Pick<Layout, 'clusterSpec'> {
   readonly title: string;
   readonly taskTemplate?: object;
 }
@@ -14,10 +14,8 @@ interface Settings extends Pick<Layout, 'clusterSpec' | 'dockerSettings'> {
 const variants: Readonly<Record<string, Settings>> = {
   defaults: { title: 'Default settings.' },
   equal: {
-    title:
-      "Equal node heartbeats, no restart delay, and elections after 3 Raft heartbeats. Neither system's Raft tick is configurable.",
+    title: 'Equal node heartbeats and no restart delay. Raft timers stay at their defaults, so no leader is lost here.',
     clusterSpec: { Dispatcher: { HeartbeatPeriod: 1e9 } },
-    dockerSettings: { 'swarm-raft-heartbeat-tick': 1, 'swarm-raft-election-tick': 3 },
     taskTemplate: { RestartPolicy: { Condition: 'any', Delay: 0 } },
   },
 };
@@ -103,9 +101,7 @@ async function loseWorker(system: System, { taskTemplate }: Settings, results: R
   await service.remove();
 }
 
-async function compare(systems: readonly System[], settings: Settings, kills: number): Promise<void> {
-  const results = new Results(systems);
-  for (const system of systems) await loseWorker(system, settings, results);
+async function loseLeaders(systems: readonly System[], kills: number, results: Results): Promise<void> {
   for (const system of interleaved(systems, kills)) {
     const leader = await findLeader(system);
     results.add(system, 'leader killed: next write, s', await timeElection(system, leader, killManager));
@@ -118,7 +114,6 @@ async function compare(systems: readonly System[], settings: Settings, kills: nu
       'leader powered off: next write, s',
       await timeElection(system, await findLeader(system), loseHost),
     );
-  results.print();
 }
 
 export async function run(selected: readonly string[], given: ReadonlyMap<string, string>): Promise<void> {
@@ -127,6 +122,11 @@ export async function run(selected: readonly string[], given: ReadonlyMap<string
     if (selected.length > 0 && !selected.includes(name)) continue;
     console.log(settings.title);
     const layout = { ...settings, name, hostCount: managers.length + 1, managerCount: managers.length };
-    await withBothSystems(layout, (systems) => compare(systems, settings, kills));
+    await withBothSystems(layout, async (systems) => {
+      const results = new Results(systems);
+      for (const system of systems) await loseWorker(system, settings, results);
+      if (name === 'defaults') await loseLeaders(systems, kills, results);
+      results.print();
+    });
   }
 }

@@ -19,8 +19,6 @@ export interface Layout {
   readonly managerCount: number;
   /** `Spec` of POST /swarm/init. */
   readonly clusterSpec?: object;
-  /** Docker's daemon.json. */
-  readonly dockerSettings?: object;
   /** Gives each host its own copy of the daemons' files. Otherwise hosts share their pages, which divides the PSS. */
   readonly privatePrograms?: boolean;
 }
@@ -55,8 +53,7 @@ export async function withSystem<T>(
       lab,
       root: (host) => roots[hosts.indexOf(host)] ?? assert.fail(`the lab has no host ${host}`),
       api: (host) => new DockerClient(system.root(host) + (isOwn ? agentSocket : dockerSocket)),
-      startDaemon: (host) =>
-        isOwn ? startAgent(lab, host) : startDocker(lab, host, dockerDirectories(), layout.dockerSettings),
+      startDaemon: (host) => (isOwn ? startAgent(lab, host) : startDocker(lab, host, dockerDirectories())),
       cpuMs: () => roots.reduce((sum, root) => sum + usedCpuMs(root), 0),
     };
     if (layout.privatePrograms === true) for (const host of hosts) await copyPrograms(system, host);
