@@ -83,6 +83,18 @@ test('a black hole is repaired within 15 seconds, and again when the kernel forg
   }
 });
 
+test('a black hole that cannot be repaired is dated, and so is its end', async () => {
+  const path = await healthyPath();
+  path.lowerKernelMtu = () => undefined;
+  path.drops = (bytes) => bytes > 1373;
+  const { blackHole, sinceMs } = await path.run(15);
+  assert.deepEqual([blackHole, sinceMs > 60_000], ['unrepaired', true]);
+  assert.equal((await path.run(60)).sinceMs, sinceMs);
+  const healedMs = path.nowMs;
+  path.drops = () => false;
+  assert.ok((await path.run(15)).sinceMs >= healedMs);
+});
+
 test('an outage at any point of the search never lowers the MTU too far', async () => {
   for (let start = 0; start < 60; start++) {
     for (const length of [4, 10, Infinity]) {

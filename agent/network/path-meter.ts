@@ -112,7 +112,11 @@ export class PathMeter {
     const isBlackHole = mtu < path.interfaceMtu && (this.#size.blackHole !== undefined || mtu < path.kernelMtu());
     // Repeated in every round, so that the kernel's value does not expire.
     if (isBlackHole) path.lowerKernelMtu(mtu);
+    const wasUnrepaired = this.#size.blackHole === 'unrepaired';
     this.#size = isBlackHole ? { mtu, blackHole: path.kernelMtu() <= mtu ? 'repaired' : 'unrepaired' } : { mtu };
+    // History treats an unrepaired black hole as a state of its own.
+    if (state === 'up' && wasUnrepaired !== (this.#size.blackHole === 'unrepaired'))
+      this.#status = { ...this.#status, sinceMs: this.#now() };
   }
 
   async #send(count: number): Promise<BurstResult> {

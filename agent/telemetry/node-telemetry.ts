@@ -147,5 +147,11 @@ export class NodeTelemetry {
 function pathSamples(paths: readonly PathHealth[]): PathSample[] {
   return paths
     .filter(({ state }) => state !== 'unknown')
-    .map(({ nodeId, rttMs = 0, mtu = 0, ...health }) => ({ ...health, peerNodeId: nodeId, rttMs, mtu }));
+    .map(({ nodeId, state, blackHole, rttMs = 0, mtu = 0, ...health }) => ({
+      ...health,
+      peerNodeId: nodeId,
+      state: state === 'up' && blackHole === 'unrepaired' ? 'mtu-blackhole' : state,
+      rttMs,
+      mtu,
+    }));
 }

@@ -6,6 +6,9 @@ import { note } from '../../io.ts';
 import type { Host, Topology } from '../../topology/model.ts';
 import { localTime, parseHistoryTime } from './history-time.ts';
 
+/** A moment covers its whole second, so that the start time of a listed outage shows it. */
+const restOfSecondMs = 999;
+
 /** The topology for `--at`. */
 export async function readPastTopology(context: Context, time: string): Promise<Topology> {
   const atMs = parseHistoryTime('--at', time, Date.now());
@@ -14,8 +17,7 @@ export async function readPastTopology(context: Context, time: string): Promise<
   const { listOutages, readReports, topologyAt } = await import('../../client/telemetry.ts');
   const [snapshot, outages, reports] = await Promise.all([
     topologyAt(control, atMs),
-    // The whole second, so that the start time of a listed outage shows it.
-    listOutages(control, { sinceMs: atMs, untilMs: atMs + 999 }),
+    listOutages(control, { sinceMs: atMs, untilMs: atMs + restOfSecondMs }),
     readReports(control, 'flow', { sinceMs: atMs, untilMs: atMs }),
   ]);
   const measured = new Set(reports.filter(({ paths }) => paths.length > 0).map(({ nodeId }) => nodeId));
@@ -61,7 +63,7 @@ export function pastTopology(snapshot: TopologySnapshot, outages: readonly Netwo
       ),
       differences: [
         ...(node.status.state === 'DOWN' ? ['the node was down'] : []),
-        ...outages.flatMap((outage) => describeOutage(outage, node)),
+        ...outages.flatMap((outage) => describeOutage(outage, node, snapshot.atMs)),
       ],
     };
   };
@@ -80,12 +82,18 @@ export function pastTopology(snapshot: TopologySnapshot, outages: readonly Netwo
   };
 }
 
-function describeOutage({ paths, state, startMs, endMs }: NetworkOutage, { id }: Node): string[] {
-  const peers = paths.flatMap((path) =>
-    path.nodeId === id ? path.peerHostname : path.peerNodeId === id ? path.hostname : [],
+function describeOutage({ paths, state }: NetworkOutage, { id }: Node, atMs: number): string[] {
+  const failing = paths.filter(
+    ({ nodeId, peerNodeId, startMs, endMs }) =>
+      [nodeId, peerNodeId].includes(id) && startMs <= atMs + restOfSecondMs && atMs <= (endMs || Infinity),
   );
+  if (failing.length === 0) return [];
+  const peers = failing.map((path) => (path.nodeId === id ? path.peerHostname : path.hostname));
+  const startMs = Math.min(...failing.map((path) => path.startMs));
+  const endMs = Math.max(...failing.map((path) => path.endMs));
   const period = `from ${localTime(startMs)} ${endMs === 0 ? 'until now' : `to ${localTime(endMs)}`}`;
-  return peers.length === 0 ? [] : [`the path to ${peers.toSorted().join(', ')} was ${state} ${period}`];
+  const condition = state === 'mtu-blackhole' ? 'had an MTU black hole' : `was ${state}`;
+  return [`the path to ${peers.toSorted().join(', ')} ${condition} ${period}`];
 }
 
 function containerOf(name: string, endpoints: readonly Endpoint[]): Observation['containers'][number] {

@@ -3,52 +3,91 @@ import { failureCount, type NetworkOutage } from '../../../proto/model/telemetry
 
 const impactsMax = 200;
 
-interface Group {
-  readonly nodeIds: Set<string>;
-  readonly parts: NetworkOutage[];
-  endMs: number;
-}
-
-/** Joins failures of single paths that overlap in time, share a node and have the same state. Oldest first. */
-export function groupOutages(failures: readonly NetworkOutage[]): NetworkOutage[] {
-  const groups = new Set<Group>();
-  let current: Group[] = [];
-  for (const failure of failures.toSorted((a, b) => a.startMs - b.startMs)) {
-    const nodeIds = failure.paths.flatMap(({ nodeId, peerNodeId }) => [nodeId, peerNodeId]);
-    current = current.filter(({ endMs }) => endMs >= failure.startMs);
-    const group = current.findLast((one) => belongsTo(one, failure, nodeIds)) ?? {
-      nodeIds: new Set(nodeIds),
-      parts: [],
-      endMs: 0,
-    };
-    if (!groups.has(group)) current.push(group);
-    groups.add(group);
-    group.parts.push(failure);
-    group.endMs = Math.max(group.endMs, failure.endMs || Infinity);
-    for (const id of group.nodeIds) if (!nodeIds.includes(id)) group.nodeIds.delete(id);
-  }
-  return [...groups].flatMap(summarize);
-}
-
-/** A group keeps only the nodes that all its paths share. Otherwise one dead node would absorb every other outage. */
-function belongsTo(group: Group, failure: NetworkOutage, nodeIds: readonly string[]): boolean {
-  const [first] = group.parts;
-  const shared = nodeIds.filter((id) => group.nodeIds.has(id)).length;
-  if (first?.state !== failure.state || shared === 0) return false;
-  return shared === group.nodeIds.size || failure.startMs - first.startMs < sameCauseMs;
-}
-
-/** Two different paths of a node that fail further apart than this are separate outages. */
+/** Paths that fail or recover further apart than this are separate outages. */
 const sameCauseMs = 15_000;
 
-function summarize({ parts, endMs }: Group): NetworkOutage[] {
-  const paths = new Map(
-    parts.flatMap((part) => part.paths).map((path) => [[path.nodeId, path.peerNodeId].toSorted().join(), path]),
+type Path = NetworkOutage['paths'][number];
+
+/** An uninterrupted failure of one path. */
+interface Failure {
+  readonly path: Path;
+  readonly state: string;
+  readonly startMs: number;
+  /** Infinity while it lasts. */
+  endMs: number;
+  readonly impacts: OutageImpact[];
+}
+
+interface Group {
+  /** The nodes that all its paths share. Otherwise one dead node would absorb every other outage. */
+  nodeIds: readonly string[];
+  readonly first: Failure;
+  /** In a large cluster, a dead node's peers notice it one after another. */
+  lastStartMs: number;
+  readonly failures: Failure[];
+}
+
+const endsOf = ({ nodeId, peerNodeId }: Path): string[] => [nodeId, peerNodeId].toSorted();
+
+/** Joins failures of single paths that share a node and a state, and that began and ended together. Oldest first. */
+export function groupOutages(records: readonly NetworkOutage[]): NetworkOutage[] {
+  const groups: Group[] = [];
+  let recent: Group[] = [];
+  for (const failure of joinRecords(records)) {
+    const nodeIds = endsOf(failure.path);
+    recent = recent.filter(({ lastStartMs }) => failure.startMs - lastStartMs < sameCauseMs);
+    let group = recent.findLast((one) => belongsTo(one, failure));
+    if (group === undefined) {
+      group = { nodeIds, first: failure, lastStartMs: 0, failures: [] };
+      groups.push(group);
+      recent.push(group);
+    }
+    group.nodeIds = group.nodeIds.filter((id) => nodeIds.includes(id));
+    group.lastStartMs = failure.startMs;
+    group.failures.push(failure);
+  }
+  return groups.map(summarize);
+}
+
+/** Both ends record a path's failure, each possibly in several parts. Oldest first. */
+function joinRecords(records: readonly NetworkOutage[]): Failure[] {
+  const failures: Failure[] = [];
+  const latest = new Map<string, Failure>();
+  for (const { paths, state, startMs, endMs, impacts } of records.toSorted((a, b) => a.startMs - b.startMs)) {
+    for (const path of paths) {
+      const key = [...endsOf(path), state].join();
+      let failure = latest.get(key);
+      if (failure === undefined || failure.endMs < startMs) {
+        failure = { path, state, startMs, endMs: 0, impacts: [] };
+        latest.set(key, failure);
+        failures.push(failure);
+      }
+      failure.endMs = Math.max(failure.endMs, endMs || Infinity);
+      failure.impacts.push(...impacts);
+    }
+  }
+  return failures;
+}
+
+function belongsTo({ first, nodeIds, failures }: Group, { path, state, startMs, endMs }: Failure): boolean {
+  const ends = endsOf(path);
+  return (
+    state === first.state &&
+    startMs <= first.endMs &&
+    (endMs === first.endMs || Math.abs(endMs - first.endMs) < sameCauseMs) &&
+    nodeIds.some((id) => ends.includes(id)) &&
+    !failures.some((other) => ends.includes(other.path.nodeId) && ends.includes(other.path.peerNodeId))
   );
-  const impacts = sumImpacts(parts.flatMap((part) => part.impacts));
-  return parts
-    .slice(0, 1)
-    .map((first) => ({ ...first, endMs: endMs === Infinity ? 0 : endMs, paths: [...paths.values()], impacts }));
+}
+
+function summarize({ first: { state, startMs }, failures }: Group): NetworkOutage {
+  const paths = failures.map((one) => ({
+    ...one.path,
+    startMs: one.startMs,
+    endMs: one.endMs === Infinity ? 0 : one.endMs,
+  }));
+  const endMs = Math.max(...paths.map((path) => path.endMs));
+  return { state, startMs, endMs, paths, impacts: sumImpacts(failures.flatMap(({ impacts }) => impacts)) };
 }
 
 /** One entry for each source and destination, the worst first. */

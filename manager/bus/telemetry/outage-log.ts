@@ -90,7 +90,9 @@ export class OutageLog {
     // The first lost probes of a cut can look like partial loss.
     const isSuperseded = known !== undefined && known.startMs >= startMs;
     if (known !== undefined && !isSuperseded) this.#store({ ...known, endMs: known.endMs || startMs });
-    const paths = [{ nodeId: report.nodeId, hostname: report.hostname, peerNodeId, peerHostname }];
+    const paths = [
+      { nodeId: report.nodeId, hostname: report.hostname, peerNodeId, peerHostname, startMs: 0, endMs: 0 },
+    ];
     failures.set(peerNodeId, { startMs, endMs: 0, state, paths, impacts: isSuperseded ? known.impacts : [] });
   }
 
@@ -101,7 +103,7 @@ export class OutageLog {
 
 /** By peer. Of a clear and an encrypted path, the worse one counts, or else the one that changed last. */
 function worstPaths({ paths }: NodeReport): Map<string, PathSample> {
-  const severity = ({ state }: PathSample): number => ['up', 'lossy', 'down'].indexOf(state);
+  const severity = ({ state }: PathSample): number => ['up', 'mtu-blackhole', 'lossy', 'down'].indexOf(state);
   return new Map(
     paths.toSorted((a, b) => severity(a) - severity(b) || a.sinceMs - b.sinceMs).map((path) => [path.peerNodeId, path]),
   );

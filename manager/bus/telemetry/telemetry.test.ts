@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
+import { randomBytes } from 'node:crypto';
 import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { connect, nanos } from 'nats';
 import { createLog, systemClock } from '../../../proto/base/index.ts';
 import { VirtualClock } from '../../../proto/base/virtual-clock.ts';
 import type { NodeReportInput } from '../../../proto/gen/tallship/v1/NodeReport.ts';
@@ -13,10 +15,11 @@ import { reportsPerResend, type NodeReport } from '../../../proto/model/telemetr
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { createMemoryStore } from '../../store/index.ts';
 import { History } from '../history.ts';
-import { renderHistory } from '../server-config.ts';
+import { historyUser, renderHistory } from '../server-config.ts';
 import { ServerProcess } from '../server-process.ts';
 import { findFreePorts } from '../testing/free-ports.ts';
 import { Archive } from './archive.ts';
+import { mergeReports } from './merge-reports.ts';
 import { OutageLog } from './outage-log.ts';
 import { ReportLog } from './report-log.ts';
 import { TopologyLog } from './topology-log.ts';
@@ -205,6 +208,51 @@ test('the topology of a past moment has the objects of that moment, without thei
   );
   assert.doesNotMatch(JSON.stringify(snapshots), /hunter2/);
   await assert.rejects(topology.at(at(-1), signal), { code: 'notFound', message: /history begins at/ });
+});
+
+test('an MTU black hole is an outage, and survives merging among many healthy paths', async () => {
+  const written = { write: (): boolean => true, async *read(): AsyncGenerator<never> {} };
+  const outages = new OutageLog({ archive: written, hasTaskOn: () => false, now: Date.now, hostnameOf: (id) => id });
+  const healthy = Array.from({ length: 20 }, (_, index) => ({ peerNodeId: `n${index}`, state: 'up' }));
+  const reportOf = (state: string, since: number): NodeReport => {
+    const paths = [...healthy, { peerNodeId: 'n0', encrypted: true, state, sinceMs: at(since) }];
+    return decode('NodeReport', encode('NodeReport', { nodeId: 'a', paths }));
+  };
+  outages.observe(reportOf('mtu-blackhole', 10));
+  outages.observe(reportOf('up', 70));
+  assert.partialDeepStrictEqual(await outages.list({ startMs: 0, endMs: Infinity }, signal), [
+    { state: 'mtu-blackhole', startMs: at(10), endMs: at(70) },
+  ]);
+  const { paths } = mergeReports([], reportOf('mtu-blackhole', 10));
+  assert.deepEqual([paths[0]?.state, paths.length], ['mtu-blackhole', 17]);
+});
+
+test('the server has the documented limits, and deletes the oldest records beyond either', async (t) => {
+  const connection = await connect({ servers: `127.0.0.1:${ports[0]}`, user: historyUser, pass: 'secret' });
+  const { streams } = await connection.jetstreamManager();
+  const limits = await Promise.all(
+    ['FLOW', 'STAT', 'TOPOLOGY', 'OUTAGE'].map(async (name) => (await streams.info(`TELEMETRY_${name}`)).config),
+  );
+  t.after(async () => {
+    await streams.update('TELEMETRY_FLOW', limits[0] ?? {});
+    await connection.close();
+  });
+  assert.deepEqual(
+    limits.map((one) => `${one.max_bytes / 2 ** 20} MiB ${one.max_age / nanos(3600_000)} h`),
+    ['256 MiB 24 h', '64 MiB 24 h', '56 MiB 25 h', '8 MiB 24 h'],
+  );
+  const stored = async (): Promise<number[]> =>
+    (await Array.fromAsync(archive.read('flow', 'full', { startMs: 0, endMs: Infinity }, signal))).map(
+      ({ startMs }) => startMs,
+    );
+  await streams.update('TELEMETRY_FLOW', { max_bytes: 35_000 });
+  for (const atMs of [1, 2, 3, 4, 5])
+    archive.write('flow', 'full', { startMs: atMs, endMs: atMs }, randomBytes(10_000));
+  await drained();
+  assert.deepEqual(await stored(), [3, 4, 5]);
+  await streams.update('TELEMETRY_FLOW', { max_age: nanos(100), duplicate_window: nanos(100) });
+  while ((await archive.last('flow', 'full')) !== undefined) await sleep(20);
+  assert.deepEqual(await stored(), []);
 });
 
 test('a process exits after closing a history that never connected, or failed to open a reader', async () => {

@@ -6,7 +6,7 @@ import type { OutageImpactInput as _tallship_v1_OutageImpactInput, OutageImpact 
 import type { Long } from '@grpc/proto-loader';
 
 /**
- * Path failures that overlap in time and share a node.
+ * Failures of one node's paths that began together and ended together.
  */
 export interface NetworkOutageInput {
   'startMs'?: (number | string | Long);
@@ -15,7 +15,7 @@ export interface NetworkOutageInput {
    */
   'endMs'?: (number | string | Long);
   /**
-   * `down` or `lossy`.
+   * As in `PathSample`, but never `up`.
    */
   'state'?: (string);
   'paths'?: (_tallship_v1_OutagePathInput)[];
@@ -23,7 +23,7 @@ export interface NetworkOutageInput {
 }
 
 /**
- * Path failures that overlap in time and share a node.
+ * Failures of one node's paths that began together and ended together.
  */
 export interface NetworkOutage {
   'startMs': (number);
@@ -32,7 +32,7 @@ export interface NetworkOutage {
    */
   'endMs': (number);
   /**
-   * `down` or `lossy`.
+   * As in `PathSample`, but never `up`.
    */
   'state': (string);
   'paths': (_tallship_v1_OutagePath)[];

@@ -9,7 +9,7 @@ import type { Long } from '@grpc/proto-loader';
 export interface PathSampleInput {
   'peerNodeId'?: (string);
   /**
-   * `up`, `lossy` or `down`.
+   * `up`, `lossy`, `down`, or `mtu-blackhole`: packets above `mtu` are dropped, and the agent could not lower the path MTU.
    */
   'state'?: (string);
   /**
@@ -37,7 +37,7 @@ export interface PathSampleInput {
 export interface PathSample {
   'peerNodeId': (string);
   /**
-   * `up`, `lossy` or `down`.
+   * `up`, `lossy`, `down`, or `mtu-blackhole`: packets above `mtu` are dropped, and the agent could not lower the path MTU.
    */
   'state': (string);
   /**

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
+import { createLog } from '../../proto/base/index.ts';
+import type { PathHealth } from '../../proto/model/path-health.ts';
+import type { NodeReport } from '../../proto/model/telemetry.ts';
+import { decode } from '../../proto/rpc/index.ts';
+import type { Bus } from '../session/index.ts';
+import { NodeTelemetry, type TelemetryOptions } from './node-telemetry.ts';
+
+const up: PathHealth = { nodeId: 'b', vtep: '', encrypted: false, state: 'up', sinceMs: 1, sent: 1, loss: 0 };
+
+/** Runs with `flows: false` on a node without containers, and returns the reports that stopping publishes. */
+async function reportOnce(paths: PathHealth[]): Promise<{ reports: NodeReport[]; hooks: unknown[] }> {
+  const runDirectory = await mkdtemp(join(tmpdir(), 'ts-telemetry-'));
+  const reports: NodeReport[] = [];
+  const subscribed = Promise.withResolvers<void>();
+  const bus = {
+    subscribe: (): void => subscribed.resolve(),
+    publish: (_: string, data: Uint8Array): unknown => reports.push(decode('NodeReport', data)),
+  } as unknown as Bus;
+  const options = {
+    flows: false,
+    lookups: {},
+    network: { model: { nodes: [], sandboxes: new Map() }, pathHealth: (): PathHealth[] => paths },
+    runtime: { list: (): never[] => [] },
+    runDirectory,
+    log: createLog({ component: 'agent', level: 'error' }),
+  } as unknown as TelemetryOptions;
+  const telemetry = new NodeTelemetry('a', bus, options);
+  telemetry.start();
+  const hooks = [options.network.onSandboxChange, options.lookups.onFailure];
+  await subscribed.promise;
+  await setImmediate();
+  await telemetry.stop();
+  await rm(runDirectory, { recursive: true });
+  return { reports, hooks };
+}
+
+test('with flows off, nothing watches containers, and reports say so but keep paths and statistics', async () => {
+  const { reports, hooks } = await reportOnce([up]);
+  const [flow, stat] = reports;
+  assert.deepEqual(hooks, [undefined, undefined]);
+  assert.deepEqual([flow?.flows, flow?.flowWarning, flow?.paths.length], [[], 'flows are turned off in agent.yaml', 1]);
+  assert.ok((stat?.stats?.memoryTotalBytes ?? 0) > 0);
+});
+
+test('an MTU black hole is a fault of the path unless it is repaired', async () => {
+  const { reports } = await reportOnce([
+    { ...up, blackHole: 'repaired' },
+    { ...up, blackHole: 'unrepaired' },
+    { ...up, blackHole: 'unrepaired', state: 'lossy' },
+    { ...up, state: 'unknown' },
+  ]);
+  assert.deepEqual(
+    reports[0]?.paths.map(({ state }) => state),
+    ['up', 'mtu-blackhole', 'lossy'],
+  );
+});
