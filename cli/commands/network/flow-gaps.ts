@@ -1,19 +1,27 @@
 import type { Node } from '../../../proto/model/index.ts';
 import type { NodeReport } from '../../../proto/model/telemetry.ts';
 import { localTime } from './history-time.ts';
+import { cover, gapsIn, type Span } from './report-coverage.ts';
 
 /** Several report periods, even in a large cluster. */
 const silenceMs = 30_000;
+const listedMax = { gaps: 3, lines: 20 };
 
 /** Collects the reasons why a list of flows may be incomplete. */
 export class FlowGaps {
   readonly #dropped = new Map<string, { records: number; reports: number }>();
   readonly #warnings = new Set<string>();
-  readonly #reportedUntilMs = new Map<string, number>();
+  readonly #covered = new Map<string, { hostname: string; spans: Span[] }>();
+  #isLive = false;
   #warningsTaken = 0;
 
-  add({ nodeId, hostname, endMs, droppedRecords, droppedReports, flowWarning }: NodeReport): void {
-    this.#reportedUntilMs.set(nodeId, Math.max(endMs, this.#reportedUntilMs.get(nodeId) ?? 0));
+  add({ nodeId, hostname, startMs, endMs, droppedRecords, droppedReports, flowWarning }: NodeReport): void {
+    const known = this.#covered.get(nodeId)?.spans ?? [];
+    const report = { startMs, endMs };
+    this.#covered.set(nodeId, { hostname, spans: cover(known, report) });
+    // Stored reports come in no particular order, but live ones do.
+    const gaps = this.#isLive ? gapsIn([report], known.at(-1)?.endMs ?? startMs) : [];
+    if (gaps.length > 0) this.#warnings.add(describeGaps(hostname, gaps));
     if (flowWarning !== '') this.#warnings.add(`${hostname}: ${flowWarning}`);
     const { records, reports } = this.#dropped.get(hostname) ?? { records: 0, reports: 0 };
     this.#dropped.set(hostname, { records: records + droppedRecords, reports: reports + droppedReports });
@@ -32,13 +40,31 @@ export class FlowGaps {
     return lines;
   }
 
-  silentNodes(nodes: readonly Node[], sinceMs: number, untilMs: number): string[] {
-    return nodes.flatMap(({ id, createdAtMs, description: { hostname } }) => {
-      const lastMs = this.#reportedUntilMs.get(id);
-      if (untilMs - (lastMs ?? Math.max(sinceMs, createdAtMs)) < silenceMs) return [];
+  /** Call once, after the stored reports. Returns the parts of the range that they do not cover. */
+  finishStored(nodes: readonly Node[], sinceMs: number, untilMs: number): string[] {
+    this.#isLive = true;
+    const members = new Map(nodes.map((node) => [node.id, node]));
+    const lines = [...new Set([...members.keys(), ...this.#covered.keys()])].flatMap((id) => {
+      const node = members.get(id);
+      const { hostname = node?.description.hostname ?? id, spans = [] } = this.#covered.get(id) ?? {};
+      const lastMs = spans.at(-1)?.endMs;
+      // A new node takes a moment to start reporting. When a removed one joined and left is not known.
+      const gaps = gapsIn(spans, Math.max(sinceMs, (node?.createdAtMs ?? Infinity) + silenceMs));
+      const own = gaps.length === 0 ? [] : [describeGaps(hostname, gaps)];
+      if (node === undefined || untilMs - (lastMs ?? Math.max(sinceMs, node.createdAtMs)) < silenceMs) return own;
       return lastMs === undefined
         ? `${hostname}: no reports for this time; the node was unreachable or not upgraded, or they have expired`
-        : `${hostname}: no reports after ${localTime(lastMs)}`;
+        : [...own, `${hostname}: no reports after ${localTime(lastMs)}`];
     });
+    const more = lines.length - listedMax.lines;
+    return more > 0 ? [...lines.slice(0, listedMax.lines), `and ${more} more warnings about missing reports`] : lines;
   }
+}
+
+function describeGaps(hostname: string, gaps: readonly Span[]): string {
+  const times = gaps
+    .slice(0, listedMax.gaps)
+    .map(({ startMs, endMs }) => `from ${localTime(startMs)} to ${localTime(endMs)}`);
+  const more = gaps.length > times.length ? ` and ${gaps.length - times.length} more` : '';
+  return `${hostname}: no reports ${times.join(', ')}${more}; its agent was not running, or this manager does not have them`;
 }

@@ -54,6 +54,24 @@ test('warns about every drop, and once about a node that records nothing', () =>
   assert.match(gaps.take().join('\n'), /^h1: dropped reports: 2 [^\n]*$/);
 });
 
+test('warns about a missing beginning, middle and end of the range', () => {
+  process.env['TZ'] = 'UTC';
+  const missing = (createdAtMs: number, ...seconds: [number, number][]): string[] => {
+    const gaps = new FlowGaps();
+    for (const [start, end] of seconds) gaps.add({ ...report, nodeId: 'n', startMs: start * 1000, endMs: end * 1000 });
+    const node = decode('Node', encode('Node', { id: 'n', createdAtMs, description: { hostname: 'h1' } }));
+    return gaps.finishStored([node], 60_000, 600_000).map((line) => line.replaceAll(/1970-01-01 00:|;.*/g, ''));
+  };
+  assert.deepEqual(missing(0, [300, 590], [50, 120], [120, 300]), []);
+  assert.deepEqual(missing(200_000, [205, 600]), []);
+  assert.deepEqual(missing(0, [300, 600]), ['h1: no reports from 01:00 to 05:00']);
+  assert.deepEqual(missing(0, [130, 300], [60, 120]), [
+    'h1: no reports from 02:00 to 02:10',
+    'h1: no reports after 05:00',
+  ]);
+  assert.deepEqual(missing(0), ['h1: no reports for this time']);
+});
+
 test('a time of day is the last such local time', () => {
   process.env['TZ'] = 'Asia/Kolkata';
   const parse = (text: string): string => localTime(parseHistoryTime('--at', text, Date.parse('2026-01-02T04:00:00Z')));

@@ -79,7 +79,7 @@ async function showFlows(context: Context, flags: FlowsFlags): Promise<void> {
     await printRows(summary.rows().filter(hasStatus));
     summary = new FlowSummary(tasks);
     const silent = caughtUp
-      ? gaps.silentNodes(nodes, range.sinceMs, Math.min(range.untilMs || Infinity, Date.now()))
+      ? gaps.finishStored(nodes, range.sinceMs, Math.min(range.untilMs || Infinity, Date.now()))
       : [];
     for (const line of [...gaps.take(), ...silent]) note(io, `warning: ${line}`);
   }

@@ -1,0 +1,28 @@
+/** PURE. The times that one node's reports cover. */
+
+export interface Span {
+  readonly startMs: number;
+  readonly endMs: number;
+}
+
+/** A running agent starts each report where the previous one ended. */
+const gapMsMin = 1000;
+
+/** Adds a span, in any order, to a sorted list of spans that have gaps between them. */
+export function cover(spans: readonly Span[], { startMs, endMs }: Span): Span[] {
+  const before = spans.filter((span) => span.endMs + gapMsMin <= startMs);
+  const after = spans.filter((span) => endMs + gapMsMin <= span.startMs);
+  const touching = spans.slice(before.length, spans.length - after.length);
+  const joined = {
+    startMs: Math.min(startMs, touching[0]?.startMs ?? Infinity),
+    endMs: Math.max(endMs, touching.at(-1)?.endMs ?? 0),
+  };
+  return [...before, joined, ...after];
+}
+
+/** The uncovered times from `sinceMs` to the last span. */
+export function gapsIn(spans: readonly Span[], sinceMs: number): Span[] {
+  return spans
+    .map(({ startMs }, index) => ({ startMs: spans[index - 1]?.endMs ?? sinceMs, endMs: startMs }))
+    .filter(({ startMs, endMs }) => endMs - startMs >= gapMsMin);
+}
