@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { ServiceSpecInput } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { TaskInput } from '../../proto/gen/tallship/v1/Task.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { isChanging, noHealthyTask, type Workloads } from './workloads.ts';
@@ -28,4 +29,20 @@ test('a task that cannot be scheduled becomes a fault after a while', () => {
     [true, false],
   );
   assert.match(noHealthyTask(pending, service) ?? '', /pending \(no suitable node\)/);
+});
+
+test('a rollout is excused while it makes progress, and not once it is stuck', () => {
+  const excused = (spec: ServiceSpecInput, ...tasks: TaskInput[]): number[] => {
+    const updating = decode('Service', encode('Service', { id: 's', spec, update: { state: 'UPDATING' } }));
+    return [1, 5, 11, 60].filter((minutes) => isChanging(withTasks(...tasks), updating, minutes * 60_000));
+  };
+  const starting: TaskInput = { status: { state: 'STARTING' } };
+  const serving = (goodSinceMs: number): TaskInput => ({ status: { state: 'RUNNING', healthy: true, goodSinceMs } });
+  assert.deepEqual(excused({}, starting), [1]);
+  assert.deepEqual(excused({}, { nodeId: '', status: { state: 'PENDING' } }), [1]);
+  assert.deepEqual(excused({}, { ...starting, createdAtMs: 299_000 }, { status: { state: 'FAILED' } }), [1]);
+  assert.deepEqual(excused({ update: { delayMs: 600_000 } }, starting), [1]);
+  assert.deepEqual(excused({}, starting, serving(240_000)), [1, 5]);
+  assert.deepEqual(excused({ update: { delayMs: 600_000 } }, starting, serving(1)), [1, 5, 11]);
+  assert.deepEqual(excused({ task: { container: { healthCheck: { startPeriodMs: 600_000 } } } }, starting), [1, 5, 11]);
 });

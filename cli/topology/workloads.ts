@@ -10,6 +10,9 @@ export interface Workloads {
 const taskId = /\.([0-9a-z]{25})$/;
 /** A task without a health check gets traffic before its program listens. */
 const startupMs = 15_000;
+/** For pulling an image and starting its container. */
+const launchMs = 120_000;
+const healthDefaults = { intervalMs: 30_000, retries: 3 };
 
 export const isServing = ({ status, desiredState }: Task): boolean =>
   desiredState === 'RUNNING' && status.state === 'RUNNING' && status.healthy;
@@ -34,14 +37,32 @@ export function startingTaskIds({ tasks }: Workloads, nowMs: number): string[] {
     .map(({ id }) => id);
 }
 
-/** Whether the service's tasks are being started, replaced or removed, so that a refused connection is expected. */
-export function isChanging({ tasks }: Workloads, { id, update, removing }: Service, nowMs: number): boolean {
-  if (removing || update.state === 'UPDATING' || update.state === 'ROLLING_BACK') return true;
-  const own = tasks.filter(({ serviceId }) => serviceId === id);
+export const isRollingOut = ({ update }: Service): boolean => ['UPDATING', 'ROLLING_BACK'].includes(update.state);
+
+/** Whether the service's tasks are being started, replaced or removed, so that a refused connection is expected. False once that is stuck. */
+export function isChanging({ tasks }: Workloads, service: Service, nowMs: number): boolean {
+  if (service.removing) return true;
+  const own = tasks.filter(({ serviceId }) => serviceId === service.id);
+  const isInTime = (sinceMs: number): boolean => nowMs - sinceMs < replacementMsMax(service);
+  const delayMs = Math.max(service.spec.update.delayMs, service.spec.rollback?.delayMs ?? 0);
+  const isProgress = (task: Task): boolean => isServing(task) && isInTime(task.status.goodSinceMs + delayMs);
+  if (isRollingOut(service) && (isInTime(service.update.startedAtMs) || own.some(isProgress))) return true;
   const isRecent = ({ status, createdAtMs }: Task): boolean => nowMs - (status.goodSinceMs || createdAtMs) < startupMs;
   const isStarting = (task: Task): boolean =>
     task.desiredState === 'RUNNING' && task.nodeId !== '' && !isFinal(task.status.state) && !isServing(task);
-  return lastFailure(own) === undefined && own.some((task) => isStarting(task) || isRecent(task));
+  return (
+    lastFailure(own) === undefined &&
+    own.some((task) => (isStarting(task) && isInTime(task.createdAtMs)) || isRecent(task))
+  );
+}
+
+/** How long it may take to stop a task and get a healthy one in its place. */
+function replacementMsMax({ spec }: Service): number {
+  const { stopGraceMs = 0, healthCheck } = spec.task.container;
+  if (healthCheck === undefined) return launchMs + stopGraceMs;
+  const { startPeriodMs, intervalMs, retries } = healthCheck;
+  const checksMs = (intervalMs || healthDefaults.intervalMs) * (retries || healthDefaults.retries);
+  return launchMs + stopGraceMs + startPeriodMs + checksMs;
 }
 
 /** The task that ended last, if it failed. */
