@@ -80,10 +80,16 @@ export function explainUnknownName(lookup: FailedLookup, resolver: ResolverTest 
     ...services.flatMap(({ names }) => names),
     ...containerNames(topology),
   ]);
-  if (close !== undefined) return `${start}; did you mean "${close}"?`;
-  const local = name.includes('.') ? [] : ['no service or container has this name'];
-  const details = [...local, ...(resolver === undefined ? [] : [describeResolver(resolver)])];
-  return details.length === 0 ? start : `${start}: ${details.join(', and ')}`;
+  const upstream = resolver === undefined ? [] : [describeResolver(resolver)];
+  const isLocal = !name.includes('.');
+  if (close !== undefined && isLocal) {
+    // A search domain may have completed the name, had the server worked.
+    const isBroken = resolver?.servers.some(({ status = '' }) => !['NOERROR', 'NXDOMAIN'].includes(status));
+    return `${start}; did you mean "${close}"?${isBroken ? ` Also, ${upstream.join()}` : ''}`;
+  }
+  const details = [...(isLocal ? ['no service or container has this name'] : []), ...upstream];
+  const cause = details.length === 0 ? start : `${start}: ${details.join(', and ')}`;
+  return close === undefined ? cause : `${cause}; or did you mean "${close}"?`;
 }
 
 export function containerNames({ hosts }: Topology): string[] {
