@@ -21,7 +21,7 @@ export interface TraceReport {
   readonly addresses: readonly string[];
   readonly port: number;
   readonly traces: readonly Trace[];
-  /** Backends about which the traces say nothing. */
+  /** Sources, backends and addresses about which the traces say nothing. */
   readonly untested?: readonly string[];
   /** A fault that belongs to no single trace, such as a service without a healthy task. */
   readonly reason?: string;
@@ -34,7 +34,8 @@ export function hasFailed(report: TraceReport): boolean {
 export function drawTrace({ name, addresses, port, traces, untested, reason }: TraceReport, paint: Paint): string[] {
   const isNodes = addresses.length === 0 || traces.some(({ way }) => way.to?.containerId === '');
   const isName = !addresses.includes(name) && !traces.some(({ way }) => way.entry === name);
-  const behind = traces.length === 1 ? 'one task' : `${traces.length} tasks`;
+  const backends = new Set(traces.map(({ way }) => way.to?.containerId ?? way.address)).size;
+  const behind = backends === 1 ? 'one task' : `${backends} tasks`;
   const traced = new Set(traces.map(({ way }) => way.address));
   const isBalanced = traced.size !== addresses.length || addresses.some((address) => !traced.has(address));
   return [

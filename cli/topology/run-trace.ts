@@ -1,30 +1,20 @@
-import { isIP } from 'node:net';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
 import { closestWord } from '../output/closest-word.ts';
 import { Agents } from './agents.ts';
 import { collectTopology, collectWorkloads } from './collect.ts';
-import { hasFailed, type Trace, type TraceReport } from './draw-trace.ts';
-import { containerNames, explainKnownName, explainUnknownName, type FailedLookup } from './explain-name.ts';
-import { followAll } from './follow.ts';
-import { mapLimited } from './map-limited.ts';
-import { observationOf, shortName, supportsDiagnosis, type Host, type Topology } from './model.ts';
-import { untestedBackends } from './published-path.ts';
+import { hasFailed, type TraceReport } from './draw-trace.ts';
+import { containerNames } from './explain-name.ts';
+import { observationOf, supportsDiagnosis, type Topology } from './model.ts';
+import { findHost, requireDiagnosis, requireHost } from './resolve.ts';
+import { traceFromAll } from './trace-connection.ts';
 import { traceNodes } from './trace-nodes.ts';
-import {
-  backendsOf,
-  findContainers,
-  hostEndpoint,
-  parseTarget,
-  pathTo,
-  sharedAddresses,
-  type TraceEndpoint,
-} from './trace-path.ts';
-import { isServing, noHealthyTask, retirementTest, type Workloads } from './workloads.ts';
+import { findContainers, hostEndpoint, parseTarget, type TraceEndpoint } from './trace-path.ts';
+import { rankSources } from './trace-sources.ts';
+import { isRollingOut, noHealthyTask, retirementTest, type Workloads } from './workloads.ts';
 
 /** During a rollout, each attempt can meet another task that is being replaced. */
 const attemptsMax = { updating: 3, replaced: 8 };
-const concurrentTraces = 8;
 
 /**
  * Traces from a container, task, service or node to `name[:port]`. Throws `notFound`, with the cause, for a name that does not resolve.
@@ -36,16 +26,17 @@ export async function runTrace(context: Context, from: string, to: string, known
     // Read first, so that a rollout that ends while the hosts are read is noticed.
     const workloads = await collectWorkloads(context);
     const topology = (attempt === 1 ? known : undefined) ?? (await collectTopology(context));
-    const source = findSource(topology, workloads, from);
+    const [source = findHostSource(topology, workloads, from), ...others] = rankSources(
+      findContainers(topology, from),
+      workloads,
+    );
     if (source.containerId === '' && port === 0 && findHost(topology, name) !== undefined)
       return runNodeTrace(context, from, name, topology);
     const involved = [source.container];
-    const running = traceOnce(
-      new Agents(context, topology),
-      { topology, workloads, from: source, name },
+    const running = traceFromAll(new Agents(context, topology), { topology, workloads, from: source, name }, others, {
       port,
       involved,
-    );
+    });
     const failed = await running.then(hasFailed, () => true);
     if (!failed || attempt >= attemptsFor(workloads, await collectWorkloads(context), involved)) return running;
   }
@@ -73,75 +64,14 @@ export async function runNodeTrace(
   return paths.length > 0 ? report : { ...report, reason: `${from.name} has no tunnel to ${to.name}` };
 }
 
-/** Appends the names of the containers that it traces to `involved`. */
-async function traceOnce(agents: Agents, lookup: FailedLookup, port: number, involved: string[]): Promise<TraceReport> {
-  const { topology, workloads, from, name } = lookup;
-  const addresses = await addressesOf(agents, lookup);
-  const targets = [...new Set(addresses.flatMap((address) => backendsOf(topology, from, address)))];
-  const ways = targets.map((address) => pathTo(topology, from, address));
-  involved.push(...ways.flatMap(({ to }) => to?.container ?? []));
-  const [followed, audit] = await Promise.all([
-    mapLimited(ways, concurrentTraces, (way) => followAll(agents, way, port)),
-    agents.audit(from),
-  ]);
-  const traces = followed.flat();
-  const taken = traces.map(({ way }) => way);
-  involved.push(...taken.flatMap(({ to }) => to?.container ?? []));
-  const untested = ways.flatMap((way) => untestedBackends(topology, way, port, taken));
-  const virtual = addresses.filter((address) => !targets.includes(address));
-  const service = workloads.services.find(
-    ({ spec, ports }) =>
-      virtual.some((address) => topology.services[address] === spec.name) ||
-      (ways.some(({ entry }) => entry !== undefined) &&
-        ports.some((each) => each.protocol === 'TCP' && each.publishedPort === port && port !== 0)),
-  );
-  const reason =
-    (service && noHealthyTask(workloads, service)) ??
-    (await testVirtualAddresses(agents, from, { addresses: virtual, port, traces })) ??
-    audit.problems.find((problem) => addresses.some((address) => problem.includes(` for ${address} `)));
-  return {
-    name,
-    addresses,
-    port,
-    traces,
-    ...(untested.length === 0 ? {} : { untested }),
-    ...(reason === undefined ? {} : { reason }),
-  };
-}
-
-/** The traces go to the tasks directly, so the load-balancing rule needs a test of its own. */
-async function testVirtualAddresses(
-  agents: Agents,
-  from: TraceEndpoint,
-  { addresses, port, traces }: { addresses: readonly string[]; port: number; traces: readonly Trace[] },
-): Promise<string | undefined> {
-  if (traces.some(({ reason }) => reason !== undefined)) return undefined;
-  if (traces.length === 0) return `virtual IP ${addresses.join(', ')} has no backends on ${from.host}`;
-  for (const address of addresses) {
-    const targets = traces.map(() => ({ address, port }));
-    const fails = async (): Promise<boolean> =>
-      (await agents.probeAll(from, targets)).some(({ outcome }) => outcome !== 'answered');
-    if ((await fails()) && (await fails()))
-      return `every task answers, but virtual IP ${address} does not: a rule in ${shortName(from.container)} drops it or sends it to a wrong backend`;
-  }
-  return undefined;
-}
-
 function attemptsFor(before: Workloads, now: Workloads, involved: readonly string[]): number {
   if (involved.some(retirementTest(now))) return attemptsMax.replaced;
-  const isUpdating = [before, now].some(({ services }) =>
-    services.some(({ update }) => ['UPDATING', 'ROLLING_BACK'].includes(update.state)),
-  );
+  const isUpdating = [before, now].some(({ services }) => services.some(isRollingOut));
   return isUpdating ? attemptsMax.updating : 1;
 }
 
-function findSource(topology: Topology, workloads: Workloads, reference: string): TraceEndpoint {
-  const containers = findContainers(topology, reference);
-  const serving = new Map(workloads.tasks.filter(isServing).map((task) => [task.status.containerId, task.specVersion]));
-  // During a rollout, a task with the newest spec is the one that will stay.
-  const rank = ({ containerId }: TraceEndpoint): number => serving.get(containerId) ?? -1;
-  const [found] = containers.toSorted((a, b) => rank(b) - rank(a));
-  if (found !== undefined) return found;
+/** For a source that is no container. Throws `notFound`, with the cause, unless it is a node. */
+function findHostSource(topology: Topology, workloads: Workloads, reference: string): TraceEndpoint {
   const host = findHost(topology, reference);
   if (host !== undefined) return hostEndpoint(host.name);
   const service = workloads.services.find(({ spec }) => spec.name === reference);
@@ -159,49 +89,4 @@ function findSource(topology: Topology, workloads: Workloads, reference: string)
     (service && noHealthyTask(workloads, service)) ??
       `no container "${reference}" with its own network namespace was found${unseen}; ${hint}`,
   );
-}
-
-function findHost({ hosts }: Topology, reference: string): Host | undefined {
-  return hosts.find(({ name, nodeId }) => name === reference || nodeId === reference);
-}
-
-function requireHost(topology: Topology, reference: string): Host {
-  const host = findHost(topology, reference);
-  if (host !== undefined) return host;
-  throw new AppError(
-    'notFound',
-    `no node "${reference}" was found; from a node, trace to another node or to an IP address`,
-  );
-}
-
-function requireDiagnosis(topology: Topology, { name, seen }: Host): void {
-  if ('error' in seen) throw new AppError('unavailable', `cannot trace from ${name}: ${seen.error}`);
-  if (!supportsDiagnosis(topology, name))
-    throw new AppError('failedPrecondition', `upgrade ${name} to trace from it, or trace from one of its containers`);
-}
-
-/** Resolves the name as the container would. Users may also name a task or node, which its DNS server does not know. */
-async function addressesOf(agents: Agents, lookup: FailedLookup): Promise<readonly string[]> {
-  const { topology, from, name } = lookup;
-  if (from.containerId === '') requireDiagnosis(topology, requireHost(topology, from.host));
-  if (isIP(name) !== 0) return [name];
-  if (from.containerId === '') return [requireHost(topology, name).address];
-  const host = findHost(topology, name);
-  // The host's resolver may map its own name to a loopback address.
-  const resolved = (await agents.resolve(from, name)).filter(
-    (address) => host === undefined || !address.startsWith('127.'),
-  );
-  if (resolved.length > 0) return preferIpv4(resolved);
-  const problem = explainKnownName(lookup);
-  if (problem !== undefined) throw new AppError('notFound', problem);
-  const [other] = findContainers(topology, name);
-  const shared = other === undefined ? [] : sharedAddresses(topology, from, other);
-  if (shared.length > 0) return preferIpv4(shared);
-  if (host !== undefined) return [host.address];
-  throw new AppError('notFound', explainUnknownName(lookup, (await agents.audit(from, name)).resolvers[0]));
-}
-
-function preferIpv4(addresses: readonly string[]): readonly string[] {
-  const ipv4 = addresses.filter((address) => isIP(address) === 4);
-  return ipv4.length > 0 ? ipv4 : addresses;
 }

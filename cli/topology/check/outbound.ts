@@ -4,9 +4,12 @@ import { explainUnknownName } from '../explain-name.ts';
 import { follow } from '../follow.ts';
 import { mapLimited } from '../map-limited.ts';
 import { hostNamed, shortName } from '../model.ts';
+import { preferIpv4 } from '../resolve.ts';
 import { hostEndpoint, parseTarget, pathTo, type TraceEndpoint } from '../trace-path.ts';
 import { retirementTest } from '../workloads.ts';
 import { concurrentHosts, failedToTest, type CheckContext, type Finding, type Section } from './section.ts';
+
+const qualityUntested = 'full-size packets and loss of outbound traffic';
 
 /**
  * Tests forwarding and masquerading from one container on each host. Without a `destination` it connects to another node, so that
@@ -18,13 +21,15 @@ export async function checkOutbound(
   destination: string | undefined,
 ): Promise<Section> {
   const sources = sourcesOf(context);
+  const untested = new Set<string>();
   const verdicts = await mapLimited(sources, concurrentHosts, async (source) => {
     const subject = `outbound traffic from ${shortName(source.container)} on ${source.host}`;
     const containers = [source.container];
     try {
       const finding = await (destination === undefined
         ? testOtherNode(context, source, nodes)
-        : testDestination(context, source, destination));
+        : testDestination(context, source, destination, untested));
+      if (finding === undefined && destination === undefined) untested.add(qualityUntested);
       return finding === undefined ? [] : [{ ...finding, message: `${subject}: ${finding.message}`, containers }];
     } catch (error) {
       return [failedToTest(subject, error, containers)];
@@ -33,7 +38,8 @@ export async function checkOutbound(
   const findings = verdicts.flat();
   const tested = sources.length - findings.filter(({ level }) => level === 'untested').length;
   const summary = `containers on ${sources.length - findings.length} of ${tested} nodes reach ${destination ?? 'another node; use --outbound to test further'}`;
-  return { name: 'outbound', summary: tested === 0 ? 'not tested' : summary, findings };
+  const notes = [...untested].map((message): Finding => ({ level: 'untested', message }));
+  return { name: 'outbound', summary: tested === 0 ? 'not tested' : summary, findings: [...findings, ...notes] };
 }
 
 function sourcesOf({ agents, hosts, workloads }: CheckContext): TraceEndpoint[] {
@@ -74,17 +80,26 @@ async function testOtherNode(
     : { level: cause === 'user-rule' || cause === 'no-route' ? 'warning' : 'problem', message: reason };
 }
 
+/** Adds what it leaves out to `untested`. */
 async function testDestination(
   { agents, workloads }: CheckContext,
   from: TraceEndpoint,
   destination: string,
+  untested: Set<string>,
 ): Promise<Finding | undefined> {
   const { topology } = agents;
   const { name, port } = parseTarget(destination);
-  const [address] = isIP(name) === 0 ? await agents.resolve(from, name) : [name];
-  const message =
-    address === undefined
-      ? explainUnknownName({ topology, workloads, from, name }, (await agents.audit(from, name)).resolvers[0])
-      : (await follow(agents, pathTo(topology, from, address), port)).reason;
-  return message === undefined ? undefined : { level: 'problem', message };
+  const resolved = isIP(name) === 0 ? await agents.resolve(from, name) : [name];
+  const [address] = preferIpv4(resolved).addresses;
+  if (address === undefined) {
+    const [resolver] = (await agents.audit(from, name)).resolvers;
+    return { level: 'problem', message: explainUnknownName({ topology, workloads, from, name }, resolver) };
+  }
+  for (const other of resolved) if (other !== address) untested.add(`outbound traffic to ${other}`);
+  const { reason, quality } = await follow(agents, pathTo(topology, from, address), port);
+  if (reason !== undefined) return { level: 'problem', message: reason };
+  if (quality === undefined) untested.add(qualityUntested);
+  else if (quality.mtu === undefined || quality.droppedBytes !== undefined)
+    untested.add(`full-size packets of outbound traffic: ${name} does not answer large echo requests`);
+  return undefined;
 }

@@ -61,6 +61,7 @@ export async function checkPublishedPorts(context: CheckContext): Promise<Sectio
   );
   if (others.size > 0)
     findings.push({ level: 'untested', message: `published ports other than TCP: ${[...others].join(', ')}` });
+  if (answered > 0) findings.push({ level: 'untested', message: 'full-size packets and loss through published ports' });
   const summary = `${answered} of ${tests.length} accept connections${hosts.length === 1 ? ' from the host itself' : ''}`;
   return { name: 'published ports', summary: tests.length === 0 ? 'none to test' : summary, findings };
 }

@@ -1,0 +1,54 @@
+import { isIP } from 'node:net';
+import { AppError } from '../../proto/rpc/error.ts';
+import type { Agents } from './agents.ts';
+import { explainKnownName, explainUnknownName, type FailedLookup } from './explain-name.ts';
+import { supportsDiagnosis, type Host, type Topology } from './model.ts';
+import { findContainers, sharedAddresses } from './trace-path.ts';
+
+export function findHost({ hosts }: Topology, reference: string): Host | undefined {
+  return hosts.find(({ name, nodeId }) => name === reference || nodeId === reference);
+}
+
+export function requireHost(topology: Topology, reference: string): Host {
+  const host = findHost(topology, reference);
+  if (host !== undefined) return host;
+  throw new AppError(
+    'notFound',
+    `no node "${reference}" was found; from a node, trace to another node or to an IP address`,
+  );
+}
+
+export function requireDiagnosis(topology: Topology, { name, seen }: Host): void {
+  if ('error' in seen) throw new AppError('unavailable', `cannot trace from ${name}: ${seen.error}`);
+  if (!supportsDiagnosis(topology, name))
+    throw new AppError('failedPrecondition', `upgrade ${name} to trace from it, or trace from one of its containers`);
+}
+
+/** Resolves the name as the container would. Users may also name a task or node, which its DNS server does not know. */
+export async function addressesOf(agents: Agents, lookup: FailedLookup): Promise<readonly string[]> {
+  const { topology, from, name } = lookup;
+  if (from.containerId === '') requireDiagnosis(topology, requireHost(topology, from.host));
+  if (isIP(name) !== 0) return [name];
+  if (from.containerId === '') return [requireHost(topology, name).address];
+  const host = findHost(topology, name);
+  // The host's resolver may map its own name to a loopback address.
+  const resolved = (await agents.resolve(from, name)).filter(
+    (address) => host === undefined || !address.startsWith('127.'),
+  );
+  if (resolved.length > 0) return resolved;
+  const problem = explainKnownName(lookup);
+  if (problem !== undefined) throw new AppError('notFound', problem);
+  const [other] = findContainers(topology, name);
+  const shared = other === undefined ? [] : sharedAddresses(topology, from, other);
+  if (shared.length > 0) return shared;
+  if (host !== undefined) return [host.address];
+  throw new AppError('notFound', explainUnknownName(lookup, (await agents.audit(from, name)).resolvers[0]));
+}
+
+/** A name's IPv4 addresses are tested if it has any, because many containers have no IPv6 route. */
+export function preferIpv4(all: readonly string[]): { addresses: readonly string[]; untested: string[] } {
+  const ipv4 = all.filter((address) => isIP(address) === 4);
+  if (ipv4.length === 0) return { addresses: all, untested: [] };
+  const ipv6 = all.filter((address) => !ipv4.includes(address));
+  return { addresses: ipv4, untested: ipv6.map((address) => `IPv6 address ${address}`) };
+}

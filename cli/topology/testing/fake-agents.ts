@@ -1,0 +1,50 @@
+import type { HostAudit, ProbeResult, ProbeTarget } from '../../../proto/model/index.ts';
+import { Context } from '../../context.ts';
+import type { Io } from '../../io.ts';
+import { Agents, type CaptureQuery, type Captures } from '../agents.ts';
+import type { Host } from '../model.ts';
+import type { TraceEndpoint } from '../trace-path.ts';
+
+const network = { id: 'net', name: 'net', driver: 'bridge', vni: 0, subnets: [], ports: [], remote: [] };
+
+/** A host that publishes port 80, with containers whose IDs equal their names. */
+export function fakeHost(name: string, ...containers: string[]): Host {
+  const devices = [{ name: 'eth0', networkId: 'net', mac: '', up: true, addresses: [] }];
+  const seen = {
+    nodeId: name,
+    vtep: '',
+    networks: [{ ...network, virtualAddresses: [] }],
+    containers: containers.map((id) => ({ id, name: id, devices })),
+    publishedPorts: [{ protocol: 'tcp', hostIp: '', port: 80, targets: [] }],
+    differences: [],
+  };
+  return { name, address: '', seen };
+}
+
+/** Sends nothing. Every name is dual-stack, and every probe is answered unless it starts on a `silent` host. */
+export class FakeAgents extends Agents {
+  readonly silent = new Set<string>();
+
+  constructor(hosts: readonly Host[]) {
+    super(new Context({} as Io), { hosts, services: {} });
+  }
+
+  override async probeAll({ host }: TraceEndpoint, targets: readonly ProbeTarget[]): Promise<ProbeResult[]> {
+    return targets.map(() => ({ outcome: this.silent.has(host) ? 'silent' : 'answered', tookMs: 1, localPort: 1 }));
+  }
+
+  override async audit(): Promise<HostAudit> {
+    return { resolvers: [], problems: [] };
+  }
+
+  override async resolve(): Promise<string[]> {
+    return ['2001:db8::1', '192.0.2.1'];
+  }
+
+  override async capture<Result>(
+    _: ReadonlyMap<string, CaptureQuery>,
+    send: () => Promise<Result>,
+  ): Promise<{ result: Result; captures: Captures }> {
+    return { result: await send(), captures: new Map() };
+  }
+}
