@@ -70,6 +70,8 @@ export interface Tunnel {
   readonly loss: number;
   readonly rttMs?: number | undefined;
   readonly mtu?: number | undefined;
+  /** Packets above `mtu` are dropped. */
+  readonly blackHole?: boolean;
 }
 
 /** Peers that are not services share these IDs, and one box on the map for each. */
@@ -122,6 +124,8 @@ export interface Outage {
   readonly links: readonly (readonly [Named, Named])[];
   /** The services whose traffic failed. */
   readonly affected: readonly string[];
+  /** `down`, `lossy` or `mtu-blackhole`. */
+  readonly state: string;
   readonly health: Health;
   readonly startMs: number;
   /** Absent while it lasts. */
@@ -146,6 +150,8 @@ export interface TraceRequest {
   readonly kind: 'tunnel' | 'connection';
   readonly from: string;
   readonly to: string;
+  /** Such as `53/udp`. Only TCP ports can be probed, so an ICMP echo request is traced in its place. */
+  readonly untestedPort?: string | undefined;
 }
 
 export interface TracedPath {

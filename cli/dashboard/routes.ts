@@ -48,6 +48,9 @@ export function callSource(
         kind: read('kind', /^(tunnel|connection)$/, '"tunnel" or "connection"') as TraceRequest['kind'],
         from: read('from', /^\S+$/, 'a name'),
         to: read('to', /^\S+$/, 'a name or an address'),
+        untestedPort: parameters.has('untestedPort')
+          ? read('untestedPort', /^\d+\/\w+$/, 'a port such as 53/udp')
+          : undefined,
       });
     default:
       throw new AppError('notFound', 'no such page');

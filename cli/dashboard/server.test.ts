@@ -51,6 +51,8 @@ test('other hosts and origins are refused even with the token', async () => {
 test('only a trace is a POST, and bad requests name their cause', async () => {
   const trace = `${base}api/trace?kind=tunnel&from=a&to=b`;
   assert.equal(await ask(trace, { method: 'POST' }), '200 []');
+  assert.equal(await ask(`${trace}&untestedPort=53%2Fudp`, { method: 'POST' }), '200 []');
+  assert.match(await ask(`${trace}&untestedPort=dns`, { method: 'POST' }), /^400 .*"untestedPort"/);
   assert.equal(await ask(trace), '405 use POST');
   assert.equal(await ask(`${base}api/snapshot`, { method: 'DELETE' }), '405 use GET');
   assert.match(await ask(`${base}api/snapshot?at=1234`), /^200 .*"atMs":1234/);

@@ -16,7 +16,7 @@ import { usageOf, usageSpanMs } from './usage.ts';
 
 /** Calls are not retried here: the page reports a failure at once, and asks again. */
 const callOptions = { timeoutMs: 5000 };
-/** For flows, this covers three reports. */
+/** For flows, this covers three reports of a small cluster. */
 const spansMs: Readonly<Record<ReportKind, number>> = { flow: 13_000, stat: usageSpanMs };
 const pastLogSpanMs = 3_600_000;
 const clockAgeMsMax = 300_000;
@@ -150,6 +150,7 @@ function describeOutage({ startMs, endMs, state, paths, impacts }: NetworkOutage
   return {
     startMs,
     endMs: endMs || undefined,
+    state,
     health: state === 'down' ? 'failed' : 'degraded',
     links: paths.map((path) => {
       const [a, b] = [

@@ -6,8 +6,12 @@ import type { NodeReportInput } from '../../../proto/gen/tallship/v1/NodeReport.
 import type { TaskInput } from '../../../proto/gen/tallship/v1/Task.ts';
 import type { NodeReport } from '../../../proto/model/telemetry.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
+import type { Control } from '../../client/control.ts';
+import { hostEndpoint, pathTo } from '../../topology/trace-path.ts';
 import { Feeds } from './feeds.ts';
 import { describeObjects, type StoredObjects } from './objects.ts';
+import { recentReports } from './streams.ts';
+import { describeTrace } from './trace.ts';
 import { describeTraffic } from './traffic.ts';
 import { usageOf } from './usage.ts';
 
@@ -102,6 +106,42 @@ test('usage counts each node once, although nodes report at different times', ()
     report('a', 5000, { containers }),
   ];
   assert.deepEqual(usageOf(reports, 'web', 11_000).at(-1), { atMs: 11_000, cpuPercent: 100, memoryBytes: 200 });
+});
+
+test('a node that reports every 15 seconds stays on the map and in the charts between reports', async (t) => {
+  t.mock.timers.enable({ apis: ['Date'], now: 100_000 });
+  const slow = report('slow', 71_000, { endMs: 86_000, containers: [{ service: 'web', memoryBytes: 1 }] });
+  const stored = [slow, report('fast', 94_000, {}), report('silent', 70_000, {})];
+  const telemetry = {
+    async *readFlows({ sinceMs }: { sinceMs: number }): AsyncGenerator<object> {
+      yield { reports: stored.filter(({ endMs }) => endMs >= sinceMs), caughtUp: true };
+    },
+  } as unknown as Control['telemetry'];
+  const window = { endMs: 100_000, spanMs: 13_000, follow: true };
+  const [read] = await Array.fromAsync(recentReports({ telemetry }, 'flow', window, t.signal));
+  const shown = [0, 15_000, 15_000].map((stepMs) => {
+    t.mock.timers.tick(stepMs);
+    return read?.().map(({ nodeId }) => nodeId);
+  });
+  assert.deepEqual(shown, [['slow', 'fast'], ['slow'], []]);
+  assert.equal(usageOf([slow], 'web', 100_000).at(-1)?.atMs, 100_000);
+});
+
+test('a reply to the ping that stands in for UDP does not show the port as healthy', () => {
+  const flows = [{ destination: { address: '192.0.2.53' }, protocol: 'udp', port: 53, refused: 1 }];
+  const request = describeTraffic([report('a', 0, { flows })], objectsWith()).flows[0]?.trace;
+  const way = pathTo({ hosts: [], services: {} }, hostEndpoint('a'), '192.0.2.53');
+  const traces = [{ way, tookMs: 1, stations: [] }];
+  const [path] = describeTrace({ name: '', addresses: [], port: 0, traces }, request?.untestedPort);
+  assert.equal(path?.health, 'unknown');
+  assert.match(path.verdict, /^Port 53\/udp was not tested/);
+});
+
+test('an unrepaired MTU black hole degrades its tunnel', () => {
+  const paths = [{ peerNodeId: 'b', state: 'mtu-blackhole', mtu: 1400 }];
+  assert.partialDeepStrictEqual(describeTraffic([report('a', 0, { paths })], objectsWith()).tunnels, [
+    { health: 'degraded', blackHole: true, mtu: 1400 },
+  ]);
 });
 
 test('a feed is shared, reports its failure, reopens, and closes when idle', async (t) => {

@@ -4,7 +4,10 @@ import type { NodeReport, ReportKind } from '../../../proto/model/telemetry.ts';
 import type { Control } from '../../client/control.ts';
 import { shorten, shortId } from '../../output/units.ts';
 import type { LogLine } from '../api.ts';
+import { periodMsMax, periodOf } from './report-period.ts';
 
+/** A node is silent after this many of its report periods. */
+const silentPeriods = 2.6;
 const logLinesMax = 200;
 const logLineLengthMax = 2000;
 
@@ -16,24 +19,31 @@ interface Window {
 
 /**
  * Yields a function that returns the reports of the last `spanMs`, oldest first. A node's reports expire by its own clock, or when
- * it has sent nothing for that long. Unlike `streamReports` this does not retry, so that the page can say what is wrong.
+ * it has been silent for that long and has missed two reports. Unlike `streamReports` this does not retry, so that the page can say what is wrong.
  */
 export async function* recentReports(
-  control: Control,
+  control: Pick<Control, 'telemetry'>,
   kind: ReportKind,
   { endMs, spanMs, follow }: Window,
   signal: AbortSignal,
 ): AsyncGenerator<() => NodeReport[]> {
-  const nodes = new Map<string, { reports: NodeReport[]; heardMs: number }>();
+  const nodes = new Map<string, { reports: NodeReport[]; expiresMs: number }>();
   const read = kind === 'flow' ? control.telemetry.readFlows : control.telemetry.readStats;
-  for await (const batch of read({ sinceMs: endMs - spanMs, untilMs: follow ? 0 : endMs, follow }, { signal })) {
+  const sinceMs = endMs - (follow ? Math.max(spanMs, silentPeriods * periodMsMax) : spanMs);
+  let isLive = false;
+  for await (const batch of read({ sinceMs, untilMs: follow ? 0 : endMs, follow }, { signal })) {
     for (const report of batch.reports) {
       const all = [...(nodes.get(report.nodeId)?.reports ?? []), report].sort((a, b) => a.endMs - b.endMs);
-      const expiredMs = follow ? (all.at(-1)?.endMs ?? 0) - spanMs : 0;
-      nodes.set(report.nodeId, { reports: all.filter((one) => one.endMs > expiredMs), heardMs: Date.now() });
+      const last = all.at(-1) ?? report;
+      const heardMs = Date.now() - (isLive ? 0 : Math.max(0, endMs - last.endMs));
+      nodes.set(report.nodeId, {
+        reports: follow ? all.filter((one) => one.endMs > last.endMs - spanMs) : all,
+        expiresMs: follow ? heardMs + Math.max(spanMs, silentPeriods * periodOf(last)) : Infinity,
+      });
     }
+    isLive ||= batch.caughtUp;
     if (batch.caughtUp)
-      yield () => [...nodes.values()].flatMap(({ reports, heardMs }) => (Date.now() - heardMs < spanMs ? reports : []));
+      yield () => [...nodes.values()].flatMap(({ reports, expiresMs }) => (Date.now() < expiresMs ? reports : []));
   }
 }
 

@@ -1,22 +1,32 @@
 import type { Context } from '../../context.ts';
-import { describeQuality, hopLabel, type Trace } from '../../topology/draw-trace.ts';
+import { describeQuality, hopLabel, type Trace, type TraceReport } from '../../topology/draw-trace.ts';
 import type { Hop } from '../../topology/hops.ts';
 import { shortName } from '../../topology/model.ts';
 import { runNodeTrace, runTrace } from '../../topology/run-trace.ts';
 import type { Health, TracedPath, TraceRequest } from '../api.ts';
 import { latency } from '../view/text.ts';
 
-export async function trace(context: Context, { kind, from, to }: TraceRequest): Promise<TracedPath[]> {
-  const { name, port, traces, untested, reason } = await (kind === 'tunnel' ? runNodeTrace : runTrace)(
-    context,
-    from,
-    to,
-  );
-  const paths = traces.map((one) => describePath(one, port));
+export async function trace(context: Context, request: TraceRequest): Promise<TracedPath[]> {
+  const run = request.kind === 'tunnel' ? runNodeTrace : runTrace;
+  return describeTrace(await run(context, request.from, request.to), request.untestedPort);
+}
+
+export function describeTrace(
+  { name, port, traces, untested, reason }: TraceReport,
+  untestedPort?: string,
+): TracedPath[] {
+  const paths = traces.map((one) => withUntestedPort(describePath(one, port), untestedPort));
   if (untested !== undefined)
     paths.push({ title: 'Not tested', health: 'unknown', verdict: untested.join(', '), hops: [] });
   if (reason === undefined && paths.length > 0) return paths;
   return [{ title: name, health: 'failed', verdict: reason ?? 'no task serves this address', hops: [] }, ...paths];
+}
+
+/** An echo reply says nothing about the port, so it does not make the path healthy. */
+function withUntestedPort(path: TracedPath, port: string | undefined): TracedPath {
+  if (port === undefined) return path;
+  const verdict = `Port ${port} was not tested, because only TCP ports can be probed. ICMP echo: ${path.verdict}`;
+  return { ...path, health: path.health === 'ok' ? 'unknown' : path.health, verdict };
 }
 
 /** Rates hops in the order of travel. A packet was lost at the hop after the last one that it passed. */

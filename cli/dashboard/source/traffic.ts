@@ -15,7 +15,12 @@ import type { StoredObjects } from './objects.ts';
 type Traffic = Pick<api.Snapshot, 'tunnels' | 'windowMs' | 'flows' | 'failedLookups' | 'warnings'>;
 type Services = ReadonlyMap<string, Service>;
 
-const pathHealth: Readonly<Record<string, api.Health>> = { up: 'ok', lossy: 'degraded', down: 'failed' };
+const pathHealth: Readonly<Record<string, api.Health>> = {
+  up: 'ok',
+  'mtu-blackhole': 'degraded',
+  lossy: 'degraded',
+  down: 'failed',
+};
 
 /** Sums up the nodes' last few reports, given oldest first. Changes of a path after `atMs` are ignored. */
 export function describeTraffic(reports: readonly NodeReport[], objects: StoredObjects, atMs = Infinity): Traffic {
@@ -57,6 +62,7 @@ function tunnelOf(nodeId: string, { peerNodeId, state, encrypted, sinceMs, loss,
     loss,
     rttMs: rttMs || undefined,
     mtu,
+    blackHole: state === 'mtu-blackhole',
   };
 }
 
@@ -124,6 +130,7 @@ function traceOf(
     kind: 'connection',
     from: source.kind === 'container' ? source.name : hostname,
     to: protocol === 'tcp' ? withPort : address,
+    ...(protocol === 'tcp' || protocol === 'icmp' ? {} : { untestedPort: `${port}/${protocol}` }),
   };
 }
 

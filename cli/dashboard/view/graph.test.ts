@@ -23,7 +23,7 @@ test('a healthy cluster has no problems, and a cut comes before the traffic that
   assert.deepEqual(titles('h1 h2', 'h1 h3', 'h1 h4'), ['h1 has 3 failing links', 'app1_web → app1_api']);
 });
 
-test('traffic is rated by its share of failures, and one-way UDP is not a fault', () => {
+test('traffic is rated by its share of failures, whatever its protocol', () => {
   const snapshot = sampleCluster(small);
   const rate = (change: Partial<Flow>): Health | undefined =>
     modelOf({ ...snapshot, flows: snapshot.flows.map((flow) => ({ ...flow, ...change })) }).connections[0]?.health;
@@ -34,7 +34,16 @@ test('traffic is rated by its share of failures, and one-way UDP is not a fault'
     { connections: 0, stalled: 3 },
     { protocol: 'udp', unanswered: 100 },
   ];
-  assert.deepEqual(changes.map(rate), ['ok', 'degraded', 'failed', 'failed', 'unknown']);
+  assert.deepEqual(changes.map(rate), ['ok', 'degraded', 'failed', 'failed', 'failed']);
+});
+
+test('an MTU black hole is a problem of its link, and does not fail traffic that works', () => {
+  const snapshot = sampleCluster({ ...small, hosts: 2 });
+  const tunnels = snapshot.tunnels.map((tunnel) => ({ ...tunnel, health: 'degraded' as const, blackHole: true }));
+  assert.deepEqual(
+    problemsOf(modelOf({ ...snapshot, tunnels })).map(({ title }) => title),
+    ['Link h1 ↔ h2 has an MTU black hole'],
+  );
 });
 
 test('a link is not called healthy or encrypted without evidence', () => {
@@ -65,6 +74,7 @@ test('100 hosts are grouped without hiding a fault', () => {
     .slice(0, 2)
     .map(({ selection }) => selectedId(hostGraph(model, groupContaining(model, 'hosts', selection)), selection));
   assert.deepEqual(opened, ['h17 other-hosts', 'h91 h92']);
+  assert.equal(hostGraph(model, 'hosts:9').edges.find(isFaulty)?.label, 'down');
 });
 
 test('every service is in one small group, with many stacks, few or none', () => {

@@ -5,6 +5,9 @@ import { isFaulty } from './health.ts';
 import { describeTunnel, pairKey, total, type Link, type Model } from './model.ts';
 import { byteRate, counted } from './text.ts';
 
+/** On a ring this full, a label with both hostnames would cover the boxes of neighbouring hosts. */
+const crowdedNodesMin = 9;
+
 /** Hosts and the tunnels between them. */
 export function hostGraph(model: Model, groupId: string): Graph {
   const groups = groupsOf(model, 'hosts');
@@ -20,7 +23,7 @@ export function hostGraph(model: Model, groupId: string): Graph {
   const edges = nodes.flatMap((source, index) =>
     nodes
       .slice(index + 1)
-      .flatMap((target) => edgeOf(source, target, bundles.get(pairKey(source.id, target.id)) ?? [])),
+      .flatMap((target) => edgeOf(source, target, bundles.get(pairKey(source.id, target.id)) ?? [], nodes.length)),
   );
   return { view: 'hosts', scope: open?.name ?? '', nodes, edges };
 }
@@ -38,7 +41,7 @@ function hostNodes(model: Model, open: Group | undefined): MapNode[] {
     : [...nodes, groupNode(model, 'hosts', { id: 'other-hosts', name: 'Other hosts', members })];
 }
 
-function edgeOf(source: MapNode, target: MapNode, links: readonly Link[]): MapEdge[] {
+function edgeOf(source: MapNode, target: MapNode, links: readonly Link[], nodeCount: number): MapEdge[] {
   const worst = links.find(({ health }) => health !== 'unknown') ?? links[0];
   if (worst === undefined) return [];
   const tunnels = links.flatMap((link) => link.tunnels);
@@ -48,8 +51,10 @@ function edgeOf(source: MapNode, target: MapNode, links: readonly Link[]): MapEd
     'bytesPerSecond',
   );
   let label = describeTunnel(worst.tunnels[0]);
-  if (faults > 0) label = faults === 1 ? `${worst.name} ${label}` : `${faults} links failing`;
-  else if (bytesPerSecond > 0) label = byteRate(bytesPerSecond);
+  const omitsNames = nodeCount >= crowdedNodesMin && source.kind === 'host' && target.kind === 'host';
+  if (faults > 1) label = `${faults} links failing`;
+  else if (faults === 1 && !omitsNames) label = `${worst.name} ${label}`;
+  else if (faults === 0 && bytesPerSecond > 0) label = byteRate(bytesPerSecond);
   return [
     {
       id: pairKey(source.id, target.id),

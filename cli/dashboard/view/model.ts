@@ -88,9 +88,8 @@ export function pairKey(a: string, b: string): string {
 function flowHealth(flow: Flow, tunnels: readonly Tunnel[] | undefined): Health {
   // Failures are counted some seconds after the link is known to be down.
   if (tunnels?.every(({ health }) => health === 'failed')) return 'failed';
-  // One-way UDP, such as syslog or StatsD, never gets a reply.
-  const failures = flow.refused + flow.stalled + (flow.protocol === 'udp' ? 0 : flow.unanswered);
-  if (failures === 0) return flow.unanswered === 0 ? 'ok' : 'unknown';
+  const failures = flow.refused + flow.stalled + flow.unanswered;
+  if (failures === 0) return 'ok';
   return failures >= failedShareMin * flow.connections ? 'failed' : 'degraded';
 }
 
@@ -110,7 +109,7 @@ export function describeTunnel(tunnel: Tunnel | undefined): string {
     case 'failed':
       return 'down';
     case 'degraded':
-      return `${Math.round(tunnel.loss * 100)}% loss`;
+      return tunnel.blackHole ? 'MTU black hole' : `${Math.round(tunnel.loss * 100)}% loss`;
     case 'ok':
       return tunnel.rttMs === undefined ? 'up' : latency(tunnel.rttMs);
     default:

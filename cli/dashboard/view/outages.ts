@@ -2,10 +2,12 @@ import type { Outage } from '../api.ts';
 import type { Entry } from './entries.ts';
 import { clockTime, duration, shortList } from './text.ts';
 
-export function outageEntry({ links, affected, health, startMs, endMs }: Outage): Entry {
+const conditions: Readonly<Record<string, string>> = { lossy: 'losing packets', 'mtu-blackhole': 'MTU black hole' };
+
+export function outageEntry({ links, affected, state, health, startMs, endMs }: Outage): Entry {
   const impact = affected.length === 0 ? '' : ` · affected ${shortList(affected)}`;
   return {
-    title: `${shortList(links.map(([a, b]) => `${a.name} ↔ ${b.name}`))} ${health === 'failed' ? 'down' : 'losing packets'}`,
+    title: `${shortList(links.map(([a, b]) => `${a.name} ↔ ${b.name}`))} ${conditions[state] ?? state}`,
     detail: `${clockTime(startMs)}, ${endMs === undefined ? 'ongoing' : `for ${duration(endMs - startMs)}`}${impact}`,
     health,
     selection: { kind: 'tunnels', from: links.map(([a]) => a.id), to: links.map(([, b]) => b.id) },

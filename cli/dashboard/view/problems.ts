@@ -44,7 +44,7 @@ function linkProblem(link: Link): Entry {
   const affected = shortList(link.flows.filter(isFaulty).flatMap(({ from, to }) => [from.name, to.name]));
   return {
     ...linkEntry(link),
-    title: `Link ${link.name} ${link.health === 'failed' ? 'is' : 'has'} ${describeTunnel(tunnel)}`,
+    title: `Link ${link.name} ${link.health === 'failed' ? 'is' : tunnel?.blackHole ? 'has an' : 'has'} ${describeTunnel(tunnel)}`,
     detail: `Since ${clockTime(tunnel?.sinceMs ?? 0)}${affected && ` · affects ${affected}`}`,
   };
 }

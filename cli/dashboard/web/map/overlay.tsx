@@ -95,7 +95,7 @@ export function EdgeLabel({
 
 const legends = {
   services: { busy: 'traffic', failed: 'failing', degraded: 'some failures', attachment: 'network' },
-  hosts: { busy: 'traffic', idle: 'idle', failed: 'down', degraded: 'packet loss', unknown: 'not measured' },
+  hosts: { busy: 'traffic', idle: 'idle', failed: 'down', degraded: 'loss or MTU fault', unknown: 'not measured' },
 };
 
 export function Legend({ view }: { readonly view: ViewName }): VNode {

@@ -49,7 +49,8 @@ export function LinkPanel({ page: { model, atMs, reveal }, selection }: EdgeProp
 
 function tunnelFacts(tunnel: Tunnel): string {
   const state = describeTunnel(tunnel);
-  if (isFaulty(tunnel)) return `${state} since ${clockTime(tunnel.sinceMs)}`;
+  if (isFaulty(tunnel))
+    return `${state}${tunnel.blackHole ? ` above ${tunnel.mtu} bytes` : ''} since ${clockTime(tunnel.sinceMs)}`;
   return `${tunnel.health === 'ok' && tunnel.rttMs !== undefined ? 'up, ' : ''}${state}${tunnel.mtu ? `, MTU ${tunnel.mtu}` : ''}`;
 }
 
