@@ -1,4 +1,3 @@
-import { rm } from 'node:fs/promises';
 import type { Log } from '../proto/base/index.ts';
 import { connect } from '../proto/rpc/index.ts';
 import { trustDigest } from '../proto/rpc/trust.ts';
@@ -10,7 +9,7 @@ const hourMs = 3_600_000;
 const checkPeriodMsMax = 60_000;
 const snapshotTimeoutMs = 300_000;
 
-/** Backs up the cluster state while this node is a manager. The files survive `cluster leave`, which a restore on this host needs first. */
+/** Backs up the cluster state while this node is a manager. The files survive a manager's `cluster leave`, which a restore on this host needs first. */
 export function scheduleSnapshots(
   { stateDirectory, snapshots }: AgentConfig,
   { membership, keyring }: AgentParts,
@@ -18,12 +17,10 @@ export function scheduleSnapshots(
 ): void {
   const check = async (): Promise<void> => {
     const { member, managerSocket } = membership;
-    if (member === undefined) return;
+    if (member?.role !== 'manager' || snapshots.keep === 0) return;
     const directory = new SnapshotDirectory(stateDirectory, member.clusterId, keyring);
     const digest = trustDigest(membership.credentials().root);
-    // A demoted node must not keep the CA key and the secrets.
-    if (member.role !== 'manager') await rm(directory.path, { recursive: true, force: true });
-    else if (snapshots.keep > 0) await directory.saveIfDue(snapshots, digest, () => snapshotOf(managerSocket));
+    await directory.saveIfDue(snapshots, digest, () => snapshotOf(managerSocket));
   };
   const periodMs = Math.min(checkPeriodMsMax, snapshots.intervalHours * hourMs);
   const timer = setTimeout(() => {

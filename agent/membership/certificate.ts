@@ -51,7 +51,7 @@ export async function renewCertificate(address: string, present: NodeCredentials
   return { key, certificate, root, earlierKeys: [present.key, ...earlierKeys].slice(0, earlierKeysMax) };
 }
 
-function isManagerCertificate(pem: string): boolean {
+export function isManagerCertificate(pem: string): boolean {
   return identityOf(new X509Certificate(pem).raw)?.role === 'manager';
 }
 

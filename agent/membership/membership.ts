@@ -23,7 +23,9 @@ import {
   requestCertificate,
 } from './certificate.ts';
 import { clusterOfSnapshot, type ClusterRoot } from './cluster-root.ts';
+import { isDemotionConfirmed } from './demotion.ts';
 import { IdentityStore, type MembershipRecord, type StoredIdentity } from './identity-store.ts';
+import { removeDirectoryAtomically } from './manager-directories.ts';
 import { hasRetiredState, ManagerProcess, type ClusterSeed, type ManagerConfig } from './manager-process.ts';
 import { PendingJoin } from './pending-join.ts';
 import { PeriodicCheck } from './periodic-check.ts';
@@ -159,6 +161,11 @@ export class Membership {
       await this.#trackAddresses().catch((error: unknown) =>
         this.#options.log.warn({ err: error }, "failed to save this node's addresses"),
       );
+      if (stored.identity.role === 'worker') {
+        await this.#removeSnapshots().catch((error: unknown) =>
+          this.#options.log.warn({ err: error }, "failed to delete this former manager's snapshots"),
+        );
+      }
       this.recheck();
       await this.#options.onChange(this.member);
       if (stored.identity.role === 'manager') {
@@ -296,6 +303,9 @@ export class Membership {
             : 'this node is a manager; demote it first (`tsctl node demote`), or use --force at the risk of losing quorum',
         );
       }
+      const isWorker = this.#identity?.role === 'worker';
+      if (isWorker || (await isDemotionConfirmed(otherManagers(this.#record), this.credentials())))
+        await this.#removeSnapshots();
       await this.#forget();
     });
   }
@@ -430,7 +440,10 @@ export class Membership {
     if (this.#identity.role !== wanted) await this.#saveCredentials(await this.#requestRenewal());
     if (this.#identity.role !== wanted)
       throw new AppError('unavailable', `the certificate does not have the ${wanted} role yet`);
-    if (wanted === 'worker') return this.#options.keyring?.forget();
+    if (wanted === 'worker') {
+      await this.#options.keyring?.forget();
+      return this.#removeSnapshots();
+    }
     // `join` resumes from existing state. Being a Raft member does not imply having any: the join may have been interrupted.
     await this.#manager.start(this.#managerConfig({ mode: 'join', join: otherManagers(this.#record) }));
   }
@@ -440,7 +453,15 @@ export class Membership {
     if (node.manager !== undefined) return;
     const config = this.#managerConfig({ mode: 'restart' });
     const isDemoted = node.spec.role === 'WORKER' || (await hasRetiredState(config, node.retiredRaftId));
+    if (node.spec.role === 'WORKER') await this.#removeSnapshots();
     if (isDemoted) await this.#manager.forget(config);
+  }
+
+  /** A worker must not keep the CA key and the secrets. Stopping tsmanager first prevents another snapshot. */
+  async #removeSnapshots(): Promise<void> {
+    if (this.#identity === undefined) return;
+    await this.#manager.stop();
+    await removeDirectoryAtomically(join(this.#options.stateDirectory, 'snapshots', this.#identity.clusterId));
   }
 
   #refuseMember(): void {

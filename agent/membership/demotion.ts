@@ -1,0 +1,31 @@
+import { connect, toAppError, type Credentials } from '../../proto/rpc/index.ts';
+import { isManagerCertificate, renewCertificate } from './certificate.ts';
+
+const probeTimeoutMs = 4000;
+
+/**
+ * Asks the leader about a demotion that this node may not have heard of. False when in doubt: another manager may have missed the node's
+ * promotion, and a cluster that does not know the node may have been restored from an older snapshot than the node has.
+ */
+export async function isDemotionConfirmed(managers: readonly string[], credentials: Credentials): Promise<boolean> {
+  try {
+    const leader = await Promise.any(managers.map((address) => requireLeader(address, credentials)));
+    // A demoted node may not read its own object, but a renewal reveals its role.
+    return !isManagerCertificate((await renewCertificate(leader, credentials)).certificate);
+  } catch {
+    return false;
+  }
+}
+
+/** Only the leader runs a dispatcher, so only it can answer that a network does not exist. */
+async function requireLeader(address: string, credentials: Credentials): Promise<string> {
+  const client = connect('Dispatcher', { address, credentials });
+  try {
+    await client.getNetworkState({ networkId: '' }, { timeoutMs: probeTimeoutMs });
+  } catch (error) {
+    if (toAppError(error).code !== 'notFound') throw error;
+  } finally {
+    client.close();
+  }
+  return address;
+}
