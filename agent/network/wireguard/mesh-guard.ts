@@ -18,6 +18,8 @@ const confirmDelaysMs = [10, 40, 150, 600, 2000];
 export class MeshGuard {
   readonly #fifo: string;
   #applied = '';
+  /** Before Linux 5.12 the table has no owner, and anyone can delete it. */
+  #isOwned = false;
 
   constructor(fifo: string) {
     this.#fifo = fifo;
@@ -26,14 +28,13 @@ export class MeshGuard {
   async apply(own: NodeNetwork): Promise<void> {
     const script = guardScript(own);
     const isRunning = this.#send('');
-    if (isRunning && script === this.#applied) return;
+    if (isRunning && script === this.#applied && (this.#isOwned || (await this.#isPresent(own)))) return;
     this.#applied = '';
     if (!isRunning) await this.#start();
     this.#send(script);
     for (const delayMs of confirmDelaysMs) {
       await sleep(delayMs);
-      const { stdout } = await run('nft', [`list table ${table}`], { timeoutMs: 20_000 });
-      if (!stdout.includes(` ${own.ingressIpv4} `)) continue;
+      if (!(await this.#isPresent(own))) continue;
       this.#applied = script;
       return;
     }
@@ -44,6 +45,12 @@ export class MeshGuard {
     if (!existsSync(this.#fifo)) return;
     this.#send(`delete table ${table}\nquit\n`);
     rmSync(this.#fifo);
+  }
+
+  async #isPresent({ ingressIpv4 }: NodeNetwork): Promise<boolean> {
+    const { stdout } = await run('nft', [`list table ${table}`], { timeoutMs: 20_000 });
+    this.#isOwned = stdout.includes('flags owner');
+    return stdout.includes(` ${ingressIpv4} `);
   }
 
   async #start(): Promise<void> {
