@@ -18,7 +18,8 @@ function parseOption(option: string): Security {
     case 'no-new-privileges':
       return { noNewPrivileges: !/^(false|f|0)$/i.test(value) };
     case 'seccomp':
-      return value === '' ? {} : { seccomp: value };
+      // An empty profile is invalid, and fails the container's start like any other.
+      return { seccomp: value };
     case 'apparmor':
       return value === '' || value === 'default' ? {} : { apparmor: value };
     case 'systempaths':

@@ -10,6 +10,7 @@ import { AppArmor } from './apparmor.ts';
 import { withDockerRestrictions } from './oci/seccomp-defaults.ts';
 import { parseProfile, resolveProfile } from './oci/seccomp.ts';
 import { SeccompProfiles } from './seccomp-profiles.ts';
+import { parseSecurityOptions } from './security-options.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'ts-profiles-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -31,6 +32,11 @@ describe('seccomp', () => {
     writeFileSync(path, JSON.stringify(valid));
     assert.deepEqual(profiles.select({ seccomp: 'builtin' }), { seccomp: valid, seccompIsDefault: true });
     assert.throws(() => new SeccompProfiles(false, path).select(), /does not support seccomp/);
+  });
+
+  it('does not take an empty profile for the default', () => {
+    for (const option of ['seccomp=', 'seccomp'])
+      assert.throws(() => new SeccompProfiles(true).select(parseSecurityOptions([option])), /decoding seccomp profile/);
   });
 
   it('names the invalid part of a profile', () => {

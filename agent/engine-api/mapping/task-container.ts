@@ -74,11 +74,16 @@ const profile = fields<{ mode?: 'default' | 'unconfined' | 'custom'; base64?: st
 
 const seccomp = convert(
   profile,
-  ({ mode, base64 = '' }): string | undefined => (mode === 'custom' ? Buffer.from(base64, 'base64').toString() : mode),
-  (value) =>
-    value === 'default' || value === 'unconfined'
-      ? ({ mode: value } as const)
-      : ({ mode: 'custom', base64: Buffer.from(value).toString('base64') } as const),
+  ({ mode, base64 = '' }, context): string | undefined => {
+    if (mode !== 'custom') return mode;
+    const content = Buffer.from(base64, 'base64').toString();
+    return content.trim() === '' ? invalid(context, 'the custom seccomp profile is empty') : content;
+  },
+  (value) => {
+    if (value === 'default' || value === 'unconfined') return { mode: value } as const;
+    // An update reads what is shown, so a stored empty profile would block its own correction.
+    return value.trim() === '' ? {} : ({ mode: 'custom', base64: Buffer.from(value).toString('base64') } as const);
+  },
 );
 
 /** A security option that Docker has as a boolean; `values` mean true. */

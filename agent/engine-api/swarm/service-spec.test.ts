@@ -230,6 +230,14 @@ describe('an update through the Docker API', () => {
     ]);
   });
 
+  it('refuses an empty seccomp profile, and can replace a stored one', () => {
+    const withSeccomp = (Seccomp: Json): Json => container({ Privileges: { Seccomp } });
+    for (const profile of [{}, { Profile: '' }, { Profile: btoa('\n') }])
+      assert.throws(() => edit(withSeccomp({ Mode: 'custom', ...profile })), /Seccomp.*profile is empty/);
+    const old = full({ task: { container: { image: 'web:1', securityOpt: ['seccomp='] } } });
+    assert.deepEqual(edit(withSeccomp({ Mode: 'default' }), old).task.container.securityOpt, ['seccomp=default']);
+  });
+
   it('ignores the order of mounts, and drops project content when the source changes', () => {
     const bind = { Type: 'bind', Source: '/z', Target: '/z' };
     assert.equal(edit(container({ Mounts: [{ Source: 'a', Target: '/a' }, bind] })), stored);

@@ -79,8 +79,11 @@ function securityOptionsOf(service: Fields, conversion: Conversion): string[] {
     if (value === 'builtin') return [];
     const path = resolvePath(conversion.directoryOf(at), value, conversion.home);
     const profile = conversion.read(path);
-    if (!profile.ok) service.refuse('security_opt', `cannot read ${path}: ${profile.reason}`);
-    return profile.ok ? [`seccomp=${decodeText(profile.value)}`] : [];
+    const text = profile.ok ? decodeText(profile.value) : '';
+    if (text.trim() !== '') return [`seccomp=${text}`];
+    const problem = profile.ok ? `the seccomp profile ${path} is empty` : `cannot read ${path}: ${profile.reason}`;
+    service.refuse('security_opt', problem);
+    return [];
   });
 }
 

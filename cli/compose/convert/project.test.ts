@@ -6,6 +6,7 @@ import { specsOf } from '../../commands/stack/changes.ts';
 import { planStack, type StackSpecs, type StoredStack } from '../diff.ts';
 import type { Project } from '../project.ts';
 import { adaptNetworks, forceRestarts } from '../redeploy.ts';
+import { good } from '../values/parsed.ts';
 import { startOrder } from './project.ts';
 import { loadText } from './testing/load-text.ts';
 
@@ -90,6 +91,14 @@ test('what would give a wrong result is refused', () => {
     const result = loadText(fileOf(keys));
     assert.ok(!result.ok && result.problems.length === 1, keys);
     assert.match(result.problems[0]?.message ?? '', message);
+  }
+});
+
+test('an empty seccomp profile is refused', () => {
+  const file = fileOf('security_opt: [seccomp=./p.json]');
+  for (const profile of ['', '\n']) {
+    const result = loadText('', { read: (path) => good(Buffer.from(path.endsWith('c.yaml') ? file : profile)) });
+    assert.match(result.ok ? '' : (result.problems[0]?.message ?? ''), /seccomp profile \/project\/p.json is empty/);
   }
 });
 
