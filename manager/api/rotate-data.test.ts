@@ -78,6 +78,17 @@ test('a rotation updates every service, by its own signal if it has one, and run
   assert.deepEqual(names(), ['key', 'key@1']);
 });
 
+test('a config is rotated and rolled back without touching the secret of the same name', async () => {
+  await change({ action: 'CREATE', object: { config: { spec: { name: 'key', data: Buffer.from('first') } } } });
+  await run('web', { task: { container: { ...container, configs: [{ source: 'key', target: '/key' }] } } });
+  const content = (): string =>
+    find(store.view(), 'CONFIG', service('web').spec.task.container.configs[0]?.source ?? '').spec.data.toString();
+  await change({ action: 'ROTATE', object: { config: { id: 'key', spec: { data: Buffer.from('second') } } } });
+  assert.deepEqual([content(), outcome('web'), names()], ['second', 'one replaced', ['key']]);
+  await change({ action: 'ROLLBACK', object: { config: { id: 'key' } } });
+  assert.equal(content(), 'first');
+});
+
 test('a signal spares all tasks but those that opt out or are on a node that needs an upgrade', async () => {
   await run('web');
   await run('db', reloadsOn('none'));

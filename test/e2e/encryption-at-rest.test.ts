@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
+import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
 import {
   converged,
   eventually,
@@ -14,6 +15,10 @@ import {
   type Cluster,
 } from './cluster.ts';
 import { expectNoSecrets, keyLine, registryLogin, secretData, secretsOf } from './find-secrets.ts';
+
+const docker = findProgram('docker');
+const skip = skipUnless(docker, 'the docker CLI is not installed; run test/install-programs');
+const managers = ['h1', 'h2', 'h3'];
 
 let cluster: Cluster;
 let unlockKey: string;
@@ -57,10 +62,27 @@ describe('encryption at rest', () => {
     await expectNoSecrets(cluster, await secretsOf(cluster));
   });
 
+  it("replaces every manager's data key", async () => {
+    const dataKeys = async (): Promise<string[]> => {
+      const keyrings = await Promise.all(managers.map((host) => shell(host, 'cat agent/keyring.json')));
+      return keyrings.flatMap((text): string[] => JSON.parse(text).dataKeys);
+    };
+    const old = await dataKeys();
+    await shell('h2', 'tsctl cluster rotate-data-key');
+    await eventually('no earlier key is left', async () => (await dataKeys()).every((key) => !old.includes(key)));
+  });
+
   it("leaves no key on a manager's disk with autolock", async () => {
     const tlsKey = keyLine(await shell('h3', 'cat agent/node.key'));
     unlockKey = /SWMKEY-1-\S+/.exec(await shell('h2', 'tsctl cluster update --autolock'))?.[0] ?? assert.fail('no key');
     await expectNoSecrets(cluster, { ...(await secretsOf(cluster)), unlockKey, tlsKey, keyring: '"dataKeys"' });
+  });
+
+  it('rotates the unlock key through the Docker API', { skip }, async () => {
+    const earlier = unlockKey;
+    unlockKey = await shell('h1', `${docker} -H unix:///run/tallship/agent.sock swarm unlock-key --rotate -q`);
+    assert.notEqual(unlockKey, earlier);
+    await Promise.all(managers.map(hasRotated));
   });
 
   it('unlocks a manager that was off during a rotation with the earlier key', async () => {

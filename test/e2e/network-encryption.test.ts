@@ -11,6 +11,7 @@ import {
   onHost,
   openOwnCluster,
   tolerateStalls,
+  tryTsctl,
   tsctl,
   waitLimitMs,
 } from './cluster.ts';
@@ -32,6 +33,7 @@ async function readablePaths(): Promise<string[]> {
   const paths = {
     plain: `${client} curl 10.21.0.100`,
     secret: `${client} curl 10.22.0.100`,
+    created: `${client} curl 10.23.0.100`,
     mesh: 'curl 127.0.0.1:8080',
   };
   const sync = (text: string): Promise<void> =>
@@ -64,7 +66,12 @@ describe('network encryption', { skip }, () => {
       image: cluster.image,
       deploy: { placement: { constraints: [`node.hostname==${host}`] } },
     });
-    const networks = { plain: { ipv4_address: '10.21.0.100' }, secret: { ipv4_address: '10.22.0.100' } };
+    const networks = {
+      plain: { ipv4_address: '10.21.0.100' },
+      secret: { ipv4_address: '10.22.0.100' },
+      created: { ipv4_address: '10.23.0.100' },
+    };
+    await shell('h1', 'tsctl network create -d overlay --opt encrypted --subnet 10.23.0.0/24 created');
     await deploy(cluster, 'app', {
       services: {
         client: { ...on('h1'), command: ['sleep', '3600'], networks: Object.keys(networks) },
@@ -73,6 +80,7 @@ describe('network encryption', { skip }, () => {
       networks: {
         plain: { ipam: { config: [{ subnet: '10.21.0.0/24' }] } },
         secret: { ipam: { config: [{ subnet: '10.22.0.0/24' }] }, driver_opts: { encrypted: '' } },
+        created: { external: true },
       },
     });
     await shell(
@@ -82,7 +90,7 @@ describe('network encryption', { skip }, () => {
   });
   after(() => lab.down(cluster.lab));
 
-  it('hides only the network with the encrypted option', async () => {
+  it('hides only the networks with the encrypted option', async () => {
     assert.deepEqual(await readablePaths(), ['plain', 'mesh']);
   });
 
@@ -108,6 +116,21 @@ describe('network encryption', { skip }, () => {
     await eventually('both keys are new', async () => (await keys()).every((key) => !old.includes(key)));
     assert.deepEqual(await readablePaths(), []);
     assert.equal(await shell('h1', `grep -rlsF -e ${(await keys()).join(' -e ')} /var/lib/tallship || true`), '');
+  });
+
+  it('names a failed handshake in `network check`', async () => {
+    await shell(lab.routerName, 'iptables -I FORWARD -p udp --dport 4790 -j DROP');
+    // New keys end the sessions that are still valid.
+    await tsctl(cluster, ['cluster', 'update', '--rotate-data-path-keys']);
+    for (const host of cluster.hosts)
+      await eventually(`${host} has no session`, async () =>
+        (await shell(host, `${inTunnel} wg show ts-wg latest-handshakes`)).trim().endsWith('\t0'),
+      );
+    await eventually('the check names the handshake', async () => {
+      const { stdout } = await tryTsctl(cluster, ['network', 'check', '--output', 'report']);
+      assert.match(stdout, /WireGuard handshake with h[12] at \S+ failed/);
+      return JSON.parse(stdout).passed === false;
+    });
   });
 
   it('drops the key of a removed node', async () => {

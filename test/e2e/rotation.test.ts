@@ -28,16 +28,21 @@ async function haveRead(...expected: string[]): Promise<void> {
   });
 }
 
-test('a secret is rotated in three services by signal and by rolling update', async () => {
+test('a secret is rotated in three services by signal and by rolling update, and a config by signal', async () => {
   const read = 'cat /run/secrets/key >> /seen';
   const service = {
     image: cluster.image,
     command: ['sh', '-c', `trap '${read}' HUP; trap exit TERM; ${read}; while true; do sleep 600 & wait; done`],
     secrets: ['key'],
+    configs: [{ source: 'note', target: '/note' }],
     deploy: { placement: { constraints: ['node.hostname==h4'] }, update_config: { monitor: '100ms' } },
   };
   await withFile('key', 'first.', async (file) => {
-    const compose = { services: { a: service, b: service, c: service }, secrets: { key: { file } } };
+    const compose = {
+      services: { a: service, b: service, c: service },
+      secrets: { key: { file } },
+      configs: { note: { file } },
+    };
     const rotate = (text: string, flags: string): Promise<string> =>
       onHost(cluster, 'h1', ['sh', '-c', `printf ${text} | tsctl secret rotate ${flags} app_key`]);
     await deploy(cluster, 'app', compose);
@@ -49,6 +54,10 @@ test('a secret is rotated in three services by signal and by rolling update', as
     await haveRead('first.two.first.', 'first.two.', 'first.two.');
     await rotate('three.', '');
     await haveRead('three.', 'three.', 'three.');
+    await onHost(cluster, 'h1', ['sh', '-c', 'printf edited | tsctl config rotate --signal HUP app_note']);
+    await haveRead('three.three.', 'three.three.', 'three.three.');
+    for (const pid of await running())
+      assert.equal(await onHost(cluster, 'h4', ['cat', `/proc/${pid}/root/note`]), 'edited');
   });
 });
 
