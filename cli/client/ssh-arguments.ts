@@ -1,8 +1,5 @@
 import type { SshEndpoint } from './endpoint.ts';
 
-/** Without these, ssh waits for minutes on a host that has lost power. */
-const timeouts = ['ConnectTimeout=10', 'ServerAliveInterval=5', 'ServerAliveCountMax=3'];
-
 /**
  * Arguments for the system's `ssh`. Authentication and host key checking are left to the user's configuration.
  * `command` is quoted for the remote shell; empty starts a login shell. `options` take precedence over the defaults.
@@ -12,7 +9,7 @@ export function sshArguments(
   command: readonly string[],
   options: readonly string[] = [],
 ): string[] {
-  const settings = command.length === 0 ? timeouts : [...timeouts, 'RemoteCommand=none', 'ClearAllForwardings=yes'];
+  const settings = command.length === 0 ? [] : ['RemoteCommand=none', 'ClearAllForwardings=yes'];
   return [
     ...options,
     ...settings.flatMap((setting) => ['-o', setting]),

@@ -3,6 +3,7 @@ import { createInterface } from 'node:readline/promises';
 import { AppError } from '../../proto/rpc/error.ts';
 import { formatEndpoint, type SshEndpoint } from '../client/endpoint.ts';
 import { sshArguments } from '../client/ssh-arguments.ts';
+import { withDefaultTimeouts } from '../client/ssh-timeouts.ts';
 import { isTerminal, type Io } from '../io.ts';
 import { failureOf, tryProgram, type Input, type ProgramResult } from './program.ts';
 
@@ -27,6 +28,8 @@ echo '${outputMarker}'`;
 const sshFailure = 255;
 const passwordAttemptsMax = 3;
 const closeTimeoutMs = 5000;
+/** A small VM can stall for a while when it installs packages. */
+const aliveCountMax = 24;
 
 /** Runs bash scripts on one host: over SSH, or locally when there is no login. */
 export class Host {
@@ -34,6 +37,7 @@ export class Host {
   readonly name: string;
   readonly #io: Io;
   #controlDirectory: string | undefined;
+  #sshOptions: readonly string[] = [];
   #sudo: readonly string[] = [];
   #password: string | undefined;
   /** The account that logged in. Set by `connect`. */
@@ -49,6 +53,8 @@ export class Host {
 
   /** Logs in and becomes root. Where root is optional, this never asks for a sudo password. */
   async connect(root: 'required' | 'optional'): Promise<void> {
+    if (this.login !== undefined)
+      this.#sshOptions = await withDefaultTimeouts(this.#io, this.login.endpoint, this.login.sshOptions, aliveCountMax);
     // Not os.tmpdir(): on macOS it is too long for a socket path. OpenSSH for Windows cannot share connections.
     if (this.login !== undefined && process.platform !== 'win32') this.#controlDirectory = mkdtempSync('/tmp/tsctl-');
     const answer = await this.run(`id -un
@@ -121,9 +127,7 @@ export class Host {
       this.#controlDirectory === undefined
         ? []
         : ['-oControlMaster=auto', '-oControlPersist=600', `-oControlPath=${this.#controlDirectory}/ssh`];
-    // A small VM can stall for a while when it installs packages.
-    const all = [...options, ...sharing, ...this.login.sshOptions, '-oServerAliveCountMax=24'];
-    return ['ssh', ...sshArguments(this.login.endpoint, words, all)];
+    return ['ssh', ...sshArguments(this.login.endpoint, words, [...options, ...sharing, ...this.#sshOptions])];
   }
 }
 

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { AppError } from '../../proto/rpc/error.ts';
 import { sshArguments } from '../client/ssh-arguments.ts';
+import { withDefaultTimeouts } from '../client/ssh-timeouts.ts';
 import type { Io } from '../io.ts';
 import { clientPath, listClientDirectory } from './client-path.ts';
 import { waitUntilClear } from './fleet.ts';
@@ -93,7 +94,8 @@ export class Vm {
   async start(timeoutMs: number): Promise<void> {
     this.#write('ssh_config', sshConfig(this.name, this.spec, this.directory));
     if (!(await this.isRunning())) await runProgram(this.#io, qemuCommand(this.name, this.spec, this.directory));
-    const { endpoint, sshOptions } = this.login;
+    const { endpoint } = this.login;
+    const sshOptions = await withDefaultTimeouts(this.#io, endpoint, this.login.sshOptions);
     const log = `see ${this.#path('console.log')}`;
     const script = 'f=/run/cloud-init/result.json; for i in 1 2 3 4 5 6 7 8 9; do [ -s $f ] || sleep 2; done; cat $f';
     let outcome: string | undefined;

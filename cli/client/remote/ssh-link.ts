@@ -5,6 +5,7 @@ import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Io } from '../../io.ts';
 import type { SshEndpoint } from '../endpoint.ts';
 import { sshArguments } from '../ssh-arguments.ts';
+import { withDefaultTimeouts } from '../ssh-timeouts.ts';
 import type { Link } from './link.ts';
 import { openMultiplexed } from './multiplex.ts';
 
@@ -14,9 +15,10 @@ const stderrLengthMax = 4096;
 /** Logs in with the system's ssh. `signal` cancels the login; an open link ends only with `close`. */
 export async function openSshLink(
   endpoint: SshEndpoint,
-  options: readonly string[],
+  given: readonly string[],
   io: Pick<Io, 'env' | 'signal'>,
 ): Promise<Link> {
+  const options = await withDefaultTimeouts(io, endpoint, given);
   try {
     return await logIn(sshArguments(endpoint, remoteCommand, ['-T', ...options]), io);
   } catch (error) {

@@ -1,5 +1,6 @@
 import { Command } from 'commander';
 import { sshArguments } from '../../client/ssh-arguments.ts';
+import { withDefaultTimeouts } from '../../client/ssh-timeouts.ts';
 import type { Context } from '../../context.ts';
 import { LoginStore } from '../../machine/logins.ts';
 import { tryProgram } from '../../machine/program.ts';
@@ -39,7 +40,8 @@ function sshCommand(context: Context): Command {
     .passThroughOptions()
     .action(async (reference: string, words: string[], { tty = false }: { tty?: boolean }) => {
       const { endpoint, sshOptions } = new LoginStore(context.io).resolve(context.target.name, reference);
-      const args = sshArguments(endpoint, [], [...sshOptions, ...(tty ? ['-t'] : [])]);
+      const options = await withDefaultTimeouts(context.io, endpoint, sshOptions);
+      const args = sshArguments(endpoint, [], [...options, ...(tty ? ['-t'] : [])]);
       const command = words[0] === '--' ? words.slice(1) : words;
       context.exitCode = (await tryProgram(context.io, ['ssh', ...args, ...command], 'inherit')).code;
     });
