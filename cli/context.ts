@@ -2,15 +2,17 @@ import type { Control } from './client/control.ts';
 import type { Dialer, Engine } from './client/engine.ts';
 import type { Link } from './client/remote/link.ts';
 import type { Remote } from './client/remote/remote.ts';
-import { hasManager, isDenied, settingsOf } from './client/settings.ts';
+import { hasManager, isDenied, lockReasonOf, settingsOf } from './client/settings.ts';
 import { actorOf, dockerHostWarning, resolveTarget, type Target, type TargetFlags } from './client/target.ts';
 import { note, type Io } from './io.ts';
 
 /** Commands that choose between the cluster and the host by `hasManager`. */
 const dualScopeCommands = /^(network|volume|inspect|events|system events)\b/;
+/** Commands that fall back to the host on a locked manager, so that its data stays accessible. */
+const lockedHostCommands = /^(volume|inspect|events|system events)\b/;
 /** Commands for which any manager's Engine API will do. All others act on one particular host. */
 const anyHostCommands =
-  /^(stack|service|task|node|secret|config|version|events|inspect|network (ls|inspect)|cluster (update|ca|token|inspect))\b/;
+  /^(stack|service|task|node|secret|config|version|events|inspect|cluster (update|ca|token|inspect))\b/;
 
 /**
  * What every command gets. Connections are made, and their code is loaded, on first use: a command that only talks to the
@@ -37,15 +39,19 @@ export class Context {
   /** Called before the action of `command`, such as `volume ls`. */
   async prepare(command: string): Promise<void> {
     this.#command = command;
-    if (!dualScopeCommands.test(command) || !this.isRemote) return;
-    this.#remoteHasManager = (await (await this.#openRemote()).anyHost()).hasManager;
+    // Several endpoints stand for a cluster, even if none of them is a working manager.
+    if (!dualScopeCommands.test(command) || this.target.endpoints.length !== 1) return;
+    this.#remoteHasManager = (await this.#hostLink()).hasManager;
+    if (this.#remoteHasManager || this.node !== undefined || lockedHostCommands.test(command)) return;
+    const { Swarm } = await (await this.engine()).json<{ Swarm?: { LocalNodeState: string } }>('GET', '/info');
+    this.#remoteHasManager = Swarm?.LocalNodeState === 'locked';
   }
 
   get target(): Target {
     if (this.#target !== undefined) return this.#target;
     this.#target = resolveTarget(this.io, this.targetFlags);
-    const warning = dockerHostWarning(this.io, this.#target);
-    if (warning !== undefined && this.targetFlags.context === undefined) note(this.io, warning);
+    const warning = dockerHostWarning(this.io, this.#target, this.targetFlags);
+    if (warning !== undefined) note(this.io, warning);
     return this.#target;
   }
 
@@ -53,9 +59,11 @@ export class Context {
     return this.target.endpoints.length > 0;
   }
 
-  /** Whether the target has a manager. */
+  /** Whether the target has a manager, which may be down or locked. */
   get hasManager(): boolean {
-    return this.isRemote ? this.#remoteHasManager : hasManager(settingsOf(this.io));
+    if (this.isRemote) return this.#remoteHasManager;
+    const settings = settingsOf(this.io);
+    return hasManager(settings) || (!lockedHostCommands.test(this.#command) && lockReasonOf(settings) !== undefined);
   }
 
   control(): Promise<Control> {

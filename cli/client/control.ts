@@ -1,6 +1,5 @@
-import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { lockedFileName } from '../../proto/model/autolock.ts';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { newFeatures, upgradeRefusal } from '../../proto/model/feature-gate.ts';
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { ListRequestInput } from '../../proto/gen/tallship/v1/ListRequest.ts';
@@ -10,7 +9,7 @@ import { listAll } from '../../proto/rpc/list.ts';
 import { note, type Io } from '../io.ts';
 import type { Relay } from './remote/relay.ts';
 import { isTransient, withRetries } from './retry.ts';
-import { hasManager, settingsOf, type Settings } from './settings.ts';
+import { hasManager, lockReasonOf, settingsOf, type Settings } from './settings.ts';
 
 /** A manager that knows no leader for longer than an election takes may be cut off from the others. */
 const leaderlessMsMax = 3000;
@@ -127,8 +126,8 @@ function destinationOf(settings: Settings): ConnectOptions {
   if (settings.manager !== undefined) {
     return { address: settings.manager, credentials: readCredentials(settings.certificates) };
   }
-  const locked = join(dirname(settings.managerSocket), lockedFileName);
-  if (existsSync(locked)) throw new AppError('failedPrecondition', readFileSync(locked, 'utf8'));
+  const lockReason = lockReasonOf(settings);
+  if (lockReason !== undefined) throw new AppError('failedPrecondition', lockReason);
   if (!hasManager(settings)) {
     throw new AppError(
       'failedPrecondition',

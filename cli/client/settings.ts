@@ -1,5 +1,6 @@
 import { accessSync, constants, existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { lockedFileName } from '../../proto/model/autolock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Io } from '../io.ts';
 
@@ -35,6 +36,12 @@ export function hasManager({ manager, managerSocket }: Settings): boolean {
   } catch {
     return false;
   }
+}
+
+/** Why the local manager is locked, if it is. */
+export function lockReasonOf({ managerSocket }: Settings): string | undefined {
+  const file = join(dirname(managerSocket), lockedFileName);
+  return existsSync(file) ? readFileSync(file, 'utf8') : undefined;
 }
 
 /** Whether the socket exists, but this user may not open it. */

@@ -86,16 +86,22 @@ function credentialFromEnvironment({ env, cwd }: Environment): ClientCredential 
   return decodeCredential(readNamed(resolve(cwd, file)).toString(), file);
 }
 
-/** The warning for a user whose `docker` and `tsctl` act on different hosts. */
-export function dockerHostWarning(io: Pick<Io, 'env'>, { name, endpoints }: Target): string | undefined {
+/** The warning for a user whose `docker` and `tsctl` act on different hosts, unless a flag has chosen the target. */
+export function dockerHostWarning(
+  io: Pick<Io, 'env'>,
+  { name, endpoints }: Target,
+  flags: TargetFlags,
+): string | undefined {
   const value = io.env['DOCKER_HOST'] ?? '';
+  if (value === '' || (flags.context ?? flags.host) !== undefined) return undefined;
   const { agentSocket, manager } = settingsOf(io);
-  if (value === '' || name === undefined || manager !== undefined) return undefined;
   const local = [agentSocket, '/run/docker.sock'].flatMap((path) => [`unix://${path}`, `unix:///var${path}`]);
-  const hostOf = (url: string): string => /^(?:ssh|tcp):\/\/(?:.*@)?(.*?)(?::\d+)?\/?$/.exec(url)?.[1] ?? url;
+  if (manager !== undefined) local.push(`tcp://${manager}`);
+  const hostOf = (url: string): string => /^(?:ssh|tcp):\/\/(?:.*@)?(\[.*\]|[^:/]*)/.exec(url)?.[1] ?? url;
   const own = endpoints.length === 0 ? local : endpoints.map(formatEndpoint);
   if (own.map(hostOf).includes(hostOf(value))) return undefined;
-  const place = endpoints.length === 0 ? 'the local host' : `context "${name}"`;
+  const remote = name === undefined ? own.join(',') : `context "${name}"`;
+  const place = endpoints.length === 0 ? (manager ?? 'the local host') : remote;
   return `warning: tsctl ignores DOCKER_HOST (${value}) and is using ${place}; select a target with -H or --context`;
 }
 

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, test } from 'node:test';
 import { encodeCredential } from '../client/credential.ts';
 import { parseSshEndpoint } from '../client/endpoint.ts';
 import { quoteForShell, sshArguments } from '../client/ssh-arguments.ts';
-import { dockerHostWarning, selectedContext } from '../client/target.ts';
+import { dockerHostWarning, resolveTarget, selectedContext, type TargetFlags } from '../client/target.ts';
 import type { Io } from '../io.ts';
 import { FakeEngine } from '../testing/fake-engine.ts';
 import { runTsctl, type Outcome } from '../testing/run-tsctl.ts';
@@ -98,8 +98,20 @@ test('warns when DOCKER_HOST points elsewhere', async () => {
     (await tsctl('version', { ...engine.env, DOCKER_HOST: host })).err;
   assert.match(await warning('ssh://vm1'), /ignores DOCKER_HOST.*the local host/);
   assert.equal(await warning(`unix://${engine.socket}`), '');
-  const target = { name: 'prod', endpoints: [parseSshEndpoint('admin@vm1')] };
-  assert.equal(dockerHostWarning({ env: { DOCKER_HOST: 'ssh://root@vm1:22' } }, target), undefined);
+});
+
+test('warns about DOCKER_HOST when a variable selects the target, but not when a flag does', () => {
+  const place = (variables: Io['env'], flags: TargetFlags = {}): string | undefined => {
+    const io = { cwd: '/', env: { DOCKER_HOST: 'ssh://root@vm1:22/run/tallship/agent.sock', ...variables } };
+    return dockerHostWarning(io, resolveTarget(io, flags), flags)?.match(/is using (.*);/)?.[1];
+  };
+  const credential = encodeCredential({ name: 'ci', certificate: 'c', key: 'k', root: 'r', endpoints: ['tcp://vm2'] });
+  assert.equal(place({ TALLSHIP_HOST: 'ssh://vm2' }), 'ssh://vm2');
+  assert.equal(place({ TALLSHIP_CREDENTIAL: credential }), 'tcp://vm2:2377');
+  assert.equal(place({ TALLSHIP_MANAGER: 'vm2:2377' }), 'vm2:2377');
+  assert.equal(place({ TALLSHIP_HOST: 'ssh://admin@vm1' }), undefined);
+  assert.equal(place({}, { host: ['ssh://vm2'] }), undefined);
+  assert.equal(place({}, { context: 'default' }), undefined);
 });
 
 test('passes destinations and words to ssh unchanged', () => {

@@ -31,9 +31,9 @@ export class Remote {
     return this.#firstWorking(start, async (endpoint) => (await this.#link(endpoint)).manager());
   }
 
-  /** The link to the first host that answers. It stays the same host for the whole command, which may leave files there. */
+  /** The link to a host, preferably a manager. It stays the same host for the whole command, which may leave files there. */
   async anyHost(): Promise<Link> {
-    this.#host ??= this.#firstWorking(this.#position, (endpoint) => this.#link(endpoint).then(() => endpoint));
+    this.#host ??= this.#chooseHost();
     return this.#link(await this.#host);
   }
 
@@ -50,6 +50,23 @@ export class Remote {
 
   close(): void {
     this.#closing.abort();
+  }
+
+  /** The first manager, or else the first host that answers. */
+  async #chooseHost(): Promise<Endpoint> {
+    let fallback: Endpoint | undefined;
+    try {
+      return await this.#firstWorking(this.#position, async (endpoint) => {
+        if ((await this.#link(endpoint)).hasManager) return endpoint;
+        fallback ??= endpoint;
+        throw new AppError('failedPrecondition', 'this host is not a manager, or is locked');
+      });
+    } catch (error) {
+      if (fallback === undefined || this.#io.signal.aborted) throw error;
+      if (this.#target.endpoints.length > 1)
+        note(this.#io, `warning: no endpoint is a working manager; using ${formatEndpoint(fallback)}`);
+      return fallback;
+    }
   }
 
   async #firstWorking<T>(start: number, attempt: (endpoint: Endpoint) => Promise<T>): Promise<T> {

@@ -1,0 +1,59 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { connect } from 'node:net';
+import { join } from 'node:path';
+import { after, test } from 'node:test';
+import { joinStreams } from '../../../proto/base/join-streams.ts';
+import { lockedFileName } from '../../../proto/model/autolock.ts';
+import { FakeEngine } from '../../testing/fake-engine.ts';
+import { FakeManager } from '../../testing/fake-manager.ts';
+import { runTsctl } from '../../testing/run-tsctl.ts';
+
+const manager = await FakeManager.start();
+const engine = await FakeEngine.start(
+  { 'GET /services/web': { ID: 'web-id' } },
+  { 'POST /tallship/control': (socket) => joinStreams(socket, connect(manager.socket)) },
+);
+after(() => Promise.all([manager.stop(), engine.stop()]));
+
+/** An agent that refuses the Control API, and answers every other request with its state and a local network's ID. */
+async function withoutManager(state: string, message: string): Promise<string> {
+  const path = join(engine.folder, `${state}.sock`);
+  const server = createServer(({ url = '' }, response) => {
+    if (url.endsWith('/tallship/control')) response.writeHead(412).end(JSON.stringify({ message }));
+    else response.end(JSON.stringify({ Id: 'local-bridge', Swarm: { LocalNodeState: state } }));
+  });
+  await once(server.listen(path), 'listening');
+  after(() => void server.close());
+  return `unix://${path}`;
+}
+
+const worker = await withoutManager('active', 'this host is not a manager');
+const locked = await withoutManager('locked', 'the manager is locked');
+const working = `unix://${engine.socket}`;
+
+for (const [name, first] of Object.entries({ worker, locked })) {
+  test(`cluster commands pass over a ${name} host`, async () => {
+    const hosts = `-H ${first},${working}`;
+    assert.match((await runTsctl(`${hosts} network create ${name}`)).err, /warning: .*; using .*agent\.sock/);
+    assert.ok(manager.all('NETWORK').some(({ spec }) => spec.name === name));
+    assert.match((await runTsctl(`${hosts} network ls`)).out, new RegExp(name));
+    assert.match((await runTsctl(`${hosts} inspect --type service web`)).out, /web-id/);
+    assert.equal((await runTsctl(`${hosts} network create --local mine`)).out, 'local-bridge\n');
+  });
+}
+
+test('a cluster without a working manager gets no local network by accident', async () => {
+  writeFileSync(join(engine.folder, lockedFileName), 'the manager is locked');
+  for (const flags of [`-H ${worker},${locked}`, `-H ${locked}`, '']) {
+    const { code, err } = await runTsctl(`${flags} network create web`, { env: engine.env });
+    assert.match(err, /the manager is locked/);
+    assert.notEqual(code, 0);
+  }
+});
+
+test('a single host without a manager gets a local network', async () => {
+  assert.deepEqual(await runTsctl(`-H ${worker} network create web`), { code: 0, out: 'local-bridge\n', err: '' });
+});
