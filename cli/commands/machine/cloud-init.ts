@@ -56,8 +56,8 @@ async function downloadOf(io: Io, { url, arch, archive, saveArchive }: CloudInit
     if ((arch ?? archive ?? saveArchive) === undefined) return undefined;
     throw new AppError('invalid', '--arch, --archive and --save-archive require --url');
   }
-  const parsed = URL.parse(url);
-  if (parsed === null || !/^https?:$/.test(parsed.protocol) || parsed.username !== '') {
+  const parsed = URL.canParse(url) ? new URL(url) : undefined;
+  if (parsed === undefined || !/^https?:$/.test(parsed.protocol) || parsed.username !== '') {
     throw new AppError('invalid', '--url must be an http or https URL without a user name');
   }
   using installer = new Installer(io, archive);

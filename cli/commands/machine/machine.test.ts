@@ -9,6 +9,9 @@ import { ContextStore } from '../../client/context-store.ts';
 import { FakeManager } from '../../testing/fake-manager.ts';
 import { runTsctl, type Outcome } from '../../testing/run-tsctl.ts';
 
+// The client also runs on Node 20.16, which lacks this.
+Reflect.deleteProperty(URL, 'parse');
+
 const manager = await FakeManager.start();
 after(() => manager.stop());
 const cwd = manager.folder;
