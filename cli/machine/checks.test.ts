@@ -55,6 +55,22 @@ const cases: Record<string, [Partial<Subject>, RegExp]> = {
   'a pool with room beside a host network': [range('10.8.0.0/16', false), /^warning addresses/],
   "a VPN's default route and Tallship's own routes": [range('10.255.0.0/16', true), /^$/],
   'a closed manager port': [probed('service', 'refused'), /^error reachability 2377\/tcp on vm2/],
+  'blocked inbound ports': [
+    { ...probed('service', 'refused'), inbound: { manager: 'vm2', address: '10.8.0.5', blockedPorts: [2377, 6222] } },
+    /^error reachability vm2 cannot reach this host \(10.8.0.5\): allow inbound 2377,6222\/tcp/,
+  ],
+  'untested inbound ports': [
+    { inbound: { manager: 'vm2', address: '10.8.0.5', blockedPorts: [], failure: 'timeout' } },
+    /^warning reachability cannot test inbound ports from vm2: timeout$/,
+  ],
+  "a locked manager's own tunnel": [
+    {
+      facts: factsWith('listener udp UNCONN 0 0 0.0.0.0:4789 0.0.0.0:*', {
+        agent: { nodeId: '', isManager: false, lockReason: 'locked' },
+      }),
+    },
+    /^$/,
+  ],
   'a refusal through the tunnel': [probed('vxlan', 'refused'), /^$/],
   'a taken WireGuard port': [
     { facts: factsWith('listener udp UNCONN 0 0 0.0.0.0:4790 0.0.0.0:*'), encryption: 'some' },

@@ -1,7 +1,8 @@
 import { containsAddress, overlaps, parseAddress, parseCidr } from '../../proto/model/cidr.ts';
 import { wireguardPortOf } from '../../proto/model/encryption.ts';
 import { binarySize } from '../output/units.ts';
-import { architectureOf, nodeIdOf, type Facts, type HostAddress } from './facts.ts';
+import { architectureOf, isMember, type Facts, type HostAddress } from './facts.ts';
+import type { InboundResult } from './inbound.ts';
 import type { Probe, ProbeResult } from './probes.ts';
 
 export const checkNames = ['system', 'kernel', 'disk', 'ports', 'clock', 'mtu', 'addresses', 'reachability'] as const;
@@ -33,6 +34,8 @@ export interface Subject {
   /** The cluster's address ranges. Those that are `allocated` can no longer avoid the host's networks. */
   readonly ranges: readonly { readonly name: string; readonly cidr: string; readonly allocated: boolean }[];
   readonly probes: readonly (PeerProbe & ProbeResult)[];
+  /** Only for a host that is to join as a manager. */
+  readonly inbound?: InboundResult | undefined;
   readonly dropsLargePackets: boolean;
 }
 
@@ -94,12 +97,11 @@ function checkDisk({ facts: { freeBytes } }: Subject): Verdict {
 }
 
 function checkPorts({ facts, isManager, dataPathPort, encryption = 'none' }: Subject): Verdict {
-  const isMember = nodeIdOf(facts) !== undefined || facts.hasCertificate;
   const ports = [...(isManager ? managerPorts : []), `${dataPathPort}/udp`];
   if (encryption !== 'none') ports.push(`${wireguardPortOf(dataPathPort)}/udp`);
   // ss names no owner for the kernel's sockets, or without root.
   const isOurs = (owner: string): boolean =>
-    isMember && /^(ts|node|MainThread|nats-server|wireguard|another )/.test(owner);
+    isMember(facts) && /^(ts|node|MainThread|nats-server|wireguard|another )/.test(owner);
   const taken = [...facts.listeners].filter(([port, owner]) => ports.includes(port) && !isOurs(owner));
   if (taken.length === 0) return ok('no conflicts');
   return error(taken.map(([port, owner]) => `${port} is in use by ${owner}`).join('; '));
@@ -145,7 +147,7 @@ export function isContainerDevice(device: string): boolean {
   return /^(ts|docker|br-|veth|cni|virbr)/.test(device);
 }
 
-function checkReachability({ probes, dataPathPort, encryption }: Subject): Verdict {
+function checkReachability({ probes, inbound, dataPathPort, encryption }: Subject): Verdict {
   const [tunnel, tunnelPort] =
     encryption === 'all' ? ['WireGuard', wireguardPortOf(dataPathPort)] : ['VXLAN', dataPathPort];
   const problems = probes.flatMap(({ kind, state, hostname, address, port }) => {
@@ -155,7 +157,15 @@ function checkReachability({ probes, dataPathPort, encryption }: Subject): Verdi
     const detail = `${port}/tcp on ${hostname} (${address}) ${state === 'refused' ? 'refuses connections' : 'is unreachable'}`;
     return kind === 'liveness' ? warning(`${detail}, so a slow agent restart counts as a failure`) : error(detail);
   });
+  if (inbound !== undefined) problems.unshift(...inboundProblems(inbound));
   return combine(problems, probes.length === 0 ? 'no other nodes' : 'all probes were answered');
+}
+
+function inboundProblems({ manager, address, blockedPorts, failure }: InboundResult): Verdict[] {
+  if (failure !== undefined) return [warning(`cannot test inbound ports from ${manager}: ${failure}`)];
+  if (blockedPorts.length === 0) return [];
+  const ports = `${blockedPorts.join(',')}/tcp`;
+  return [error(`${manager} cannot reach this host (${address}): allow inbound ${ports} in its firewall`)];
 }
 
 function combine(problems: readonly Verdict[], otherwise: string): Verdict {

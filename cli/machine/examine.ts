@@ -7,6 +7,7 @@ import type { Control } from '../client/control.ts';
 import { isContainerDevice, runChecks, type Finding, type PeerProbe, type Subject } from './checks.ts';
 import { nodeIdOf, type Facts, type HostAddress } from './facts.ts';
 import type { Host } from './host.ts';
+import type { InboundProbe } from './inbound.ts';
 import { dropsLargePackets, probe } from './probes.ts';
 
 /** The cluster that a host is checked against. */
@@ -19,6 +20,7 @@ export interface Intent {
   readonly isManager: boolean;
   readonly advertiseAddr?: string | undefined;
   readonly dataPathAddr?: string | undefined;
+  readonly probeInbound?: InboundProbe | undefined;
 }
 
 export interface Examination {
@@ -50,7 +52,7 @@ export async function loadLayout(control: Control): Promise<Layout> {
   return { nodes, ranges, dataPathPort: cluster?.spec.dataPathPort || defaultDataPathPort, encryption };
 }
 
-/** Probes the network from a host, chooses its addresses and runs all checks. */
+/** Probes the network from and to a host, chooses its addresses and runs all checks. */
 export async function examine(host: Host, facts: Facts, layout: Layout, intent: Intent): Promise<Examination> {
   const node = layout.nodes.find(({ id }) => id === nodeIdOf(facts));
   const isManager = nodeIdOf(facts) === undefined ? intent.isManager : facts.agent?.isManager === true;
@@ -66,16 +68,22 @@ export async function examine(host: Host, facts: Facts, layout: Layout, intent: 
   const link = linkOf(facts, toManager?.source) ?? linkOf(facts, wanted) ?? defaultLink(facts);
   const drops =
     toManager !== undefined && link !== undefined && (await dropsLargePackets(host, toManager.address, link.mtu));
+  const advertiseAddress = wanted ?? link?.address;
+  const inbound =
+    isManager && nodeIdOf(facts) === undefined && advertiseAddress !== undefined
+      ? await intent.probeInbound?.(advertiseAddress, Object.values(ports))
+      : undefined;
   return {
     findings: runChecks({
       ...layout,
       facts,
       isManager,
       probes,
+      inbound,
       link: linkOf(facts, dataPathAddress) ?? link,
       dropsLargePackets: drops,
     }),
-    advertiseAddress: wanted ?? link?.address,
+    advertiseAddress,
     dataPathAddress,
   };
 }

@@ -1,3 +1,4 @@
+import { AppError } from '../../proto/rpc/error.ts';
 import type { Host } from './host.ts';
 
 export interface HostAddress {
@@ -7,7 +8,7 @@ export interface HostAddress {
 }
 
 export interface AgentFacts {
-  /** Empty outside a cluster. */
+  /** Empty outside a cluster, and on a locked manager. */
   readonly nodeId: string;
   readonly isManager: boolean;
   readonly lockReason?: string;
@@ -127,6 +128,15 @@ function parseAgent(json: string): AgentFacts {
 
 export function nodeIdOf({ agent }: Facts): string | undefined {
   return agent?.nodeId || undefined;
+}
+
+/** A locked manager reports neither its ID nor its role, and would pass for a host outside any cluster. */
+export function requireUnlocked({ agent }: Facts): void {
+  if (agent?.lockReason !== undefined) throw new AppError('failedPrecondition', agent.lockReason);
+}
+
+export function isMember(facts: Facts): boolean {
+  return nodeIdOf(facts) !== undefined || facts.hasCertificate || facts.agent?.lockReason !== undefined;
 }
 
 export function architectureOf({ machine }: Facts): 'amd64' | 'arm64' | undefined {

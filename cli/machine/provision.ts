@@ -2,7 +2,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { quoteForShell } from '../client/ssh-arguments.ts';
 import { note, type Io } from '../io.ts';
 import { examine, type Examination, type Intent, type Layout } from './examine.ts';
-import { collectFacts, nodeIdOf, type Facts } from './facts.ts';
+import { collectFacts, nodeIdOf, requireUnlocked, type Facts } from './facts.ts';
 import { throwFailures, withProgress, type Fleet, type Report } from './fleet.ts';
 import type { Host, Login } from './host.ts';
 import type { Installer } from './installer.ts';
@@ -34,6 +34,7 @@ export async function preflight(
   await withProgress(io, items, async ({ name, host, login, at }, report) => {
     report('checking');
     const facts = await collectFacts(host);
+    requireUnlocked(facts);
     if (facts.hasCertificate && facts.agent === undefined) {
       throw new AppError(
         'unavailable',

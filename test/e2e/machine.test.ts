@@ -57,6 +57,16 @@ describe('tsctl machine over SSH', { skip: skipUnless(findProgram('sshd'), 'sshd
     await on('h1', 'iptables -D INPUT -p tcp --dport 4222 ! -i lo -j REJECT');
   });
 
+  it('does not join a manager whose firewall drops inbound connections', async () => {
+    const rule = 'INPUT -p tcp -m multiport --dports 2377,6222 -j DROP';
+    await on('h2', `iptables -I ${rule}`);
+    assert.match(
+      await client('machine add --role manager root@h2', 1),
+      /error: reachability: h1 cannot reach this host .*inbound 2377,6222\/tcp.*no host was changed/s,
+    );
+    await on('h2', `iptables -D ${rule}`);
+  });
+
   it('adds a manager', async () => {
     assert.doesNotMatch(await client('machine add --role manager root@h2'), /already|reachability/);
     assert.match(await client('machine ls'), /^h2 +Ready +manager .* root@h2/m);

@@ -10,6 +10,7 @@ import { examine, loadLayout } from '../../machine/examine.ts';
 import { collectFacts, nodeIdOf } from '../../machine/facts.ts';
 import { Fleet, waitUntilClear, withProgress } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
+import { inboundProbe } from '../../machine/inbound.ts';
 import { Installer } from '../../machine/installer.ts';
 import { LoginStore, parseLogin } from '../../machine/logins.ts';
 import { addressArguments, joinScript, preflight, prepareHost, type Candidate } from '../../machine/provision.ts';
@@ -48,7 +49,12 @@ async function add(context: Context, destinations: readonly string[], flags: Add
   const token = await joinToken(control, flags.role);
   const layout = await loadLayout(control);
   await using fleet = new Fleet(io);
-  const candidates = await preflight(io, fleet, logins, { ...flags, layout, isManager: flags.role === 'manager' });
+  const candidates = await preflight(io, fleet, logins, {
+    ...flags,
+    layout,
+    isManager: flags.role === 'manager',
+    probeInbound: inboundProbe(layout.nodes, (nodeId) => context.engine(nodeId)),
+  });
   refuseConflicts(candidates, layout.nodes);
   const notes: string[] = [];
   const joined: Candidate[] = [];

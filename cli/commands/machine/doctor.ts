@@ -89,7 +89,8 @@ async function allLogins(context: Context, { nodes }: Layout): Promise<(Login | 
 }
 
 function checkNode(facts: Facts, { nodes }: Layout): Verdict {
-  if (facts.agentError !== undefined) return { status: 'error', detail: facts.agentError };
+  const failure = facts.agentError ?? facts.agent?.lockReason;
+  if (failure !== undefined) return { status: 'error', detail: failure };
   if (nodeIdOf(facts) === undefined) return { status: 'ok', detail: 'not in a cluster' };
   const node = nodes.find(({ id }) => id === nodeIdOf(facts));
   if (node === undefined)

@@ -9,7 +9,7 @@ import { formatEndpoint } from '../../client/endpoint.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../io.ts';
 import { reopen, sshContextOf, withManager } from '../../machine/endpoints.ts';
-import { collectFacts, nodeIdOf } from '../../machine/facts.ts';
+import { collectFacts, nodeIdOf, requireUnlocked } from '../../machine/facts.ts';
 import { Fleet, waitUntilClear, withProgress } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
 import { destinationOf, type Host } from '../../machine/host.ts';
@@ -134,6 +134,7 @@ async function findMember(logins: LoginStore, fleet: Fleet, node: Node): Promise
   await host.connect('required');
   const facts = await collectFacts(host);
   if (facts.agent === undefined) throw new AppError('unavailable', 'its agent is not responding');
+  requireUnlocked(facts);
   if (nodeIdOf(facts) === node.id) return host;
   if (nodeIdOf(facts) === undefined && node.status.state !== 'READY') return undefined;
   throw new AppError('failedPrecondition', `${host.name} is no longer that node`);

@@ -8,7 +8,7 @@ import type { Context } from '../../context.ts';
 import { note, type Io } from '../../io.ts';
 import { isOlder } from '../../machine/checks.ts';
 import { clientPath } from '../../machine/client-path.ts';
-import { collectFacts, nodeIdOf, type Facts } from '../../machine/facts.ts';
+import { collectFacts, nodeIdOf, requireUnlocked, type Facts } from '../../machine/facts.ts';
 import { Fleet, throwFailures, withProgress } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
 import type { Host, Login } from '../../machine/host.ts';
@@ -60,7 +60,7 @@ async function upgrade(context: Context, references: readonly string[], flags: U
     const facts = await collectFacts(host);
     if (facts.isDebianPackage)
       throw new AppError('failedPrecondition', 'Tallship was installed from a .deb; upgrade it with apt');
-    if (facts.agent?.lockReason !== undefined) throw new AppError('failedPrecondition', facts.agent.lockReason);
+    requireUnlocked(facts);
     found.set(host, facts);
     if (!(await installer.isCurrent(facts)) || flags.reinstall) outdated.add(host);
     report(outdated.has(host) ? 'will be upgraded' : 'up to date');
