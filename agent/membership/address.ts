@@ -68,7 +68,7 @@ function onlyOne(usable: readonly (NetworkInterfaceInfo & { device: string })[])
   const [choice, ...others] = first.length > 0 ? first : candidates;
   if (choice === undefined) throw new AppError('invalid', 'this host has no routable address; set --advertise-addr');
   if (others.length > 0) {
-    const list = first.map(({ address, device }) => `${address} on ${device}`).join(', ');
+    const list = [choice, ...others].map(({ address, device }) => `${address} on ${device}`).join(', ');
     throw new AppError('invalid', `this host has several addresses (${list}); choose one with --advertise-addr`);
   }
   return choice.address;
