@@ -10,6 +10,7 @@ import {
   type KeyAndCertificate,
 } from '../../proto/rpc/certificates.ts';
 import {
+  AppError,
   NotLeaderError,
   serve,
   TlsListener,
@@ -53,7 +54,9 @@ describe('Session', () => {
       };
       return serve({ address: '127.0.0.1:0', listener, services: { Dispatcher }, onError: () => undefined });
     };
-    leader = await start(async (stream) => {
+    leader = await start(async (stream, { metadata }) => {
+      // Like a manager that serves sessions only over gRPC, whose calls have metadata.
+      if (metadata.get('user-agent').length === 0) throw new AppError('unsupported', 'unknown method');
       sessions++;
       for await (const message of stream) {
         heard.push(message);
@@ -74,7 +77,7 @@ describe('Session', () => {
 
   after(() => Promise.all([leader.stop(0), follower.stop(0)]));
 
-  it('finds the leader through a follower, begins anew after a gap, and tells all statuses again', async () => {
+  it('finds an older leader through a follower, reconnects after a gap, and reports all statuses again', async () => {
     const messages: ManagerMessage[] = [];
     const session = new Session({
       managers: () => [`127.0.0.1:${follower.port}`],

@@ -108,7 +108,17 @@ export class Session {
   }
 
   async #converse(address: string): Promise<void> {
-    const client = connect('Dispatcher', { address, credentials: this.#ports.credentials() });
+    try {
+      await this.#runSession(address, true);
+    } catch (error) {
+      // An older manager serves sessions only over gRPC.
+      if (!(error instanceof AppError) || error.code !== 'unsupported') throw error;
+      await this.#runSession(address, false);
+    }
+  }
+
+  async #runSession(address: string, isDirect: boolean): Promise<void> {
+    const client = connect('Dispatcher', { address, credentials: this.#ports.credentials(), isDirect });
     const ended = new AbortController();
     const stream = client.session({ signal: AbortSignal.any([ended.signal, this.#stopped.signal]) });
     const silence = new Deadline(this.#reconnect.welcomeTimeoutMs, () => ended.abort());

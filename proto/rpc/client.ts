@@ -10,12 +10,12 @@ import type { LogStoreClient } from '../gen/tallship/v1/LogStore.ts';
 import type { RaftTransportClient } from '../gen/tallship/v1/RaftTransport.ts';
 import type { TelemetryClient } from '../gen/tallship/v1/Telemetry.ts';
 import { actorHeader } from './actor.ts';
-import { isDirect } from './direct.ts';
-import { callDirectly, type DirectCall } from './direct-client.ts';
+import { allowsDirect } from './direct.ts';
+import { callDirectly, responseOf, type DirectCall } from './direct-client.ts';
 import { AppError } from './error.ts';
 import { serverName, type Credentials } from './identity.ts';
 import { messagesOf, type Messages } from './messages.ts';
-import { messageBytesMax, serviceDefinition, type Method, type ServiceName } from './protocol.ts';
+import { messageBytesMax, raftStreamPath, serviceDefinition, type Method, type ServiceName } from './protocol.ts';
 import { fromServiceError } from './status.ts';
 import { writeTo } from './write.ts';
 
@@ -109,6 +109,8 @@ export interface ConnectOptions {
   readonly root?: string | null;
   /** Who is making the current call, for events. */
   readonly actor?: () => string;
+  /** Makes direct calls (`direct.ts`) of the methods that allow them. A server that is too old responds with `unsupported`. */
+  readonly isDirect?: boolean;
 }
 
 function channelCredentials({ credentials, root }: ConnectOptions): grpc.ChannelCredentials {
@@ -123,9 +125,29 @@ function channelCredentials({ credentials, root }: ConnectOptions): grpc.Channel
 
 /** Connects on the first call, and reconnects after a failure. */
 export function connect<Name extends ServiceName>(service: Name, options: ConnectOptions): Client<Name> {
-  const definition = serviceDefinition(service);
+  let client: grpc.Client | undefined;
+  let isClosed = false;
+  // Costs milliseconds, and direct calls do not need it.
+  const open = (): grpc.Client => {
+    client ??= createClient(options);
+    if (isClosed) client.close();
+    return client;
+  };
+  const methods = Object.entries(serviceDefinition(service)).map(([name, method]) => {
+    const plain = name.slice(0, 1).toLowerCase() + name.slice(1);
+    const isDirect = method.path === raftStreamPath || (options.isDirect === true && allowsDirect(method.path));
+    return [plain, isDirect ? directCallerOf(method, options) : callerOf(open, method, options)] as const;
+  });
+  const close = (): void => {
+    isClosed = true;
+    client?.close();
+  };
+  return { ...Object.fromEntries(methods), close } as unknown as Client<Name>;
+}
+
+function createClient(options: ConnectOptions): grpc.Client {
   const secure = options.credentials !== undefined || options.root !== undefined;
-  const client = new grpc.Client(options.address, channelCredentials(options), {
+  return new grpc.Client(options.address, channelCredentials(options), {
     ...(secure ? { 'grpc.ssl_target_name_override': serverName, 'grpc.default_authority': serverName } : {}),
     'grpc.max_receive_message_length': messageBytesMax,
     'grpc.max_send_message_length': messageBytesMax,
@@ -137,38 +159,35 @@ export function connect<Name extends ServiceName>(service: Name, options: Connec
     // grpc-js would send even a Unix socket's traffic to the proxy in `https_proxy`.
     ...(options.address.startsWith('unix:') ? { 'grpc.enable_http_proxy': 0 } : {}),
   });
-  const methods = Object.entries(definition).map(([name, method]) => {
-    const plain = name.slice(0, 1).toLowerCase() + name.slice(1);
-    return [
-      plain,
-      isDirect(method.path) ? directCallerOf(method, options) : callerOf(client, method, options),
-    ] as const;
-  });
-  return { ...Object.fromEntries(methods), close: () => client.close() } as unknown as Client<Name>;
 }
 
 type Call = { cancel(): void };
 
 function directCallerOf(method: Method, { address, credentials }: ConnectOptions) {
-  return ({ signal }: CallOptions = {}): DirectCall => {
+  return ({ signal }: CallOptions = {}): DirectCall & { readonly answer?: Promise<object> } => {
     if (credentials === undefined) throw new AppError('unauthenticated', `${method.path} requires a certificate`);
-    return callDirectly(method, { address, credentials, signal });
+    const call = callDirectly(method, { address, credentials, signal });
+    if (method.responseStream) return call;
+    const answer = responseOf(call);
+    // Avoid an unhandled rejection if the response is never awaited.
+    answer.catch(() => undefined);
+    return { ...call, answer };
   };
 }
 
-function callerOf(client: grpc.Client, method: Method, { actor }: ConnectOptions): (...args: never[]) => unknown {
+function callerOf(client: () => grpc.Client, method: Method, { actor }: ConnectOptions): (...args: never[]) => unknown {
   const prepare = (options?: CallOptions): ReturnType<typeof prepareCall> => prepareCall(actor?.() ?? '', options);
   const { path, requestSerialize: encode, responseDeserialize: decode } = method;
   if (method.requestStream && method.responseStream) {
     return (options?: CallOptions) => {
       const { metadata, settings } = prepare(options);
-      return duplexOf(client.makeBidiStreamRequest(path, encode, decode, metadata, settings), options?.signal);
+      return duplexOf(client().makeBidiStreamRequest(path, encode, decode, metadata, settings), options?.signal);
     };
   }
   if (method.responseStream) {
     return (request: object, options?: CallOptions) => {
       const { metadata, settings } = prepare(options);
-      const call = client.makeServerStreamRequest(path, encode, decode, request, metadata, settings);
+      const call = client().makeServerStreamRequest(path, encode, decode, request, metadata, settings);
       cancelWith(call, options?.signal);
       return answersOf(call, options?.signal);
     };
@@ -177,7 +196,7 @@ function callerOf(client: grpc.Client, method: Method, { actor }: ConnectOptions
     return (options?: CallOptions) => {
       const { metadata, settings } = prepare(options);
       const { callback, answer } = answered(options?.signal);
-      const call = client.makeClientStreamRequest(path, encode, decode, metadata, settings, callback);
+      const call = client().makeClientStreamRequest(path, encode, decode, metadata, settings, callback);
       // Avoid an unhandled rejection if the response is never awaited.
       answer.catch(() => undefined);
       return { ...sinkOf(call, cancelWith(call, options?.signal)), answer, cancel: () => call.cancel() };
@@ -186,7 +205,7 @@ function callerOf(client: grpc.Client, method: Method, { actor }: ConnectOptions
   return (request: object, options?: CallOptions) => {
     const { metadata, settings } = prepare(options);
     const { callback, answer } = answered(options?.signal);
-    cancelWith(client.makeUnaryRequest(path, encode, decode, request, metadata, settings, callback), options?.signal);
+    cancelWith(client().makeUnaryRequest(path, encode, decode, request, metadata, settings, callback), options?.signal);
     return answer;
   };
 }

@@ -3,7 +3,8 @@ import { directProtocol, keepAlive, splitAddress } from './direct.ts';
 import { decodeFailure, encodeFrame, FrameReader } from './direct-frames.ts';
 import { AppError } from './error.ts';
 import { secureContextOf, serverName, type Credentials } from './identity.ts';
-import type { Method } from './protocol.ts';
+import { Messages } from './messages.ts';
+import { messageBytesMax, type Method } from './protocol.ts';
 import { writeTo } from './write.ts';
 
 export interface DirectTarget {
@@ -12,17 +13,15 @@ export interface DirectTarget {
   readonly signal?: AbortSignal | undefined;
 }
 
-export interface DirectCall {
+/** Iterates over the responses. */
+export interface DirectCall extends AsyncIterable<object, undefined> {
   /** Resolves when there is room for more. */
   write(message: object): Promise<void>;
   end(): void;
   cancel(): void;
-  readonly answer: Promise<object>;
 }
 
-const answerBytesMax = 1024 * 1024;
-
-/** Begins a direct call (`direct.ts`). What is written before the connection is there waits for it. */
+/** Starts a direct call (`direct.ts`). Writes are buffered until the connection is established. */
 export function callDirectly(method: Method, { address, credentials, signal }: DirectTarget): DirectCall {
   const socket = connect({
     ...splitAddress(address),
@@ -31,37 +30,38 @@ export function callDirectly(method: Method, { address, credentials, signal }: D
     ALPNProtocols: [directProtocol],
   });
   keepAlive(socket);
-  const frames = new FrameReader(answerBytesMax);
-  const { promise: answer, resolve, reject } = Promise.withResolvers<object>();
-  // An answer that nobody waits for must not end the process.
-  answer.catch(() => undefined);
+  const frames = new FrameReader(messageBytesMax);
   const ended = new AbortController();
-  const cancel = (): void => void socket.destroy();
+  const finish = (error?: AppError): void => {
+    responses.end(error);
+    ended.abort(error ?? new AppError('unavailable', 'the stream is closed'));
+    socket.destroy();
+  };
+  const cancel = (): void => finish(new AppError('cancelled', 'the call was cancelled'));
+  const responses = new Messages(socket, cancel);
   signal?.addEventListener('abort', cancel, { once: true });
-  if (signal?.aborted === true) cancel();
 
   socket.on('data', (chunk: Buffer) => {
     try {
       for (const { kind, bytes } of frames.read(chunk)) {
-        if (kind === 'message') resolve(method.responseDeserialize(bytes));
-        else reject(decodeFailure(bytes));
-        socket.destroy();
+        if (kind !== 'message') return finish(kind === 'end' ? undefined : decodeFailure(bytes));
+        responses.put(method.responseDeserialize(bytes));
+        if (!method.responseStream) return finish();
       }
     } catch (error) {
-      socket.destroy(new Error('malformed response', { cause: error }));
+      finish(new AppError('unavailable', 'malformed response', error));
     }
   });
-  socket.on('error', (error) => reject(new AppError('unavailable', error.message, error)));
+  socket.on('error', (error) => finish(new AppError('unavailable', error.message, error)));
   socket.on('close', () => {
-    const reason = new AppError('unavailable', 'the connection was closed');
     signal?.removeEventListener('abort', cancel);
-    reject(reason);
-    ended.abort(reason);
+    finish(new AppError('unavailable', 'the connection was closed'));
   });
 
   socket.write(encodeFrame('method', Buffer.from(method.path)));
+  if (signal?.aborted === true) cancel();
   return {
-    answer,
+    [Symbol.asyncIterator]: () => responses,
     cancel,
     write: async (message) =>
       writeTo<Buffer>(socket, encodeFrame('message', method.requestSerialize(message)), ended.signal),
@@ -69,4 +69,10 @@ export function callDirectly(method: Method, { address, credentials, signal }: D
       if (socket.writable) socket.write(encodeFrame('end', Buffer.alloc(0)));
     },
   };
+}
+
+/** The response of a method that has only one. */
+export async function responseOf(call: DirectCall): Promise<object> {
+  for await (const response of call) return response;
+  throw new AppError('internal', 'empty response');
 }

@@ -10,8 +10,8 @@ import { fromServiceError, toStatus } from './status.ts';
 const kinds = ['method', 'message', 'end', 'failure'] as const;
 
 /**
- * `method`: what is called, the caller's first frame. `message`: a request, or the answer. `end`: there are no more
- * requests. `failure`: why there is no answer, as JSON with gRPC's code and a sentence.
+ * `method`: what is called, the caller's first frame. `message`: a request or a response. `end`: the sender has no
+ * more messages. `failure`: the call's error, as JSON with gRPC's code, details and metadata.
  */
 export type FrameKind = (typeof kinds)[number];
 
@@ -31,13 +31,16 @@ export function encodeFrame(kind: FrameKind, bytes: Uint8Array): Buffer {
 }
 
 export function encodeFailure(error: unknown): Buffer {
-  const { code, details } = toStatus(error);
-  return encodeFrame('failure', Buffer.from(JSON.stringify({ code, details })));
+  const { code, details, metadata } = toStatus(error);
+  return encodeFrame('failure', Buffer.from(JSON.stringify({ code, details, metadata: metadata.getMap() })));
 }
 
 export function decodeFailure(bytes: Buffer): AppError {
-  const { code, details } = JSON.parse(bytes.toString()) as Pick<ServiceError, 'code' | 'details'>;
-  return fromServiceError(Object.assign(new Error(details), { code, details, metadata: new Metadata() }));
+  type Failure = Pick<ServiceError, 'code' | 'details'> & { readonly metadata?: Record<string, string> };
+  const { code, details, metadata: entries = {} } = JSON.parse(bytes.toString()) as Failure;
+  const metadata = new Metadata();
+  for (const [key, value] of Object.entries(entries)) metadata.set(key, value);
+  return fromServiceError(Object.assign(new Error(details), { code, details, metadata }));
 }
 
 /** Puts frames together again, however the connection has cut them. */

@@ -4,11 +4,15 @@ import { encodeFailure, encodeFrame, FrameReader, type Frame } from './direct-fr
 import { AppError } from './error.ts';
 import { Messages } from './messages.ts';
 import type { Method } from './protocol.ts';
+import { writeTo } from './write.ts';
 
 export interface DirectService {
   readonly method: Method;
-  /** Resolves with the answer. `signal` is aborted when the caller has gone. */
-  handle(requests: AsyncIterable<object>, signal: AbortSignal): Promise<object>;
+  /** Resolves with the response, unless the method writes a stream of them. `signal` is aborted when the call ends. */
+  handle(
+    stream: AsyncIterable<object> & { write(response: object): Promise<void> },
+    signal: AbortSignal,
+  ): Promise<object>;
 }
 
 /** For a caller to name its method: nothing else is known of it before. */
@@ -28,14 +32,17 @@ export function serveDirectly(socket: TLSSocket, find: (path: string) => DirectS
     // Read on: a connection that is closed with bytes unread is reset, and the answer may be lost with it.
     socket.off('data', read).resume();
     if (socket.writable) socket.end(answer);
+    gone.abort(new AppError('cancelled', 'the call has ended'));
     setTimeout(() => socket.destroy(), partingMs).unref();
   };
   const begin = (found: DirectService): void => {
     service = found;
     frames.bytesMax = requestBytesMax;
     clearTimeout(timeouts);
-    found.handle(requests, gone.signal).then(
-      (answer) => finish(encodeFrame('message', found.method.responseSerialize(answer))),
+    const frameOf = (response: object): Buffer => encodeFrame('message', found.method.responseSerialize(response));
+    const write = async (response: object): Promise<void> => writeTo<Buffer>(socket, frameOf(response), gone.signal);
+    found.handle({ [Symbol.asyncIterator]: () => requests, write }, gone.signal).then(
+      (answer) => finish(found.method.responseStream ? encodeFrame('end', Buffer.alloc(0)) : frameOf(answer)),
       (error: unknown) => finish(encodeFailure(error)),
     );
   };

@@ -7,7 +7,7 @@ import { fc } from '../testing/fast-check.ts';
 import { createRoot, createSigningRequest, issueCertificate, type KeyAndCertificate } from './certificates.ts';
 import { directProtocol } from './direct.ts';
 import { decodeFailure, encodeFrame, FrameReader, type Frame } from './direct-frames.ts';
-import { connect, serve, serverName, TlsListener, type Credentials, type RpcServer } from './index.ts';
+import { connect, NotLeaderError, serve, serverName, TlsListener, type Credentials, type RpcServer } from './index.ts';
 
 describe('frames of a direct call', () => {
   const frame = fc
@@ -56,6 +56,19 @@ describe('a server that takes direct calls', () => {
       address: '127.0.0.1:0',
       listener,
       services: {
+        Dispatcher: {
+          async Session(stream) {
+            for await (const { hello } of stream) {
+              if (hello?.address === 'follower') throw new NotLeaderError('not the leader', '10.0.0.1:2377');
+              await stream.write({ managers: [hello?.address] });
+            }
+          },
+          ...Object.fromEntries(
+            ['GetNetworkState', 'AcceptTunnel', 'Leave', 'RenewLease', 'FetchContent', 'ReplicateContent'].map(
+              (name) => [name, async () => ({})],
+            ),
+          ),
+        },
         RaftTransport: {
           async Stream(batches) {
             for await (const { epoch } of batches) taken.push(epoch);
@@ -87,6 +100,33 @@ describe('a server that takes direct calls', () => {
     client.close();
   });
 
+  async function openSession(signal?: AbortSignal) {
+    const options = { address: addressOf(server), credentials: await issue('worker'), isDirect: true };
+    return connect('Dispatcher', options).session({ signal });
+  }
+
+  it('streams responses in order until the handler returns', async () => {
+    const session = await openSession();
+    const sent = Array.from({ length: 200 }, (_, at) => 'x'.repeat(at * 100));
+    const received = Array.fromAsync(session, ({ managers }) => managers[0]);
+    for (const address of sent) await session.write({ hello: { address } });
+    session.end();
+    assert.deepEqual(await received, sent);
+  });
+
+  it('ends a stream with the error of its handler, its cancellation or a message over the limit', async () => {
+    const redirected = await openSession();
+    await redirected.write({ hello: { address: 'follower' } });
+    await assert.rejects(Array.fromAsync(redirected), { code: 'unavailable', leader: '10.0.0.1:2377' });
+    await assert.rejects(redirected.write({}), { leader: '10.0.0.1:2377' });
+
+    await assert.rejects(Array.fromAsync(await openSession(AbortSignal.abort())), { code: 'cancelled' });
+
+    const oversized = await openSession();
+    oversized.write({ hello: { address: 'x'.repeat(5 * 2 ** 20) } }).catch(() => undefined);
+    await assert.rejects(Array.fromAsync(oversized), { code: 'invalid' });
+  });
+
   async function ask(frames: readonly Buffer[], options: ConnectionOptions = {}): Promise<string> {
     const { certificate: cert, key, root: ca } = manager;
     const target = { host: '127.0.0.1', port: server.port, servername: serverName, ALPNProtocols: [directProtocol] };
@@ -109,6 +149,8 @@ describe('a server that takes direct calls', () => {
     assert.match(await ask([encodeFrame('method', Buffer.from('/tallship.v1.RaftTransport/Join'))]), /unknown method/);
     assert.match(await ask([method], { cert: worker.certificate, key: worker.key }), /worker is not a manager/);
     assert.match(await ask([method], { cert: undefined, key: undefined }), /certificate/);
+    const session = encodeFrame('method', Buffer.from('/tallship.v1.Dispatcher/Session'));
+    assert.match(await ask([session], { cert: undefined, key: undefined }), /certificate/);
     assert.deepEqual(taken, []);
   });
 

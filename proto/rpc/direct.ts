@@ -3,16 +3,15 @@ import { AppError } from './error.ts';
 import { raftStreamPath } from './protocol.ts';
 
 /**
- * Direct calls: a stream of requests and one answer, as gRPC has them, with the same methods, messages and errors, but
- * on a TLS connection of their own and without HTTP/2. They are for streams of many small messages that somebody waits
- * for: of the time that such a message takes from one process to another, grpc-js takes the most. The connection's
- * protocol (ALPN, RFC 7301) tells a server what it is, so both share one port. `direct-frames.ts` says what passes on it.
+ * A direct call has gRPC's methods, messages and errors, but runs on its own TLS connection, without HTTP/2. It is for long-lived
+ * streams of small messages, most of whose cost would be in grpc-js. ALPN (RFC 7301) lets both share one port.
+ * `direct-frames.ts` has the wire format.
  */
 export const directProtocol = 'tallship-direct';
 
-/** Whether clients call this method so. */
-export function isDirect(path: string): boolean {
-  return path === raftStreamPath;
+/** Whether servers accept direct calls of this method, as well as gRPC calls. */
+export function allowsDirect(path: string): boolean {
+  return path === raftStreamPath || path === '/tallship.v1.Dispatcher/Session';
 }
 
 /** After so long a silence the kernel asks whether the other side lives; some ten seconds later it ends the connection if not. */

@@ -10,7 +10,7 @@ import type { ImageRetentionHandlers } from '../gen/tallship/v1/ImageRetention.t
 import type { LogStoreHandlers } from '../gen/tallship/v1/LogStore.ts';
 import type { RaftTransportHandlers } from '../gen/tallship/v1/RaftTransport.ts';
 import type { TelemetryHandlers } from '../gen/tallship/v1/Telemetry.ts';
-import { directProtocol, isDirect } from './direct.ts';
+import { allowsDirect, directProtocol } from './direct.ts';
 import { serveDirectly, type DirectService } from './direct-server.ts';
 import { AppError } from './error.ts';
 import { type Identity, identityOf } from './identity.ts';
@@ -88,6 +88,7 @@ interface AdmittedClient {
 export type AdmitClient = (certificate: Uint8Array) => AdmittedClient | undefined;
 
 const clientCheckPeriodMs = 250;
+const workerMessageBytesMax = 4 * 1024 * 1024;
 
 export interface ServerOptions {
   readonly admitClient?: AdmitClient;
@@ -154,7 +155,7 @@ const limits: Readonly<Record<Identity['role'] | 'stranger', grpc.ServerOptions>
     'grpc.max_connection_age_ms': 60_000,
     'grpc.max_connection_age_grace_ms': 10_000,
   },
-  worker: { 'grpc.max_receive_message_length': 4 * 1024 * 1024 },
+  worker: { 'grpc.max_receive_message_length': workerMessageBytesMax },
   manager: {},
   operator: {},
 };
@@ -193,8 +194,7 @@ async function serveRemotely(options: ServerOptions, listener: TlsListener): Pro
     return { caller, server, connections: server.createConnectionInjector(grpc.ServerCredentials.createInsecure()) };
   });
   const handlers = services.flatMap((service) => Object.values(service.handlers));
-  // By gRPC as well: so do managers of earlier versions call them.
-  const direct = handlers.filter(({ method }) => isDirect(method.path));
+  const direct = handlers.filter(({ method }) => allowsDirect(method.path));
   const port = await listener.listen(options.address, (socket) => {
     const raw = socket.authorized ? socket.getPeerCertificate().raw : undefined;
     const peer = raw && identityOf(raw);
@@ -305,7 +305,7 @@ function answerDirectly(
     };
     return { method: found.method, handle };
   };
-  serveDirectly(socket, find, messageBytesMax);
+  serveDirectly(socket, find, peer?.role === 'worker' ? workerMessageBytesMax : messageBytesMax);
 }
 
 function tell(path: string, error: unknown, { onError }: ServerOptions): void {
