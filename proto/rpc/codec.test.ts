@@ -81,6 +81,17 @@ it('nested lengths are right around every varint and buffer boundary', () => {
   }
 });
 
+it('large byte strings, which are not copied while encoding, come out right at any depth', () => {
+  const page = fc.constantFrom(0, 1, 127, 1023, 1024, 16_383, 20_000).map((length) => Buffer.alloc(length, length));
+  const feeds = fc.array(fc.record({ feed: fc.string(), pages: fc.array(page, { maxLength: 3 }) }), { maxLength: 4 });
+  const type = parseProtos(dirname(import.meta.dirname)).find(({ name }) => name === 'ManagerMessage') as protobuf.Type;
+  for (const sent of fc.sample(feeds, { numRuns: 100, seed: 1 })) {
+    const message = { assignments: { feeds: sent, sequence: 1 }, managers: ['m'] };
+    const expected = type.encode(type.fromObject(message)).finish();
+    assert.deepEqual(reference(type, encode('ManagerMessage', message)), reference(type, expected));
+  }
+});
+
 it('skips unknown fields and rejects a truncated message', () => {
   const bytes = encode('Object', { task: { id: 't', spec: { container: { image: 'web' } } } });
   for (const read of [decode, decodeFrozen]) {

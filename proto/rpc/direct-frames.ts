@@ -22,12 +22,28 @@ export interface Frame {
 
 const headerBytes = 5;
 
-export function encodeFrame(kind: FrameKind, bytes: Uint8Array): Buffer {
-  const frame = Buffer.allocUnsafe(headerBytes + bytes.length);
+function startFrame(kind: FrameKind, length: number, room: number): Buffer {
+  const frame = Buffer.allocUnsafe(headerBytes + room);
   frame[0] = kinds.indexOf(kind);
-  frame.writeUInt32BE(bytes.length, 1);
+  frame.writeUInt32BE(length, 1);
+  return frame;
+}
+
+export function encodeFrame(kind: FrameKind, bytes: Uint8Array): Buffer {
+  const frame = startFrame(kind, bytes.length, bytes.length);
   frame.set(bytes, headerBytes);
   return frame;
+}
+
+/** A message's frame in chunks, of which only the first is copied. */
+export function frameChunks([first = Buffer.alloc(0), ...others]: readonly Uint8Array[]): Uint8Array[] {
+  const start = startFrame(
+    'message',
+    others.reduce((sum, { length }) => sum + length, first.length),
+    first.length,
+  );
+  start.set(first, headerBytes);
+  return [start, ...others];
 }
 
 export function encodeFailure(error: unknown): Buffer {

@@ -1,6 +1,6 @@
 import type { TLSSocket } from 'node:tls';
 import { keepAlive } from './direct.ts';
-import { encodeFailure, encodeFrame, FrameReader, type Frame } from './direct-frames.ts';
+import { encodeFailure, encodeFrame, frameChunks, FrameReader, type Frame } from './direct-frames.ts';
 import { AppError } from './error.ts';
 import { Messages } from './messages.ts';
 import type { Method } from './protocol.ts';
@@ -27,6 +27,15 @@ export function serveDirectly(socket: TLSSocket, find: (path: string) => DirectS
   const gone = new AbortController();
   const timeouts = setTimeout(() => socket.destroy(), opening.timeoutMs).unref();
   let service: DirectService | undefined;
+  const sink = {
+    write(chunks: readonly Uint8Array[]): boolean {
+      socket.cork();
+      for (const chunk of chunks) socket.write(chunk);
+      socket.uncork();
+      return !socket.writableNeedDrain;
+    },
+    once: socket.once.bind(socket),
+  };
 
   const finish = (answer: Buffer): void => {
     // Read on: a connection that is closed with bytes unread is reset, and the answer may be lost with it.
@@ -39,10 +48,14 @@ export function serveDirectly(socket: TLSSocket, find: (path: string) => DirectS
     service = found;
     frames.bytesMax = requestBytesMax;
     clearTimeout(timeouts);
-    const frameOf = (response: object): Buffer => encodeFrame('message', found.method.responseSerialize(response));
-    const write = async (response: object): Promise<void> => writeTo<Buffer>(socket, frameOf(response), gone.signal);
+    const { responseStream, responseSerialize, responseChunks } = found.method;
+    const write = async (response: object): Promise<void> =>
+      writeTo(sink, frameChunks(responseChunks(response)), gone.signal);
     found.handle({ [Symbol.asyncIterator]: () => requests, write }, gone.signal).then(
-      (answer) => finish(found.method.responseStream ? encodeFrame('end', Buffer.alloc(0)) : frameOf(answer)),
+      (answer) =>
+        finish(
+          responseStream ? encodeFrame('end', Buffer.alloc(0)) : encodeFrame('message', responseSerialize(answer)),
+        ),
       (error: unknown) => finish(encodeFailure(error)),
     );
   };

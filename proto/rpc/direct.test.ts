@@ -60,14 +60,18 @@ describe('a server that takes direct calls', () => {
           async Session(stream) {
             for await (const { hello } of stream) {
               if (hello?.address === 'follower') throw new NotLeaderError('not the leader', '10.0.0.1:2377');
-              await stream.write({ managers: [hello?.address] });
+              const page = Buffer.from(hello?.address ?? '');
+              await stream.write({ assignments: { feeds: [{ pages: [page, page] }] } });
             }
           },
-          ...Object.fromEntries(
-            ['GetNetworkState', 'AcceptTunnel', 'Leave', 'RenewLease', 'FetchContent', 'ReplicateContent'].map(
-              (name) => [name, async () => ({})],
-            ),
-          ),
+          GetNetworkState: async () => ({}),
+          AcceptTunnel: async () => undefined,
+          Leave: async () => ({}),
+          RenewLease: async () => ({}),
+          async *FetchContent() {
+            yield {};
+          },
+          ReplicateContent: async () => ({}),
         },
         RaftTransport: {
           async Stream(batches) {
@@ -100,7 +104,7 @@ describe('a server that takes direct calls', () => {
     client.close();
   });
 
-  async function openSession(signal?: AbortSignal) {
+  async function openSession(signal = new AbortController().signal) {
     const options = { address: addressOf(server), credentials: await issue('worker'), isDirect: true };
     return connect('Dispatcher', options).session({ signal });
   }
@@ -108,7 +112,7 @@ describe('a server that takes direct calls', () => {
   it('streams responses in order until the handler returns', async () => {
     const session = await openSession();
     const sent = Array.from({ length: 200 }, (_, at) => 'x'.repeat(at * 100));
-    const received = Array.fromAsync(session, ({ managers }) => managers[0]);
+    const received = Array.fromAsync(session, ({ assignments }) => assignments?.feeds[0]?.pages[1]?.toString());
     for (const address of sent) await session.write({ hello: { address } });
     session.end();
     assert.deepEqual(await received, sent);

@@ -66,7 +66,10 @@ export function decodeFrozen<Name extends MessageName>(name: Name, bytes: Uint8A
   return read(frozen, name, bytes) as Decoded<Name>;
 }
 
-export type Method = MethodDefinition<object, object>;
+export interface Method extends MethodDefinition<object, object> {
+  /** `responseSerialize` without copying large byte strings, which many connections may share. */
+  readonly responseChunks: (value: object) => Uint8Array[];
+}
 
 /** Of any message, in both directions. */
 export const messageBytesMax = 32 * 1024 * 1024;
@@ -80,6 +83,7 @@ function methodOf(service: ServiceName, method: protobuf.Method): Method {
     requestSerialize: (value) => write(requestType, value),
     requestDeserialize: (bytes) => read(plain, requestType, bytes),
     responseSerialize: (value) => write(responseType, value),
+    responseChunks: (value) => encoderOf(typeOf(responseType))(value, new Writer()).finishInChunks(),
     responseDeserialize: (bytes) => read(plain, responseType, bytes),
   };
 }

@@ -4,6 +4,9 @@ const varintBytesMax = 10;
 /** A length below this takes one byte. */
 const shortLength = 0x80;
 
+/** Byte strings from this size on are referenced, not copied. */
+const referencedBytesMin = 1024;
+
 /** The scratch buffer of the last finished writer. */
 let spare: Buffer | undefined;
 
@@ -11,6 +14,8 @@ let spare: Buffer | undefined;
 export class Writer {
   #buffer = spare ?? Buffer.allocUnsafeSlow(initialBytes);
   #end = 0;
+  /** In order, each with its position in the buffer. */
+  readonly #references: { at: number; readonly bytes: Uint8Array }[] = [];
 
   constructor() {
     spare = undefined;
@@ -50,7 +55,12 @@ export class Writer {
   bytes(value: Uint8Array | string): void {
     const bytes = typeof value === 'string' ? Buffer.from(value, 'base64') : value;
     const length = bytes.length >>> 0;
-    this.uint32(length).#reserve(length).set(bytes, this.#end);
+    this.uint32(length);
+    if (length >= referencedBytesMin) {
+      this.#references.push({ at: this.#end, bytes });
+      return;
+    }
+    this.#reserve(length).set(bytes, this.#end);
     this.#end += length;
   }
 
@@ -67,18 +77,36 @@ export class Writer {
   }
 
   close(start: number): void {
-    const length = this.#end - start;
+    const written = this.#end - start;
+    const references = this.#references;
+    let length = written;
+    let first = references.length;
+    for (; first > 0 && (references[first - 1]?.at ?? 0) > start; first -= 1)
+      length += references[first - 1]?.bytes.length ?? 0;
     let extra = 0;
     for (let rest = length; rest >= shortLength; rest >>>= 7) extra += 1;
     this.#reserve(varintBytesMax);
     if (extra > 0) this.#buffer.copyWithin(start + extra, start, this.#end);
+    if (first < references.length) for (const reference of references.slice(first)) reference.at += extra;
     this.#end = start - 1;
     this.uint32(length);
-    this.#end += length;
+    this.#end += written;
   }
 
   /** Returns a copy of what was written. The writer must not be used again. */
   finish(): Buffer {
+    return this.#references.length === 0 ? this.#takeBuffer() : Buffer.concat(this.finishInChunks());
+  }
+
+  /** Like `finish`, but large byte strings are among the chunks as they were given, and must not change. */
+  finishInChunks(): Uint8Array[] {
+    const own = this.#takeBuffer();
+    let start = 0;
+    const chunks = this.#references.flatMap(({ at, bytes }) => [own.subarray(start, (start = at)), bytes]);
+    return [...chunks, own.subarray(start)];
+  }
+
+  #takeBuffer(): Buffer {
     const bytes = Buffer.allocUnsafe(this.#end);
     this.#buffer.copy(bytes, 0, 0, this.#end);
     if (this.#buffer.length <= spareBytesMax) spare = this.#buffer;
