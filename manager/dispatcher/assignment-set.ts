@@ -35,7 +35,12 @@ export const emptyAssignmentSet: AssignmentSet = {
  * still stops there: of a host that was taken for dead and comes back, both are wished at once, and both containers
  * would write to one volume.
  */
-export function assignmentSetOf(view: View, nodeId: string, isHeld: (task: Task) => boolean): AssignmentSet {
+export function assignmentSetOf(
+  view: View,
+  nodeId: string,
+  isHeld: (task: Task) => boolean,
+  before: AssignmentSet = emptyAssignmentSet,
+): AssignmentSet {
   const tasks = view.tasksOfNode(nodeId).filter(({ status }) => {
     return compareTaskStates(status.state, 'ASSIGNED') >= 0 && status.state !== 'ORPHANED';
   });
@@ -47,14 +52,17 @@ export function assignmentSetOf(view: View, nodeId: string, isHeld: (task: Task)
   const occupied = new Set(live.filter((task) => compareTaskStates(task.desiredState, 'RUNNING') > 0).map(slotOf));
   const orderOf = (task: Task): Task => {
     if (isAdoptable(task) || isHeld(task)) return { ...task, desiredState: 'RUNNING' };
-    return isToStart(task) && occupied.has(slotOf(task)) ? { ...task, desiredState: 'TASK_READY' } : task;
+    return isToStart(task) && occupied.size > 0 && occupied.has(slotOf(task))
+      ? { ...task, desiredState: 'TASK_READY' }
+      : task;
   };
   return {
     tasks: new Map(tasks.map((task) => [task.id, orderOf(task)])),
     secrets: found(files('secrets'), (id) => view.get('SECRET', id)),
     configs: found(files('configs'), (id) => view.get('CONFIG', id)),
     networks: found(networks, (id) => view.get('NETWORK', id)),
-    endpoints: found(endpoints, (id) => view.get('ENDPOINT', id)),
+    // An endpoint does not change from its task's assignment to its end.
+    endpoints: found(endpoints, (id) => before.endpoints.get(id) ?? view.get('ENDPOINT', id)),
   };
 }
 

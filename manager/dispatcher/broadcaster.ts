@@ -2,11 +2,19 @@ import type { Clock } from '../../proto/base/index.ts';
 import type { Feed } from './feed.ts';
 import type { AgentSession } from './session.ts';
 
-/** At most 1,000 messages a second per queue, and fewer while the event loop is busy. */
-const sliceSessionsMax = 16;
+interface Pace {
+  readonly sliceSessionsMax: number;
+  /** A pause that ends late lengthens the next one by this multiple: a busy leader sends fewer, larger messages. */
+  readonly busyFactor: number;
+}
+
 const slicePauseMs = 16;
-/** A pause that ends late lengthens the next one: a busy leader sends fewer, larger messages. */
-const busyPause = { factor: 3, msMax: 150 };
+const busyPauseMsMax = 150;
+/** The share of a turn taken by a message that has more pages behind it. Those are already encoded, and waiting merges nothing. */
+const continuationCost = 1 / 4;
+const roundPace: Pace = { sliceSessionsMax: 16, busyFactor: 3 };
+/** Tasks wait for these messages, and the scheduler has already batched them. */
+const assignmentPace: Pace = { sliceSessionsMax: 32, busyFactor: 0 };
 
 /**
  * Paces the messages to agents. Changes accumulate while a session waits for its turn, so the number of messages is
@@ -21,11 +29,11 @@ export class Broadcaster {
 
   constructor(clock: Clock, subscribersOf: (feed: Feed) => Iterable<AgentSession>) {
     this.#subscribersOf = subscribersOf;
-    this.#round = new PacedQueue(clock, (session) => {
+    this.#round = new PacedQueue(clock, roundPace, (session) => {
       session.flush();
       if (this.#round.sessions.size === 0) this.#startRound();
     });
-    this.#assignments = new PacedQueue(clock, (session) => session.refresh());
+    this.#assignments = new PacedQueue(clock, assignmentPace, (session) => session.refresh());
   }
 
   /** `sessions` are those whose own assignments have changed. */
@@ -62,12 +70,15 @@ class PacedQueue {
   readonly sessions = new Set<AgentSession>();
   readonly #clock: Clock;
   readonly #serve: (session: AgentSession) => void;
-  #allowance = sliceSessionsMax;
+  readonly #pace: Pace;
+  #allowance: number;
   #sliceStartMs = 0;
   #lateMs = 0;
   #cancelPause: (() => void) | undefined;
 
-  constructor(clock: Clock, serve: (session: AgentSession) => void) {
+  constructor(clock: Clock, pace: Pace, serve: (session: AgentSession) => void) {
+    this.#pace = pace;
+    this.#allowance = pace.sliceSessionsMax;
     this.#clock = clock;
     this.#serve = serve;
   }
@@ -77,13 +88,13 @@ class PacedQueue {
     const nowMs = this.#clock.now();
     if (Math.abs(nowMs - this.#sliceStartMs) >= slicePauseMs) {
       this.#sliceStartMs = nowMs;
-      this.#allowance = sliceSessionsMax;
+      this.#allowance = this.#pace.sliceSessionsMax;
     }
     for (const session of this.sessions) {
       if (this.#allowance < 1) return this.pause();
       this.sessions.delete(session);
-      this.#allowance -= 1;
       this.#serve(session);
+      this.#allowance -= this.sessions.has(session) ? continuationCost : 1;
     }
     this.#lateMs = 0;
   }
@@ -94,7 +105,7 @@ class PacedQueue {
 
   /** Continues with the next slice. */
   pause(): void {
-    const pauseMs = slicePauseMs + Math.min(busyPause.factor * this.#lateMs, busyPause.msMax);
+    const pauseMs = slicePauseMs + Math.min(this.#pace.busyFactor * this.#lateMs, busyPauseMsMax);
     const dueMs = this.#clock.now() + pauseMs;
     this.#cancelPause ??= this.#clock.after(pauseMs, () => {
       this.#lateMs = Math.max(0, this.#clock.now() - dueMs);

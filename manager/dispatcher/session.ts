@@ -176,7 +176,7 @@ export class AgentSession {
   }
 
   #assignmentChanges(view: View): AssignmentsInput | undefined {
-    const needs = assignmentSetOf(view, this.nodeId, this.#sources.isHeld);
+    const needs = assignmentSetOf(view, this.nodeId, this.#sources.isHeld, this.#needs);
     const changes = diffAssignmentSets(this.#needs, needs);
     const used = new Set([...needs.networks.keys(), ...needs.secrets.keys(), ...needs.configs.keys()]);
     for (const id of used.symmetricDifference(this.usedIds)) this.#sources.onUse(id, used.has(id));

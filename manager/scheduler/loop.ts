@@ -2,6 +2,7 @@ import { follow, type Clock, type Log, type Running } from '../../proto/base/ind
 import { runInSlices } from '../../proto/base/steps.ts';
 import { Projection, type Batch, type Store } from '../store/index.ts';
 import { applyDecision } from './apply.ts';
+import { Burst, byNode } from './burst.ts';
 import { SchedulerModel } from './model.ts';
 import { planInSteps } from './plan.ts';
 
@@ -14,14 +15,20 @@ export interface SchedulerOptions {
 /** Gives every task that has its addresses a node. Runs on the leader, for one term. */
 export function startScheduler({ store, clock, log }: SchedulerOptions): Running {
   const projection = new Projection(store, (view) => SchedulerModel.build(view));
+  const burst = new Burst();
   return follow({
     source: store.watch(),
     clock,
     onError: (error) => log.warn({ err: error }, 'cannot assign tasks; retrying'),
     follower: {
-      observe: (batch: Batch) => projection.note(batch),
+      observe(batch: Batch) {
+        projection.note(batch);
+        burst.observe(batch, clock.now());
+      },
       async work() {
         const model = await projection.current();
+        const waitUntilMs = burst.waitUntil(clock.now(), model.nodes.size);
+        if (waitUntilMs !== undefined) return waitUntilMs;
         try {
           const view = store.view();
           const nowMs = clock.now();
@@ -33,7 +40,7 @@ export function startScheduler({ store, clock, log }: SchedulerOptions): Running
             projection.drop();
             return nowMs;
           }
-          await store.updateMany(decisions, (tx, decision) => applyDecision(tx, decision, clock.now()));
+          await store.updateMany(byNode(decisions), (tx, decision) => applyDecision(tx, decision, clock.now()));
           for (const { task } of decisions)
             model.setTask(store.view().get('TASK', task.id) ?? { ...task, desiredState: 'REMOVE' });
         } catch (error) {
