@@ -56,8 +56,15 @@ function placeTask(tx: Transaction, { id, endpoints }: Action & { type: 'task' }
   if (task?.status.state !== 'NEW' || compareTaskStates(task.desiredState, 'RUNNING') > 0) {
     throw new AppError('conflict', `task ${id} no longer needs addresses`);
   }
-  const created = endpoints.map(({ aliases, ...endpoint }) =>
-    tx.create('ENDPOINT', { ...endpoint, aliases: [...aliases], taskId: id, serviceId: task.serviceId }),
+  // Every node of the network receives both IDs, and they compress to one.
+  const created = endpoints.map(({ aliases, ...endpoint }, at) =>
+    tx.create('ENDPOINT', {
+      ...endpoint,
+      id: `${id}.${at}`,
+      aliases: [...aliases],
+      taskId: id,
+      serviceId: task.serviceId,
+    }),
   );
   tx.patch('TASK', id, {
     endpointIds: created.map((endpoint) => endpoint.id),

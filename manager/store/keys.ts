@@ -6,7 +6,9 @@ import { countersOf } from '../../proto/model/task-counts.ts';
  * transaction that would give it to a second. Parts are joined by NUL, which no id or name contains.
  */
 export function joinKey(...parts: readonly string[]): string {
-  return [...parts, ''].join('\0');
+  let key = '';
+  for (const part of parts) key += `${part}\0`;
+  return key;
 }
 
 /** The replica number, or the node for global services, so that either names the slot. */
@@ -27,6 +29,12 @@ const lookupKeys: KeysOfKind = {
     joinKey('hostname', node.description.hostname),
     ...(node.manager === undefined ? [] : [joinKey('manager')]),
   ],
+};
+
+/** Spares most writes of the most frequently written kinds from computing their lookup keys. */
+const sameLookupKeys: { readonly [K in KnownKind]?: (a: ObjectOfKind[K], b: ObjectOfKind[K]) => boolean } = {
+  TASK: (a, b) => a.nodeId === b.nodeId && a.slot === b.slot && a.serviceId === b.serviceId,
+  ENDPOINT: (a, b) => a.networkId === b.networkId && a.taskId === b.taskId,
 };
 
 const counterKeys: KeysOfKind = {
@@ -58,6 +66,11 @@ function portKeys(service: Service): string[] {
 
 export function lookupKeysOf<K extends KnownKind>(kind: K, object: ObjectOfKind[K]): string[] {
   return lookupKeys[kind]?.(object) ?? [];
+}
+
+/** May be false for equal keys. */
+export function hasSameLookupKeys<K extends KnownKind>(kind: K, a: ObjectOfKind[K], b: ObjectOfKind[K]): boolean {
+  return sameLookupKeys[kind]?.(a, b) ?? false;
 }
 
 export function counterKeysOf<K extends KnownKind>(kind: K, object: ObjectOfKind[K]): string[] {

@@ -1,5 +1,5 @@
 import type { KnownKind, ObjectOfKind } from '../../proto/model/index.ts';
-import { counterKeysOf, lookupKeysOf, uniqueKeysOf } from './keys.ts';
+import { counterKeysOf, hasSameLookupKeys, lookupKeysOf, uniqueKeysOf } from './keys.ts';
 import { SortedMap, type Edit } from './sorted-map.ts';
 
 /** All objects of one kind with their indexes. A write returns a new table, and leaves those of earlier edits unchanged. */
@@ -53,11 +53,12 @@ function replace<K extends KnownKind>(
     for (const key of before) if (!after.includes(key)) change(key, false);
     for (const key of after) if (!before.includes(key)) change(key, true);
   };
-  reindex(lookupKeysOf, (key, isAdded) => {
-    // Unlike `+`, `join` makes a flat string, which is smaller and faster to compare.
-    const entry = [key, id].join('');
-    lookup = isAdded ? lookup.set(entry, id, edit) : lookup.delete(entry, edit);
-  });
+  if (previous === undefined || object === undefined || !hasSameLookupKeys(kind, previous, object))
+    reindex(lookupKeysOf, (key, isAdded) => {
+      // Unlike `+`, `join` makes a flat string, which is smaller and faster to compare.
+      const entry = [key, id].join('');
+      lookup = isAdded ? lookup.set(entry, id, edit) : lookup.delete(entry, edit);
+    });
   reindex(uniqueKeysOf, (key, isAdded) => {
     unique = isAdded ? unique.set(key, id, edit) : unique.delete(key, edit);
   });

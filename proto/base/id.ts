@@ -1,9 +1,9 @@
-import { randomBytes } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 
 const digits = 25;
 
-/** A new id of 25 characters 0-9a-z, as Swarm's users know them: 125 random bits, unique without asking anybody. */
+/** A new ID of 25 characters 0-9a-z, like Swarm's. A UUID supplies the random bits, because Node generates those in batches. */
 export function newId(): string {
-  const value = BigInt(`0x${randomBytes(16).toString('hex')}`) >> 3n;
+  const value = BigInt(`0x${randomUUID().replaceAll('-', '')}`) >> 3n;
   return value.toString(36).padStart(digits, '0');
 }

@@ -35,7 +35,7 @@ export interface System {
 
 const size = 3;
 /** As in `manager/tsmanager`. */
-const nodeFlags = ['--max-semi-space-size=8', '--heap-growing-percent=100'];
+const nodeFlags = ['--max-semi-space-size=16', '--heap-growing-percent=50'];
 
 /** A member whose process `start` makes, again and again. */
 function memberOf(clientAddress: string, start: () => ChildProcess): Member {

@@ -15,7 +15,8 @@ export interface TopologyLogOptions {
 }
 
 const snapshotPeriodMs = 3600_000;
-const changePeriodMs = 1000;
+/** Bulk changes are recorded less often, so that a task's steps to running become one record. */
+const changePeriod = { msMin: 1000, msPerObject: 1, msMax: 10_000 };
 /** A record that the archive had no room for is made up for by a snapshot this much later. */
 const retryDelayMs = 60_000;
 /** Encoding yields to Raft after this many objects. */
@@ -83,7 +84,9 @@ export class TopologyLog {
     const [nowMs, view] = [clock.now(), store.view()];
     const isSnapshot = nowMs >= this.#snapshotMs + snapshotPeriodMs || nowMs < this.#writtenMs;
     if (!isSnapshot && this.#changed.size === 0) return this.#snapshotMs + snapshotPeriodMs;
-    if (Math.abs(nowMs - this.#writtenMs) < changePeriodMs) return this.#writtenMs + changePeriodMs;
+    const { msMin, msPerObject, msMax } = changePeriod;
+    const periodMs = Math.min(Math.max(msMin, this.#changed.size * msPerObject), msMax);
+    if (Math.abs(nowMs - this.#writtenMs) < periodMs) return this.#writtenMs + periodMs;
     // Concatenated protobuf messages decode as one.
     const data = Buffer.concat(await encodeObjects(view, isSnapshot ? allIds(view) : [...this.#changed]));
     const moment = { startMs: nowMs, endMs: nowMs };
@@ -97,7 +100,7 @@ export class TopologyLog {
     if (!archive.write('topology', isSnapshot ? 'snapshot' : 'change', moment, data)) {
       this.#snapshotMs = Math.min(this.#snapshotMs, nowMs - snapshotPeriodMs + retryDelayMs);
     }
-    return nowMs + changePeriodMs;
+    return nowMs + msMin;
   }
 }
 

@@ -13,6 +13,11 @@ export function randomBytes(count: number): Buffer {
   return Buffer.from(Array.from({ length: count }, () => Math.floor(random() * 256)));
 }
 
+/** Without a UUID's dashes and version, which no caller needs. */
+export function randomUUID(): string {
+  return randomBytes(16).toString('hex');
+}
+
 export function randomInt(max: number): number {
   const random = currentProcess()?.machine.world.random;
   return random === undefined ? real.randomInt(max) : Math.floor(random() * max);
