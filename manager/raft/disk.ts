@@ -141,13 +141,14 @@ export class Disk implements MemberDisk {
   }
 
   /**
-   * Without waiting for a thread, for work that another member waits for: this one can do nothing better meanwhile.
-   * Otherwise `write` has to do it.
+   * Writes on this thread when there is nothing better to do meanwhile: another member waits for the write, or it is a single
+   * entry, which means that the leader is idle. Returns false if `write` has to do it.
    */
   tryWriteSync(message: Message): boolean {
     if (message.snapshot !== undefined || this.#writes.isPaused) return false;
     const mustSync = this.#mustSync(message);
-    if (mustSync && !(isAwaited(message) && this.#file.tryWriteSync(this.#recordsOf([message])))) return false;
+    const mayBlock = isAwaited(message) || message.entries.length === 1;
+    if (mustSync && !(mayBlock && this.#file.tryWriteSync(this.#recordsOf([message])))) return false;
     show(this.memory, message);
     this.memory.trim();
     return true;
