@@ -44,3 +44,4 @@ export type { PacketCondition, CapturedPacket } from './packet-tap.ts';
 export { boundPort, openSocket } from './sockets.ts';
 export type { BoundSocket, SocketOptions } from './sockets.ts';
 export * from './netlink/index.ts';
+export { prepareCgroupMove } from './cgroup-lock.ts';

@@ -65,13 +65,17 @@ function portBytes(port: number): Buffer {
 
 /**
  * `turn` shifts the order of tasks, and differs from container to container: else the first connection of each would go to the same task.
+ * `isNew` says that the namespace has no table to replace.
  */
-export function balancerRequests(steps: readonly BalancerStep[], turn: number): KernelRequest[] {
+export function balancerRequests(steps: readonly BalancerStep[], turn: number, isNew: boolean): KernelRequest[] {
   let mapId = 1;
   return steps.flatMap((step) => {
     switch (step.do) {
       case 'begin':
-        return families.flatMap((family) => beginning(family, step.nameServer));
+        return families.flatMap((family) => [
+          ...(isNew ? [] : clearing(family)),
+          ...beginning(family, step.nameServer),
+        ]);
       case 'add':
         return addition(step.balance, turn, mapId++);
       case 'refill':
@@ -97,12 +101,16 @@ export async function readBalancer(namespace: string): Promise<ObservedBalance[]
   return lists.flat();
 }
 
+/** Blocks the namespace's next transaction for an RCU grace period, which a starting container should not wait for. */
+function clearing(family: Family): KernelRequest[] {
+  const { table } = partsOf(family);
+  return [newTable(table), deleteTable(table)];
+}
+
 function beginning(family: Family, nameServer: NameServerHandle): KernelRequest[] {
   const { table, addresses, services, output, idle } = partsOf(family);
   const toVirtual = [loadDestination(family), isIn(addresses.name)];
   return [
-    newTable(table),
-    deleteTable(table),
     newTable(table),
     newAddressSet(addresses, 'set'),
     newAddressSet(services, 'chains'),

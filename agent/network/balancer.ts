@@ -12,6 +12,8 @@ import type { NameServerHandle } from './types.ts';
 export interface BalancerOptions {
   /** Path of the container's network namespace. */
   readonly namespace: string;
+  /** The namespace was just created, and has no rules. */
+  readonly isNew?: boolean;
   readonly nameServer: NameServerHandle;
   /** Differs from container to container. */
   readonly turn: number;
@@ -35,9 +37,11 @@ export class Balancer implements Disposable {
   #heard = 0;
   /** The transaction that is being told of concerns our table. */
   #touched = false;
+  #isNew: boolean;
 
   constructor(options: BalancerOptions) {
     this.#options = options;
+    this.#isNew = options.isNew ?? false;
     this.#notices = new NetlinkNotifications({
       namespacePath: options.namespace,
       protocol: 'netfilter',
@@ -92,8 +96,10 @@ export class Balancer implements Disposable {
     if (steps.length === 0) return;
     // After a failure nobody knows what is there: the next call writes everything.
     this.#applied = undefined;
+    const requests = balancerRequests(steps, turn, this.#isNew);
+    this.#isNew = false;
     using netlink = Netlink.open(namespace, 'netfilter');
-    await netlink.transact(balancerRequests(steps, turn));
+    await netlink.transact(requests);
     this.#made++;
     this.#applied = balances;
     // Else datagrams of a running conversation would go on to the task that is gone.

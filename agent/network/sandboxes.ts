@@ -211,7 +211,7 @@ export class Sandboxes {
       await setLoopbackUp(path);
       await Promise.all(endpoints.map((endpoint) => attachEndpoint(this.#context, path, endpoint)));
       await setDefaultRoutes(record);
-      if (endpoints.length > 0) record = await this.#startNames(record);
+      if (endpoints.length > 0) record = await this.#startNames(record, { isNew: true });
       if (ports.length > 0) await firewall.ensure();
       return record;
     } catch (error) {
@@ -301,7 +301,7 @@ export class Sandboxes {
     return endpoints.filter((record) => gone.includes(record) || record.endpoint.networkName === gatewayNetworkName);
   }
 
-  async #startNames(record: SandboxRecord): Promise<SandboxRecord> {
+  async #startNames(record: SandboxRecord, { isNew = false } = {}): Promise<SandboxRecord> {
     const { containerId } = record.request;
     const nameServer = await this.#context.nameServers.start({
       containerId,
@@ -316,6 +316,7 @@ export class Sandboxes {
       containerId,
       new ContainerReconciler({
         namespace: record.path,
+        isNew,
         nameServer,
         turn: this.#turn++,
         ...(record.request.ownMaster === true ? {} : { onLoss: () => this.#repair(containerId) }),

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { closeSync, writeSync } from 'node:fs';
-import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { closeSync, mkdirSync, writeFileSync, writeSync } from 'node:fs';
+import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
-import { createPipe, spawnDetached, streamOf } from '../host/index.ts';
+import { createPipe, prepareCgroupMove, spawnDetached, streamOf } from '../host/index.ts';
 import type { ContainerConfig } from './config.ts';
 import type { Context } from './context.ts';
 import { specText } from './bundle.ts';
@@ -87,10 +87,12 @@ const runtimeLog = (directory: string): string => join(directory, 'runtime.log')
 /** Starts the process under a conmon of its own. The streams are connected before it runs, so that nothing is missed. */
 export async function runExec(context: Context, session: ExecSession): Promise<ProcessStreams> {
   session.claim();
+  prepareCgroupMove();
   const directory = execDirectory(context, session);
   try {
-    await mkdir(directory, { recursive: true, mode: 0o700 });
-    await writeFile(join(directory, 'process.json'), specText(processOf(context, session)));
+    // The run directory is in memory, where the thread pool would only add latency.
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    writeFileSync(join(directory, 'process.json'), specText(processOf(context, session)));
     const monitor = spawnExecMonitor(context, session, directory);
     const streams = await connectFirst(monitor, join(directory, 'attach'));
     monitor.go();

@@ -1,7 +1,7 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
-import { unmount } from '../host/index.ts';
+import { prepareCgroupMove, unmount } from '../host/index.ts';
 import type { LogTarget } from '../logs/types.ts';
 import type { PortBinding, Sandbox, SandboxRequest } from '../network/types.ts';
 import { ownFilesIn, removeSecretFiles, specText } from './bundle.ts';
@@ -76,6 +76,7 @@ async function setUpRun(
     context.images.prepareRoot(unit.id, unit.container.imageId),
     context.network.setUp(sandboxRequest(context, unit)),
   ]);
+  prepareCgroupMove();
   const mounts = await openMounts(context, unit);
   const environment = await gatherSpecContext(context, unit, { rootPath: root.path, sandbox, mounts });
   const { config } = unit.container;

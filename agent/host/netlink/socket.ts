@@ -1,4 +1,5 @@
-import { closeSync } from 'node:fs';
+import { close, closeSync } from 'node:fs';
+import { promisify } from 'node:util';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { KernelError, checked, lastErrno, libc } from '../libc.ts';
 import { inNamespace } from '../namespace.ts';
@@ -66,23 +67,32 @@ export interface KernelRequest {
 export type NetlinkProtocol = 'route' | 'netfilter';
 const protocols: Readonly<Record<NetlinkProtocol, number>> = { route: 0, netfilter: 12 };
 
+let closing = Promise.resolve();
+
+/** Closing a netfilter socket waits an RCU grace period for deleted rules to be freed. One thread does that for all sockets. */
+function closeInBackground(socket: number): void {
+  closing = closing.then(() => promisify(close)(socket));
+}
+
 /**
  * A netlink socket of one network namespace. It keeps that namespace alive until it is closed. Calls wait on threads of their
  * own: the kernel's routing lock can be held for long while namespaces are taken down, and the agent must go on meanwhile.
  */
 export class Netlink implements Disposable {
   readonly #socket: number;
+  readonly #protocol: NetlinkProtocol;
   #sequence = 1;
   #last: Promise<unknown> = Promise.resolve();
   #closed = false;
 
-  private constructor(socket: number) {
+  private constructor(socket: number, protocol: NetlinkProtocol) {
+    this.#protocol = protocol;
     this.#socket = socket;
   }
 
   /** Opens a socket in the namespace at the path, or in the agent's own. */
   static open(namespacePath?: string, protocol: NetlinkProtocol = 'route'): Netlink {
-    return new Netlink(openNetlinkSocket(namespacePath, protocol));
+    return new Netlink(openNetlinkSocket(namespacePath, protocol), protocol);
   }
 
   /** Sends all changes in order, without waiting for one before the next. The answer has one place per request, undefined for done. */
@@ -196,7 +206,7 @@ export class Netlink implements Disposable {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    void this.#last.then(() => closeSync(this.#socket));
+    void this.#last.then(() => (this.#protocol === 'netfilter' ? closeInBackground : closeSync)(this.#socket));
   }
 
   [Symbol.dispose](): void {
