@@ -124,7 +124,8 @@ export function firewallTables(family: Family, state: FirewallState): Table[] {
       chains: {
         'TS-ARRIVE': [...strayRules(family, state), ...arrivalRules(state)],
         'TS-RETURN': returnRules(family, state),
-        'TS-TUNNEL': [...tunnelRules(family, state), ...clampRules(family, state)],
+        'TS-TUNNEL': tunnelRules(state),
+        'TS-CLAMP': [...meshClampRules(family, state), ...clampRules(family, state)],
         ...memberChains(family, state.ingress),
       },
     },
@@ -298,21 +299,30 @@ function arrivalRules({ ingress }: FirewallState): string[] {
 function returnRules(family: Family, { ingress }: FirewallState): string[] {
   if (ingress === undefined) return [];
   const mask = hex(ingressMask);
-  const restore = `-m connmark ! --mark 0x0/${mask} -j CONNMARK --restore-mark --nfmask ${mask} --ctmask ${mask}`;
-  return [`-m conntrack --ctdir REPLY ${restore}`, ...(family === 'ipv6' ? [`-i ${ingress.device} ${restore}`] : [])];
+  const restore = `-j CONNMARK --restore-mark --nfmask ${mask} --ctmask ${mask}`;
+  // Every packet of the host comes here, and most fail this test.
+  const marked = `-m connmark ! --mark 0x0/${mask}`;
+  return [
+    `${marked} -m conntrack --ctdir REPLY ${restore}`,
+    ...(family === 'ipv6' ? [`-i ${ingress.device} ${marked} ${restore}`] : []),
+  ];
 }
 
-/**
- * Both ends must know that the tunnel between the nodes carries less: not every network lets the message "too big" through. The mark has
- * done its work: the tunnel's own packets inherit it, and would be led into the tunnel again.
- */
-function tunnelRules(family: Family, { ingress }: FirewallState): string[] {
+/** Every outgoing packet passes these. The mark is cleared because the VXLAN packet would inherit it and be routed into the tunnel again. */
+function tunnelRules({ ingress }: FirewallState): string[] {
+  const unmark = ingress === undefined ? [] : [`-o ${ingress.device} -j MARK --set-xmark 0x0/${hex(ingressMask)}`];
+  return [...unmark, `${synPackets} -j TS-CLAMP`];
+}
+
+const synPackets = '-p tcp --tcp-flags SYN,RST SYN';
+
+/** Both ends must learn the tunnel's smaller MTU, because some networks drop ICMP "packet too big". */
+function meshClampRules(family: Family, { ingress }: FirewallState): string[] {
   if (ingress === undefined) return [];
   return [
-    `-o ${ingress.device} -p tcp --tcp-flags SYN,RST SYN -j TCPMSS --clamp-mss-to-pmtu`,
+    `-o ${ingress.device} ${synPackets} -j TCPMSS --clamp-mss-to-pmtu`,
     // Leaves room to turn encryption on under open connections. TCPMSS never raises the value.
-    `-o ${ingress.device} -p tcp --tcp-flags SYN,RST SYN -j TCPMSS --set-mss ${ingress.encryptedMtu - (family === 'ipv4' ? 40 : 60)}`,
-    `-o ${ingress.device} -j MARK --set-xmark 0x0/${hex(ingressMask)}`,
+    `-o ${ingress.device} ${synPackets} -j TCPMSS --set-mss ${ingress.encryptedMtu - (family === 'ipv4' ? 40 : 60)}`,
   ];
 }
 
@@ -320,7 +330,7 @@ function tunnelRules(family: Family, { ingress }: FirewallState): string[] {
 function clampRules(family: Family, { bridges }: FirewallState): string[] {
   return bridges.flatMap(({ subnets, device }) =>
     ofFamily(family, subnets).map(
-      (subnet) => `-s ${subnet} ! -o ${device} -p tcp --tcp-flags SYN,RST SYN -j TCPMSS --clamp-mss-to-pmtu`,
+      (subnet) => `-s ${subnet} ! -o ${device} ${synPackets} -j TCPMSS --clamp-mss-to-pmtu`,
     ),
   );
 }
