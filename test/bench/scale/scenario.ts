@@ -19,6 +19,7 @@ export interface Size {
 export type Report = (measure: string, value: number) => void;
 
 const samples = 5;
+const latencyTimeoutMs = 20_000;
 const progressPeriodMs = 15_000;
 /** Longer than a leader takes to mark a silent node down and replace its tasks. */
 const failoverWatchMs = 10_000;
@@ -103,7 +104,7 @@ export class Scenario {
     const watch = { kinds: ['TASK' as const], serviceIds: services.map(({ id }) => id) };
     const scaling = await this.#median(async (replicas) => {
       await this.#setReplicas(services, () => replicas);
-      for await (const { object } of this.#cluster.control.watch(watch, { timeoutMs: 1000 * this.#size.timeout })) {
+      for await (const { object } of this.#cluster.control.watch(watch, { timeoutMs: latencyTimeoutMs })) {
         if (object?.task?.slot === replicas && object.task.status.state === 'RUNNING') return;
       }
     });
