@@ -1,4 +1,3 @@
-import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
 import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
 import { families } from './ip.ts';
 import type { Family } from './ip.ts';
@@ -29,6 +28,8 @@ export type BalancerStep =
       readonly balance: VirtualService;
       readonly cleared: readonly number[];
       readonly filled: readonly number[];
+      /** The `slotRange` has changed. */
+      readonly isResized: boolean;
     };
 
 const roundRobinBackendsMax = 64;
@@ -37,17 +38,22 @@ const roundRobinBackendsMax = 64;
 export const isLarge = ({ backends }: Pick<VirtualService, 'backends'>): boolean =>
   backends.length > roundRobinBackendsMax;
 
+/**
+ * A large service's rules draw from this many slots, and try again after an empty one. They rarely change, which matters because
+ * the kernel checks the whole map for a new rule.
+ */
+export const slotRange = ({ backends }: VirtualService): number => 2 ** Math.ceil(Math.log2(backends.length));
+
 export function virtualServices(
   networkId: string,
   service: NetworkService,
-  ready: readonly NetworkEndpoint[],
+  backendsOf: (family: Family) => string[],
 ): VirtualService[] {
   const key = `s_${service.id}_${networkId}`.replace(/[^A-Za-z0-9_]/g, '_');
   return families.flatMap((family) => {
     const address = service[family];
     if (address === '') return [];
-    const all = ready.map(family === 'ipv4' ? ({ ipv4 }) => ipv4 : ({ ipv6 }) => ipv6);
-    const backends = all.includes('') ? all.filter((each) => each !== '') : all;
+    const backends = backendsOf(family);
     return [{ key, family, address, backends: isLarge({ backends }) ? backends : backends.sort() }];
   });
 }
@@ -92,7 +98,8 @@ export function planBalancer(
       if (old === undefined) return [{ do: 'add', balance }];
       const { cleared, filled } = differingSlots(old.backends)(balance.backends);
       if (cleared.length + filled.length === 0) return [];
-      return [isLarge(balance) ? { do: 'patch', balance, cleared, filled } : { do: 'refill', balance }];
+      if (!isLarge(balance)) return [{ do: 'refill', balance }];
+      return [{ do: 'patch', balance, cleared, filled, isResized: slotRange(old) !== slotRange(balance) }];
     }),
   ];
 }

@@ -30,7 +30,7 @@ import {
   removeSlots,
 } from '../host/index.ts';
 import type { KernelRequest, ObservedBalance } from '../host/index.ts';
-import { isLarge } from './balancer-plan.ts';
+import { isLarge, slotRange } from './balancer-plan.ts';
 import type { VirtualService, BalancerStep } from './balancer-plan.ts';
 import { families } from './ip.ts';
 import type { Family } from './ip.ts';
@@ -82,9 +82,9 @@ export function balancerRequests(steps: readonly BalancerStep[], turn: number, i
         return [flushChain(chainOf(step.balance)), ...fill(step.balance, turn, mapId++)];
       case 'patch':
         return [
-          flushChain(chainOf(step.balance)),
           ...removeSlots(chainOf(step.balance), step.cleared),
           ...fillSlots(step.balance, step.filled),
+          ...(step.isResized ? [flushChain(chainOf(step.balance)), ...drawRules(step.balance)] : []),
         ];
       case 'remove':
         return removal(step.balance);
@@ -154,18 +154,25 @@ function addition(balance: VirtualService, turn: number, mapId: number): KernelR
 
 /** A large service's map has the name of its chain. */
 function fillSlots(balance: VirtualService, slots: readonly number[]): KernelRequest[] {
-  const { key, family, backends } = balance;
-  return [
-    ...addSlots(
-      chainOf(balance),
-      slots.map((slot) => [slot, addressBytes(backends[slot] ?? '')]),
-    ),
-    newRule(chainOf(balance), [...loadRandom(key, backends.length), redirect(family)]),
-  ];
+  return addSlots(
+    chainOf(balance),
+    slots.map((slot) => [slot, addressBytes(balance.backends[slot] ?? '')]),
+  );
+}
+
+const drawsMax = 8;
+
+/** The lower half of the slots is always filled, and takes the connections, under 0.4%, that every draw has missed. */
+function drawRules(balance: VirtualService): KernelRequest[] {
+  const range = slotRange(balance);
+  return [...Array.from({ length: drawsMax }, () => range), range / 2].map((count) =>
+    newRule(chainOf(balance), [...loadRandom(balance.key, count), redirect(balance.family)]),
+  );
 }
 
 function fill(balance: VirtualService, turn: number, mapId: number): KernelRequest[] {
-  if (isLarge(balance)) return [newSlotMap(chainOf(balance)), ...fillSlots(balance, [...balance.backends.keys()])];
+  if (isLarge(balance))
+    return [newSlotMap(chainOf(balance)), ...fillSlots(balance, [...balance.backends.keys()]), ...drawRules(balance)];
   const { family } = balance;
   const backends = balance.backends.map(addressBytes);
   const [only] = backends;

@@ -105,9 +105,18 @@ test('increments leave the kernel as a restarted agent programs it from scratch'
   await lab.serve((await peer.call('setUp', containerOf(server))).namespacePath, 80, 'server');
   for (const count of [20, 42, 40, 41]) await host.call('applyNodes', nodes.slice(0, count));
 
-  // Across the size at which a service changes its kind of map, in both directions.
+  // Across the sizes at which a service changes its kind of map and its range of slots, in both directions.
   let previous: number[] = [];
-  for (const numbers of [range(60, 10), range(70, 10), range(68, 15), range(5, 20), range(80, 10), range(81, 11)]) {
+  for (const numbers of [
+    range(60, 10),
+    range(70, 10),
+    range(68, 15),
+    range(5, 20),
+    range(80, 10),
+    range(129, 10),
+    range(128, 10),
+    range(81, 11),
+  ]) {
     const all = numbers.map((number) => endpointOf(number, { node: 3, service: 1 }));
     const endpoints = all.filter(({ id }) => !previous.includes(Number(id.slice(1))));
     const removedEndpointIds = previous.filter((number) => !numbers.includes(number)).map((number) => `e${number}`);
@@ -116,12 +125,18 @@ test('increments leave the kernel as a restarted agent programs it from scratch'
       (await readBalancer(box))[0]?.targets ?? [],
       all.map(({ ipv4 }) => ipv4),
     );
+    const { stdout } = await runOrThrow('nft', ['list', 'table', 'ip', 'tallship'], { networkNamespace: box });
+    const ranges = [...stdout.matchAll(/random mod (\d+)/g)].map(([, count]) => Number(count));
+    // Every backend can be drawn, and the last draw cannot miss.
+    if (all.length > 64) assert.ok((ranges[0] ?? 0) >= all.length && (ranges.at(-1) ?? Infinity) <= all.length, stdout);
     previous = numbers;
   }
   // A large service whose backends all have the server's address.
   const endpoints = range(70, 200).map((number) => ({ ...server, id: `copy${number}`, serviceId: 's3' }));
   await host.call('applyNetwork', overlay, stateOf({ incremental: true, endpoints, services: [serviceOf(3)] }));
   assert.equal(await eventually(() => ask(box, serviceOf(3).ipv4, 80)), `server ${client.ipv4}`);
+  // Nearly half of its slots are empty.
+  for (const _ of range(20)) assert.equal(await ask(box, serviceOf(3).ipv4, 80), `server ${client.ipv4}`);
   await host.call('applyNetwork', overlay, stateOf({ incremental: true, removedEndpointIds: ['e30'] }));
 
   const script = `iptables-save | grep '^-A'; ip6tables-save | grep '^-A'; ip rule; bridge fdb | grep dst

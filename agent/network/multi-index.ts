@@ -1,14 +1,16 @@
 /** PURE. Items by any number of keys each. A removal moves only one other item, so the rest keep their positions. */
-export class MultiIndex<T> {
-  readonly #items = new Map<string, T[]>();
+export class MultiIndex<T, Value = T> {
+  readonly #items = new Map<string, Value[]>();
   readonly #keysOf: (item: T) => readonly string[];
+  readonly #valueOf: (item: T) => Value;
 
-  /** Empty keys are left out. */
-  constructor(keysOf: (item: T) => readonly string[]) {
+  /** Empty keys are left out. `valueOf` says what is kept of an item, if not all of it. */
+  constructor(keysOf: (item: T) => readonly string[], valueOf: (item: T) => Value = (item) => item as T & Value) {
     this.#keysOf = keysOf;
+    this.#valueOf = valueOf;
   }
 
-  get(key: string): readonly T[] {
+  get(key: string): readonly Value[] {
     return this.#items.get(key) ?? [];
   }
 
@@ -21,17 +23,17 @@ export class MultiIndex<T> {
   }
 
   replace(before: T | undefined, after: T | undefined): void {
-    if (before !== undefined) for (const key of this.#keysOf(before)) this.#remove(key, before);
-    if (after !== undefined) for (const key of this.#keysOf(after)) this.#add(key, after);
+    if (before !== undefined) for (const key of this.#keysOf(before)) this.#remove(key, this.#valueOf(before));
+    if (after !== undefined) for (const key of this.#keysOf(after)) this.#add(key, this.#valueOf(after));
   }
 
-  #add(key: string, item: T): void {
+  #add(key: string, item: Value): void {
     const items = this.#items.get(key);
     if (items !== undefined) items.push(item);
     else if (key !== '') this.#items.set(key, [item]);
   }
 
-  #remove(key: string, item: T): void {
+  #remove(key: string, item: Value): void {
     const items = this.#items.get(key) ?? [];
     const last = items.pop();
     if (last !== undefined && last !== item) items[items.indexOf(item)] = last;

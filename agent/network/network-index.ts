@@ -13,6 +13,12 @@ const lowerCase = (names: readonly string[]): string[] => names.map((name) => na
 const rankOf = ({ ready, starting, nodeId, id }: NetworkEndpoint): string =>
   [ready, starting === true, nodeId !== '', id].join();
 
+const readyAddressIndex = (family: Family): MultiIndex<NetworkEndpoint, string> =>
+  new MultiIndex(
+    (endpoint) => (endpoint.ready && endpoint[family] !== '' ? [endpoint.serviceId] : []),
+    (endpoint) => endpoint[family],
+  );
+
 /** PURE. The endpoints and services of one cluster network, indexed so that a change touches only what it concerns. */
 export class NetworkIndex {
   readonly endpoints = new Map<string, NetworkEndpoint>();
@@ -27,6 +33,8 @@ export class NetworkIndex {
   readonly #starting = new MultiIndex<NetworkEndpoint>(({ starting, serviceId }) =>
     starting === true ? [serviceId] : [],
   );
+  /** Copying these is far cheaper than collecting them from a large service's endpoints. */
+  readonly #readyAddresses = { ipv4: readyAddressIndex('ipv4'), ipv6: readyAddressIndex('ipv6') };
   readonly #balances = new Map<string, VirtualService>();
   readonly #staleServiceIds = new Set<string>();
   readonly #networkId: string;
@@ -75,7 +83,10 @@ export class NetworkIndex {
   balances(): VirtualService[] {
     for (const id of this.#staleServiceIds) {
       const service = this.services.get(id);
-      const current = service === undefined ? [] : virtualServices(this.#networkId, service, this.backendsOf(id));
+      const current =
+        service === undefined
+          ? []
+          : virtualServices(this.#networkId, service, (family) => this.#backendAddresses(id, family));
       for (const family of families)
         store(
           this.#balances,
@@ -100,12 +111,18 @@ export class NetworkIndex {
     };
   }
 
+  #backendAddresses(serviceId: string, family: Family): string[] {
+    if (this.#ready.has(serviceId)) return this.#readyAddresses[family].get(serviceId).slice();
+    return this.#starting.get(serviceId).flatMap((endpoint) => endpoint[family] || []);
+  }
+
   #setEndpoint(id: string, after?: NetworkEndpoint): void {
     const before = this.endpoints.get(id);
     if (isEqual(before, after)) return;
     store(this.endpoints, id, after);
     for (const index of [this.byNode, this.byName, this.readyByAlias, this.#byAddress, this.#ready, this.#starting])
       index.replace(before, after);
+    for (const family of families) this.#readyAddresses[family].replace(before, after);
     for (const endpoint of [before, after]) if (endpoint !== undefined) this.#staleServiceIds.add(endpoint.serviceId);
   }
 

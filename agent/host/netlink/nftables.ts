@@ -194,7 +194,7 @@ export const deleteSet = ({ table, name }: NftSet): KernelRequest =>
     { type: 2, value: text(name) },
   ]);
 
-/** Loads a random one of a named map's `count` addresses. */
+/** Loads a random one of a named map's first `count` slots. The rule ends if that slot is empty. */
 export function loadRandom(map: string, count: number): NftExpression[] {
   return [
     expression('numgen', numbered([1, register], [2, count], [3, 1])),
@@ -349,7 +349,7 @@ export async function readBalances(netlink: Netlink, map: NftSet): Promise<Obser
   for (const { body } of rules) {
     const rule = decodeAttributes(body.subarray(4));
     const chain = readText(rule.get(2));
-    targetsOf.set(chain, readTargets(netlink, map.table, rule.get(4)));
+    if (!targetsOf.has(chain)) targetsOf.set(chain, readTargets(netlink, map.table, rule.get(4)));
   }
   return Promise.all(
     chains.map(async ({ key, data }) => {
