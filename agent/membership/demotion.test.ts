@@ -49,7 +49,7 @@ async function resume(
   t: TestContext,
   role: Role,
   managers: string[],
-): Promise<{ membership: Membership; clusters: () => string[] }> {
+): Promise<{ membership: Membership; clusters: () => string[]; directory: string }> {
   const directory = mkdtempSync(join(tmpdir(), 'ts-demotion-'));
   mkdirSync(join(directory, 'agent'));
   for (const clusterId of ['other', 'own']) {
@@ -73,7 +73,7 @@ async function resume(
     rmSync(directory, { recursive: true });
   });
   await membership.resume();
-  return { membership, clusters: () => readdirSync(join(directory, 'snapshots')).toSorted() };
+  return { membership, directory, clusters: () => readdirSync(join(directory, 'snapshots')).toSorted() };
 }
 
 const kept = ['other', 'own'];
@@ -93,6 +93,13 @@ test('a demotion deletes the snapshots once the node has left Raft, even if its 
 
 test('a node that crashed during its demotion deletes the snapshots when it starts', async (t) => {
   assert.deepEqual((await resume(t, 'worker', [])).clusters(), deleted);
+});
+
+test('a worker that leaves keeps the snapshots that were copied to it', async (t) => {
+  const { membership, directory, clusters } = await resume(t, 'worker', []);
+  mkdirSync(join(directory, 'snapshots/own'));
+  await membership.leave(false);
+  assert.deepEqual(clusters(), kept);
 });
 
 const forcedLeaves: Record<

@@ -303,8 +303,9 @@ export class Membership {
             : 'this node is a manager; demote it first (`tsctl node demote`), or use --force at the risk of losing quorum',
         );
       }
-      const isWorker = this.#identity?.role === 'worker';
-      if (isWorker || (await isDemotionConfirmed(otherManagers(this.#record), this.credentials())))
+      // Snapshots on a worker were copied there since its demotion, probably to be restored after this leave.
+      const isManager = this.#identity?.role === 'manager';
+      if (isManager && (await isDemotionConfirmed(otherManagers(this.#record), this.credentials())))
         await this.#removeSnapshots();
       await this.#forget();
     });
