@@ -12,7 +12,7 @@ import { repairCounts } from './repairs.ts';
 import { NameTables } from './name-source.ts';
 import { setLoopbackUp } from './attach.ts';
 import { withoutPrefixLength, gatewayNetworkName, providesGateway } from './records.ts';
-import type { EndpointRecord, SandboxRecord } from './records.ts';
+import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts';
 import { hostsText, mergeSettings, parseResolvConf, resolvConfText } from './resolver-files.ts';
 import type { ResolverSettings } from './resolver-files.ts';
 import { setSysctls } from './sysctl.ts';
@@ -34,6 +34,7 @@ export class Sandboxes {
   readonly #names: NameTables;
   readonly #reconcilers = new Map<string, ContainerReconciler>();
   #turn = 0;
+  #gatewayWithRules: NetworkRecord | undefined;
 
   constructor(context: Context) {
     this.#context = context;
@@ -253,12 +254,14 @@ export class Sandboxes {
 
   /** Must be done before endpoints are chosen, which may not wait for anything. */
   async #prepareGateway(attachments: readonly AttachmentRequest[]): Promise<void> {
-    const { networks, host } = this.#context;
+    const { networks, host, firewall } = this.#context;
     // Asked by name it may not be there yet: only the other networks can be looked up.
     const asked = attachments.some(({ network }) => network === gatewayNetworkName);
     if (!asked && !this.#needsGateway(attachments)) return;
-    await networks.ensureGateway();
-    await host.ensure();
+    const gateway = await networks.ensureGateway();
+    // Without its rules, a new gateway's traffic is dropped.
+    await Promise.all([host.ensure(), gateway === this.#gatewayWithRules ? undefined : firewall.ensure()]);
+    this.#gatewayWithRules = gateway;
   }
 
   #needsGateway(attachments: readonly AttachmentRequest[]): boolean {
