@@ -6,7 +6,7 @@ import type { Credentials } from '../proto/rpc/index.ts';
 import type { ManagerConfig } from './config.ts';
 import { openRaft, recoverRaft, type RaftNode, type RaftStart } from './raft/index.ts';
 import { restoreCluster, seedCluster } from './seed.ts';
-import { Store } from './store/index.ts';
+import { Store, type View } from './store/index.ts';
 import { createPacer } from './store/pacer.ts';
 
 export interface StateOptions {
@@ -55,6 +55,7 @@ export async function openState(options: StateOptions): Promise<State> {
     stateMachine: {
       apply: (entries) => store.apply(entries),
       capture: () => store.capture(),
+      slowdown: () => slowdownOf(store.view()),
       snapshotSettings: () => store.view().cluster()?.spec,
       // Raft has checked these bytes itself, and earlier versions of Tallship wrote no end.
       restore: (chunks) => store.restore(chunks, { mayLackEnd: true }),
@@ -67,6 +68,14 @@ export async function openState(options: StateOptions): Promise<State> {
   });
   opened.raft = raft;
   return { store, raft, metrics };
+}
+
+/**
+ * The managers of a large cluster pause for seconds, to collect garbage or to start a term. A needless election would make every agent
+ * reconnect, and that load causes the next.
+ */
+function slowdownOf(view: View): number {
+  return 1 + Math.floor(Math.max(view.count('NODE') / 400, view.count('TASK') / 20_000));
 }
 
 function startOf({ mode, join: peers = [] }: ManagerConfig, store: Store): RaftStart {

@@ -330,7 +330,7 @@ export class Member implements RaftNode {
   #tick(): void {
     if (this.#replica.isOnlyVoter(this.raftId)) this.#leadAlone();
     this.#watch.tick();
-    this.#core.tick();
+    this.#core.tick(this.#options.stateMachine.slowdown?.());
     this.#reads.tick();
     this.#membership.tick();
     this.#waits.tick();

@@ -120,7 +120,7 @@ async function openMember(options: RaftOptions, identity: RaftIdentity): Promise
       self,
       clock,
       metrics,
-      silenceMs: 2 * tuning.electionTicks * tuning.tickMs,
+      silenceMs: () => 2 * tuning.electionTicks * tuning.tickMs * (stateMachine.slowdown?.() ?? 1),
       admitsUnknown: (peerId, peerRaftId) =>
         (options.isManager?.(peerId) ?? true) || owner.member?.mayNeedLogOf(peerRaftId) === true,
       snapshotFile: () => disk.latest,

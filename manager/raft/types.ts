@@ -27,6 +27,8 @@ export interface StateMachine {
   capture(): AsyncIterable<Uint8Array>;
   /** Replaces the state with the output of any member's `capture`. Chunk boundaries may differ. `apply` is suspended meanwhile. */
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
+  /** How many times longer than usual a member may be silent, because a large state makes it pause. At least 1. */
+  slowdown?(): number;
   /** Snapshot settings that are part of the replicated state, as in `ClusterSpec`. 0 leaves a setting to the member's tuning. */
   snapshotSettings?():
     | Readonly<Record<'snapshotInterval' | 'keepOldSnapshots' | 'logEntriesForSlowFollowers', number>>

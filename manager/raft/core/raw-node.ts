@@ -98,10 +98,10 @@ export class RawNode implements RaftCore {
     return describeStatus(this.#raft);
   }
 
-  tick(): void {
+  tick(slowdown: number = 1): void {
     const raft = this.#raft;
     raft.ticks += 1;
-    raft.electionElapsed += 1;
+    raft.electionElapsed += 1 / slowdown;
     if (raft.role === 'leader') {
       this.#tickLeader();
     } else if (raft.promotable && raft.electionElapsed >= raft.electionTimeout) {

@@ -305,8 +305,8 @@ export type Status = {
 
 /** The face of the core. One caller, no re-entrance; no call throws for anything that came from outside. */
 export type RaftCore = {
-  /** One step of time. */
-  tick(): void;
+  /** One step of time. `slowdown` multiplies the election timeout, but not the heartbeat interval. Lease reads need it to be 1. */
+  tick(slowdown?: number): void;
   /** Takes a message that a peer sent. */
   step(message: Message): StepResult;
   /**

@@ -16,7 +16,7 @@ export interface LinkOptions {
   readonly log: Log;
   readonly bytesSent: Counter.Internal;
   /** Reconnect after this long without a message from the peer. */
-  readonly silenceMs: number;
+  readonly silenceMs: () => number;
   /** Called when queued messages are dropped. */
   readonly onLost: () => void;
   /** Called when the peer rejects this member. */
@@ -107,7 +107,7 @@ export class Link {
 
   #endIfDead(): void {
     const { clock, silenceMs } = this.#options;
-    const waitLimitMs = silenceMs * Math.min(1 + this.#failures, backoffMax);
+    const waitLimitMs = silenceMs() * Math.min(1 + this.#failures, backoffMax);
     if (this.#session !== undefined && clock.now() - this.#lastHeardMs > waitLimitMs) this.#session.abort();
   }
 

@@ -23,7 +23,7 @@ describe('the ways to other members', () => {
       clock: systemClock,
       log: createLog({ component: 'test', level: 'silent' }),
       metrics: createMetrics(new Registry(), () => undefined),
-      silenceMs: 1000,
+      silenceMs: () => 1000,
       snapshotFile: () => undefined,
       onLost: () => undefined,
       onRefused: () => undefined,

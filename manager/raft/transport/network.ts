@@ -19,7 +19,7 @@ export interface NetworkOptions extends Pick<
   readonly clock: RaftClock;
   readonly log: Log;
   readonly metrics: RaftMetrics;
-  readonly silenceMs: number;
+  readonly silenceMs: () => number;
   /** The file to send for a snapshot message. */
   readonly snapshotFile: () => SnapshotFile | undefined;
 }
