@@ -69,7 +69,12 @@ export class ClusterNode {
     const managers = () => options.membership().managerAddresses;
     this.#options = options;
     this.#member = member;
-    this.#bus = openBus({ name: `agent ${member.nodeId}`, credentials, log });
+    this.#bus = openBus({
+      name: `agent ${member.nodeId}`,
+      credentials,
+      spreadMs: () => this.#session.reconnectSpreadMs,
+      log,
+    });
     this.#networks = new NetworkSync({
       network,
       fetch: async (networkId) => {

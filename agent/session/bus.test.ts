@@ -7,7 +7,7 @@ import { TLSSocket } from 'node:tls';
 import { createLog } from '../../proto/base/index.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
 import type { Credentials } from '../../proto/rpc/index.ts';
-import { openBus } from './bus.ts';
+import { openBus, reconnectDelayMs } from './bus.ts';
 
 const log = createLog({ component: 'test', level: 'silent' });
 const root = await createRoot('c1', Date.now());
@@ -90,4 +90,15 @@ it('stops retrying when closed before the first connection', async () => {
   await sleep(1500);
   assert.equal(knocks, before);
   server.close();
+});
+
+it('backs off during an outage only in a large cluster, and within a bound', () => {
+  assert.deepEqual(
+    [0, 8000, 600_000].map((outageMs) => [reconnectDelayMs(outageMs, 0), reconnectDelayMs(outageMs, 20_000)]),
+    [
+      [500, 500],
+      [500, 8500],
+      [500, 60_500],
+    ],
+  );
 });

@@ -19,6 +19,8 @@ export interface Bus {
 export interface BusOptions {
   readonly name: string;
   readonly credentials: () => Credentials;
+  /** See `Session.reconnectSpreadMs`. */
+  readonly spreadMs?: () => number;
   readonly log: Log;
 }
 
@@ -26,16 +28,22 @@ const reconnectWaitMs = 500;
 /** After two unanswered pings the client reconnects, which is much quicker after a cut than TCP's retransmission backoff. */
 const pingPeriodMs = 7000;
 
+/** Grows with the outage in a large cluster, whose agents would otherwise keep the servers too busy to finish any handshake. */
+export function reconnectDelayMs(outageMs: number, spreadMs: number): number {
+  return reconnectWaitMs + Math.min(outageMs, 3 * spreadMs);
+}
+
 interface SubscriptionRequest {
   readonly subject: string;
   readonly listener: (data: Uint8Array) => void;
   live?: Subscription;
 }
 
-export function openBus({ name, credentials, log }: BusOptions): Bus {
+export function openBus({ name, credentials, spreadMs, log }: BusOptions): Bus {
   const requests = new Set<SubscriptionRequest>();
   let connection: NatsConnection | undefined;
   let isCutOff = false;
+  let lostAtMs = 0;
   let servers = '';
   let closed = false;
 
@@ -56,6 +64,7 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
       },
       servername: serverName,
     };
+    lostAtMs = performance.now();
     const opened = await connect({
       servers: [...addresses],
       name,
@@ -66,7 +75,7 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
       reconnectDelayHandler: () => {
         // Nothing else ends a client that waits for its first connection.
         if (!isWanted(wanted)) throw new AppError('cancelled', 'the bus connection was closed');
-        return reconnectWaitMs * (1 + 2 * Math.random());
+        return reconnectDelayMs(performance.now() - lostAtMs, spreadMs?.() ?? 0) * (1 + 2 * Math.random());
       },
       waitOnFirstConnect: true,
       ignoreClusterUpdates: true,
@@ -86,7 +95,10 @@ export function openBus({ name, credentials, log }: BusOptions): Bus {
   /** The client would keep in memory all that is published until it has a server again. */
   const watch = async (opened: NatsConnection): Promise<void> => {
     for await (const { type } of opened.status()) {
-      if (connection === opened && type === Events.Disconnect) isCutOff = true;
+      if (connection === opened && type === Events.Disconnect) {
+        isCutOff = true;
+        lostAtMs = performance.now();
+      }
       if (connection !== opened || type !== Events.Reconnect) continue;
       isCutOff = false;
       // The client gives up a subscription that a server denies, as those of older managers may.

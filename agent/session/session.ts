@@ -58,6 +58,11 @@ export class Session {
     return this.#stream !== undefined;
   }
 
+  /** The window over which this cluster's agents reconnect; 0 in a small cluster. */
+  get reconnectSpreadMs(): number {
+    return this.#reconnect.spreadMs;
+  }
+
   start(): void {
     this.#done = this.#run();
   }

@@ -42,7 +42,12 @@ export class SimulatedAgent {
       capabilities: ['vxlan', formatCapability],
       addresses: [address],
     };
-    this.#bus = openBus({ name: hostname, credentials: () => credentials, log });
+    this.#bus = openBus({
+      name: hostname,
+      credentials: () => credentials,
+      spreadMs: () => this.session.reconnectSpreadMs,
+      log,
+    });
     this.networks = new NetworkVersions(this.#bus, () => {
       this.session.acknowledge();
       this.#schedule();
