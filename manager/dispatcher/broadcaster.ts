@@ -10,8 +10,11 @@ interface Pace {
 
 const slicePauseMs = 16;
 const busyPauseMsMax = 150;
-/** The share of a turn taken by a message that has more pages behind it. Those are already encoded, and waiting merges nothing. */
-const continuationCost = 1 / 4;
+/**
+ * The share of a turn taken by a message that has more pages behind it. Waiting merges nothing there, so this only keeps
+ * bulk transfers to about 1 Gbit/s, which leaves room for Raft.
+ */
+const continuationCost = 1 / 2;
 const roundPace: Pace = { sliceSessionsMax: 16, busyFactor: 3 };
 /** Tasks wait for these messages, and the scheduler has already batched them. */
 const assignmentPace: Pace = { sliceSessionsMax: 32, busyFactor: 0 };
