@@ -1,16 +1,21 @@
 import { createServer } from 'node:net';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimulatedAgent, type AgentIdentity } from './agent.ts';
 
 /** The load generator: `generator.ts SOCKET MANAGER…`. A client sends a JSON list of agents to add, and gets a `LoadStatus`. */
 
 export type LoadStatus = Readonly<
-  Record<keyof SimulatedAgent['counts'] | 'connected' | 'behind' | 'version' | 'cpuMs', number>
+  Record<keyof SimulatedAgent['counts'] | 'connected' | 'behind' | 'version' | 'cpuMs' | 'stallMs', number>
 >;
 
 const joiningMax = 8;
 const [path = '', ...managers] = process.argv.slice(2);
 const agents: SimulatedAgent[] = [];
+
+/** All agents are silent while this process stalls. */
+const stalls = monitorEventLoopDelay({ resolution: 100 });
+stalls.enable();
 
 const turnDialsMax = 4;
 let turnDials = 0;
@@ -34,12 +39,16 @@ function status(): LoadStatus {
   const { user, system } = process.cpuUsage();
   return {
     connected: sum(({ session }) => session.connected),
-    behind: sum(({ networks }) => networks.versions.entries().some(([id, version]) => version !== newest.get(id))),
+    behind: sum(
+      ({ networks }) =>
+        networks.partial.size > 0 || networks.versions.entries().some(([id, version]) => version !== newest.get(id)),
+    ),
     version: Math.max(0, ...newest.values()),
     sessions: sum(({ counts }) => counts.sessions),
     assigned: sum(({ counts }) => counts.assigned),
     running: sum(({ counts }) => counts.running),
     stopped: sum(({ counts }) => counts.stopped),
+    stallMs: Math.round(stalls.max / 1e6),
     cpuMs: (user + system) / 1000,
   };
 }

@@ -12,6 +12,8 @@ import { nodesFeed } from '../../../proto/rpc/feed-page.ts';
 export class NetworkVersions {
   readonly versions = new Map<string, number>();
   readonly digests: Record<string, number> = {};
+  /** Feeds of which an update has begun to arrive. */
+  readonly partial = new Set<string>();
   readonly #bus: Bus;
   readonly #onChange: () => void;
   readonly #subscribed = new Set<string>();
@@ -34,7 +36,10 @@ export class NetworkVersions {
   #assign({ feeds, published, networks, removedNetworkIds, complete }: Assignments, client: DispatcherClient): void {
     if (complete) this.versions.clear();
     for (const id of removedNetworkIds) this.versions.delete(id);
-    for (const { feed, version, digest } of feeds.filter(({ partial }) => !partial)) {
+    for (const { feed, version, digest, partial } of feeds) {
+      this.partial.add(feed);
+      if (partial) continue;
+      this.partial.delete(feed);
       this.digests[feed] = digest;
       if (feed !== nodesFeed) this.#set(feed, version);
     }

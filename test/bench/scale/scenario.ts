@@ -43,7 +43,9 @@ export class Scenario {
     await this.#phase('join', () => this.#join(this.#size.agents));
     const nodes = await this.#cluster.nodes();
     await this.#scale(nodes);
-    this.#report('join and scale: sessions lost', (await this.#cluster.load()).sessions - this.#size.agents);
+    const { sessions, stallMs } = await this.#cluster.load();
+    this.#report('join and scale: sessions lost', sessions - this.#size.agents);
+    this.#report('join and scale: longest stall of the load generator, s', stallMs / 1000);
     const full = await this.#latencies('full');
     this.#report('full / empty: scale by one', full.scaling / empty.scaling);
     this.#report('full / empty: service ls', full.listing / empty.listing);
