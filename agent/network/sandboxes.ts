@@ -33,6 +33,7 @@ export class Sandboxes {
   readonly #lock = new KeyedLock();
   readonly #names: NameTables;
   readonly #reconcilers = new Map<string, ContainerReconciler>();
+  readonly #settingUp = new Set<string>();
   #turn = 0;
   #gatewayWithRules: NetworkRecord | undefined;
 
@@ -168,7 +169,9 @@ export class Sandboxes {
     const owner = [...this.#context.model.sandboxes.values()].find(({ endpoints }) =>
       endpoints.some((record) => record.port === port),
     );
-    if (owner !== undefined) await this.#repair(owner.request.containerId);
+    // Every comparison misses the ports of all containers that are still being set up.
+    if (owner !== undefined && !this.#settingUp.has(owner.request.containerId))
+      await this.#repair(owner.request.containerId);
   }
 
   /** Resolves when the changes that are under way have ended. */
@@ -202,6 +205,7 @@ export class Sandboxes {
     const ports = hostPorts.take(request.containerId, request.ports);
     let record: SandboxRecord = { request, path, endpoints, ports };
     model.placeSandbox(record);
+    this.#settingUp.add(request.containerId);
     try {
       if (ports.length > 0) this.#requireGateway(record);
       this.#leadPorts(record);
@@ -218,6 +222,8 @@ export class Sandboxes {
     } catch (error) {
       await this.#tearDownNow(record);
       throw toAppError(error);
+    } finally {
+      this.#settingUp.delete(request.containerId);
     }
   }
 
