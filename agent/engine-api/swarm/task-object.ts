@@ -23,6 +23,9 @@ export function desiredStateOf(task: Task): string {
   return showTaskState(isFinal(task.status.state) && isDesired(task) ? 'SHUTDOWN' : task.desiredState);
 }
 
+/** What the tasks of one response share: specs by service and version, and networks by ID. Mapping them is most of the work. */
+export type ShownParts = Map<string, unknown>;
+
 /** PURE: a task as Docker shows it. `endpoints` are those of all tasks that are shown. */
 export function showTask(
   task: Task,
@@ -30,7 +33,9 @@ export function showTask(
   endpoints: ReadonlyMap<string, Endpoint>,
   service: Service | undefined,
   nodeAddress: string | undefined,
+  parts: ShownParts = new Map(),
 ): object {
+  const once = (key: string, show: () => unknown): unknown => parts.get(key) ?? parts.set(key, show()).get(key);
   const ofJob = service !== undefined && isJob(service.spec.mode);
   const attachments = task.endpointIds.flatMap((id) => {
     const endpoint = endpoints.get(id);
@@ -38,7 +43,10 @@ export function showTask(
     if (endpoint === undefined || network === undefined) return [];
     const addresses = [endpoint.ipv4, endpoint.ipv6].filter((address) => address !== '');
     return [
-      { Network: showNetworkObject(network), Addresses: addresses.map((address) => withPrefix(address, network)) },
+      {
+        Network: once(network.id, () => showNetworkObject(network)),
+        Addresses: addresses.map((address) => withPrefix(address, network)),
+      },
     ];
   });
   const ingress = isFinal(task.status.state) ? [] : ingressAddresses(service, nodeAddress);
@@ -46,7 +54,7 @@ export function showTask(
   return {
     ...showMeta(task),
     Labels: task.labels,
-    Spec: taskSpec.write(task.spec, { nameOf }),
+    Spec: once(`${task.serviceId} ${task.specVersion}`, () => taskSpec.write(task.spec, { nameOf })),
     ...genericResources.write(task.genericResources, {}),
     ServiceID: task.serviceId,
     // Docker's command line counts the slots of jobs from 0.

@@ -9,7 +9,7 @@ import type { Handler } from '../server.ts';
 import type { Cluster } from './cluster.ts';
 import { sendLogs } from './logs.ts';
 import { contextOf } from './context.ts';
-import { desiredStateOf, showTask } from './task-object.ts';
+import { desiredStateOf, showTask, type ShownParts } from './task-object.ts';
 
 /** Longer lists are streamed, because all tasks together can exceed the maximum length of a string. */
 const batchTasksMax = 1000;
@@ -104,7 +104,15 @@ async function show(cluster: Cluster, tasks: readonly Task[]): Promise<object[]>
   const owners = new Map(services.map((service) => [service.id, service]));
   const addresses = new Map(nodes.map(({ id, status }) => [id, status.address]));
   const hosts = nodesByAnyId(nodes);
+  const parts: ShownParts = new Map();
   return tasks.map((task) =>
-    showTask(withCurrentNode(task, hosts), context, byId, owners.get(task.serviceId), addresses.get(task.nodeId)),
+    showTask(
+      withCurrentNode(task, hosts),
+      context,
+      byId,
+      owners.get(task.serviceId),
+      addresses.get(task.nodeId),
+      parts,
+    ),
   );
 }
