@@ -127,7 +127,7 @@ test('a node that reports every 15 seconds stays on the map and in the charts be
   assert.equal(usageOf([slow], 'web', 100_000).at(-1)?.atMs, 100_000);
 });
 
-test('a reply to the ping that stands in for UDP does not show the port as healthy', () => {
+test('a reply to the ping sent for a UDP edge does not show the port as healthy', () => {
   const flows = [{ destination: { address: '192.0.2.53' }, protocol: 'udp', port: 53, refused: 1 }];
   const request = describeTraffic([report('a', 0, { flows })], objectsWith()).flows[0]?.trace;
   const way = pathTo({ hosts: [], services: {} }, hostEndpoint('a'), '192.0.2.53');
