@@ -1,6 +1,6 @@
-import { Readable } from 'node:stream';
-import type { ReadableStream } from 'node:stream/web';
+import type { Readable } from 'node:stream';
 import { AppError } from '../../proto/rpc/error.ts';
+import { Transport } from './transport.ts';
 
 export interface Download {
   readonly body: Readable;
@@ -8,22 +8,33 @@ export interface Download {
   readonly modifiedMs: number | undefined;
 }
 
+/** A server may have to generate an archive first. */
+const silenceMs = 300_000;
+
 /** Fetches a file by HTTP. Throws `unavailable` with the address and the reason. */
 export async function download(url: string, signal?: AbortSignal): Promise<Download> {
-  const response = await fetch(url, signal === undefined ? {} : { signal }).catch((error: unknown) => {
+  const transport = new Transport({}, true);
+  try {
+    const { status, headers, body } = await transport.send({
+      method: 'GET',
+      url: new URL(url),
+      headers: { accept: '*/*' },
+      signal,
+      silenceMs,
+    });
+    if (status < 200 || status > 299) throw new Error(`HTTP ${status}`);
+    body.once('close', () => transport.close());
+    const modified = Date.parse(headers['last-modified'] ?? '');
+    return { body, modifiedMs: Number.isNaN(modified) ? undefined : modified };
+  } catch (error) {
+    transport.close();
     signal?.throwIfAborted();
     throw new AppError('unavailable', `cannot fetch ${url}: ${reasonOf(error)}`, error);
-  });
-  if (!response.ok || response.body === null)
-    throw new AppError('unavailable', `cannot fetch ${url}: HTTP ${response.status}`);
-  const modified = Date.parse(response.headers.get('last-modified') ?? '');
-  return {
-    body: Readable.fromWeb(response.body as ReadableStream),
-    modifiedMs: Number.isNaN(modified) ? undefined : modified,
-  };
+  }
 }
 
+/** A host with several addresses fails with one error for each. */
 function reasonOf(error: unknown): string {
-  const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-  return cause instanceof Error ? cause.message : String(cause);
+  if (error instanceof AggregateError) return error.errors.map(reasonOf).join('; ');
+  return error instanceof Error ? error.message : String(error);
 }

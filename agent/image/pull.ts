@@ -9,7 +9,7 @@ import { accessTo } from './registry/access.ts';
 import { RegistryClient } from './registry/client.ts';
 import type { RegistryAccess, RemoteManifest } from './registry/client.ts';
 import { withRetry } from './registry/retry.ts';
-import { readBody } from './registry/transport.ts';
+import { readBody } from '../host/index.ts';
 import { ensureLayer } from './store/ensure-layer.ts';
 import type { LayerRecord } from './store/layers.ts';
 import { withErrorContext } from './store/context.ts';

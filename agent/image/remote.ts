@@ -5,7 +5,7 @@ import { defaultRegistryOf, defaultTag, locate, normalize, parseReference } from
 import { accessTo } from './registry/access.ts';
 import { RegistryClient } from './registry/client.ts';
 import { withRetry } from './registry/retry.ts';
-import { readBody } from './registry/transport.ts';
+import { readBody } from '../host/index.ts';
 import { withErrorContext } from './store/context.ts';
 import type { Platform, RegistryAuth, RegistrySettings, RemoteImage, TransferOptions } from './types.ts';
 

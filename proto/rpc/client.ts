@@ -156,8 +156,8 @@ function createClient(options: ConnectOptions): grpc.Client {
     'grpc.initial_reconnect_backoff_ms': 100,
     'grpc.max_reconnect_backoff_ms': 2000,
     'grpc.use_local_subchannel_pool': 1,
-    // grpc-js would send even a Unix socket's traffic to the proxy in `https_proxy`.
-    ...(options.address.startsWith('unix:') ? { 'grpc.enable_http_proxy': 0 } : {}),
+    // Cluster traffic never goes through a proxy, but grpc-js would use the one in `https_proxy`.
+    'grpc.enable_http_proxy': 0,
   });
 }
 

@@ -4,8 +4,8 @@ import type { RegistryAuth } from '../types.ts';
 import { parseChallenge } from './challenge.ts';
 import type { Challenge } from './challenge.ts';
 import { isTransientStatus, TransientError } from './retry.ts';
-import { readBody } from './transport.ts';
-import type { Transport } from './transport.ts';
+import { readBody } from '../../host/index.ts';
+import type { Transport } from '../../host/index.ts';
 
 const answerBytesMax = 1 << 20;
 

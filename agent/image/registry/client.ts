@@ -5,8 +5,8 @@ import type { RegistryAuth, RegistrySetting } from '../types.ts';
 import { Endpoint } from './endpoint.ts';
 import type { EndpointRequest } from './endpoint.ts';
 import { isTransient, isTransientStatus, TransientError } from './retry.ts';
-import { readBody } from './transport.ts';
-import type { HttpResponse } from './transport.ts';
+import { readBody } from '../../host/index.ts';
+import type { HttpResponse } from '../../host/index.ts';
 
 /** Connection settings for a registry. Plain data, so that they can be passed to a worker thread. */
 export interface RegistryAccess {

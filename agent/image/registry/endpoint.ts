@@ -1,8 +1,8 @@
 import type { Readable } from 'node:stream';
 import type { RegistryAuth, RegistrySetting } from '../types.ts';
 import { Authenticator } from './authenticator.ts';
-import { Transport } from './transport.ts';
-import type { HttpResponse } from './transport.ts';
+import { Transport } from '../../host/index.ts';
+import type { HttpResponse } from '../../host/index.ts';
 
 export interface EndpointRequest {
   readonly method: string;

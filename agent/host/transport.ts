@@ -1,9 +1,8 @@
-import type { IncomingHttpHeaders, IncomingMessage, RequestOptions } from 'node:http';
-import type { Agent as HttpsAgent } from 'node:https';
+import type { Agent, IncomingHttpHeaders, IncomingMessage, RequestOptions } from 'node:http';
 import type { Readable } from 'node:stream';
 import type { SecureContext } from 'node:tls';
-import { AppError } from '../../../proto/rpc/error.ts';
-import type { RegistrySetting } from '../types.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { proxyFor } from './proxy.ts';
 
 /*
  * Not imported: an import of `node:http` touches all that it exports, and so loads Node's whole fetch and WebSocket. In a helper
@@ -15,9 +14,16 @@ const http = process.getBuiltinModule('node:http');
 const connectMsMax = 10_000;
 /** A peer that sends nothing for this long is taken for dead. */
 const silenceMsMax = 30_000;
-const redirectsMax = 5;
+const redirectsMax = 10;
 /** Connections per host: enough to fill a link from several layers at once. */
 const connectionsMax = 8;
+
+/** PEM texts. */
+interface Certificates {
+  readonly caCertificates?: string | undefined;
+  readonly clientCertificate?: string | undefined;
+  readonly clientKey?: string | undefined;
+}
 
 export interface HttpRequest {
   readonly method: string;
@@ -25,6 +31,8 @@ export interface HttpRequest {
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | Readable;
   readonly signal?: AbortSignal | undefined;
+  /** How long the server may send nothing. */
+  readonly silenceMs?: number;
 }
 
 export interface HttpResponse {
@@ -36,14 +44,14 @@ export interface HttpResponse {
   readonly url: URL;
 }
 
-/** HTTP(S) with kept connections and one registry's certificates. Proxies are taken from the environment, as usual. */
+/** HTTP(S) to servers outside the cluster, with kept connections, one set of certificates and the environment's proxies. */
 export class Transport {
-  readonly #http = new http.Agent({ keepAlive: true, maxSockets: connectionsMax, proxyEnv: process.env });
-  #https: HttpsAgent | undefined;
-  readonly #setting: RegistrySetting;
+  /** By protocol and proxy. */
+  readonly #agents = new Map<string, Agent>();
+  readonly #setting: Certificates;
   readonly #verify: boolean;
 
-  constructor(setting: RegistrySetting, verify: boolean) {
+  constructor(setting: Certificates, verify: boolean) {
     this.#setting = setting;
     this.#verify = verify;
   }
@@ -66,27 +74,25 @@ export class Transport {
   }
 
   close(): void {
-    this.#http.destroy();
-    this.#https?.destroy();
+    for (const agent of this.#agents.values()) agent.destroy();
   }
 
-  #sendOnce({ method, url, headers, body, signal }: HttpRequest): Promise<IncomingMessage> {
-    const secure = url.protocol === 'https:' ? this.#secureAgent() : undefined;
+  #sendOnce({ method, url, headers, body, signal, silenceMs = silenceMsMax }: HttpRequest): Promise<IncomingMessage> {
+    const proxy = proxyFor(url, process.env);
+    const agent = this.#agentFor(url.protocol, proxy);
     return new Promise((resolve, reject) => {
       const options: RequestOptions = {
         method,
+        agent,
         headers: { 'user-agent': 'tallship', ...headers },
         signal,
         timeout: connectMsMax,
       };
-      const request =
-        secure === undefined
-          ? http.request(url, { ...options, agent: this.#http })
-          : process.getBuiltinModule('node:https').request(url, { ...options, agent: secure });
+      const request = (url.protocol === 'https:' ? process.getBuiltinModule('node:https') : http).request(url, options);
       request.on('response', resolve);
-      request.on('error', reject);
+      request.on('error', (error) => reject(proxy === undefined ? error : namingProxy(error, proxy)));
       // It counts from the connection on: until then the limit above holds.
-      request.setTimeout(silenceMsMax, () => {
+      request.setTimeout(silenceMs, () => {
         const text = `${url.host} did not respond in time`;
         request.destroy(request.socket?.connecting === true ? new AppError('timeout', text) : new Error(text));
       });
@@ -99,24 +105,42 @@ export class Transport {
   }
 
   /** Created on first use, because loading TLS is slow. */
-  #secureAgent(): HttpsAgent {
-    const { Agent } = process.getBuiltinModule('node:https');
-    this.#https ??= new Agent({
+  #agentFor(protocol: string, proxy: URL | undefined): Agent {
+    const key = `${protocol} ${proxy?.href}`;
+    const options = {
       keepAlive: true,
       maxSockets: connectionsMax,
-      proxyEnv: process.env,
-      rejectUnauthorized: this.#verify,
-      secureContext: secureContextOf(this.#setting),
-    });
-    return this.#https;
+      proxyEnv: proxy && { HTTP_PROXY: proxy.href, HTTPS_PROXY: proxy.href },
+    };
+    const agent =
+      this.#agents.get(key) ??
+      (protocol === 'https:'
+        ? new (process.getBuiltinModule('node:https').Agent)({
+            ...options,
+            rejectUnauthorized: this.#verify,
+            secureContext: secureContextOf(this.#setting),
+          })
+        : new http.Agent(options));
+    this.#agents.set(key, agent);
+    return agent;
   }
+}
+
+/** Says that a proxy was involved, and removes its password, which Node puts into messages. */
+function namingProxy(error: Error, proxy: URL): Error {
+  if (error.name === 'AbortError') return error;
+  const hide = (text: string): string => text.replaceAll(proxy.href, proxy.origin);
+  return Object.assign(error, {
+    message: `${hide(error.message)} (through the proxy ${proxy.host})`,
+    stack: hide(error.stack ?? ''),
+  });
 }
 
 /** Parsing the trust store blocks the thread, so each configured set of certificates is parsed once. */
 const secureContexts = new Map<string, SecureContext>();
 
 /** Trusts Node's built-in CAs, the host's trust store and the registry's own CA. */
-function secureContextOf({ caCertificates, clientCertificate: cert, clientKey: key }: RegistrySetting): SecureContext {
+function secureContextOf({ caCertificates, clientCertificate: cert, clientKey: key }: Certificates): SecureContext {
   const id = JSON.stringify([caCertificates, cert, key]);
   const known = secureContexts.get(id);
   if (known !== undefined) return known;
