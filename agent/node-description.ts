@@ -3,6 +3,7 @@ import { formatCapability } from '../proto/model/format.ts';
 import type { NodeDescriptionInput } from '../proto/gen/tallship/v1/NodeDescription.ts';
 import { version } from '../proto/base/version.ts';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
+import { cgroupV2Capability } from '../proto/model/cgroup-limits.ts';
 import { contentCapability } from '../proto/model/content.ts';
 import { wireguardCapability } from '../proto/model/encryption.ts';
 import { fenceCapability } from '../proto/model/outage.ts';
@@ -23,6 +24,7 @@ export function describeNode(
   { addresses, networks }: Readonly<Record<'addresses' | 'networks', readonly string[]>>,
 ): NodeDescriptionInput {
   const facts = hostFacts();
+  const cgroupCapabilities = facts.cgroupMode === 'v2' ? [cgroupV2Capability] : [];
   return {
     hostname: hostname(),
     platform: { os: 'linux', architecture: architectures[arch()] ?? arch() },
@@ -35,7 +37,9 @@ export function describeNode(
     kernel: facts.kernelRelease,
     labels,
     capabilities:
-      capabilities.length === 0 ? [] : [...capabilities, formatCapability, contentCapability, fenceCapability],
+      capabilities.length === 0
+        ? []
+        : [...capabilities, formatCapability, contentCapability, fenceCapability, ...cgroupCapabilities],
     addresses: [...addresses],
     networks: [...networks],
   };

@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { withoutV1Limits } from '../../proto/model/cgroup-limits.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { runOrThrow } from '../host/index.ts';
 import type { HostFacts } from '../host/index.ts';
@@ -14,7 +15,11 @@ import { cgroupPathOf } from './spec-context.ts';
 import type { Unit } from './unit.ts';
 
 /** What this kernel can do of the limits asked for. As in Docker, weights are no promise: without them a container runs all the same. */
-export function possibleLimits(limits: Limits, { hasBlockWeights }: Pick<HostFacts, 'hasBlockWeights'>): Limits {
+export function possibleLimits(
+  requested: Limits,
+  { hasBlockWeights, cgroupMode }: Pick<HostFacts, 'hasBlockWeights' | 'cgroupMode'>,
+): Limits {
+  const limits: Limits = cgroupMode === 'v2' ? withoutV1Limits(requested) : requested;
   if (hasBlockWeights) return limits;
   const { blkioWeight: _, blkioWeightDevices: __, ...possible } = limits;
   return possible;

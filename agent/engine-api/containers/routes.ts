@@ -1,3 +1,4 @@
+import { v1LimitWarnings } from '../../../proto/model/cgroup-limits.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Container, Limits, StopOptions } from '../../runtime/index.ts';
 import { defined, isEmpty } from '../defined.ts';
@@ -118,12 +119,16 @@ async function create(context: ApiContext, exchange: Exchange): Promise<void> {
   const container = await context.runtime.create(withLinkedContainers(context, config));
   const lost = config.network?.mode === 'host' && !isEmpty(config.network.ports);
   const warnings = lost ? ['Published ports are discarded when using host network mode'] : [];
-  exchange.send(201, { Id: container.id, Warnings: [...warnings, ...weightWarnings(config.limits, container)] });
+  exchange.send(201, {
+    Id: container.id,
+    Warnings: [...warnings, ...limitWarnings(context, config.limits, container)],
+  });
 }
 
-function weightWarnings({ blkioWeight = 0 }: Limits = {}, { config }: Container): string[] {
-  if (blkioWeight === 0 || config.limits?.blkioWeight !== undefined) return [];
-  return ['Your kernel does not support Block I/O weight or the cgroup is not mounted. Weight discarded.'];
+function limitWarnings({ host }: ApiContext, limits: Limits | undefined, { config }: Container): string[] {
+  const warnings = host.cgroupVersion === '2' ? v1LimitWarnings(limits ?? {}) : [];
+  if (!limits?.blkioWeight || config.limits?.blkioWeight !== undefined) return warnings;
+  return [...warnings, 'Your kernel does not support Block I/O weight or the cgroup is not mounted. Weight discarded.'];
 }
 
 function checkRuntime({ host }: ApiContext, name: string): void {
@@ -188,7 +193,7 @@ async function update(context: ApiContext, exchange: Exchange): Promise<void> {
   if (restart !== undefined) checkRestartPolicy(restart);
   const change = defined({ restart, limits: isEmpty(limits) ? undefined : limits });
   await context.runtime.update(id, change);
-  const warnings = weightWarnings(limits, context.runtime.get(id));
+  const warnings = limitWarnings(context, limits, context.runtime.get(id));
   exchange.send(200, { Warnings: warnings.length === 0 ? null : warnings });
 }
 

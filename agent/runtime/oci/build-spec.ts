@@ -1,3 +1,4 @@
+import { withoutV1Limits } from '../../../proto/model/cgroup-limits.ts';
 import type { ContainerConfig, Limits, Namespaces } from '../config.ts';
 import { capabilityNames, capabilitySets } from './capabilities.ts';
 import { anyDevice, deviceRules, kernelMounts, maskedPaths, readonlyPaths } from './defaults.ts';
@@ -57,7 +58,11 @@ export function buildSpec(config: ContainerConfig, host: SpecContext): OciSpec {
       devices: host.devices,
       cgroupsPath: host.cgroupsPath,
       resources: {
-        ...toResources(config.limits ?? {}, host.deviceNumbers),
+        // The container may have been created before the host changed to cgroup v2.
+        ...toResources(
+          host.cgroupVersion === 2 ? withoutV1Limits(config.limits ?? {}) : (config.limits ?? {}),
+          host.deviceNumbers,
+        ),
         devices: privileged ? anyDevice : [...deviceRules, ...host.deviceRules],
       },
       rootfsPropagation: rootPropagation(host.mounts),

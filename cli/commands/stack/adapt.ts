@@ -1,3 +1,4 @@
+import { cgroupV2Capability, v1LimitWarnings } from '../../../proto/model/cgroup-limits.ts';
 import type { Control } from '../../client/control.ts';
 import type { StackSpecs } from '../../compose/diff.ts';
 import type { Project } from '../../compose/project.ts';
@@ -10,6 +11,7 @@ import { loadStack } from './changes.ts';
 export async function adaptToCluster(io: Io, control: Control, project: Project, specs: StackSpecs): Promise<void> {
   const stored = await loadStack(control, project.name);
   for (const warning of adaptNetworks(specs, stored)) note(io, `warning: ${warning}`);
+  await warnOfV1Limits(io, control, specs);
   // Like `docker compose up`, a deploy retries what has failed and will not be restarted, such as a migration.
   const serviceIds = stored.services
     .filter(({ spec }) => spec.task.restart.condition === 'RESTART_NONE' || spec.task.restart.maxAttempts > 0)
@@ -19,4 +21,15 @@ export async function adaptToCluster(io: Io, control: Control, project: Project,
     hasStoppedByFailure(own),
   );
   forceRestarts(project, specs, stored, new Set(failed.map(([name]) => name)));
+}
+
+async function warnOfV1Limits(io: Io, control: Control, { services }: StackSpecs): Promise<void> {
+  const warnings = services.flatMap(({ name, task }) =>
+    v1LimitWarnings(task.container.cgroupLimits ?? {}).map((warning) => `service ${name}: ${warning}`),
+  );
+  if (warnings.length === 0) return;
+  const nodes = await control.list('NODE');
+  const count = nodes.filter(({ description }) => description.capabilities.includes(cgroupV2Capability)).length;
+  if (count === 0) return;
+  for (const warning of warnings) note(io, `warning: ${warning} on ${count} of ${nodes.length} nodes`);
 }
