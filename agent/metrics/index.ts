@@ -12,7 +12,7 @@ import type { Runtime } from '../runtime/index.ts';
 import { parseListenAddress } from './address.ts';
 import { addContainers } from './containers.ts';
 import { addCertificates, addDisks } from './host.ts';
-import { addLookups, addPaths } from './network.ts';
+import { addKernelTables, addLookups, addPaths } from './network.ts';
 import { MetricsServer } from './server.ts';
 
 export interface MetricsSources {
@@ -53,6 +53,7 @@ async function collect(sources: MetricsSources, oomKills: number): Promise<strin
   addAgent(scrape, sources);
   addCertificates(scrape, membership.member && membership.credentials());
   addPaths(scrape, network.pathHealth(), network.model.nodes);
+  addKernelTables(scrape);
   addLookups(scrape, lookups.totals);
   scrape.counts('network_repairs_total', 'External changes that were undone', 'kind', Object.entries(repairCounts));
   scrape.value('oom_kills_total', 'Containers that exited after running out of memory', oomKills);

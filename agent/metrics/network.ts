@@ -1,5 +1,7 @@
+import { existsSync, readFileSync } from 'node:fs';
 import type { Scrape } from '../../proto/base/scrape.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
+import { readKernelTables } from '../../proto/model/kernel-tables.ts';
 import type { PathHealth } from '../../proto/model/path-health.ts';
 
 /** Exported from the start, because `rate()` misses the first value of a new series. */
@@ -31,4 +33,13 @@ export function addPaths(
 export function addLookups(scrape: Scrape, totals: ReadonlyMap<string, number>): void {
   const counts = new Map([...usualCodes.map((code) => [code, 0] as const), ...totals]);
   scrape.counts('dns_responses_total', "Responses of the containers' DNS server", 'code', counts);
+}
+
+export function addKernelTables(scrape: Scrape): void {
+  const tables = readKernelTables((path) => (existsSync(path) ? readFileSync(path, 'utf8') : ''));
+  scrape.table(tables, ({ name }) => ({ table: name }), {
+    kernel_table_entries: ['Entries in a neighbour or conntrack table', ({ entries }) => entries],
+    kernel_table_limit: ['Entries at which the table is full', ({ limit }) => limit],
+    kernel_table_overflows_total: ['Entries refused or evicted for lack of room', ({ overflows }) => overflows],
+  });
 }

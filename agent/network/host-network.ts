@@ -35,7 +35,7 @@ import { withoutPrefixLength, gatewayNetworkName, isBridge } from './records.ts'
 import type { EndpointRecord, NetworkRecord } from './records.ts';
 import type { ResolverSettings } from './resolver-files.ts';
 import { Sandboxes } from './sandboxes.ts';
-import { bridgeCallsIptables, tuneGatewayBridge } from './sysctl.ts';
+import { bridgeCallsIptables, raiseNeighbourLimits, tuneGatewayBridge } from './sysctl.ts';
 import { Underlay } from './underlay.ts';
 import { watchUplinks } from './uplinks.ts';
 import type { Uplinks } from './uplinks.ts';
@@ -147,6 +147,7 @@ export class HostNetwork implements ContainerNetwork {
 
   async #start(): Promise<void> {
     const { networks, firewall, model, report } = this.#context;
+    this.#raiseNeighbourLimits();
     await this.#pinBridgeMacs();
     await networks.ensurePredefined();
     await this.#underlay.refresh();
@@ -490,6 +491,14 @@ export class HostNetwork implements ContainerNetwork {
     await this.#forwarding
       .enable(() => this.#context.firewall.ensure())
       .catch((error: unknown) => this.#log.warn({ error }, 'failed to enable IP forwarding'));
+  }
+
+  #raiseNeighbourLimits(): void {
+    try {
+      raiseNeighbourLimits();
+    } catch (error) {
+      this.#log.warn({ error }, "failed to raise the neighbour table's limits; many containers may lose packets");
+    }
   }
 
   #tuneHost(): void {

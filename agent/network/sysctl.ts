@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { AppError } from '../../proto/rpc/error.ts';
 import { inNamespace } from '../host/index.ts';
+import { families } from './ip.ts';
 import type { Family } from './ip.ts';
 
 /** /proc/sys/net shows the settings of whichever network namespace the reader is in. */
@@ -27,6 +28,21 @@ function writeSetting(name: string, value: string): void {
     const reason = error instanceof Error ? error.message : String(error);
     throw new AppError('invalid', `cannot set sysctl ${name} to "${value}": ${reason}`, error);
   }
+}
+
+/** Docker's values for overlay networks. The highest comes first, so that the three stay in order. */
+const neighbourLimits = { gc_thresh3: 65_536, gc_thresh2: 49_152, gc_thresh1: 8192 };
+
+/**
+ * All network namespaces share one neighbour table per family, and at the default of 1,024 entries a few dozen containers fill it. Never
+ * lowers a limit. Only the machine's first network namespace has these files, so an agent in a container changes nothing.
+ */
+export function raiseNeighbourLimits(): void {
+  for (const family of families)
+    for (const [name, limit] of Object.entries(neighbourLimits)) {
+      const path = `${folder}/${family}/neigh/default/${name}`;
+      if (existsSync(path) && Number(readFileSync(path, 'utf8')) < limit) writeFileSync(path, `${limit}`);
+    }
 }
 
 const forwardingFiles = { ipv4: `${folder}/ipv4/ip_forward`, ipv6: `${folder}/ipv6/conf/all/forwarding` };

@@ -1,5 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import type { PacketDrop } from '../../../proto/model/index.ts';
+import { perCpuValues } from '../../../proto/model/kernel-tables.ts';
 import { inNamespace, run } from '../../host/index.ts';
 
 /** Packet counts by the cause of the drop. These cover what nf_tables tracing cannot see. */
@@ -13,6 +14,8 @@ export async function readDropCounters(namespace: string | undefined): Promise<D
     const text = (): string => (existsSync(path) ? readFileSync(path, 'latin1') : '');
     return namespace === undefined ? text() : inNamespace(namespace, text);
   };
+  const total = (file: string, column: string): number =>
+    perCpuValues(read(`stat/${file}`), column).reduce((sum, count) => sum + count, 0);
   const statistics = read('snmp') + read('netstat');
   const counters = new Map([
     [
@@ -25,7 +28,11 @@ export async function readDropCounters(namespace: string | undefined): Promise<D
       statistic(statistics, 'TcpExt', 'ListenOverflows'),
     ],
     ['a missing route', statistic(statistics, 'IpExt', 'InNoRoutes')],
-    ['a full conntrack table (sysctl nf_conntrack_max)', conntrackDrops(read('stat/nf_conntrack'))],
+    ['a full conntrack table (sysctl nf_conntrack_max)', total('nf_conntrack', 'drop')],
+    [
+      'a full neighbour table (sysctl gc_thresh3)',
+      total('arp_cache', 'table_fulls') + total('ndisc_cache', 'table_fulls'),
+    ],
   ]);
   if (namespace === undefined && read('/proc/sys/net/ipv4/ip_forward').trim() === '0')
     counters.set('disabled IP forwarding (sysctl ip_forward)', statistic(statistics, 'Ip', 'InAddrErrors'));
@@ -50,12 +57,6 @@ function statistic(text: string, group: string, name: string): number {
     .split('\n')
     .flatMap((line) => (line.startsWith(`${group}:`) ? [line.split(' ')] : []));
   return Number(values[names.indexOf(name)] ?? 0);
-}
-
-/** A line of names, then a line of hexadecimal values for each CPU. */
-function conntrackDrops(text: string): number {
-  const [names = [], ...rows] = text.split('\n').map((line) => line.trim().split(/\s+/));
-  return rows.reduce((sum, row) => sum + Number.parseInt(row[names.indexOf('drop')] ?? '0', 16), 0);
 }
 
 /** The DROP and REJECT rules and policies in the output of `iptables-save --counters`. */

@@ -8,6 +8,7 @@ import { collectFacts, nodeIdOf, type Facts } from '../../machine/facts.ts';
 import { attemptAll, Fleet } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
 import type { Login } from '../../machine/host.ts';
+import { checkKernelTables, kernelTablesScript } from '../../machine/kernel-tables.ts';
 import { LoginStore, noLoginFor } from '../../machine/logins.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { localNodeId } from '../find-node.ts';
@@ -59,7 +60,8 @@ async function diagnose(context: Context, references: readonly string[], identit
     async (host) => {
       const facts = await collectFacts(host);
       const { findings } = await examine(host, facts, layout, { isManager: layout.nodes.length === 0 });
-      const all = [...findings, { check: 'node', ...checkNode(facts, layout) }];
+      const tables = checkKernelTables(await host.run(kernelTablesScript));
+      const all = [...findings, { check: 'tables', ...tables }, { check: 'node', ...checkNode(facts, layout) }];
       rows.push(...all.map((finding) => ({ machine: facts.hostname, ...finding })));
       examined.add(nodeIdOf(facts));
     },
