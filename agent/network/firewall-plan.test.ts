@@ -24,12 +24,21 @@ const state: FirewallState = {
     {
       protocol: 'tcp',
       publishedPort: 30000,
+      meshPort: 30000,
       targetPort: 80,
       hostIp: '',
       local: ['172.19.0.2', '172.19.0.3'],
       remote: ['10.255.0.2'],
     },
-    { protocol: 'tcp', publishedPort: 30001, targetPort: 80, hostIp: '', local: [], remote: ['10.255.0.2', 'fd01::2'] },
+    {
+      protocol: 'tcp',
+      publishedPort: 30001,
+      meshPort: 30001,
+      targetPort: 80,
+      hostIp: '',
+      local: [],
+      remote: ['10.255.0.2', 'fd01::2'],
+    },
   ],
   ingress: {
     device: 'ts-ingress',

@@ -1,5 +1,5 @@
 import type { ObservedPort } from '../../proto/model/index.ts';
-import { addressValue, familyOf } from './ip.ts';
+import { addressValue, canonical, families, familyOf } from './ip.ts';
 import type { Family } from './ip.ts';
 import { arrivalRule, hex, ingressMask, memberChains, ofFamily, returningRules } from './peer-rules.ts';
 import type { IngressPeer } from './peer-rules.ts';
@@ -36,6 +36,8 @@ export interface ServiceRule {
   readonly protocol: 'tcp' | 'udp';
   readonly publishedPort: number;
   readonly targetPort: number;
+  /** The port on which nodes forward its connections to each other; see mesh-ports.ts. */
+  readonly meshPort: number | undefined;
   /** The address of this host on which it answers; empty for all. */
   readonly hostIp: string;
   /** Addresses of ready containers on this host, both families. */
@@ -113,7 +115,7 @@ export function firewallTables(family: Family, state: FirewallState): Table[] {
     {
       name: 'nat',
       chains: {
-        'TS-PORTS': [...ingressArrivals(family, state), ...portRules(family, state), ...serviceRules(family, state)],
+        'TS-PORTS': [...ingressArrivals(family, state), ...publishedRules(family, state)],
         'TS-LEAVE': leaveRules(family, state),
         'TS-MESH': meshSourceRules(family, state),
         'TS-SNAT': ofFamily(family, state.ingress?.addresses ?? []).map((own) => `-j SNAT --to-source ${own}`),
@@ -193,51 +195,75 @@ function forwardRules({ bridges, ingress }: FirewallState): string[] {
 /** What another node passed on is for this node's own containers: passing it on again could go round for ever. */
 function ingressArrivals(family: Family, { ingress, services }: FirewallState): string[] {
   if (ingress === undefined) return [];
-  const arrivals = services.flatMap((service) =>
-    balanced(ofFamily(family, service.local), service).map((rule) => `-i ${ingress.device} ${rule}`),
+  const arrivals = services.flatMap(({ protocol, meshPort, local, targetPort }) =>
+    meshPort === undefined
+      ? []
+      : balanced(`-i ${ingress.device} -p ${protocol} --dport ${meshPort}`, ofFamily(family, local), targetPort),
   );
   return [...arrivals, `-i ${ingress.device} -j RETURN`];
 }
 
-function serviceRules(family: Family, { services }: FirewallState): string[] {
-  return services.flatMap((service) => {
-    const place = placeOf(family, service.hostIp);
-    if (place === undefined) return [];
-    const local = ofFamily(family, service.local);
-    const remote = { ...service, targetPort: service.publishedPort };
-    const rules = local.length > 0 ? balanced(local, service) : balanced(ofFamily(family, service.remote), remote);
-    return rules.map((rule) => `${place}${rule}`);
+/** A published port of a container or a service, in one family. */
+interface Route {
+  readonly protocol: string;
+  /** Empty for every address of the host. */
+  readonly hostIp: string;
+  readonly port: number;
+  readonly targets: readonly string[];
+  readonly targetPort: number;
+}
+
+/** As with sockets, a port on one address takes precedence over the same port on all addresses. */
+function routesOf(family: Family, { ports, services }: FirewallState): Route[] {
+  const all: Route[] = [
+    ...ports.map(({ protocol, hostIp, hostPort, containerPort, [family]: address }) => ({
+      protocol,
+      hostIp,
+      port: hostPort,
+      targets: address === '' ? [] : [address],
+      targetPort: containerPort,
+    })),
+    ...services.map(({ protocol, hostIp, publishedPort: port, targetPort, meshPort, local, remote }) => {
+      const targets = ofFamily(family, local);
+      return targets.length > 0 || meshPort === undefined
+        ? { protocol, hostIp, port, targets, targetPort }
+        : { protocol, hostIp, port, targets: ofFamily(family, remote), targetPort: meshPort };
+    }),
+  ];
+  return all
+    .filter(({ hostIp }) => hostIp === '' || familyOf(hostIp) === family)
+    .map((route) =>
+      route.hostIp === '' ? route : { ...route, hostIp: isAny(route.hostIp) ? '' : canonical(route.hostIp) },
+    )
+    .sort((a, b) => Number(a.hostIp === '') - Number(b.hostIp === ''));
+}
+
+function publishedRules(family: Family, state: FirewallState): string[] {
+  const routes = routesOf(family, state);
+  const portMatch = ({ protocol, port }: Route): string => `-p ${protocol} --dport ${port}`;
+  const onAll = new Set(routes.filter(({ hostIp }) => hostIp === '').map(portMatch));
+  return routes.flatMap((route) => {
+    const { hostIp, targets, targetPort } = route;
+    if (hostIp === '') return balanced(portMatch(route), targets, targetPort);
+    const match = `-d ${hostIp} ${portMatch(route)}`;
+    // Without a target, its clients must not fall through to another one.
+    return targets.length === 0 && onAll.has(portMatch(route))
+      ? [`${match} -j RETURN`]
+      : balanced(match, targets, targetPort);
   });
 }
 
 /** The first rule takes one n-th of the new connections, the second one of the rest's (n-1)-th, and so on. */
-function balanced(addresses: readonly string[], service: ServiceRule): string[] {
-  const match = `-p ${service.protocol} --dport ${service.publishedPort}`;
+function balanced(match: string, addresses: readonly string[], targetPort: number): string[] {
   return addresses.map((address, index) => {
     const left = addresses.length - index;
     const share = left === 1 ? '' : ` -m statistic --mode random --probability ${(1 / left).toFixed(8)}`;
-    return `${match}${share} -j DNAT --to-destination ${target(address, service.targetPort)}`;
+    return `${match}${share} -j DNAT --to-destination ${target(address, targetPort)}`;
   });
 }
 
 const target = (address: string, port: number): string =>
   address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
-
-function portRules(family: Family, { ports }: FirewallState): string[] {
-  return ports.flatMap((port) => {
-    const address = port[family];
-    const place = placeOf(family, port.hostIp);
-    if (address === '' || place === undefined) return [];
-    const match = `${place}-p ${port.protocol} --dport ${port.hostPort}`;
-    return [`${match} -j DNAT --to-destination ${target(address, port.containerPort)}`];
-  });
-}
-
-/** What leads to this address of the host alone; undefined when it is of the other family. */
-function placeOf(family: Family, hostIp: string): string | undefined {
-  if (hostIp !== '' && familyOf(hostIp) !== family) return undefined;
-  return hostIp === '' || isAny(hostIp) ? '' : `-d ${hostIp} `;
-}
 
 const isAny = (address: string): boolean => addressValue(address) === 0n;
 
@@ -335,19 +361,22 @@ function clampRules(family: Family, { bridges }: FirewallState): string[] {
   );
 }
 
-/** Where datagrams to each published port may go: containers of this host, and nodes that lead them to theirs. */
-export function datagramTargets({ ports, services }: FirewallState): Map<number, string[]> {
-  const all = [
-    ...ports.map(({ protocol, hostPort, ipv4, ipv6 }) => ({ protocol, port: hostPort, targets: [ipv4, ipv6] })),
-    ...services.map(({ protocol, publishedPort, local, remote }) => ({
-      protocol,
-      port: publishedPort,
-      targets: [...local, ...remote],
-    })),
-  ].filter(({ protocol }) => protocol === 'udp');
-  const targets = new Map<number, string[]>();
-  for (const each of all) targets.set(each.port, [...(targets.get(each.port) ?? []), ...each.targets.filter(Boolean)]);
-  return targets;
+/** The UDP routes by published port. */
+export type DatagramRoutes = ReadonlyMap<number, readonly (Route & { readonly family: Family })[]>;
+
+export function datagramRoutes(state: FirewallState): DatagramRoutes {
+  const udp = {
+    ...state,
+    ports: state.ports.filter(({ protocol }) => protocol === 'udp'),
+    services: state.services.filter(({ protocol }) => protocol === 'udp'),
+  };
+  const routes = families.flatMap((family) => routesOf(family, udp).map((route) => ({ ...route, family })));
+  return Map.groupBy(routes, ({ port }) => port);
+}
+
+/** Where datagrams to an address of this host go; undefined if the port is not published there. */
+export function findDatagramRoute(routes: DatagramRoutes, address: string, port: number): Route | undefined {
+  return routes.get(port)?.find(({ family, hostIp }) => family === familyOf(address) && [address, ''].includes(hostIp));
 }
 
 /** What `iptables-save` shows, as far as it tells whether somebody took something of ours away. */

@@ -7,7 +7,8 @@ import { DebounceTimer, reconcileDelayMs } from './debounce-timer.ts';
 import { canonical, families } from './ip.ts';
 import type { Family } from './ip.ts';
 import {
-  datagramTargets,
+  datagramRoutes,
+  findDatagramRoute,
   firewallPatch,
   firewallTables,
   firewallText,
@@ -17,7 +18,7 @@ import {
   removalText,
   userChain,
 } from './firewall-plan.ts';
-import type { FirewallState, SavedRules, Table } from './firewall-plan.ts';
+import type { DatagramRoutes, FirewallState, SavedRules, Table } from './firewall-plan.ts';
 import { Firewalld } from './firewalld.ts';
 import { repairCounts } from './repairs.ts';
 
@@ -56,7 +57,7 @@ export class Firewall implements Disposable {
   #generation = -1;
   #appliedAt = -Infinity;
   /** Where datagrams to published ports are led now. */
-  #datagrams: ReadonlyMap<number, readonly string[]> = new Map();
+  #datagrams: DatagramRoutes = new Map();
   #ended = false;
 
   constructor(options: FirewallOptions) {
@@ -101,7 +102,7 @@ export class Firewall implements Disposable {
     if (isUntouched) this.#generation = await this.#readGeneration();
     this.#round.within(reconcileDelayMs.unasked);
     await this.#syncFirewalld();
-    await this.#leadDatagrams(datagramTargets(state)).catch((error: unknown) =>
+    await this.#leadDatagrams(datagramRoutes(state)).catch((error: unknown) =>
       this.#options.report(
         'failed to flush conntrack entries; UDP traffic to a published port may still reach its old destination',
         { error },
@@ -113,19 +114,21 @@ export class Firewall implements Disposable {
    * The kernel leads a conversation where its first datagram went, for as long as the sender goes on: it would never reach a container that
    * came later or took another's place.
    */
-  async #leadDatagrams(after: ReadonlyMap<number, readonly string[]>): Promise<void> {
+  async #leadDatagrams(after: DatagramRoutes): Promise<void> {
     const before = this.#datagrams;
     this.#datagrams = after;
     const changed = new Set(
-      [...before.keys(), ...after.keys()].filter((port) => before.get(port)?.join() !== after.get(port)?.join()),
+      [...before.keys(), ...after.keys()].filter(
+        (port) => JSON.stringify(before.get(port)) !== JSON.stringify(after.get(port)),
+      ),
     );
     if (changed.size === 0) return;
     const own = new Set(Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address)));
-    await deleteConntrackEntries(
-      this.#netlink,
-      ({ destination, port, answerer }) =>
-        changed.has(port) && own.has(destination) && !after.get(port)?.map(canonical).includes(answerer),
-    );
+    await deleteConntrackEntries(this.#netlink, ({ destination, port, answerer, answererPort }) => {
+      if (!changed.has(port) || !(own.has(destination) || destination.startsWith('127.'))) return false;
+      const route = findDatagramRoute(after, destination, port);
+      return route?.targetPort !== answererPort || !route.targets.map(canonical).includes(answerer);
+    });
   }
 
   async #applyFamily(family: Family, tables: readonly Table[]): Promise<void> {

@@ -7,6 +7,7 @@ import { ingressMark, ingressMask } from './peer-rules.ts';
 import type { IngressPeer } from './peer-rules.ts';
 import { isAddress, parseSubnet } from './ip.ts';
 import { memoize } from './memoize.ts';
+import { meshPorts } from './mesh-ports.ts';
 import type { NetworkIndex } from './network-index.ts';
 import { emptyNamespace } from './plan.ts';
 import type { LinkState, NamespaceState } from './plan.ts';
@@ -270,12 +271,14 @@ function serviceRules(
   const remote = service.nodeIds
     .flatMap((id) => peersById(model.cluster.peers).get(id) ?? [])
     .flatMap(({ network }) => ingressAddresses(network));
-  return service.ports.map(({ protocol, publishedPort, targetPort, hostIp }) => ({
-    protocol: protocol === 'UDP' ? 'udp' : 'tcp',
-    publishedPort,
-    targetPort,
+  const meshPortOf = meshPorts(model.cluster.published);
+  return service.ports.map((port) => ({
+    protocol: port.protocol === 'UDP' ? 'udp' : 'tcp',
+    publishedPort: port.publishedPort,
+    targetPort: port.targetPort,
+    meshPort: meshPortOf(service.serviceId, port),
     // Traffic to a 1:1 NAT address arrives already translated.
-    hostIp: hostIp === model.cluster.self?.network.vtepAddress ? localVtepOf(model.cluster) : hostIp,
+    hostIp: port.hostIp === model.cluster.self?.network.vtepAddress ? localVtepOf(model.cluster) : port.hostIp,
     local: local.sort(),
     remote: remote.sort(),
   }));

@@ -6,7 +6,13 @@ const subsystem = 1 << 8;
 const getEntries = subsystem | 1;
 const deleteEntry = subsystem | 2;
 const tuple = { original: 1, reply: 2, addresses: 1, protocol: 2 };
-const part = { source: { ipv4: 1, ipv6: 3 }, destination: { ipv4: 2, ipv6: 4 }, protocol: 1, destinationPort: 3 };
+const part = {
+  source: { ipv4: 1, ipv6: 3 },
+  destination: { ipv4: 2, ipv6: 4 },
+  protocol: 1,
+  sourcePort: 2,
+  destinationPort: 3,
+};
 const tcp = 6;
 const udp = 17;
 const attribute = { status: 3, id: 12, statusMask: 26 };
@@ -21,6 +27,7 @@ export interface ConntrackEntry {
   readonly port: number;
   /** Who got it in the end. */
   readonly answerer: string;
+  readonly answererPort: number;
 }
 
 /**
@@ -70,6 +77,7 @@ function parseConntrackEntry({ body }: Message, wanted: number): ConntrackEntry 
     destination: address(original, part.destination),
     port: protocol.get(part.destinationPort)?.readUInt16BE() ?? 0,
     answerer: address(reply, part.source),
+    answererPort: decodeAttributes(reply?.get(tuple.protocol)).get(part.sourcePort)?.readUInt16BE() ?? 0,
   };
 }
 

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Netlink, isNamespace, readUdpEntries } from '../../host/index.ts';
 import type { Context } from '../context.ts';
-import { datagramTargets } from '../firewall-plan.ts';
+import { datagramRoutes, findDatagramRoute } from '../firewall-plan.ts';
 import { firewallState } from '../host-plan.ts';
 import { canonical } from '../ip.ts';
 import { desiredBalances } from '../observe.ts';
@@ -22,9 +22,9 @@ export async function auditHost(context: Context, sandboxes: readonly SandboxRec
 
 async function findProblems(context: Context, sandboxes: readonly SandboxRecord[]): Promise<string[]> {
   const { model } = context;
-  const published = datagramTargets(firewallState(model.host()));
+  const published = datagramRoutes(firewallState(model.host()));
   const targetsOf: TargetsOf = (address, port) =>
-    model.uplinks.addresses.includes(address) ? published.get(port) : undefined;
+    model.uplinks.addresses.includes(address) ? findDatagramRoute(published, address, port)?.targets : undefined;
   const found = await Promise.all([
     duplicatesOf(model.localVtep),
     published.size === 0 ? [] : staleFlows(targetsOf),
