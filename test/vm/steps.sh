@@ -15,16 +15,20 @@ prints() {
 }
 refused() { ! "$@"; }
 
-# The limit only catches hangs: emulation is slow.
+# The limit only catches hangs: emulation is slow. Most attempts start Node.js in a VM, so a slow one is followed by a longer pause,
+# which leaves the CPU to the work that is awaited.
 eventually() {
-  local end=$((SECONDS + 600))
+  local end=$((SECONDS + 900)) began=$SECONDS
   until "$@" >/dev/null 2>&1; do
     [ $SECONDS -lt $end ] || "$@" || fail "timed out: $*"
-    sleep 5
+    sleep $((SECONDS - began < 20 ? SECONDS - began + 2 : 20))
+    began=$SECONDS
   done
 }
 
 create() { tsctl machine create --accel "$VM_ACCEL" --cpus 1 --timeout 30m "$@"; }
+# Deletes the VMs that a failed attempt left.
+discard() { for vm; do [ ! -e ~/.config/tallship/vms/"$vm"/vm.json ] || tsctl machine destroy --delete-data "$vm"; done; }
 nodes() { tsctl machine ls --format '{{.Name}}={{.Status}}' | xargs; }
 nodes_of() { tsctl service ps --filter desired-state=running --format '{{.Node}}' "$1" | sort | xargs; }
 fetch() { on "$1" "exec 3<>/dev/tcp/127.0.0.1/8080 && printf 'GET /cgi-bin/$2 HTTP/1.0\r\n\r\n' >&3 && timeout 60 cat <&3"; }
@@ -32,6 +36,7 @@ has_rows() { prints $'\nvm1\nvm2\nvm3$' fetch "$1" entries; }
 all_ready='vm1=Ready vm2=Ready vm3=Ready'
 
 step_create() {
+  discard vm1 vm2 vm3
   create --image "$VM_DIR/bookworm.raw" vm1 &
   create --image "$VM_DIR/trixie.raw" vm2 vm3
   wait $!
@@ -41,21 +46,30 @@ step_create() {
 }
 
 step_init() {
-  tsctl machine init admin@vm1
+  tsctl machine init --timeout 20m admin@vm1
   # Emulated VMs that share a few cores stall for seconds at a time.
   [ "$VM_ACCEL" != tcg ] || tsctl cluster update --dispatcher-heartbeat 30s
 }
 
 step_add() {
   # The first attempt is killed, with its ssh processes, during the installation.
-  setsid tsctl machine add admin@vm2 admin@vm3 &
+  setsid tsctl machine add --timeout 20m admin@vm2 admin@vm3 &
   on vm2 "timeout 1200 sh -c 'until [ -e /var/log/tallship-install.log ]; do sleep 2; done'"
   kill -9 -- -$!
-  tsctl machine add admin@vm2 admin@vm3
+  tsctl machine add --timeout 20m admin@vm2 admin@vm3
   prints "$all_ready" nodes
   # sudo logs every command line.
   prints '^0$' on vm2 'sudo journalctl | grep TSTK[N]- | wc -l'
 }
+
+# The kernel's default of 1024 neighbours is shared by all network namespaces.
+neighbour_limit_is_raised() {
+  local limit
+  limit=$(on "$1" cat /proc/sys/net/ipv4/neigh/default/gc_thresh3)
+  [ "$limit" -gt 1024 ] || fail "gc_thresh3 is $limit on $1"
+}
+
+step_limits() { for vm in vm1 vm2 vm3; do neighbour_limit_is_raised $vm; done; }
 
 step_deploy() {
   tsctl load -i "$VM_DIR/postgres.tar"
@@ -90,6 +104,7 @@ step_reboot() {
   eventually on "$vm" "! grep $boot /proc/sys/kernel/random/boot_id"
   eventually has_rows vm1
   prints "^$vm$" nodes_of shop_db
+  neighbour_limit_is_raised "$vm"
   on "$vm" sudo journalctl --no-pager -b -1 -u tallship-shutdown
   log=$(tsctl logs --node "$vm" "$(tsctl ps --node "$vm" -q --filter name=shop_db)" 2>&1)
   echo "$log"
@@ -179,7 +194,11 @@ step_upgrade() {
   before=$(containers)
   prints '^4$' wc -l <<<"$before"
   for k in 1 2 3; do pids[k]=$(agent_pid vm$k); done
-  tsctl machine upgrade --reinstall
+  # The hosts already have this build, so a marker shows whether their files are replaced.
+  for vm in vm1 vm2 vm3; do on $vm sudo touch /usr/lib/tallship/bin/outdated; done
+  rm -rf ~/.config/tallship/snapshots
+  tsctl machine upgrade --reinstall --timeout 20m
+  for vm in vm1 vm2 vm3; do on $vm test ! -e /usr/lib/tallship/bin/outdated || fail "$vm still has its old files"; done
   prints snapshot find ~/.config/tallship/snapshots -type f -size +0 -perm 600
   for k in 1 2 3; do [ "$(agent_pid vm$k)" != "${pids[k]}" ] || fail "the agent on vm$k was not restarted"; done
   [ "$(containers)" = "$before" ] || fail 'the upgrade restarted a container'
@@ -201,11 +220,15 @@ step_autolock() {
   tsctl cluster update --autolock=false
 }
 
+install_deb() {
+  on vm1 'cat >/tmp/tallship.deb && sudo apt-get -qy install --reinstall --allow-downgrades /tmp/tallship.deb' <"$VM_DIR/tallship.deb"
+}
+
 step_deb() {
   local before pid
   before=$(containers)
   pid=$(agent_pid vm1)
-  on vm1 'cat >/tmp/tallship.deb && sudo apt-get -qy install /tmp/tallship.deb' <"$VM_DIR/tallship.deb"
+  install_deb
   prints /lib/systemd/ on vm1 systemctl show -p FragmentPath tsagent
   [ "$(agent_pid vm1)" != "$pid" ] || fail 'the package did not restart the agent'
   eventually prints "$all_ready" nodes
@@ -223,6 +246,7 @@ step_privileges() {
   for vm in vm1 vm2; do
     image=$(tsctl container inspect --node $vm -f '{{.Image}}' "$(tsctl ps --node $vm -q --filter name=shop_app | sed -n 1p)")
     local run=(tsctl run --node $vm --entrypoint sh --user 0 --no-healthcheck --network none)
+    [ ! -e ~/attempted/privileges ] || tsctl rm -f --node $vm confined || true
     prints apparmor tsctl info --node $vm
     for nnp in false true; do
       "${run[@]}" -d --name confined --security-opt no-new-privileges=$nnp "$image" -c 'trap "exit 7" TERM; while :; do sleep 1; done'
@@ -265,9 +289,9 @@ step_remove() {
   local vm
   vm=$(spare_worker)
   prints shop_pgdata refused tsctl machine rm "$(nodes_of shop_db)"
-  tsctl machine rm "$vm"
+  tsctl machine rm --timeout 20m "$vm"
   prints '^2$' wc -l < <(tsctl node ls -q)
-  tsctl machine stop "$vm"
+  tsctl machine stop --timeout 20m "$vm"
   prints "$vm +stopped" tsctl machine ls
   tsctl machine destroy --delete-data "$vm"
   eventually has_rows vm1
@@ -278,17 +302,36 @@ step_cloud_init() {
   address=$(tsctl node inspect -f '{{.Status.Addr}}' vm1)
   tsctl machine cloud-init --url "http://$address:8000/tallship.tar.gz" --save-archive ~/tallship.tar.gz >~/user-data
   on vm1 'mkdir -p files && cat >files/tallship.tar.gz && sudo systemd-run python3 -m http.server -d ~/files' <~/tallship.tar.gz
+  discard vm4
   create --image "$VM_DIR/bookworm.raw" --offline --user-data ~/user-data vm4
   eventually prints vm4=Ready nodes
   eventually has_rows vm4
 }
 
+# Runs only on request: installs the rebuilt package on the VMs of a kept run.
+step_refresh() {
+  local names
+  names=$(tsctl node ls --format '{{.Hostname}}')
+  if on vm1 test -e /lib/systemd/system/tsagent.service; then
+    install_deb
+    eventually prints vm1=Ready nodes
+    names=$(grep -vx vm1 <<<"$names")
+  fi
+  xargs tsctl machine upgrade --timeout 20m <<<"$names"
+}
+
 [ "$(id -u)" != 0 ] || fail 'the steps must not run as root'
-for step in ${*:-create init add deploy scale topology encryption reboot privileges upgrade deb autolock faults remove cloud_init}; do
+prints '^v20\.' node --version
+prints /lib/node_modules/tallship/ readlink -f "$(command -v tsctl)"
+echo "client: $(tsctl --version) on Node.js $(node --version)"
+mkdir -p ~/attempted
+for step in ${*:-create init add deploy scale limits topology encryption reboot privileges upgrade deb autolock faults remove cloud_init}; do
   [ $# != 0 ] || [ ! -e ~/passed/"$step" ] || continue
   echo "=== $step"
   start=$SECONDS
+  trap 'touch ~/attempted/"$step"; echo "=== $step failed after $((SECONDS - start)) s"' EXIT
   "step_$step"
+  trap - EXIT
   touch ~/passed/"$step"
   echo "=== $step passed in $((SECONDS - start)) s"
 done
