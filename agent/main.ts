@@ -57,7 +57,11 @@ function readIdentity({ caFile, certificateFile, keyFile }: NonNullable<AgentCon
 }
 
 // Before anything asks for something from outside; programs that the agent starts inherit it.
-for (const [name, value] of Object.entries(config.proxies)) process.env[`${name.toUpperCase()}_PROXY`] = value;
+for (const [name, value] of Object.entries(config.proxies)) {
+  process.env[`${name.toUpperCase()}_PROXY`] = value;
+  // Git reads only this spelling of `http_proxy`, and prefers it for the others.
+  process.env[`${name}_proxy`] = value;
+}
 const { agent: socketPath, tasks: taskSocketPath } = socketPaths(config);
 const agent = await openAgent(config, socketPath, log).catch(fail);
 const cluster = { member: () => agent.membership.member, managerSocket: agent.membership.managerSocket };

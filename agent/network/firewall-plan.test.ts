@@ -142,8 +142,8 @@ test('removal names every chain and jump of ours, and spares the operator’s ru
 test('published ports are read back with all their targets', () => {
   const saved = firewallText(firewallTables('ipv4', state), []).replaceAll('127.0.0.1 ', '127.0.0.1/32 ');
   assert.deepEqual(readPorts(saved), [
-    { protocol: 'tcp', hostIp: '', port: 8080, targets: ['172.17.0.2:80'] },
     { protocol: 'udp', hostIp: '127.0.0.1', port: 53, targets: ['172.17.0.2:53'] },
+    { protocol: 'tcp', hostIp: '', port: 8080, targets: ['172.17.0.2:80'] },
     { protocol: 'tcp', hostIp: '', port: 30000, targets: ['172.19.0.2:80', '172.19.0.3:80'] },
     { protocol: 'tcp', hostIp: '', port: 30001, targets: ['10.255.0.2:30001'] },
   ]);

@@ -150,9 +150,14 @@ export function updateCommand(context: Context): Command {
     const policy = restart === undefined ? {} : { RestartPolicy: { Name: name, MaximumRetryCount: Number(count) } };
     const engine = await context.engine();
     for (const container of containers) {
-      await engine.json('POST', `/containers/${container}/update`, {
-        body: { ...Object.fromEntries(given), ...policy },
-      });
+      const { Warnings: warnings } = await engine.json<{ Warnings: string[] | null }>(
+        'POST',
+        `/containers/${container}/update`,
+        {
+          body: { ...Object.fromEntries(given), ...policy },
+        },
+      );
+      for (const warning of warnings ?? []) note(context.io, `warning: ${warning}`);
       print(context.io, container);
     }
   });

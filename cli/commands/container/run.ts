@@ -98,13 +98,15 @@ async function createContainer(context: Context, body: CreateBody, flags: Create
   const request = { query: { name: flags.name, platform: flags.platform }, body };
   const pull = (): Promise<void> => pullImage(context, body.Image, { ...flags, toStderr: true });
   if (flags.pull === 'always') await pull();
-  const create = (): Promise<{ Id: string }> => engine.json('POST', '/containers/create', request);
-  const { Id: id } = await create().catch(async (error: unknown) => {
+  const create = (): Promise<{ Id: string; Warnings: string[] | null }> =>
+    engine.json('POST', '/containers/create', request);
+  const { Id: id, Warnings: warnings } = await create().catch(async (error: unknown) => {
     if (!(error instanceof AppError) || error.code !== 'notFound' || flags.pull !== 'missing') throw error;
     note(context.io, `Unable to find image '${body.Image}' locally`);
     await pull();
     return create();
   });
+  for (const warning of warnings ?? []) note(context.io, `warning: ${warning}`);
   if (flags.cidfile !== undefined) writeFileSync(flags.cidfile, id, { flag: 'wx' });
   return id;
 }
