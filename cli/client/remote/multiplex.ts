@@ -96,6 +96,7 @@ function request(
 ): Promise<{ stream: ClientHttp2Stream; headers: IncomingHttpHeaders }> {
   return new Promise((resolve, reject) => {
     const stream = session.request({ ':method': 'POST', ':path': path });
+    skipEmptyWrites(stream);
     if (body !== undefined) stream.end(body);
     for (const event of ['error', 'close']) stream.on(event, () => reject(connectionLost()));
     stream.once('response', (headers) => {
@@ -105,6 +106,21 @@ function request(
       stream.destroy();
     });
   });
+}
+
+/**
+ * When a batch of writes to an HTTP/2 stream ends in an empty chunk, Node 20 and 22 free the batch's strings before sending them, and
+ * the peer receives garbage. Node's HTTP client ends every request that has a `content-length` with such a chunk.
+ */
+function skipEmptyWrites(stream: Duplex): void {
+  const writev = stream._writev?.bind(stream);
+  if (writev === undefined) return;
+  stream._writev = (chunks, done) => {
+    const filled = chunks.filter(({ chunk }) => (chunk as string | Buffer).length > 0);
+    if (filled.length === 0) return done();
+    // Node marks a batch that holds no strings, and reads the mark from the array.
+    writev(Object.assign(filled, { allBuffers: Reflect.get(chunks, 'allBuffers') as unknown }), done);
+  };
 }
 
 function connectionLost(): AppError {
