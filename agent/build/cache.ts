@@ -1,7 +1,13 @@
 import { readFileSync } from 'node:fs';
+import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { writeFileAtomic } from '../host/index.ts';
-import type { BuildCacheEntry, BuildImages, CachePruneOptions } from './types.ts';
+import { CacheDirectories } from './cache-directories.ts';
+import { ownBytes, planPrune } from './cache-policy.ts';
+import type { CacheRecord, PrunePolicy } from './cache-policy.ts';
+import type { BuildImages } from './types.ts';
+
+export { unusedMsOf } from './cache-policy.ts';
 
 /** What a finished step left: the image whose layers are the result. */
 export interface CachedStep {
@@ -10,13 +16,8 @@ export interface CachedStep {
   readonly created: string;
   readonly description: string;
   readonly lastUsedMs: number;
-}
-
-const weekMs = 7 * 24 * 3600 * 1000;
-
-/** How long something must have been unused to be pruned. */
-export function unusedMsOf({ all = false, unusedMs = all ? 0 : weekMs }: CachePruneOptions): number {
-  return unusedMs;
+  /** Absent in older files. */
+  readonly usageCount?: number;
 }
 
 /**
@@ -24,7 +25,11 @@ export function unusedMsOf({ all = false, unusedMs = all ? 0 : weekMs }: CachePr
  * be lost at any time: then steps run again.
  */
 export class BuildCache {
+  readonly #root: string;
   readonly #path: string;
+  readonly #directories: CacheDirectories;
+  /** For each running build, the keys and directories that any build has used since it began. */
+  readonly #builds = new Set<Set<string>>();
   readonly #images: BuildImages;
   readonly #steps = new Map<string, CachedStep>();
   #writing: Promise<void> = Promise.resolve();
@@ -33,6 +38,8 @@ export class BuildCache {
 
   constructor(root: string, images: BuildImages) {
     this.#path = join(root, 'cache.json');
+    this.#root = root;
+    this.#directories = new CacheDirectories(root);
     this.#images = images;
   }
 
@@ -46,18 +53,38 @@ export class BuildCache {
     for (const { id } of forgotten) await this.#images.remove(id, { force: true });
   }
 
+  /** Runs a build. Nothing that it uses is pruned before it ends. */
+  async during<T>(build: () => Promise<T>): Promise<T> {
+    const used = new Set<string>();
+    this.#builds.add(used);
+    try {
+      return await build();
+    } finally {
+      this.#builds.delete(used);
+    }
+  }
+
+  isBuilding(): boolean {
+    return this.#builds.size > 0;
+  }
+
   find(key: string): CachedStep | undefined {
     const step = this.#steps.get(key);
     if (step === undefined || this.#images.resolve(step.image) === undefined) return undefined;
-    const used = { ...step, lastUsedMs: Date.now() };
-    this.#steps.set(key, used);
-    return used;
+    this.put(key, step);
+    return step;
   }
 
   put(key: string, step: Omit<CachedStep, 'lastUsedMs'>): void {
-    this.#steps.set(key, { ...step, lastUsedMs: Date.now() });
+    this.#steps.set(key, { ...step, lastUsedMs: Date.now(), usageCount: (step.usageCount ?? 0) + 1 });
+    this.#hold(key);
     this.#changed = true;
     if (!this.#isWriting) this.#writing = this.#write();
+  }
+
+  /** Call before a step looks for the directory of a cache mount. */
+  useDirectory(path: string, description: string): void {
+    this.#hold(this.#directories.use(path, description));
   }
 
   /** Resolves when everything is on the disk. */
@@ -65,39 +92,61 @@ export class BuildCache {
     await this.#writing;
   }
 
-  entries(): BuildCacheEntry[] {
-    return [...this.#steps].map(([id, { image, description, created, lastUsedMs }]) => ({
-      id,
-      description,
-      bytes: this.#images.resolve(image)?.layers.at(-1)?.size ?? 0,
-      createdMs: Date.parse(created),
-      lastUsedMs,
-    }));
+  /** The steps alone, which need no measuring. */
+  entries(): CacheRecord[] {
+    const listed = new Set(this.#images.list().flatMap(({ layers }) => layers.map(({ chainId }) => chainId)));
+    return [...this.#steps].map(([id, { image: imageId, description, created, lastUsedMs, usageCount = 1 }]) => {
+      const image = this.#images.resolve(imageId);
+      const top = image?.layers.at(-1);
+      return {
+        id,
+        type: 'regular',
+        description,
+        bytes: image?.config.history?.at(-1)?.empty_layer === true ? 0 : (top?.size ?? 0),
+        createdMs: Date.parse(created),
+        lastUsedMs,
+        usageCount,
+        inUse: this.#isInUse({ id, type: 'regular' }),
+        shared: top !== undefined && listed.has(top.chainId),
+      };
+    });
   }
 
-  async prune(options: CachePruneOptions): Promise<{ removed: string[]; bytesReclaimed: number }> {
-    const old = this.#outdated(options);
-    const images = new Set(old.map(({ id }) => this.#steps.get(id)?.image ?? ''));
-    for (const { id } of old) this.#steps.delete(id);
-    for (const { image } of this.#steps.values()) images.delete(image);
-    for (const image of images)
-      if (this.#images.resolve(image)?.hidden === true) await this.#images.remove(image, { force: true });
-    if (old.length > 0) await this.#save();
-    return { removed: old.map(({ id }) => id), bytesReclaimed: old.reduce((sum, { bytes }) => sum + bytes, 0) };
+  /** Steps, cache mounts and uploaded contexts. */
+  async usage(): Promise<CacheRecord[]> {
+    const directories = await this.#directories.measure();
+    return [...this.entries(), ...directories.map((one) => ({ ...one, inUse: this.#isInUse(one) }))];
   }
 
-  #outdated(options: CachePruneOptions): BuildCacheEntry[] {
-    const { keepBytes = 0 } = options;
-    const limit = Date.now() - unusedMsOf(options);
-    const listed = options.keepShared === true ? this.#images.list() : [];
-    const shared = new Set(listed.flatMap(({ layers }) => layers.map(({ chainId }) => chainId)));
-    const topLayerOf = (key: string): string =>
-      this.#images.resolve(this.#steps.get(key)?.image ?? '')?.layers.at(-1)?.chainId ?? '';
-    let kept = 0;
-    return this.entries()
-      .filter(({ id }) => !shared.has(topLayerOf(id)))
-      .toSorted((a, b) => b.lastUsedMs - a.lastUsedMs)
-      .filter(({ bytes, lastUsedMs }) => (kept += bytes) >= keepBytes && lastUsedMs <= limit);
+  async prune(policy: PrunePolicy): Promise<{ removed: string[]; records: CacheRecord[]; bytesReclaimed: number }> {
+    const { bavail, bsize } = await statfs(this.#root);
+    const records: CacheRecord[] = [];
+    for (const record of planPrune(await this.usage(), policy, { nowMs: Date.now(), freeBytes: bavail * bsize })) {
+      // A build may have begun since the plan was made.
+      if (this.#isInUse(record)) continue;
+      if (record.type === 'regular') await this.#removeStep(record.id);
+      else await this.#directories.remove(record);
+      records.push(record);
+    }
+    if (records.length > 0) await this.#save();
+    const bytesReclaimed = records.reduce((sum, record) => sum + ownBytes(record), 0);
+    return { removed: records.map(({ id }) => id), records, bytesReclaimed };
+  }
+
+  async #removeStep(key: string): Promise<void> {
+    const image = this.#steps.get(key)?.image;
+    this.#steps.delete(key);
+    if (image === undefined || this.#steps.values().some((step) => step.image === image)) return;
+    if (this.#images.resolve(image)?.hidden === true) await this.#images.remove(image, { force: true });
+  }
+
+  #hold(id: string): void {
+    for (const used of this.#builds) used.add(id);
+  }
+
+  /** A client may send files at any step, so every build holds the uploaded contexts. */
+  #isInUse({ id, type }: Pick<CacheRecord, 'id' | 'type'>): boolean {
+    return this.#builds.values().some((used) => type === 'source.local' || used.has(id));
   }
 
   /** Steps that end while the file is being written wait for the next round together. */
