@@ -1,5 +1,6 @@
 /** The images of a host and the root file systems of its containers. */
 export { openImageStore } from './store.ts';
+export { platformDistance } from './manifest.ts';
 export { forCluster } from './origin.ts';
 export { parseRegistryAuth, parseRegistryAuths } from './registry/docker-auth.ts';
 export { plainArchive } from './archive/plain.ts';

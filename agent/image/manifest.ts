@@ -117,29 +117,58 @@ export function hostPlatform(): Platform {
   return { os: 'linux', architecture: architectures[process.arch] ?? process.arch };
 }
 
-/** Default variants, as in containerd's platform normalization. */
-const usualVariants: Readonly<Record<string, string>> = { arm64: 'v8', arm: 'v7' };
+const architectureAliases: Readonly<Record<string, readonly [architecture: string, variant?: string]>> = {
+  i386: ['386'],
+  x86_64: ['amd64'],
+  'x86-64': ['amd64'],
+  aarch64: ['arm64'],
+  armhf: ['arm', 'v7'],
+  armel: ['arm', 'v6'],
+};
 
-function variantOf(architecture: string, variant: string | undefined): string {
-  return variant ?? usualVariants[architecture] ?? '';
+const baselineVariants: Readonly<Record<string, string>> = { amd64: 'v1', arm64: 'v8', arm: 'v7' };
+
+/** One spelling for each platform, by containerd's rules, except that the baseline variant is always written out. */
+function normalizePlatform(platform: Platform): Required<Platform> {
+  const name = platform.architecture.toLowerCase();
+  const [architecture, implied] = Object.hasOwn(architectureAliases, name)
+    ? (architectureAliases[name] ?? [name])
+    : [name];
+  const given = (implied ?? platform.variant ?? '')
+    .toLowerCase()
+    .replace(/^(?=\d)/, 'v')
+    .replace(/\.0$/, '');
+  const variant = architecture === '386' ? '' : given || (baselineVariants[architecture] ?? '');
+  return { os: platform.os.toLowerCase() || 'linux', architecture, variant };
+}
+
+/** The 32-bit architecture that a 64-bit one also runs. */
+const fallbackArchitectures: Readonly<Record<string, string>> = { amd64: '386', arm64: 'arm' };
+
+/** How far an image's platform is below the wanted one: 0 for the same, undefined if it does not run there. */
+export function platformDistance(offered: Platform, wanted: Platform): number | undefined {
+  const [own, limit] = [normalizePlatform(offered), normalizePlatform(wanted)];
+  if (own.os !== limit.os) return undefined;
+  const level = ({ variant }: Required<Platform>): number => Number(variant.slice(1));
+  if (own.architecture === fallbackArchitectures[limit.architecture]) return 1000 - (level(own) || 0);
+  if (own.architecture !== limit.architecture) return undefined;
+  if (own.variant === limit.variant) return 0;
+  const distance = level(limit) - level(own);
+  return distance > 0 ? distance : undefined;
 }
 
 /**
- * Chooses from an index: same system and architecture, then the variant asked for, then the newest variant that is not above it.
- * Undefined when none fits.
+ * Chooses from an index as containerd does: the platform asked for, then the newest older variant, then the matching 32-bit
+ * architecture. Undefined when none fits.
  */
 export function choosePlatform(index: Index, wanted: Platform): Descriptor | undefined {
-  const limit = variantOf(wanted.architecture, wanted.variant);
   const fitting = index.manifests.flatMap((entry) => {
-    const own = entry.platform;
-    if (own === undefined || own.os !== wanted.os || own.architecture !== wanted.architecture) return [];
-    const variant = variantOf(own.architecture, own.variant);
-    return variant <= limit ? [{ entry, variant }] : [];
+    if (entry.platform === undefined) return [];
+    const distance = platformDistance({ ...entry.platform, variant: entry.platform.variant ?? '' }, wanted);
+    return distance === undefined ? [] : [{ entry, distance }];
   });
-  const best = fitting.toSorted((left, right) =>
-    left.variant < right.variant ? 1 : left.variant > right.variant ? -1 : 0,
-  );
-  if (best[0] !== undefined) return best[0].entry;
+  const [best] = fitting.toSorted((left, right) => left.distance - right.distance);
+  if (best !== undefined) return best.entry;
   // A single image without a platform matches any platform.
   const unnamed = index.manifests.filter((entry) => entry.platform === undefined);
   return unnamed.length === 1 && index.manifests.length === 1 ? unnamed[0] : undefined;
