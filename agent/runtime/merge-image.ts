@@ -14,6 +14,8 @@ export function mergeImage(config: ContainerConfig, image: ContainerDefaults): C
   return {
     ...config,
     entrypoint: config.entrypoint ?? image.Entrypoint ?? [],
+    // Inspect must tell a cleared entry point from none, or a copy of the container would get the image's.
+    ...(config.entrypoint?.length === 0 ? { clearEntrypoint: true } : {}),
     command,
     declaredVolumes: [...new Set([...(config.declaredVolumes ?? []), ...Object.keys(image.Volumes ?? {})])],
     env: mergeEnv(image.Env ?? [], config.env ?? []),

@@ -4,6 +4,7 @@ import type { Container, ContainerConfig } from '../../runtime/index.ts';
 import type { ApiContext } from '../context.ts';
 import { containerConfig } from '../mapping/container.ts';
 import { overlay, type Json } from '../mapping/mapping.ts';
+import { parseLink } from '../mapping/network.ts';
 import { showMounts, showNetworkSettings, showState } from './show.ts';
 import { upgradeConfig } from './upgrade-config.ts';
 
@@ -70,6 +71,6 @@ function showConfig(config: ContainerConfig, { id, name }: Container, host: ApiC
 
 /** `db:store` as `/db:/web/store`, in the container web. */
 function showLink(link: string, owner: string): string {
-  const [name = '', alias = name] = link.split(':');
+  const { name, alias } = parseLink(link);
   return `/${name}:/${owner}/${alias}`;
 }

@@ -2,16 +2,14 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { makeName, type ContainerConfig, type MountPoint, type MountSpec } from '../../runtime/index.ts';
 import type { ApiContext } from '../context.ts';
 import { linkTo } from './links.ts';
-import { showNetworkMode } from '../mapping/network.ts';
+import { parseLink, showNetworkMode } from '../mapping/network.ts';
 
 /** Adds what a container takes from others: their volumes (`--volumes-from`) and their addresses (`--link`). */
 export function withLinkedContainers(context: ApiContext, config: ContainerConfig): ContainerConfig {
   const { volumesFrom = [], network = { mode: 'networks' } } = config;
   // On user-defined networks a link is a DNS alias, so its target need not be running yet.
   const follows = !['bridge', 'host'].includes(showNetworkMode(network));
-  const linked = (network.links ?? []).filter(
-    (text) => !follows || context.runtime.find(text.split(':', 1)[0] ?? '')?.pid,
-  );
+  const linked = (network.links ?? []).filter((text) => !follows || context.runtime.find(parseLink(text).name)?.pid);
   const mounts = config.mounts ?? [];
   // A volume without a name only says that there is to be one: what others have at its place is that.
   const named = new Set(mounts.filter((mount) => !isAnonymous(mount)).map(({ target }) => target));

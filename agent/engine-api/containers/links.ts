@@ -1,6 +1,7 @@
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Container } from '../../runtime/index.ts';
 import type { ApiContext } from '../context.ts';
+import { parseLink } from '../mapping/network.ts';
 
 /** What a container learns of one that it is linked to. */
 export interface Link {
@@ -13,7 +14,7 @@ export interface Link {
  * `--link name[:alias]`. The address is the present one: on user-defined networks names follow their containers, links do not.
  */
 export function linkTo(context: ApiContext, text: string, ownName: string): Link {
-  const [name = '', attachment = name] = text.split(':');
+  const { name, alias } = parseLink(text);
   const container = context.runtime.find(name);
   // Not "notFound": clients would take that for a missing image.
   if (container === undefined) {
@@ -21,7 +22,6 @@ export function linkTo(context: ApiContext, text: string, ownName: string): Link
   }
   const address = addressOf(context, container);
   if (address === '') throw new AppError('invalid', `Cannot link to a non running container: /${container.name}`);
-  const alias = attachment.replace(/^\//, '');
   const names = new Set([alias, container.name, container.id.slice(0, 12)]);
   return {
     hosts: [...names].map((one) => `${one}:${address}`),

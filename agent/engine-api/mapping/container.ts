@@ -93,7 +93,7 @@ export const containerConfig = fields<ContainerConfig>(
     env: key('Env', texts, []),
     command: sparse('Cmd', host.command, null),
     entrypoint: sparse('Entrypoint', host.entrypoint, null),
-    clearEntrypoint: 'unmapped',
+    clearEntrypoint: 'computed',
     healthcheck: key('Healthcheck', host.healthCheck(host.probeTime)),
     declaredVolumes: sparse('Volumes', set, null),
     workingDir: key('WorkingDir', text, ''),

@@ -165,13 +165,16 @@ export const logConfig = fields<runtime.LogConfig>({
 
 /** Settings of the runtime that follow from other fields. */
 export const derived: Computed<runtime.ContainerConfig> = {
-  read: (_json, _context, config) => ({
+  read: (json, context, config) => ({
+    // An empty list keeps the image's command; one empty word drops that too.
+    ...(key('Entrypoint', words).read(json, context)?.length === 0 ? { clearEntrypoint: true } : {}),
     security: { ...parseSecurityOptions(config.securityOpt ?? []), ...config.security },
     namespaces: { ...config.namespaces, ...defined({ user: toUserNamespace(config.usernsMode) }) },
     cdiDevices: config.deviceRequests?.flatMap(toCdiNames) ?? [],
     explicitLogDriver: Boolean(config.log?.driver),
   }),
-  write: ({ cdiDevices = [], deviceRequests, log, explicitLogDriver = false }) => ({
+  write: ({ cdiDevices = [], deviceRequests, log, explicitLogDriver = false, clearEntrypoint, entrypoint: own }) => ({
+    ...(clearEntrypoint === true && own?.length === 0 ? { Entrypoint: [] } : {}),
     HostConfig: {
       ...(deviceRequests || cdiDevices.length === 0
         ? {}

@@ -7,9 +7,15 @@ import * as schema from '../schema.ts';
 import { convert, fields, key, sparse, withDefault, type Context } from './mapping.ts';
 import { flag, map, number, plain, set, texts, word } from './values.ts';
 
-/** `name[:alias]` entries as a map from alias to name. */
+/** `name[:alias]`, or `/name:/owner/alias` as inspect shows it. */
+export function parseLink(link: string): { readonly name: string; readonly alias: string } {
+  const [name = '', alias = name] = link.split(':');
+  return { name: name.replace(/^\//, ''), alias: alias.slice(alias.lastIndexOf('/') + 1) };
+}
+
+/** Link entries as a map from alias to name. */
 function parseLinks(links: readonly string[]): Record<string, string> {
-  return Object.fromEntries(links.map((link) => link.split(':')).map(([name = '', alias = name]) => [alias, name]));
+  return Object.fromEntries(links.map(parseLink).map(({ name, alias }) => [alias, name]));
 }
 
 const links = convert(texts, parseLinks, (all) => Object.entries(all).map(([alias, name]) => `${name}:${alias}`));
