@@ -8,6 +8,7 @@ import { parseFilters } from './filters.ts';
 import type { Filters } from './filters.ts';
 import { inShape } from './known-case.ts';
 import { refuseKeys } from './refuse.ts';
+import { guarded } from './streams.ts';
 
 const bodyBytesMax = 16 << 20;
 
@@ -43,7 +44,7 @@ export class Exchange {
     answer: Answer,
   ) {
     this.headers = request.headers;
-    this.body = request.body;
+    this.body = guarded(request.body);
     this.signal = request.signal;
     this.version = target.version;
     this.parameters = target.parameters;
@@ -129,23 +130,23 @@ export class Exchange {
     const text = value === undefined ? '' : `${JSON.stringify(value)}\n`;
     const type = value === undefined ? {} : { 'Content-Type': 'application/json' };
     const length = status === 204 || status === 304 ? {} : { 'Content-Length': String(Buffer.byteLength(text)) };
-    this.#answer.begin(status, { ...type, ...length, ...headers }).end(text);
+    guarded(this.#answer.begin(status, { ...type, ...length, ...headers })).end(text);
   }
 
   /** A body of unknown length. */
   stream(contentType: string, status = 200, headers: Readonly<Record<string, string>> = {}): Writable {
-    return this.#answer.begin(status, { 'Content-Type': contentType, ...headers });
+    return guarded(this.#answer.begin(status, { 'Content-Type': contentType, ...headers }));
   }
 
   /** The body must have been read. */
   hijack(contentType: string): Duplex {
-    return this.#answer.hijack(contentType);
+    return guarded(this.#answer.hijack(contentType));
   }
 
   /** Throws `invalid` when the client speaks plain HTTP. */
   async webSocket(): Promise<Duplex> {
     if (this.#answer.webSocket === undefined) throw new AppError('invalid', 'not a websocket request');
-    return this.#answer.webSocket();
+    return guarded(await this.#answer.webSocket());
   }
 
   /** Hands a stream on and waits until it is out. */

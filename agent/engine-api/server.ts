@@ -4,8 +4,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import type { Duplex } from 'node:stream';
 import { createWebSocketStream, WebSocketServer } from 'ws';
-import { errorCodes, toAppError } from '../../proto/rpc/error.ts';
-import type { AppError } from '../../proto/rpc/error.ts';
+import { AppError, errorCodes, toAppError } from '../../proto/rpc/error.ts';
 import { withActor } from './actor.ts';
 import { Exchange, responseAnswer } from './exchange.ts';
 import type { Answer } from './exchange.ts';
@@ -122,7 +121,9 @@ function socketAnswer(request: IncomingMessage, socket: Duplex, head: Buffer, co
   };
   const webSocket = (): Promise<Duplex> => {
     begun = true;
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
+      // After a bad handshake, ws closes the socket without calling back.
+      socket.once('close', () => reject(new AppError('invalid', 'the WebSocket handshake failed')));
       webSockets.handleUpgrade(request, socket, head, (client) => resolve(createWebSocketStream(client)));
     });
   };

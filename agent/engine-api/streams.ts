@@ -1,4 +1,4 @@
-import type { Duplex, Writable } from 'node:stream';
+import type { Duplex, Readable, Writable } from 'node:stream';
 import { DetachWatcher, parseDetachKeys } from '../../proto/base/detach-keys.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { OutputChunk, ProcessStreams } from '../runtime/index.ts';
@@ -18,6 +18,15 @@ export function frameHead({ stream, data }: OutputChunk): Buffer {
 
 export function contentTypeOf(tty: boolean): string {
   return tty ? 'application/vnd.docker.raw-stream' : 'application/vnd.docker.multiplexed-stream';
+}
+
+/**
+ * A stream that a client can break at any moment. An 'error' event without a listener would end the agent; readers and writers still
+ * see the failure.
+ */
+export function guarded<Stream extends Readable | Writable>(stream: Stream): Stream {
+  stream.on('error', () => stream.destroy());
+  return stream;
 }
 
 /** Writes and waits while the client is behind. False when it has gone. */
@@ -94,7 +103,10 @@ export async function join(
   wanted: StreamSelection,
   ended: Promise<string> = Promise.resolve(''),
 ): Promise<void> {
-  client.on('error', () => client.destroy());
+  // It may fail long before it is awaited, or after the client has gone.
+  ended.catch(() => undefined);
+  guarded(process.stdin);
+  if (client.destroyed) process.close();
   client.on('close', () => process.close());
   if (wanted.stdin) feed(client, process, wanted);
   else client.resume();

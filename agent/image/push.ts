@@ -131,8 +131,10 @@ async function upload(
       report({ id, status: 'Pushing', current, total: blob.size });
     }
   }
+  // A cancelled request no longer listens when closing the file fails the body.
+  const body = Readable.from(counted()).on('error', () => undefined);
   try {
-    await client.finishUpload(location.repository, url, blob.digest, Readable.from(counted()), blob.size, signal);
+    await client.finishUpload(location.repository, url, blob.digest, body, blob.size, signal);
   } finally {
     file.destroy();
   }

@@ -344,8 +344,8 @@ export interface ImageStore {
   listVersions(repository: string, options?: TransferOptions): Promise<readonly string[]>;
   /** What a registry has under a name, without fetching it. */
   describeRemote(reference: string, options?: TransferOptions): Promise<RemoteImage>;
-  /** Writes one archive that both `docker load` and OCI tools read, and ends the stream. */
-  save(references: readonly string[], output: NodeJS.WritableStream): Promise<void>;
+  /** Writes one archive that both `docker load` and OCI tools read, ends the stream, and resolves to the manifests' digests. */
+  save(references: readonly string[], output: NodeJS.WritableStream): Promise<readonly string[]>;
   /** Reads a Docker or OCI archive, plain or compressed; resolves to the names (or ids) that it brought. */
   load(input: NodeJS.ReadableStream, options?: { readonly platform?: Platform }): Promise<readonly string[]>;
   /** Makes an image of one layer from a root file system's archive. */

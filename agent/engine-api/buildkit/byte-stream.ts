@@ -1,5 +1,6 @@
 import { Duplex } from 'node:stream';
 import type { ServerDuplexStream } from '@grpc/grpc-js';
+import { guarded } from '../streams.ts';
 import type { Draft, Message } from './messages.ts';
 
 /** A connection that travels as messages of a gRPC call. */
@@ -20,5 +21,5 @@ export function streamOfBytes(call: ServerDuplexStream<Message<'Bytes'>, Draft<'
   });
   call.on('end', () => stream.push(null));
   call.on('cancelled', () => stream.destroy());
-  return stream;
+  return guarded(stream);
 }

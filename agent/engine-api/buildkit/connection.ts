@@ -33,7 +33,9 @@ export class GrpcConnection {
 
   /** Resolves when the connection has ended. */
   async ended(): Promise<void> {
-    if (!this.#session.closed && !this.#session.destroyed) await once(this.#session, 'close');
+    // `once` would reject when the connection breaks.
+    if (!this.#session.closed && !this.#session.destroyed)
+      await new Promise((resolve) => this.#session.once('close', resolve));
   }
 
   close(): void {

@@ -62,8 +62,12 @@ async function run(
     const exporterResponse: Record<string, string> = {};
     const session = (): Promise<ClientSession> => sessions.get(request.session, signal);
     // A client that only asks what this builder can do returns nothing.
-    for (const [index, one] of image === '' ? [] : exports.entries())
-      Object.assign(exporterResponse, await exportImage(context, image, one, { index, session, signal }));
+    for (const [index, one] of image === '' ? [] : exports.entries()) {
+      const response = await exportImage(context, image, one, { index, session, signal });
+      // A manifest's digest is worth more than the image ID that a later exporter reports in its place.
+      const digest = exporterResponse['containerimage.digest'] ?? image;
+      Object.assign(exporterResponse, response, digest === image ? {} : { 'containerimage.digest': digest });
+    }
     return { exporterResponse };
   } finally {
     job.end();

@@ -5,6 +5,7 @@ import type { ApiContext } from '../context.ts';
 import { defined } from '../defined.ts';
 import { familiarName, registryOf } from '../images/names.ts';
 import { emitTags } from '../images/request.ts';
+import { guarded } from '../streams.ts';
 import { isTrue } from './attributes.ts';
 import type { Attributes } from './attributes.ts';
 import { sendTree } from './send-tree.ts';
@@ -32,6 +33,7 @@ export async function exportImage(
   place: ExportTarget,
 ): Promise<Attributes> {
   const names = (attributes['name'] ?? '').split(',').filter(Boolean).map(familiarName);
+  let digest = id;
   switch (type) {
     case '':
       break;
@@ -39,45 +41,48 @@ export async function exportImage(
     case 'image':
       for (const name of names) await context.images.tag(id, name);
       emitTags(context, id, names);
-      if (isTrue(attributes['push'])) await push(context, names, place);
+      if (isTrue(attributes['push'])) digest = (await push(context, names, place)) ?? id;
       break;
     case 'docker':
     case 'oci':
-      await sendArchive(context, id, names, attributes, place);
+      digest = await sendArchive(context, id, names, attributes, place);
       break;
     case 'tar':
     case 'local':
       await sendFiles(context, id, type, place);
-      break;
+      return {};
     default:
       throw new AppError('unsupported', `exporter "${type}" could not be found: use image, docker, oci, tar or local`);
   }
   return {
-    'containerimage.digest': id,
+    'containerimage.digest': digest,
     'containerimage.config.digest': id,
     ...(names.length === 0 ? {} : { 'image.name': names.join(',') }),
   };
 }
 
+/** Returns the digest of the manifest, which is the same under every name. */
 async function push(
   { images }: ApiContext,
   names: readonly string[],
   { session, signal }: ExportTarget,
-): Promise<void> {
+): Promise<string | undefined> {
+  let digest: string | undefined;
   for (const name of names) {
     const auth = await (await session()).login(registryOf(name), signal);
-    await images.push(name, defined({ auth, signal }));
+    ({ digest } = await images.push(name, defined({ auth, signal })));
   }
+  return digest;
 }
 
-/** An archive for `docker load` and other tools. */
+/** An archive for `docker load` and other tools. Returns the digest of its manifest. */
 async function sendArchive(
   { images }: ApiContext,
   id: string,
   names: readonly string[],
   attributes: Attributes,
   { index, session, signal }: ExportTarget,
-): Promise<void> {
+): Promise<string> {
   if (attributes['tar'] !== undefined && !isTrue(attributes['tar']))
     throw new AppError('unsupported', 'images can only be exported as archives: remove "tar=false"');
   const client = await session();
@@ -85,9 +90,9 @@ async function sendArchive(
   const before = names.map((name) => [name, images.resolve(name)?.id] as const);
   for (const name of names) await images.tag(id, name);
   try {
-    const archive = new PassThrough();
-    const saving = images.save(names.length === 0 ? [id] : names, archive);
-    await Promise.all([saving, sendStream(client, index, archive, signal)]);
+    const references = names.length === 0 ? [id] : names;
+    const [digest = id] = await sendStream(client, index, signal, (archive) => images.save(references, archive));
+    return digest;
   } finally {
     for (const [name, old] of before) await (old === undefined ? images.remove(name) : images.tag(old, name));
   }
@@ -105,26 +110,32 @@ async function sendFiles(
   const { path } = await images.prepareRoot(root, id);
   try {
     if (type === 'local') return await sendTree(client.target('Packet', index, signal), path);
-    const archive = new PassThrough();
-    await Promise.all([images.exportRoot(root, archive), sendStream(client, index, archive, signal)]);
+    await sendStream(client, index, signal, (archive) => images.exportRoot(root, archive));
   } finally {
     await images.removeRoot(root);
   }
 }
 
-async function sendStream(
+/** Ends only when `fill` has, so that the caller can remove what it reads. */
+async function sendStream<T>(
   client: ClientSession,
   index: number,
-  source: PassThrough,
   signal: AbortSignal,
-): Promise<void> {
+  fill: (archive: PassThrough) => Promise<T>,
+): Promise<T> {
+  const call = client.target('Bytes', index, signal);
+  const source = guarded(new PassThrough());
+  const filling = fill(source);
+  filling.catch((error: Error) => source.destroy(error));
   try {
-    const call = client.target('Bytes', index, signal);
     for await (const data of source as AsyncIterable<Buffer>) await call.write({ data });
     call.end();
     for await (const _ of call);
+    return await filling;
   } finally {
     // Whoever fills the stream must not wait for a reader that has gone.
     source.destroy();
+    call.cancel();
+    await Promise.allSettled([filling]);
   }
 }

@@ -62,7 +62,10 @@ async function attach(context: ApiContext, exchange: Exchange): Promise<void> {
 async function attachWebSocket(context: ApiContext, exchange: Exchange): Promise<void> {
   const container = context.runtime.get(exchange.parameter('id'));
   const process = await context.runtime.attach(container.id);
-  const client = await exchange.webSocket();
+  const client = await exchange.webSocket().catch((error: unknown) => {
+    process.close();
+    throw error;
+  });
   const every = ['stdin', 'stdout', 'stderr'].every((name) => !exchange.flag(name));
   await join(client, process, {
     tty: true,

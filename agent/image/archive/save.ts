@@ -17,12 +17,12 @@ interface Saved {
   readonly tags: readonly string[];
 }
 
-/** One archive in two languages: an OCI layout (`index.json`) and Docker's (`manifest.json`), over the same blobs. */
+/** One archive in two languages: an OCI layout (`index.json`) and Docker's (`manifest.json`), over the same blobs. Returns the manifests' digests. */
 export async function saveImages(
   parts: StoreContext,
   references: readonly string[],
   output: NodeJS.WritableStream,
-): Promise<void> {
+): Promise<Digest[]> {
   const wanted = wantedImages(parts, references);
   const saved = [...wanted].map(([image, tags]): Saved => ({
     image,
@@ -36,6 +36,7 @@ export async function saveImages(
     }
     await sendArchive(archiveOf(parts, saved), output);
   });
+  return saved.map(({ exportedImage }) => exportedImage.digest);
 }
 
 /** A name without tag stands for all tags of that repository, as in Docker. */

@@ -1,0 +1,47 @@
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { CacheRecord } from '../../build/cache-policy.ts';
+
+type Predicate = (record: CacheRecord) => boolean;
+
+const fields = new Map<string, (record: CacheRecord) => string | boolean>([
+  ['id', ({ id }) => id],
+  // Steps do not depend on each other here: each holds all its layers.
+  ['parent', () => ''],
+  ['parents', () => ''],
+  ['description', ({ description }) => description],
+  ['type', ({ type }) => type],
+  ['inuse', ({ inUse }) => inUse],
+  ['mutable', ({ type }) => type !== 'regular'],
+  ['immutable', ({ type }) => type === 'regular'],
+  ['shared', ({ shared }) => shared],
+  ['private', ({ shared }) => !shared],
+]);
+
+export const cacheFields = [...fields.keys()];
+
+/** containerd's filter syntax: a record must match one filter, and all of that filter's comma-separated selectors. */
+export function parseCacheFilters(filters: readonly string[]): Predicate {
+  const alternatives = filters.map((filter) =>
+    (filter.match(/(?:"(?:\\.|[^"\\])*"|[^,])+/g) ?? []).map((selector) => parseSelector(selector.trim())),
+  );
+  return (record) => alternatives.length === 0 || alternatives.some((all) => all.every((one) => one(record)));
+}
+
+function parseSelector(selector: string): Predicate {
+  const [, name = '', operator, value = ''] = /^(\w+)(?:(==|!=|~=)(.*))?$/s.exec(selector) ?? [];
+  const read = fields.get(name);
+  if (read === undefined)
+    throw new AppError('invalid', `invalid build cache filter "${selector}": use one of ${cacheFields.join(', ')}`);
+  if (operator === undefined) return (record) => Boolean(read(record));
+  try {
+    const wanted = value.startsWith('"') ? String(JSON.parse(value)) : value;
+    const pattern = operator === '~=' ? new RegExp(wanted) : undefined;
+    return (record) => {
+      const actual = read(record);
+      if (pattern !== undefined) return pattern.test(String(actual));
+      return (String(actual) === wanted || (actual === true && wanted === '')) === (operator === '==');
+    };
+  } catch (error) {
+    throw new AppError('invalid', `invalid value in the build cache filter "${selector}"`, error);
+  }
+}
