@@ -7,6 +7,8 @@ import { createPipe, prepareCgroupMove, spawnDetached, streamOf } from '../host/
 import type { ContainerConfig } from './config.ts';
 import type { Context } from './context.ts';
 import { specText } from './bundle.ts';
+import { readExitCode } from './exits.ts';
+import { monitorEnd } from './liveness.ts';
 import { commonArgs, environment, firstLine, parseMessage, runtimeMessage } from './monitor.ts';
 import { buildProcess } from './oci/build-spec.ts';
 import type { OciProcess } from './oci/spec.ts';
@@ -140,7 +142,7 @@ function spawnExecMonitor(context: Context, session: ExecSession, directory: str
     keepStdinOpen: config.tty === true,
   };
   const own = ['--exec', '--exec-attach', '--exec-process-spec', join(directory, 'process.json'), '--log-path', 'none'];
-  own.push('--runtime-arg', `--log=${runtimeLog(directory)}`);
+  own.push('--exit-dir', directory, '--runtime-arg', `--log=${runtimeLog(directory)}`);
   const messages = streamOf(sync.read, 'read');
   const ready = firstLine(attach.read);
   try {
@@ -175,7 +177,7 @@ async function follow(
   directory: string,
 ): Promise<void> {
   let text = '';
-  let exitCode = 255;
+  let exitCode: number | undefined;
   let failure = '';
   let first = true;
   try {
@@ -199,9 +201,16 @@ async function follow(
     failure = runtimeMessage(await readFile(runtimeLog(directory), 'utf8').catch(() => ''));
     if (failure !== '') exitCode = failureCode(-1, failure);
   }
+  exitCode ??= (await exitCodeInFile(context, session, directory)) ?? 255;
   session.end(exitCode, failure);
   context.events.emit(session.unit.container, 'exec_die', { execID: session.id, exitCode: String(exitCode) });
   await rm(directory, { recursive: true, force: true }).catch(() => undefined);
+}
+
+/** conmon 2.0.25 closes its pipe before it reports the exit code. It still writes the exit file, just before it ends. */
+async function exitCodeInFile(context: Context, { unit }: ExecSession, directory: string): Promise<number | undefined> {
+  await monitorEnd(context, unit.id, directory);
+  return readExitCode(directory, unit.id);
 }
 
 /** What crun said when it could not run the command: as shells count it. */

@@ -13,18 +13,22 @@ export async function isProcessAlive(unit: Unit): Promise<boolean> {
 
 /** Whether the container's conmon is there to write down how it ends. */
 export async function isMonitorAlive(context: Context, id: string): Promise<boolean> {
-  return (await findMonitor(context, id)) !== undefined;
+  return (await findMonitor(context.paths.bundle(id), id)) !== undefined;
 }
 
-/** Resolves when the container's conmon has ended; at once when there is none. */
-export async function monitorEnd(context: Pick<Context, 'paths'>, id: string): Promise<void> {
-  const pid = await findMonitor(context, id);
+/** Resolves when the conmon of a container, or of the exec in `directory`, has ended; at once when there is none. */
+export async function monitorEnd(
+  context: Pick<Context, 'paths'>,
+  id: string,
+  directory = context.paths.bundle(id),
+): Promise<void> {
+  const pid = await findMonitor(directory, id);
   if (pid !== undefined) await processEnd(pid);
 }
 
-async function findMonitor(context: Pick<Context, 'paths'>, id: string): Promise<number | undefined> {
+async function findMonitor(directory: string, id: string): Promise<number | undefined> {
   try {
-    const pid = (await readFile(join(context.paths.bundle(id), 'conmon.pid'), 'utf8')).trim();
+    const pid = (await readFile(join(directory, 'conmon.pid'), 'utf8')).trim();
     return (await readFile(`/proc/${pid}/cmdline`, 'utf8')).includes(id) ? Number(pid) : undefined;
   } catch {
     return undefined;
