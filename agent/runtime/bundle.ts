@@ -17,7 +17,10 @@ export function commandOf(config: ContainerConfig, initPath: string | undefined)
   if (args.length === 0 || args[0] === '') throw new AppError('invalid', 'no command specified');
   if (config.init !== true) return args;
   if (initPath === undefined) {
-    throw new AppError('unsupported', 'no init binary found on this host: install the tini package or omit --init');
+    throw new AppError(
+      'unsupported',
+      'no init binary found on this host: install tini (tini-static or catatonit with dnf) and restart tsagent, or omit --init',
+    );
   }
   return [initTarget, '--', ...args];
 }
@@ -55,6 +58,7 @@ export function initMount(config: ContainerConfig, initPath: string | undefined)
 }
 
 const tmpfsMagic = 0x01021994;
+const isExecutable = ({ mode }: { readonly mode: number }): boolean => (mode & 0o111) !== 0;
 
 /**
  * Keeps secrets and configs in memory only. After a reboot their contents are gone for good: whoever created the container has
@@ -64,8 +68,9 @@ export async function writeSecretFiles(directory: string, config: ContainerConfi
   const { files = [] } = config;
   if (files.length === 0) return;
   await mkdir(directory, { recursive: true, mode: 0o700 });
-  if ((await statfs(directory)).type !== tmpfsMagic) {
-    mount('tmpfs', directory, 'tmpfs', mountFlags.noSuid | mountFlags.noDevices | mountFlags.noExec, 'mode=0700');
+  // /run is often mounted noexec, which a bind mount in a user namespace cannot undo.
+  if (files.some(isExecutable) || (await statfs(directory)).type !== tmpfsMagic) {
+    mount('tmpfs', directory, 'tmpfs', mountFlags.noSuid | mountFlags.noDevices, 'mode=0700');
   }
   for (const [index, file] of files.entries()) {
     const path = join(directory, String(index));
@@ -77,12 +82,13 @@ export async function writeSecretFiles(directory: string, config: ContainerConfi
 }
 
 export function secretMounts(directory: string, files: ContainerConfig['files'] = []): OciMount[] {
-  return files.map(({ path }, index) => {
+  return files.map(({ path, mode }, index) => {
     const source = join(directory, String(index));
     if (!existsSync(source)) {
       throw new AppError('failedPrecondition', `the content of ${path} was lost in a reboot: recreate the container`);
     }
-    return { destination: path, type: 'bind', source, options: ['bind', 'ro', 'nosuid', 'nodev', 'noexec'] };
+    const options = ['bind', 'ro', 'nosuid', 'nodev', ...(isExecutable({ mode }) ? [] : ['noexec'])];
+    return { destination: path, type: 'bind', source, options };
   });
 }
 

@@ -49,6 +49,15 @@ export interface RuntimeOptions {
   readonly userNamespace?: IdMap;
 }
 
+/** Statically linked inits, which run in any image. Rocky and Alma have tini only in EPEL. `deploy/check-host` has the same list. */
+const initPaths = [
+  '/usr/bin/tini-static',
+  '/usr/bin/docker-init',
+  '/usr/bin/catatonit',
+  '/usr/libexec/catatonit/catatonit',
+  '/usr/libexec/podman/catatonit',
+];
+
 /** Opens the runtime on its folders and takes over the containers that are there. One process at a time may do that. */
 export async function openRuntime(options: RuntimeOptions): Promise<Runtime> {
   const context = await makeContext(options);
@@ -78,7 +87,7 @@ async function makeContext(options: RuntimeOptions): Promise<Context> {
     facts,
     appArmor: new AppArmor(appArmorHost, options.log),
     seccomp: new SeccompProfiles(facts.hasSeccomp),
-    initPath: ['/usr/bin/tini-static', '/usr/bin/docker-init'].find((path) => existsSync(path)),
+    initPath: initPaths.find((path) => existsSync(path)),
     cgroupParent: options.cgroupParent ?? '/tallship',
     defaults: options.defaults ?? { ulimits: [] },
     now: Date.now,
