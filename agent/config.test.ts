@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import * as z from 'zod';
@@ -25,10 +27,31 @@ describe('agent.yaml', () => {
   });
 
   it('names the unknown or invalid key', () => {
-    assert.throws(() => parseConfig('storageDrivr: overlay', 'agent.yaml'), /agent\.yaml: .*storageDrivr/);
+    assert.throws(() => parseConfig('storageDrivr: overlay', 'agent.yaml'), /agent\.yaml:1: .*storageDrivr/);
     assert.throws(() => parseConfig('log: { driver: local, opts: { a: b } }', 'agent.yaml'), /opts/);
     assert.throws(() => parseConfig('storageDriver: zfs', 'agent.yaml'), /storageDriver/);
     assert.throws(() => parseConfig('a: [', 'agent.yaml'), /agent\.yaml:1/);
+  });
+
+  it('ends the agent with one plain line for each problem', (t) => {
+    const directory = mkdtempSync(join(tmpdir(), 'tallship-config-'));
+    t.after(() => rmSync(directory, { recursive: true }));
+    const file = join(directory, 'agent.yaml');
+    writeFileSync(
+      file,
+      `\uFEFFstateDirectory: ${directory}\r\nlogLevel: loud\r\ndisk:\r\n  minFree: lots\r\n`,
+      'utf16le',
+    );
+    for (const [path, expected] of [
+      [file, /^tsagent: \S+:2: logLevel: .*\n\S+:4: disk\.minFree: .*\n$/],
+      [directory, /^tsagent: \S+: EISDIR.*\n$/],
+    ] as const) {
+      const { status, stderr } = spawnSync(join(import.meta.dirname, 'tsagent'), ['--config', path], {
+        encoding: 'utf8',
+      });
+      assert.match(stderr, expected);
+      assert.equal(status, 1);
+    }
   });
 });
 

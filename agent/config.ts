@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs';
-import { parseDocument } from 'yaml';
+import { readFileSync, statSync } from 'node:fs';
+import { isNode, LineCounter, parseDocument } from 'yaml';
 import * as z from 'zod';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
 import { AppError } from '../proto/rpc/error.ts';
@@ -161,28 +161,39 @@ export const schema = z.strictObject({
 
 export type AgentConfig = z.infer<typeof schema>;
 
-/** Reads and checks the file; a missing one means all defaults. Throws `invalid` with file, line and key. */
+/** Reads and checks the file; a missing one means all defaults. A bad one ends the process with a plain message. */
 export function loadConfig(path: string): AgentConfig {
-  let text = '';
   try {
-    text = readFileSync(path, 'utf8');
+    return parseConfig(statSync(path, { throwIfNoEntry: false }) === undefined ? '' : decode(readFileSync(path)), path);
   } catch (error) {
-    if (!(error instanceof Error && 'code' in error && error.code === 'ENOENT')) throw error;
+    const reason = error instanceof Error ? error.message : String(error);
+    console.error(`tsagent: ${error instanceof AppError ? '' : `${path}: `}${reason}`);
+    return process.exit(1);
   }
-  return parseConfig(text, path);
 }
 
+/** YAML may also be UTF-16, as Windows editors save it. */
+function decode(bytes: Buffer): string {
+  const mark = bytes.toString('hex', 0, 2);
+  return new TextDecoder({ fffe: 'utf-16le', feff: 'utf-16be' }[mark] ?? 'utf-8').decode(bytes);
+}
+
+/** Throws `invalid` with the file, line and key of every problem. */
 export function parseConfig(text: string, path: string): AgentConfig {
-  const document = parseDocument(text);
+  const lineCounter = new LineCounter();
+  const document = parseDocument(text, { lineCounter, merge: true });
   const [syntax] = document.errors;
   if (syntax !== undefined)
     throw new AppError('invalid', `${path}:${syntax.linePos?.[0].line ?? 1}: ${syntax.message.split('\n')[0]}`);
   const result = schema.safeParse(document.toJS() ?? {});
   if (result.success) return result.data;
-  const [issue] = result.error.issues;
-  const key = issue?.path.join('.') ?? '';
-  throw new AppError(
-    'invalid',
-    `${path}: ${key === '' ? '' : `${key}: `}${issue?.message ?? 'not a valid configuration'}`,
-  );
+  const problems = result.error.issues.map((issue) => {
+    const node = document.getIn(
+      [...issue.path, ...(issue.code === 'unrecognized_keys' ? issue.keys.slice(0, 1) : [])],
+      true,
+    );
+    const line = isNode(node) && node.range ? `:${lineCounter.linePos(node.range[0]).line}` : '';
+    return `${path}${line}: ${issue.path.length === 0 ? '' : `${issue.path.join('.')}: `}${issue.message}`;
+  });
+  throw new AppError('invalid', problems.join('\n'));
 }
