@@ -3,6 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Log } from '../proto/base/index.ts';
+import { noNatsServerCapability } from '../proto/model/nats-server.ts';
 import { connect } from '../proto/rpc/index.ts';
 import { openBuilder, type Builder } from './build/index.ts';
 import { ClusterNode } from './cluster-node.ts';
@@ -16,6 +17,7 @@ import { openLogs } from './logs/index.ts';
 import { Membership, type Member } from './membership/index.ts';
 import type { MetricsSources } from './metrics/index.ts';
 import { openNetwork, type HostNetwork } from './network/index.ts';
+import { hasNatsServer } from './nats-server.ts';
 import { probeCapabilities } from './node-description.ts';
 import { openRuntime, type Runtime } from './runtime/index.ts';
 import { resolveBindSource } from './socket-mounts.ts';
@@ -133,7 +135,7 @@ async function openMembership(
   log: Log,
 ): Promise<Pick<Agent, 'membership' | 'keyring' | 'encryption' | 'stop'> & Pick<MetricsSources, 'node'>> {
   let node: ClusterNode | undefined;
-  const capabilities = await probeCapabilities();
+  const capabilities = [...(await probeCapabilities()), ...(hasNatsServer() ? [] : [noNatsServerCapability])];
   const follow = async (member: Member | undefined): Promise<void> => {
     const before = node;
     node = undefined;

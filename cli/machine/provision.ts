@@ -1,11 +1,14 @@
+import type { Node } from '../../proto/model/index.ts';
+import { missingNatsServer } from '../../proto/model/nats-server.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { quoteForShell } from '../client/ssh-arguments.ts';
 import { note, type Io } from '../io.ts';
 import { examine, type Examination, type Intent, type Layout } from './examine.ts';
-import { collectFacts, nodeIdOf, requireUnlocked, type Facts } from './facts.ts';
+import { architectureOf, collectFacts, nodeIdOf, requireUnlocked, type Facts } from './facts.ts';
 import { throwFailures, withProgress, type Fleet, type Report } from './fleet.ts';
 import type { Host, Login } from './host.ts';
 import type { Installer } from './installer.ts';
+import { canRunNatsServer } from './nats-server.ts';
 
 /** A host that has passed the preflight checks. */
 export interface Candidate extends Examination {
@@ -52,12 +55,39 @@ export async function preflight(
       if (isFatal) failed.add(check);
     }
   }
-  if (failed.size === 0) return candidates;
+  if (failed.size === 0) {
+    if (options.isManager) await requireNatsServer(candidates);
+    return candidates;
+  }
   const override = `--skip-check ${[...failed].join(',')}`;
   throw new AppError(
     'failedPrecondition',
     `checks failed, and no host was changed; fix the errors, or override them with ${override}`,
   );
+}
+
+async function requireNatsServer(candidates: readonly Candidate[]): Promise<void> {
+  const problems = await Promise.all(
+    candidates.map(async ({ name, host, facts }) => {
+      if (nodeIdOf(facts) !== undefined || (await canRunNatsServer(host))) return [];
+      return [missingNatsServer(name, architectureOf(facts) ?? facts.machine).message];
+    }),
+  );
+  if (problems.flat().length > 0) throw new AppError('failedPrecondition', problems.flat().join('\n'));
+}
+
+/** Advice for a cluster that is large enough for three managers, but has one. */
+export function singleManagerNotes(nodes: readonly Node[]): string[] {
+  const workers = nodes.filter(({ spec }) => spec.role === 'WORKER');
+  if (nodes.length < 3 || nodes.length - workers.length !== 1) return [];
+  const names = workers
+    .toSorted((a, b) => Number(b.status.state === 'READY') - Number(a.status.state === 'READY'))
+    .slice(0, 2)
+    .map(({ id, description: { hostname } }) => (/^\w[\w.-]*$/.test(hostname) ? hostname : id));
+  return [
+    `This cluster has ${nodes.length} nodes but only one manager. While that host is down, nothing can be deployed or rescheduled.`,
+    `Three managers survive the loss of one: \`tsctl node promote ${names.join(' ')}\``,
+  ];
 }
 
 /** Installs Tallship where needed and lets the SSH user use it. Nodes keep their version: that is for `machine upgrade`. */

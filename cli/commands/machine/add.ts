@@ -13,7 +13,14 @@ import { nodeProblem } from '../../machine/health.ts';
 import { inboundProbe } from '../../machine/inbound.ts';
 import { Installer } from '../../machine/installer.ts';
 import { LoginStore, parseLogin } from '../../machine/logins.ts';
-import { addressArguments, joinScript, preflight, prepareHost, type Candidate } from '../../machine/provision.ts';
+import {
+  addressArguments,
+  joinScript,
+  preflight,
+  prepareHost,
+  singleManagerNotes,
+  type Candidate,
+} from '../../machine/provision.ts';
 import { roleOption, withSetupFlags, type Role, type SetupFlags } from './options.ts';
 
 interface AddFlags extends SetupFlags {
@@ -81,6 +88,7 @@ async function add(context: Context, destinations: readonly string[], flags: Add
     report(`ready as ${spec.role.toLowerCase()} ${facts.hostname} (${status.address})`);
   });
   const warnings = await Promise.all(joined.map((candidate) => tunnelWarnings(control, candidate)));
+  notes.push(...singleManagerNotes(await control.list('NODE')));
   for (const line of [...notes, ...warnings.flat()]) note(io, line);
   for (const { facts } of candidates) print(io, facts.hostname);
 }
