@@ -26,6 +26,7 @@ import type { Builder, BuildProgress, BuildRequest, RemoteDirectory } from './in
 import { runStepWithCrun } from './testing/step-runner.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'build-test-'));
+const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 let images: ImageStore;
 let builder: Builder;
 let context: string;
@@ -101,7 +102,7 @@ test('builds an image with files, commands and settings', async () => {
   );
   assert.deepEqual(image.repoTags, ['app:1']);
   const { config } = image.config;
-  assert.deepEqual(config?.Env, ['FROM_BASE=1', 'GREETING=hello world', 'OTHER=1']);
+  assert.deepEqual(config?.Env, ['FROM_BASE=1', `PATH=${defaultPath}`, 'GREETING=hello world', 'OTHER=1']);
   assert.equal(config?.WorkingDir, '/srv/app');
   assert.equal(config?.User, 'user');
   assert.deepEqual(config?.Labels, { 'a.b': 'c d', extra: 'x' });
@@ -456,10 +457,122 @@ test('fetches a repository, archive or Dockerfile as a context URL', async () =>
   }
 });
 
+test('scopes ARG and ENV as BuildKit does', async () => {
+  const image = await build(
+    [
+      'ARG UNSET TARGETOS=other A=a B=${A}b',
+      'FROM base${UNDECLARED} AS parent',
+      'ARG INHERITED=1 SECOND=${INHERITED}2 build-date=today B UNSET TARGETOS TARGETSTAGE',
+      'ENV LATE=env',
+      'ARG LATE=arg EARLY=arg',
+      'ENV EARLY=env PATH=/app:$PATH',
+      'RUN echo $LATE $EARLY $http_proxy',
+      'FROM parent AS child',
+      'ARG INHERITED',
+      'RUN echo $INHERITED $SECOND $B ${UNSET-unset} $TARGETOS $TARGETSTAGE $LATE',
+    ].join('\n'),
+    { buildArgs: { UNDECLARED: ':wrong', INHERITED: '7', HTTP_PROXY: 'proxy' } },
+  );
+  assert.equal(output(), 'arg env proxy\n7 72 ab unset other child env\n');
+  assert.deepEqual(image.config.config?.Env, ['FROM_BASE=1', `PATH=/app:${defaultPath}`, 'LATE=env', 'EARLY=env']);
+});
+
+test('resolves wildcards and several sources as BuildKit does', async () => {
+  write({
+    a: 'a',
+    b: 'b',
+    'd/x.so': 'x',
+    'd/e/y.so': 'y',
+    'NOTES.md': 'n',
+    '.dockerignore': '\uFEFFb*\r\nnotes.md\r\n',
+  });
+  symlinkSync('d', join(context, 'link'));
+  const image = await build(
+    [
+      'FROM scratch',
+      'WORKDIR /app',
+      'COPY a NOTES.md b* none* d/*.none /app',
+      'COPY none* /nothing/',
+      'COPY link/*.so /linked/',
+      'COPY d a /merged',
+      'COPY **/*.so /shallow/',
+      'COPY --parents ./d/./e/y.so /one/',
+      'COPY --parents ./d/e/y.so /two/',
+    ].join('\n'),
+  );
+  const present = ['app/a', 'app/NOTES.md', 'linked/x.so', 'merged/a', 'shallow/x.so', 'one/e/y.so', 'two/d/e/y.so'];
+  assert.deepEqual(await filesOf(image, ...present), ['a', 'n', 'x', 'a', 'x', 'y', 'y']);
+  assert.deepEqual(await filesOf(image, 'app/b', 'nothing', 'shallow/y.so'), [undefined, undefined, undefined]);
+});
+
+test('accepts the forms of here-documents and mounts that BuildKit accepts', async () => {
+  write({ f: 'f\n' });
+  await build(
+    [
+      'FROM base',
+      'WORKDIR /app',
+      'COPY << A /note',
+      '\\"${U:-"x"}',
+      'A',
+      'RUN << "B"',
+      'cat /note',
+      'B',
+      'RUN echo $(( 1 << 3 ))',
+      'RUN --mount=type=bind,source=. cat f',
+      'RUN --mount="type=TMPFS,target=/t,size=1.5MiB,rw" --mount=type=secret,source=key,ro cat /run/secrets/key',
+    ].join('\n'),
+    { secret: (id) => Promise.resolve(Buffer.from(id)) },
+  );
+  assert.equal(output(), '""x"\n8\nf\nkey');
+  await assert.rejects(build('FROM base\nCOPY --from=b /a /a\nFROM base AS b', { target: '0' }), /earlier build stage/);
+});
+
+test('a Git source has its submodules, and no .git unless asked', async () => {
+  const git = (name: string, ...args: string[]): string =>
+    execFileSync('git', ['-c', 'user.name=t', '-c', 'user.email=t@example', '-C', join(context, name), ...args])
+      .toString()
+      .trim();
+  write({
+    'theme/colour': 'blue',
+    'site/Dockerfile': 'FROM scratch\nCOPY . /',
+    'site/.gitmodules': '[submodule "theme"]\npath = theme\nurl = ../theme.git\n',
+  });
+  for (const name of ['theme', 'site']) {
+    git(name, 'init', '-q');
+    git(name, 'add', '.');
+    if (name === 'site')
+      git(name, 'update-index', '--add', '--cacheinfo', `160000,${git('theme', 'rev-parse', 'HEAD')},theme`);
+    git(name, 'commit', '-qm', 'x');
+    git(name, 'tag', 'v1');
+    git(name, 'update-server-info');
+  }
+  const server = createServer(({ url = '' }, response) => {
+    const path = join(context, url.replace('.git/', '/.git/').replace(/\?.*/, ''));
+    response.writeHead(existsSync(path) ? 200 : 404).end(existsSync(path) ? readFileSync(path) : '');
+  });
+  await once(server.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://user:token@127.0.0.1:${(server.address() as AddressInfo).port}/site.git`;
+  try {
+    const plain = await build('', { context: url });
+    assert.deepEqual(await filesOf(plain, 'theme/colour', 'theme/.git', '.git'), ['blue', undefined, undefined]);
+    const kept = await build('', { context: `${url}?tag=v1`, buildArgs: { BUILDKIT_CONTEXT_KEEP_GIT_DIR: '1' } });
+    const [tag, ...configs] = await filesOf(kept, '.git/refs/tags/v1', '.git/config', '.git/modules/theme/config');
+    const commit = git('site', 'rev-parse', 'HEAD');
+    assert.equal(tag, `${commit}\n`);
+    for (const config of configs) assert.match(config ?? '', /url = http:\/\/127/);
+    const added = await build(`FROM scratch\nADD --checksum=${commit.slice(0, 8)} ${url}?submodules=false /`);
+    assert.deepEqual(await filesOf(added, 'Dockerfile', 'theme/colour'), ['FROM scratch\nCOPY . /', undefined]);
+    await assert.rejects(build(`FROM scratch\nADD --checksum=00000000 ${url} /`), /expected checksum to match/);
+  } finally {
+    server.close();
+  }
+});
+
 test('reports the position of a Dockerfile error', async () => {
   const cases: [string, RegExp][] = [
     ['RUN x', /Dockerfile:1:1: .*no build stage in current context/],
     ['FROM base\nCOPY missing /', /Dockerfile:2:1: "\/missing": not found/],
+    ['FROM base\nCOPY target/*.jar /', /Dockerfile:2:1: "\/target": not found/],
     ['FROM base\nCOPY --what=1 a /', /Dockerfile:2:1: .*unknown flag: what/],
     ['FROM base\nRUN --mount=type=odd x', /unsupported mount type "odd"/],
     ['FROM base\nCOPY <<../x /\n../x', /Dockerfile:2:1: .*invalid file name "\.\.\/x"/],

@@ -9,7 +9,7 @@ import type { ImageConfig } from '../image/index.ts';
 import type { BuildCache } from './cache.ts';
 import { openContext } from './context.ts';
 import { parseDockerfile } from './dockerfile/parse.ts';
-import { findStage, neededStages, planStages } from './dockerfile/stages.ts';
+import { findStage, lastStageName, neededStages, planStages } from './dockerfile/stages.ts';
 import type { Stage, StagePlan } from './dockerfile/stages.ts';
 import { hostPlatform, platformArgs } from './platform.ts';
 import { buildArgOf, ReadableRoots } from './session.ts';
@@ -72,16 +72,17 @@ async function openSession(builderContext: BuilderContext, request: BuildRequest
   const context = await openContext(options.images, request, own);
   const parsed = parseDockerfile(context.dockerfile);
   const usedArgs = new Set<string>();
-  const platform = platformArgs(request.platform ?? hostPlatform);
+  const predefined = platformArgs(request.platform ?? hostPlatform);
+  predefined.set('TARGETSTAGE', (request.target ?? '') || lastStageName(parsed) || 'default');
   const given = (name: string): string | undefined => {
     usedArgs.add(name);
-    return buildArgOf(request, name) ?? platform.get(name);
+    return buildArgOf(request, name);
   };
   return {
     ...own,
     request,
     context,
-    plan: planStages(context.dockerfile, parsed, given),
+    plan: planStages(context.dockerfile, parsed, given, predefined),
     escape: parsed.escape,
     images: options.images,
     runStep: options.runStep,
@@ -90,7 +91,6 @@ async function openSession(builderContext: BuilderContext, request: BuildRequest
     locks,
     usedMounts,
     usedArgs,
-    platformArgs: platform,
     cacheMounts: join(options.root, 'mounts'),
     report: request.onProgress ?? (() => undefined),
     epochMs: epochOf(request),

@@ -12,13 +12,16 @@ import { checkDockerfileSize, Source } from './dockerfile/source.ts';
 import { hostPlatform } from './platform.ts';
 import { scratchDirectory } from './session.ts';
 import type { Session } from './session.ts';
-import { cloneRepository, isRepository, isUrl } from './steps/remote.ts';
+import { cloneRepository, isRepository } from './steps/git.ts';
+import { isUrl } from './steps/remote.ts';
+import { escapeGlob } from './steps/sources.ts';
 import type { BuildContext, BuildImages, BuildRequest, RemoteDirectory } from './types.ts';
 
 /** Downloads and unpacked archives go in `place.scratch`. */
 export async function openContext(images: BuildImages, request: BuildRequest, place: Place): Promise<BuildContext> {
   const name = request.dockerfile ?? 'Dockerfile';
-  const found = await findDirectory(images, request.context, place);
+  const keepGitDirectory = /^(?:1|t|true)$/i.test(request.buildArgs?.['BUILDKIT_CONTEXT_KEEP_GIT_DIR'] ?? '');
+  const found = await findDirectory(images, request.context, place, keepGitDirectory);
   const beside = request.dockerfileDirectory === undefined ? found : openRemote(request.dockerfileDirectory, place);
   // Docker also accepts a lowercase name.
   const names = name === 'Dockerfile' ? [name, 'dockerfile'] : [name];
@@ -45,7 +48,7 @@ export async function copyContext(
   await bring([path]);
   const scratch = await images.create({ layersOf: '', config: { ...hostPlatform }, hidden: true });
   const root = await images.prepareRoot(id, scratch.id, { idMap });
-  const files = { root: folder, paths: [path], ignore, parents: joinDirectory('/', path) !== '/' };
+  const files = { root: folder, paths: [escapeGlob(path)], ignore, parents: joinDirectory('/', path) !== '/' };
   await images.copyFiles(id, { ...files, to: '/', owner: { uid: 0, gid: 0 } });
   return root;
 }
@@ -82,10 +85,11 @@ async function findDirectory(
   images: BuildImages,
   context: BuildRequest['context'],
   place: Place,
+  keepGitDirectory = false,
 ): Promise<FoundContext> {
   if (typeof context === 'object')
     return 'bring' in context ? openRemote(context, place) : complete(await unpack(images, context, place));
-  if (isRepository(context)) return complete(await cloneRepository(place, context, false));
+  if (isRepository(context)) return complete(await cloneRepository(place, context, { keepGitDirectory }));
   if (isUrl(context)) return await fetchContext(images, context, place);
   if (existsSync(context)) return complete(context);
   throw new AppError('invalid', `unable to prepare context: path "${context}" not found`);

@@ -32,8 +32,15 @@ export function platformArgs(target: Platform): Map<string, string> {
   const describe = (prefix: string, platform: Platform): [string, string][] => [
     [`${prefix}PLATFORM`, platformText(platform)],
     [`${prefix}OS`, platform.os],
+    [`${prefix}OSVERSION`, ''],
     [`${prefix}ARCH`, platform.architecture],
     [`${prefix}VARIANT`, platform.variant ?? ''],
   ];
-  return new Map([...describe('TARGET', target), ...describe('BUILD', hostPlatform)]);
+  return new Map([...describe('TARGET', normalized(target)), ...describe('BUILD', normalized(hostPlatform))]);
+}
+
+/** As in containerd: `arm64/v8` is `arm64`, `amd64/v1` is `amd64`, and `arm` is `arm/v7`. */
+function normalized({ os, architecture, variant = '' }: Platform): Platform {
+  if (['arm64/v8', 'amd64/v1'].includes(`${architecture}/${variant}`)) return { os, architecture };
+  return { os, architecture, variant: architecture === 'arm' && variant === '' ? 'v7' : variant };
 }

@@ -40,8 +40,6 @@ export interface Session {
   readonly totalSteps: number;
   /** `SOURCE_DATE_EPOCH` in milliseconds; undefined to use the current time. */
   readonly epochMs: number | undefined;
-  /** Predefined ARGs such as `TARGETPLATFORM`. */
-  readonly platformArgs: ReadonlyMap<string, string>;
   /** Build arguments that an ARG asked for. */
   readonly usedArgs: Set<string>;
 }

@@ -1,11 +1,13 @@
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Image } from '../image/index.ts';
-import { applySetting } from './dockerfile/config.ts';
+import { valueIn } from './dockerfile/changes.ts';
+import { applySetting, namedValues, withEnvironment } from './dockerfile/config.ts';
 import { parseDockerfile } from './dockerfile/parse.ts';
 import type { Instruction } from './dockerfile/parse.ts';
 import { Source } from './dockerfile/source.ts';
 import { readArgs } from './dockerfile/stages.ts';
 import type { Stage } from './dockerfile/stages.ts';
+import type { WordRules } from './dockerfile/words.ts';
 import { finishDirectories } from './file-step.ts';
 import { buildArgOf, keyOf } from './session.ts';
 import type { Session } from './session.ts';
@@ -15,9 +17,13 @@ import { copyStep } from './steps/copy.ts';
 import { runCommand } from './steps/run.ts';
 import type { Sources } from './steps/sources.ts';
 
+const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
+
 /** The state from which the stages of an image start. */
 export function startFrom(image: Image): StageState {
-  const { OnBuild, ...config } = image.config.config ?? {};
+  const { OnBuild, Env = [], ...rest } = image.config.config ?? {};
+  // Without a default, `ENV PATH=/app:$PATH` would hide every standard directory.
+  const config = { ...rest, Env: withEnvironment(Env, [['PATH', valueIn(Env, 'PATH') ?? defaultPath]]) };
   const { os, architecture, variant, author } = image.config;
   return {
     image: image.id,
@@ -33,11 +39,17 @@ export function startFrom(image: Image): StageState {
   };
 }
 
-/** Another stage's result as a start: its settings are inherited, its ARGs are not. */
+/** Another stage's result as a start: its settings and ARGs are inherited, and an ENV replaces an ARG of the same name. */
 export function continueFrom(state: StageState): StageState {
   const { OnBuild, ...config } = state.settings.config;
   const settings = { ...state.settings, config, ownCommand: false };
-  return { ...state, settings, args: new Map(), triggers: OnBuild ?? [] };
+  const names = (config.Env ?? []).map((line) => line.split('=', 1)[0]);
+  return { ...state, settings, args: argsWithout(state, names), triggers: OnBuild ?? [] };
+}
+
+function argsWithout({ args }: StageState, names: readonly (string | undefined)[]): StageState['args'] {
+  const removed = new Set(names);
+  return new Map([...args].filter(([name]) => !removed.has(name)));
 }
 
 /** `step`: number of the stage's FROM; its instructions follow. `places`: of FROM and all of them. */
@@ -127,24 +139,16 @@ async function runInstruction(
   if (settings === undefined) throw new Error(`${keyword} is not allowed here`);
   const { WorkingDir: path, User: user = '' } = settings.config;
   const folders = keyword === 'WORKDIR' && path !== undefined ? [...state.folders, { path, user }] : state.folders;
-  return withEmptyStep({ ...state, settings, folders }, original);
+  const assigned = keyword === 'ENV' ? namedValues(instruction.text, rules).map(([name]) => name) : [];
+  return withEmptyStep({ ...state, settings, folders, args: argsWithout(state, assigned) }, original);
 }
 
 /** An ARG takes what the user gave, else its default, else the value of the same ARG before the first FROM. */
-function withArgs(
-  session: Session,
-  state: StageState,
-  { text }: Instruction,
-  rules: Parameters<typeof readArgs>[1],
-): StageState {
-  const args = new Map(state.args);
+function withArgs(session: Session, state: StageState, { text }: Instruction, rules: WordRules): StageState {
   const given = (name: string): string | undefined => {
     session.usedArgs.add(name);
     return buildArgOf(session.request, name);
   };
-  for (const [name, value] of readArgs(text, rules, given)) {
-    const found = value ?? session.plan.globalArgs.get(name) ?? session.platformArgs.get(name);
-    if (found !== undefined) args.set(name, found);
-  }
-  return { ...state, args };
+  const declared = readArgs(text, rules, given, (name) => session.plan.globalArgs.get(name));
+  return { ...state, args: new Map([...state.args, ...declared]) };
 }

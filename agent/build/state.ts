@@ -11,7 +11,7 @@ export interface StageState {
   readonly key: string;
   readonly platform: Pick<ImageConfig, 'os' | 'architecture' | 'variant'>;
   readonly settings: Settings;
-  /** ARGs of this stage that have a value. */
+  /** ARGs of this stage and its base stages that have a value, unless a later ENV has replaced it. */
   readonly args: ReadonlyMap<string, string>;
   readonly history: readonly HistoryEntry[];
   /** RFC 3339 time of the last change of files; the image's own, so that a cached build gives the same image. */
@@ -24,9 +24,9 @@ export interface StageState {
   readonly triggers: readonly string[];
 }
 
-/** ENV goes before ARG, as in a running step. */
+/** Of an ARG and an ENV with the same name, the later one applies, as in BuildKit. */
 export function variablesOf({ settings, args }: StageState): Variables {
-  return (name) => valueIn(settings.config.Env, name) ?? args.get(name);
+  return (name) => args.get(name) ?? valueIn(settings.config.Env, name);
 }
 
 /** The state after an instruction that changed no files. */

@@ -22,7 +22,7 @@ export function commandOf(text: string, config: ContainerDefaults): string[] {
 }
 
 /** `name=value` pairs of ENV and LABEL, or the old form with one name and the rest of the line. */
-function namedValues(text: string, rules: WordRules): [string, string][] {
+export function namedValues(text: string, rules: WordRules): [string, string][] {
   const words = splitWords(text, rules.escape);
   if (!(words[0] ?? '').includes('=')) {
     const [, name = '', value = ''] = /^(\S+)\s+(.*)$/s.exec(text) ?? [];

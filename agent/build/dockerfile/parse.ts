@@ -58,7 +58,7 @@ export function parseDockerfile(source: Source): ParsedDockerfile {
 function readDirectives(source: Source): string {
   let escape = '\\';
   for (const [index, line] of source.lines.entries()) {
-    const [, name = '', value = ''] = /^#\s*([a-z][a-z0-9]*)\s*=\s*(\S.*)$/i.exec(line.trimEnd()) ?? [];
+    const [, name = '', value = ''] = /^#\s*(syntax|escape|check)\s*=\s*(\S.*)$/i.exec(line.trim()) ?? [];
     const fail = (reason: string): Error => source.error({ line: index + 1, column: 1 }, reason);
     if (name === '') return escape;
     if (name.toLowerCase() === 'escape') {
@@ -133,7 +133,7 @@ function readInstruction(lines: Lines, { text, position }: Line): Instruction {
   const keyword = word.toUpperCase();
   if (!keywords.has(keyword)) throw source.error(position, `unknown instruction: ${word.slice(0, 200)}`);
   const value = text.slice(word.length).trim();
-  const { flags, rest } = splitFlags(value, withFlags.has(keyword));
+  const { flags, rest } = splitFlags(value, withFlags.has(keyword), lines.escape);
   if (rest === '') throw source.error(position, `${keyword} requires at least one argument`);
   // What ONBUILD puts off may have them too.
   const [inner = ''] = keyword === 'ONBUILD' ? (/^\w+/.exec(rest) ?? []) : [keyword];
@@ -143,29 +143,58 @@ function readInstruction(lines: Lines, { text, position }: Line): Instruction {
 }
 
 /** A word `<<NAME`, `<<-NAME` or `3<<NAME`, with or without quotes, has its body in the lines that follow. */
-const heredocWord = /^\d*<<(-?)(["']?)([^<"'\s]+)\2$/;
+const heredocWord = /^\d*<<(-?)( ?)([^<]+)$/;
 
 export function isHeredoc(word: string): boolean {
   return heredocWord.test(word);
 }
 
+/** Splits at unquoted white space, except between `<<` and the name of a here-document. */
+export function heredocWords(text: string): string[] {
+  const words: string[] = [];
+  for (const word of splitWords(text, '\\')) {
+    const isName = /^\d*<<-?$/.test(words.at(-1) ?? '');
+    words.push(isName ? `${words.pop()} ${word}` : word);
+  }
+  return words;
+}
+
 function readHeredocs(lines: Lines, text: string, position: Position): Heredoc[] {
-  return splitWords(text, lines.escape).flatMap((word) => {
-    const [, dash, quote, name] = heredocWord.exec(word) ?? [];
-    if (name === undefined) return [];
+  const heredocs: Heredoc[] = [];
+  for (const word of heredocWords(text)) {
+    const [, dash, space, written] = heredocWord.exec(word) ?? [];
+    if (written === undefined || written === '-') continue;
+    const name = unquoted(written, '\\');
+    // Not a here-document but a shift, as in `$(( 1 << 20 ))`.
+    if (space !== '' && text.includes('((') && !/^[a-z_]/i.test(name)) continue;
     const content = lines.until(name, dash === '-');
     if (content === undefined) throw lines.source.error(position, `unterminated heredoc "${name}"`);
-    return [{ name, content, expand: quote === '' }];
-  });
+    heredocs.push({ name, content, expand: !/["']/.test(written) });
+  }
+  return heredocs;
+}
+
+/** Removes quotes and escapes, and leaves variables as they are. */
+function unquoted(text: string, escape: string): string {
+  let result = '';
+  let quote = '';
+  for (let index = 0; index < text.length; index++) {
+    const char = text[index] ?? '';
+    if (char === escape) result += text[++index] ?? '';
+    else if (char === quote) quote = '';
+    else if (quote === '' && (char === '"' || char === "'")) quote = char;
+    else result += char;
+  }
+  return result;
 }
 
 /** Flags stand in front: `--name=value` or `--name`; a value in quotes may hold blanks. */
-function splitFlags(text: string, allowed: boolean): { flags: Flag[]; rest: string } {
+function splitFlags(text: string, allowed: boolean, escape: string): { flags: Flag[]; rest: string } {
   const flags: Flag[] = [];
   let rest = text;
   const pattern = /^--([a-zA-Z][\w-]*)(=((?:"(?:[^"\\]|\\.)*"|'[^']*'|\\.|[^\s"'\\])*))?(?:\s+|$)/;
   for (let match = pattern.exec(rest); allowed && match !== null; match = pattern.exec(rest)) {
-    flags.push({ name: match[1] ?? '', value: match[3] ?? '', hasValue: match[2] !== undefined });
+    flags.push({ name: match[1] ?? '', value: unquoted(match[3] ?? '', escape), hasValue: match[2] !== undefined });
     rest = rest.slice(match[0].length);
   }
   return { flags, rest };

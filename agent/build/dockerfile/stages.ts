@@ -21,14 +21,19 @@ export interface Stage {
 
 export interface StagePlan {
   readonly stages: readonly Stage[];
-  /** ARGs before the first FROM, with their values. */
+  /** The predefined ARGs and those before the first FROM, if they have a value. */
   readonly globalArgs: ReadonlyMap<string, string>;
 }
 
-/** `given`: build arguments and the platform's variables. */
-export function planStages(source: Source, { instructions, escape }: ParsedDockerfile, given: Variables): StagePlan {
-  const globalArgs = new Map<string, string>();
-  const variables: Variables = (name) => globalArgs.get(name) ?? given(name);
+/** `given`: build arguments, which apply only to ARGs that are declared or `predefined`. */
+export function planStages(
+  source: Source,
+  { instructions, escape }: ParsedDockerfile,
+  given: Variables,
+  predefined: ReadonlyMap<string, string> = new Map(),
+): StagePlan {
+  const globalArgs = new Map([...predefined].map(([name, value]) => [name, given(name) ?? value]));
+  const variables: Variables = (name) => globalArgs.get(name);
   const rules = { escape, variables, budget: source.budget };
   const stages: Stage[] = [];
   let own: Instruction[] = [];
@@ -41,7 +46,7 @@ export function planStages(source: Source, { instructions, escape }: ParsedDocke
     else if (keyword !== 'ARG') throw source.error(position, 'no build stage in current context');
     else
       for (const [name, value] of at(source, position, () => readArgs(instruction.text, rules, given)))
-        globalArgs.set(name, value ?? '');
+        globalArgs.set(name, value);
   }
   if (stages.length === 0) throw source.error({ line: 1, column: 1 }, 'no build stage in current context');
   return { stages, globalArgs };
@@ -85,14 +90,24 @@ function readStage(
   };
 }
 
-/** The names of an ARG with their values: what was given, else the default, else undefined. */
-export function readArgs(text: string, rules: WordRules, given: Variables): [string, string | undefined][] {
-  return splitWords(text, rules.escape).map((word) => {
+/** The variables that an ARG sets: to what was given, else to the default, else to `inherited`. A default can use the names before it. */
+export function readArgs(text: string, rules: WordRules, given: Variables, inherited?: Variables): Map<string, string> {
+  const args = new Map<string, string>();
+  const inner = { ...rules, variables: (name: string) => args.get(name) ?? rules.variables(name) };
+  for (const word of splitWords(text, rules.escape)) {
     const equals = word.indexOf('=');
     const name = equals < 0 ? word : word.slice(0, equals);
-    if (!/^\w+$/.test(name)) throw new Error(`invalid ARG name "${name}": use only letters, digits and _`);
-    return [name, given(name) ?? (equals < 0 ? undefined : expandWord(word.slice(equals + 1), rules))];
-  });
+    if (name === '') throw new Error('ARG names can not be blank');
+    const value = given(name) ?? (equals < 0 ? inherited?.(name) : expandWord(word.slice(equals + 1), inner));
+    if (value !== undefined) args.set(name, value);
+  }
+  return args;
+}
+
+/** The name of the last stage; empty if it has none. */
+export function lastStageName({ instructions }: ParsedDockerfile): string {
+  const from = instructions.findLast(({ keyword }) => keyword === 'FROM');
+  return from?.text.split(/\s+/)[2]?.toLowerCase() ?? '';
 }
 
 /** The stage that `--from`, `--target` or `from=` means: by name or number. */

@@ -12,6 +12,8 @@ export interface WordRules {
   /** Backslash, or the backtick by a directive. */
   readonly escape: string;
   readonly variables: Variables;
+  /** Quotes are ordinary characters, as in a here-document. */
+  readonly keepsQuotes?: boolean;
   /** Without it, each text has a budget of its own. */
   readonly budget?: ExpansionBudget;
 }
@@ -90,7 +92,8 @@ class Expansion {
     while (this.#index < this.#text.length) {
       const char = this.#text[this.#index] ?? '';
       if (char === until) break;
-      if (char === "'") pieces.push({ text: this.#singleQuoted(), splits: false });
+      if (this.#isLiteralQuote(char)) pieces.push({ text: this.#plain(char), splits: false });
+      else if (char === "'") pieces.push({ text: this.#singleQuoted(), splits: false });
       else if (char === '"') pieces.push({ text: this.#doubleQuoted(), splits: false });
       else if (char === '$') pieces.push({ text: this.#variable(), splits: true });
       else pieces.push({ text: this.#plain(char), splits: /\s/.test(char) });
@@ -98,10 +101,14 @@ class Expansion {
     return pieces;
   }
 
-  #plain(char: string): string {
+  #isLiteralQuote(char: string): boolean {
+    return this.#rules.keepsQuotes === true && (char === '"' || char === "'");
+  }
+
+  #plain(char: string, keepsEscape = false): string {
     this.#index++;
-    if (char !== this.#rules.escape || this.#index >= this.#text.length) return char;
-    return this.#text[this.#index++] ?? '';
+    if (char !== this.#rules.escape) return char;
+    return (keepsEscape ? char : '') + (this.#text[this.#index++] ?? '');
   }
 
   #singleQuoted(): string {
@@ -151,7 +158,7 @@ class Expansion {
   }
 
   #name(): string {
-    const [name = ''] = /^(?:[a-zA-Z_][a-zA-Z0-9_]*|[0-9@*#?$!-])/.exec(this.#text.slice(this.#index)) ?? [];
+    const [name = ''] = /^(?:[\p{L}_][\p{L}\d_]*|\d+|[@*#?$!-])/u.exec(this.#text.slice(this.#index)) ?? [];
     this.#index += name.length;
     return name;
   }
@@ -169,16 +176,17 @@ class Expansion {
         found === undefined ? "syntax error: missing '}'" : `unsupported modifier (${found}) in substitution`,
       );
     }
-    const first = this.#argument(operator.startsWith('/') ? '/' : '}');
-    const second = operator.startsWith('/') && this.#text[this.#index - 1] === '/' ? this.#argument('}') : '';
+    const isPattern = /^[#%/]/.test(operator);
+    const first = this.#argument(operator.startsWith('/') ? '/' : '}', isPattern);
+    const second = operator.startsWith('/') && this.#text[this.#index - 1] === '/' ? this.#argument('}', true) : '';
     // At worst, the pattern is compared and the replacement is inserted at every position.
     const costPerPosition = 1 + first.length + (operator === '//' ? second.length : 0);
-    if (/^[#%/]/.test(operator)) this.#budget.spend((value ?? '').length * costPerPosition);
+    if (isPattern) this.#budget.spend((value ?? '').length * costPerPosition);
     return applyModifier(name, value, operator, first, second);
   }
 
-  /** Up to the closing brace, or up to the slash of a replacement. */
-  #argument(end: string): string {
+  /** Up to the closing brace, or up to the slash of a replacement. A pattern keeps its escapes, so that `\*` is no wildcard. */
+  #argument(end: string, keepsEscapes: boolean): string {
     let result = '';
     while (this.#index < this.#text.length) {
       const char = this.#text[this.#index] ?? '';
@@ -186,10 +194,11 @@ class Expansion {
         this.#index++;
         return result;
       }
-      if (char === "'") result += this.#singleQuoted();
+      if (this.#isLiteralQuote(char)) result += this.#plain(char);
+      else if (char === "'") result += this.#singleQuoted();
       else if (char === '"') result += this.#doubleQuoted();
       else if (char === '$') result += this.#variable();
-      else result += this.#plain(char);
+      else result += this.#plain(char, keepsEscapes);
     }
     throw new Error("syntax error: missing '}'");
   }

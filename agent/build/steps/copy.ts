@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { joinDirectory } from '../dockerfile/config.ts';
-import { isHeredoc } from '../dockerfile/parse.ts';
+import { heredocWords, isHeredoc } from '../dockerfile/parse.ts';
 import type { Heredoc, Instruction } from '../dockerfile/parse.ts';
 import { execForm, expandWord } from '../dockerfile/words.ts';
 import type { WordRules } from '../dockerfile/words.ts';
@@ -13,8 +13,9 @@ import type { Session } from '../session.ts';
 import { variablesOf } from '../state.ts';
 import type { StageState } from '../state.ts';
 import type { MountContext } from './mounts.ts';
-import { cloneRepository, downloadFile, isAddress, isRepository } from './remote.ts';
-import { imageFrom } from './sources.ts';
+import { cloneRepository, isRepository } from './git.ts';
+import { downloadFile, isAddress } from './remote.ts';
+import { escapeGlob, imageFrom } from './sources.ts';
 
 /** Files of one origin. ADD unpacks archives of the context, and downloaded ones only when asked. */
 interface Origin {
@@ -42,7 +43,8 @@ export async function copyStep(context: MountContext, instruction: Instruction, 
   const { keyword, original } = instruction;
   const rules = { escape: session.escape, variables: variablesOf(state), budget: session.context.dockerfile.budget };
   const flags = readFlags(instruction, rules);
-  const words = (execForm(instruction.text) ?? instruction.text.split(/\s+/))
+  const { text, heredocs } = instruction;
+  const words = (execForm(text) ?? (heredocs.length > 0 ? heredocWords(text) : text.split(/\s+/)))
     .filter((word) => !isHeredoc(word))
     .map((word) => expandWord(word, rules));
   const destination = words.at(-1) ?? '';
@@ -57,15 +59,11 @@ export async function copyStep(context: MountContext, instruction: Instruction, 
     ),
   );
   const to = destinationOf(state, destination);
-  const several = origins.flatMap(({ paths }) => paths).length > 1;
-  if (several && !to.endsWith('/') && !flags.parents) {
-    throw new Error(
-      `When using ${keyword} with more than one source file, the destination must be a directory and end with a /`,
-    );
-  }
+  // The digests do not cover where `/./` divides a path.
+  const pivots = flags.parents ? [words] : [];
   return await runFileStep(session, state, {
     step,
-    inputs: [keyword, digests, to, flags],
+    inputs: [keyword, digests, to, flags, ...pivots],
     createdBy: original,
     work: (root) => copyOrigins(session, root, origins, to, flags),
   });
@@ -90,14 +88,15 @@ function readFlags({ keyword, flags }: Instruction, rules: WordRules): CopyFlags
   if (unknown !== undefined) throw new Error(`unknown flag: ${unknown.name}`);
   const values = (name: string): string[] =>
     flags.flatMap((flag) => (flag.name === name ? [expandWord(flag.value, rules)] : []));
-  const isSet = (name: string): boolean => flags.some((flag) => flag.name === name && flag.value !== 'false');
+  const isSet = (name: string): boolean =>
+    flags.some((flag) => flag.name === name && flag.value.toLowerCase() !== 'false');
   return {
-    from: values('from')[0],
+    from: values('from').find((value) => value !== ''),
     chown: values('chown')[0] ?? '',
-    mode: values('chmod')[0],
+    mode: values('chmod').find((value) => value !== ''),
     exclude: values('exclude'),
     parents: isSet('parents'),
-    checksum: values('checksum')[0],
+    checksum: values('checksum').find((value) => value !== ''),
     keepGitDirectory: isSet('keep-git-dir'),
     unpack: flags.some(({ name }) => name === 'unpack') ? isSet('unpack') : undefined,
   };
@@ -114,39 +113,44 @@ async function findOrigins(
   const { session } = context;
   const isAdd = keyword === 'ADD';
   const remote = isAdd ? paths.filter(isAddress) : [];
-  const local = paths.filter((path) => !remote.includes(path));
-  if (flags.checksum !== undefined && (local.length > 0 || remote.some(isRepository)))
-    throw new Error("checksum can't be specified for non-HTTP sources");
+  if (flags.checksum !== undefined && remote.length < paths.length)
+    throw new Error('checksum requires HTTP(S) or Git sources');
   const written = heredocs.length === 0 ? [] : [writeHeredocs(session, heredocs, rules)];
-  const found = await Promise.all([
-    ...(local.length === 0 ? [] : [localOrigin(context, local, flags, isAdd)]),
-    ...remote.map((path) => remoteOrigin(session, path, flags)),
-  ]);
+  // A later source overwrites an earlier one, so the order matters.
+  const found = await Promise.all(
+    remote.length === 0 && paths.length > 0
+      ? [localOrigin(context, paths, flags, isAdd)]
+      : paths.map((path) =>
+          isAddress(path) ? remoteOrigin(session, path, flags) : localOrigin(context, [path], flags, isAdd),
+        ),
+  );
   return [...found, ...written];
 }
 
 /** Files of the context, or of the image that `--from` names. */
 async function localOrigin(
   { session, sources, stage }: MountContext,
-  paths: readonly string[],
+  written: readonly string[],
   flags: CopyFlags,
   isAdd: boolean,
 ): Promise<Origin> {
   const { context, roots } = session;
+  // `**` spans directories only with --parents.
+  const paths = flags.parents ? written : written.map((path) => path.replace(/\*{2,}/g, '*'));
   const excluded = paths.flatMap((path) => flags.exclude.flatMap((rule) => exclusionsOf(path, rule)));
   const unpack = isAdd && flags.unpack !== false;
   if (flags.from !== undefined) {
     const root = await roots.of(await imageFrom(session, sources, stage, flags.from));
     return { root, paths, ignore: excluded, unpack };
   }
-  await context.bring(paths);
+  await context.bring(written);
   return { root: context.folder, paths, ignore: [...context.ignore, ...excluded], unpack };
 }
 
 async function remoteOrigin(session: Session, address: string, flags: CopyFlags): Promise<Origin> {
   if (isRepository(address)) {
-    const root = await cloneRepository(session, address, flags.keepGitDirectory);
-    return { root, paths: ['.'], ignore: [], unpack: false };
+    const root = await cloneRepository(session, address, flags);
+    return { root, paths: ['.'], ignore: flags.exclude, unpack: false };
   }
   const { root, name } = await downloadFile(session, address, flags.checksum);
   return { root, paths: [escapeGlob(name)], ignore: [], unpack: flags.unpack ?? false };
@@ -158,10 +162,6 @@ function exclusionsOf(path: string, rule: string): string[] {
   if (clean === '') return [rule];
   const beside = clean.includes('/') ? `${clean.slice(0, clean.lastIndexOf('/'))}/${rule}` : rule;
   return [`${clean}/${rule}`, ...(/[*?[]/.test(clean) ? [beside] : [])];
-}
-
-function escapeGlob(name: string): string {
-  return name.replace(/[*?[\\]/g, '\\$&');
 }
 
 function writeHeredocs(session: Session, heredocs: readonly Heredoc[], rules: WordRules): Origin {
@@ -176,8 +176,7 @@ function writeHeredocs(session: Session, heredocs: readonly Heredoc[], rules: Wo
 
 /** In a here-document quotes are text; only variables and escapes count. */
 function expandText(content: string, rules: WordRules): string {
-  const quoted = content.replace(/["']/g, (quote) => `${rules.escape}${quote}`);
-  return expandWord(quoted, rules);
+  return expandWord(content, { ...rules, escape: '\\', keepsQuotes: true });
 }
 
 async function copyOrigins(

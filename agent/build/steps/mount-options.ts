@@ -5,7 +5,7 @@ const known: Readonly<Record<string, readonly string[]>> = {
   bind: ['from', 'source', 'target', 'rw'],
   cache: ['id', 'from', 'source', 'target', 'sharing', 'mode', 'uid', 'gid', 'ro'],
   tmpfs: ['target', 'size'],
-  secret: ['id', 'target', 'required', 'mode', 'uid', 'gid', 'env'],
+  secret: ['id', 'source', 'target', 'required', 'mode', 'uid', 'gid', 'env'],
   ssh: ['id', 'target', 'required', 'mode', 'uid', 'gid'],
 };
 
@@ -26,14 +26,23 @@ export function readMountOptions(
   for (const part of splitFields(text)) {
     const equals = part.indexOf('=');
     const name = (equals < 0 ? part : part.slice(0, equals)).trim().toLowerCase();
-    options.set(otherNames[name] ?? name, equals < 0 ? 'true' : expand(part.slice(equals + 1)));
+    const value = equals < 0 ? 'true' : expand(part.slice(equals + 1));
+    // An empty value, often from an unset variable, selects the default.
+    if (value !== '') options.set(otherNames[name] ?? name, value);
   }
-  const type = options.get('type') ?? 'bind';
+  const type = options.get('type')?.toLowerCase() ?? 'bind';
   options.delete('type');
   const names = known[type];
   if (names === undefined) throw new Error(`unsupported mount type "${type}"`);
   if (type === 'bind') turnRound(options, 'ro', 'rw');
   if (type === 'cache') turnRound(options, 'rw', 'ro');
+  if (type !== 'bind' && type !== 'cache') {
+    // These types have a fixed access mode, which a Dockerfile may spell out.
+    turnRound(options, 'rw', 'ro');
+    if (flagOf(options, 'ro') === (type !== 'tmpfs')) options.delete('ro');
+  }
+  if (type === 'secret' && options.has('id') && options.has('source'))
+    throw new Error("both source and id can't be set");
   const unknown = [...options.keys()].find((name) => !names.includes(name));
   if (unknown !== undefined) throw new Error(`unexpected key '${unknown}' for mount type "${type}"`);
   // What is wrong is told before the step, also when the mount is there already.
@@ -57,8 +66,8 @@ function turnRound(options: Map<string, string>, from: string, to: string): void
 
 export function flagOf(options: MountOptions, name: string): boolean {
   const value = options.get(name) ?? 'false';
-  if (['true', '1'].includes(value.toLowerCase())) return true;
-  if (['false', '0'].includes(value.toLowerCase())) return false;
+  if (['true', 't', '1'].includes(value.toLowerCase())) return true;
+  if (['false', 'f', '0'].includes(value.toLowerCase())) return false;
   throw new Error(`invalid value for ${name}: ${value}`);
 }
 

@@ -14,7 +14,7 @@ import type { StageState } from '../state.ts';
 import type { StepMount } from '../types.ts';
 import { flagOf, modeOf, numberOf, readMountOptions } from './mount-options.ts';
 import type { MountOptions } from './mount-options.ts';
-import { imageFrom } from './sources.ts';
+import { escapeGlob, imageFrom } from './sources.ts';
 import type { Sources } from './sources.ts';
 
 /** A mount of RUN, which is created only if the step runs. */
@@ -29,7 +29,9 @@ export interface PlannedMount {
 
 export interface OpenMount {
   readonly mount?: StepMount;
-  readonly env?: readonly string[];
+  readonly env?: readonly (readonly [string, string])[];
+  /** The path of a forwarded SSH agent in the container. */
+  readonly sshSocket?: string;
   /** Releases this step's resources. */
   readonly close?: () => Promise<void>;
 }
@@ -64,10 +66,11 @@ export async function planMount(context: MountContext, request: string, index: n
   }
 }
 
+/** Defaults to the working directory. */
 function targetOf({ state }: MountContext, options: MountOptions): string {
-  const target = options.get('target') ?? '';
-  if (target === '') throw new Error('a mount requires a target');
-  return joinDirectory(state.settings.config.WorkingDir, target);
+  const target = joinDirectory(state.settings.config.WorkingDir, options.get('target') ?? '');
+  if (target === '/') throw new Error('invalid mount target "/": a mount requires a target or a WORKDIR');
+  return target;
 }
 
 /** Writes to a bind mount are discarded, and never affect the context, a stage or other steps. */
@@ -83,7 +86,7 @@ async function bindMount(context: MountContext, options: MountOptions, text: str
     image === undefined
       ? { root: session.context.folder, ignore: session.context.ignore }
       : { root: await session.roots.of(image), ignore: [], owners: true };
-  const digest = await session.images.digestFiles({ ...files, paths: [source] }, session.signal);
+  const digest = await session.images.digestFiles({ ...files, paths: [escapeGlob(source)] }, session.signal);
   return {
     input: [text, digest],
     open: async (idMap) => {
@@ -123,7 +126,7 @@ async function openRoot(
 function cacheMount(context: MountContext, options: MountOptions, text: string): PlannedMount {
   const { session } = context;
   const target = targetOf(context, options);
-  const sharing = options.get('sharing') ?? 'shared';
+  const sharing = options.get('sharing')?.toLowerCase() ?? 'shared';
   if (!['shared', 'private', 'locked'].includes(sharing)) throw new Error(`unsupported sharing value "${sharing}"`);
   const id = options.get('id') ?? target;
   const folder = join(session.cacheMounts, keyOf(id).slice(0, 32));
@@ -131,6 +134,7 @@ function cacheMount(context: MountContext, options: MountOptions, text: string):
     // File owners differ in a user namespace, so such steps get a separate cache.
     const first = idMap === undefined ? folder : `${folder}-mapped`;
     const own = sharing === 'private' ? takeFree(session, first) : { folder: first };
+    session.cache.useDirectory(own.folder, `cached mount ${target} with id ${JSON.stringify(id)}`);
     await session.locks.run(`make ${own.folder}`, async () => {
       if (!existsSync(own.folder)) await makeCacheDirectory(context, options, own.folder, idMap);
     });
@@ -177,14 +181,15 @@ function give(path: string, options: MountOptions, mode: number, idMap: IdMap | 
   chmodSync(path, modeOf(options, mode));
 }
 
-const sizeUnits: Readonly<Record<string, number>> = { '': 1, b: 1, k: 1024, m: 1024 ** 2, g: 1024 ** 3 };
+const sizeUnits: Readonly<Record<string, number>> = { '': 1, k: 1024, m: 1024 ** 2, g: 1024 ** 3, t: 1024 ** 4 };
 
 function tmpfsMount(context: MountContext, options: MountOptions, text: string): PlannedMount {
   const target = targetOf(context, options);
   const request = options.get('size');
-  const [, number, unit = ''] = /^(\d+)([kmg]?)b?$/i.exec(request ?? '') ?? [];
+  const [, number, unit = ''] = /^(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?$/i.exec(request ?? '') ?? [];
   if (request !== undefined && number === undefined) throw new Error(`invalid size "${request}" for a tmpfs mount`);
-  const size = number === undefined ? {} : { sizeBytes: Number(number) * (sizeUnits[unit.toLowerCase()] ?? 1) };
+  const size =
+    number === undefined ? {} : { sizeBytes: Math.floor(Number(number) * (sizeUnits[unit.toLowerCase()] ?? 1)) };
   return { input: text, open: async () => ({ mount: { type: 'tmpfs', target, ...size } }) };
 }
 
@@ -195,7 +200,7 @@ async function openSecret(
   idMap: IdMap | undefined,
 ): Promise<OpenMount> {
   const named = options.get('target');
-  const id = options.get('id') ?? named?.split('/').at(-1) ?? '';
+  const id = options.get('source') ?? options.get('id') ?? named?.split('/').at(-1) ?? '';
   if (id === '') throw new Error('a secret mount requires an id or a target');
   const secret = await session.request.secret?.(id, session.signal);
   if (secret === undefined) {
@@ -203,7 +208,7 @@ async function openSecret(
     return {};
   }
   const variable = options.get('env');
-  const env = variable === undefined ? [] : [`${variable}=${secret.toString('utf8')}`];
+  const env = variable === undefined ? [] : [[variable, secret.toString('utf8')] as const];
   if (variable !== undefined && named === undefined) return { env };
   const source = join(scratchDirectory({ scratch: session.memory }), 'secret');
   writeFileSync(source, secret, { mode: 0o600 });
@@ -231,7 +236,7 @@ async function openSshAgent(
   const target = options.has('target') ? targetOf(context, options) : `/run/buildkit/ssh_agent.${index}`;
   return {
     mount: { type: 'bind', source, target, readOnly: false },
-    env: [`SSH_AUTH_SOCK=${target}`],
+    sshSocket: target,
     close: async () => stop.abort(),
   };
 }

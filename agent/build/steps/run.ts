@@ -2,8 +2,9 @@ import { closeSync, lstatSync, readdirSync, rmSync, rmdirSync, writeFileSync } f
 import { basename, dirname, join } from 'node:path';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { KernelError, openFlags, openInside } from '../../host/index.ts';
+import { valueIn } from '../dockerfile/changes.ts';
 import { commandOf, withEnvironment } from '../dockerfile/config.ts';
-import { isHeredoc } from '../dockerfile/parse.ts';
+import { heredocWords, isHeredoc } from '../dockerfile/parse.ts';
 import type { Instruction } from '../dockerfile/parse.ts';
 import { runFileStep } from '../file-step.ts';
 import type { StepRoot } from '../file-step.ts';
@@ -52,7 +53,7 @@ async function planRun(context: MountContext, instruction: Instruction): Promise
   const { Env = [] } = state.settings.config;
   const { mountTexts, ...stepSettings } = readFlags(session, instruction);
   const command = commandFor(session, instruction, state);
-  const args = [...state.args].filter(([name]) => !Env.some((line) => line.startsWith(`${name}=`)));
+  const args = [...state.args];
   const shown = args.length === 0 ? [] : [`|${args.length}`, ...args.map(([name, value]) => `${name}=${value}`)];
   // What is the host's cannot be had with other ids than its own.
   const { network, privileged } = stepSettings;
@@ -74,10 +75,13 @@ function requestOf(
 ): StepRequest {
   const { stepSettings } = session.request;
   const more = opened.flatMap((one) => one.env ?? []);
+  // The first SSH mount is the default agent, unless the Dockerfile names one.
+  const socket = valueIn(env, 'SSH_AUTH_SOCK') ?? opened.find((one) => one.sshSocket !== undefined)?.sshSocket;
+  const agent = socket === undefined ? [] : [['SSH_AUTH_SOCK', socket] as const];
   return {
     id: root.id,
     rootDirectory: root.path,
-    config: { ...state.settings.config, Env: [...env, ...proxies(session), ...more] },
+    config: { ...state.settings.config, Env: withEnvironment(env, [...proxies(session), ...agent, ...more]) },
     command: argv,
     mounts: [...mounts, ...opened.flatMap(({ mount }) => mount ?? [])],
     network,
@@ -98,7 +102,8 @@ function readFlags(
   const mountTexts: string[] = [];
   for (const { name, value } of flags) {
     if (name === 'mount') mountTexts.push(value);
-    else if (name === 'network' && (value === 'default' || value === 'none' || value === 'host')) network = value;
+    else if (name === 'network' && ['default', 'none', 'host'].includes(value))
+      network = value === 'default' ? network : value;
     else if (name === 'security' && ['sandbox', 'insecure'].includes(value)) privileged = value === 'insecure';
     else
       throw new Error(
@@ -112,7 +117,7 @@ function readFlags(
 function commandFor(session: Session, { text, heredocs }: Instruction, state: StageState): Command {
   const [first] = heredocs;
   if (first === undefined) return { argv: commandOf(text, state.settings.config), mounts: [] };
-  const alone = isHeredoc(text);
+  const alone = heredocWords(text).length === 1 && isHeredoc(heredocWords(text)[0] ?? '');
   if (!alone) {
     const bodies = heredocs.map(({ name, content }) => `${content}${name}`).join('\n');
     return { argv: commandOf(`${text}\n${bodies}`, state.settings.config), mounts: [] };
@@ -124,11 +129,13 @@ function commandFor(session: Session, { text, heredocs }: Instruction, state: St
   return { argv: [target], mounts: [{ type: 'bind', source, target, readOnly: true }] };
 }
 
-function proxies({ request }: Session): string[] {
-  const names = proxyNames.flatMap((name) => [name, name.toLowerCase()]);
-  return names.flatMap((name) =>
-    request.buildArgs?.[name] === undefined ? [] : [`${name}=${request.buildArgs[name]}`],
-  );
+/** A proxy argument sets the variable in both cases, because programs disagree on which they read. */
+function proxies({ request: { buildArgs = {} } }: Session): [string, string][] {
+  return proxyNames.flatMap((upper) => {
+    const names = [upper, upper.toLowerCase()];
+    const any = Object.entries(buildArgs).find(([name]) => name.toUpperCase() === upper)?.[1];
+    return any === undefined ? [] : names.map((name): [string, string] => [name, buildArgs[name] ?? any]);
+  });
 }
 
 async function withMounts(

@@ -79,7 +79,8 @@ test('puts files where COPY puts them', async () => {
   assert.deepEqual(await copied({ paths: ['dir'], to: '/to' }), { '/to/sub/y': 'dir/sub/y', '/to/x': 'dir/x' });
   assert.deepEqual(await copied({ paths: ['dir/sub/y'], to: '/to/', parents: true }), { '/to/dir/sub/y': 'dir/sub/y' });
   assert.deepEqual(await copied({ paths: ['./dir/./sub/y'], to: '/to/', parents: true }), { '/to/sub/y': 'dir/sub/y' });
-  await assert.rejects(copied({ paths: ['*.txt'], to: '/to' }), /destination must be a directory and end with a \//);
+  // As in BuildKit, the last of several files replaces the others.
+  assert.deepEqual(await copied({ paths: ['*.txt'], to: '/to' }), { '/to': 'b.txt' });
 });
 
 test('follows links of the container, but never out of it', async () => {

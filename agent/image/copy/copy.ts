@@ -14,7 +14,7 @@ import { chunkBytes } from '../work/compression.ts';
 import type { JobContext } from '../work/layer.ts';
 import { parseModeChange } from './mode.ts';
 import type { ModeChange } from './mode.ts';
-import { selectSources } from './select.ts';
+import { checkWildcardDirectories, selectSources } from './select.ts';
 import type { SelectedFile, SelectedSource, Selection } from './select.ts';
 import { findArchive, unpackFile, type Owner } from './unpack.ts';
 
@@ -42,20 +42,19 @@ export interface CopyJob extends Selection {
 
 /** Carries out a COPY or ADD of local files (Dockerfile reference, COPY). */
 export async function copyFiles(job: CopyJob, context: JobContext): Promise<void> {
+  if (!job.parents) checkWildcardDirectories(job);
   const sources = selectSources(job);
   const folders = new DirectoryCache(toByteString(job.target), true);
   const to = toByteString(job.to);
-  const intoDirectory = job.toDirectory || folders.isDirectory(to);
-  if (sources.length > 1 && !intoDirectory && !job.parents) {
-    throw new AppError(
-      'invalid',
-      'when using COPY or ADD with more than one source file, the destination must be a directory and end with a /',
-    );
-  }
+  let isDirectory = folders.isDirectory(to);
   const copier = new Copier(job, context);
   try {
-    for (const source of sources)
-      await copier.copy(source, destinationOf(job, source, to, intoDirectory), folders.isDirectory(to));
+    // As in BuildKit, each source is copied on its own: an earlier one can make the destination a directory.
+    for (const source of sources) {
+      const destination = destinationOf(job, source, to, job.toDirectory || isDirectory);
+      const madeDirectory = await copier.copy(source, destination, isDirectory);
+      isDirectory ||= madeDirectory;
+    }
     copier.finish();
   } finally {
     copier.close();
@@ -84,7 +83,8 @@ class Copier {
     this.#changeMode = job.mode === undefined ? undefined : modeChangeOf(job.mode);
   }
 
-  async copy(source: SelectedSource, destination: ByteString, destinationExists: boolean): Promise<void> {
+  /** Returns whether the source was a directory or an archive. */
+  async copy(source: SelectedSource, destination: ByteString, destinationExists: boolean): Promise<boolean> {
     const [first] = source.files;
     const mayUnpack = this.#job.unpack && first?.stat.isFile() === true;
     const archive = mayUnpack ? await findArchive(first.place, this.#job.scratch) : undefined;
@@ -94,7 +94,7 @@ class Copier {
       } finally {
         archive.discard();
       }
-      return;
+      return true;
     }
     for (const file of source.files) {
       // A directory that is there keeps its owner and mode.
@@ -105,6 +105,7 @@ class Copier {
       this.#context.signal.throwIfAborted();
       this.#turnStartedMs = performance.now();
     }
+    return source.isDirectory;
   }
 
   #copyFile({ place, stat }: SelectedFile, target: ByteString): void {
@@ -116,7 +117,7 @@ class Copier {
     const key = `${stat.dev}:${stat.ino}`;
     const linked = stat.nlink > 1 && !stat.isDirectory() ? this.#links.get(key) : undefined;
     if (stat.nlink > 1) this.#links.set(key, target);
-    if (linked !== undefined) {
+    if (linked !== undefined && linked !== target) {
       this.#writer.entry({ ...entry, type: 'hardlink', linkPath: linked, size: 0 });
       return;
     }

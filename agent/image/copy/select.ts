@@ -40,7 +40,7 @@ export interface SelectedSource {
 
 type Filter = (path: ByteString) => boolean;
 
-/** Resolves the sources of COPY and ADD. Throws `notFound` for a missing or excluded path. */
+/** Resolves the sources of COPY and ADD. Throws `notFound` for a missing or excluded path; a wildcard may match nothing. */
 export function selectSources({ root, paths, ignore: rules }: Selection): SelectedSource[] {
   const filter = ignoreFilter(rules);
   const top = toByteString(root);
@@ -48,8 +48,12 @@ export function selectSources({ root, paths, ignore: rules }: Selection): Select
     const clean = cleanSource(path);
     const names = isGlob(clean) ? matching(top, clean, filter) : [toByteString(clean)];
     const sources = names.flatMap((name) => selectSource(top, name, filter) ?? []);
-    const dropped = path.includes('/./') ? cleanSource(path.slice(0, path.indexOf('/./'))).split('/').length : 0;
-    if (sources.length > 0)
+    const dropped = path.includes('/./')
+      ? cleanSource(path.slice(0, path.indexOf('/./')))
+          .split('/')
+          .filter(Boolean).length
+      : 0;
+    if (sources.length > 0 || isGlob(clean))
       return sources.map((source) => ({ ...source, kept: source.name.split('/').slice(dropped).join('/') }));
     throw new AppError(
       'notFound',
@@ -70,8 +74,29 @@ function cleanSource(path: string): string {
 
 function ignoreFilter(rules: readonly string[]): Filter {
   if (rules.length === 0) return () => true;
-  const matcher = ignore.default().add([...rules]);
+  const matcher = ignore.default({ ignorecase: false }).add([...rules]);
   return (path) => path === '' || !matcher.ignores(toText(path));
+}
+
+/** The directory before the first wildcard. It may be a symlink, as /lib is in many images. */
+function findWildcardDirectory(
+  root: ByteString,
+  glob: string,
+): { name: ByteString; depth: number; place?: ByteString } {
+  const parts = glob.split('/');
+  const depth = parts.findIndex((part) => isGlob(part) || part.includes('\\'));
+  const name = toByteString(parts.slice(0, depth).join('/'));
+  const place = resolveInside(root, name);
+  return { name, depth, ...(place !== undefined && lstat(place)?.isDirectory() === true ? { place } : {}) };
+}
+
+/** As in BuildKit, the directory of a wildcard must exist: `target/*.jar` fails if nothing was compiled. */
+export function checkWildcardDirectories({ root, paths }: Selection): void {
+  for (const glob of paths.map(cleanSource).filter(isGlob)) {
+    const { name, place } = findWildcardDirectory(toByteString(root), glob);
+    if (place === undefined)
+      throw new AppError('notFound', `"/${toText(name)}": not found: no such directory for "${glob}"`);
+  }
 }
 
 function matching(root: ByteString, glob: string, filter: Filter): ByteString[] {
@@ -79,15 +104,16 @@ function matching(root: ByteString, glob: string, filter: Filter): ByteString[] 
   const deep = glob.includes('**');
   const depthMax = glob.split('/').length;
   const found: ByteString[] = [];
-  const visit = (folder: ByteString, depth: number): void => {
-    const names = readdirSync(fsPath(`${root}/${folder}`), { encoding: 'latin1', withFileTypes: true });
+  const visit = (folder: ByteString, place: ByteString, depth: number): void => {
+    const names = readdirSync(fsPath(place), { encoding: 'latin1', withFileTypes: true });
     for (const entry of names.toSorted((left, right) => (left.name < right.name ? -1 : 1))) {
       const path = joinPath(folder, entry.name);
       if (pattern.test(toText(path)) && (filter(path) || entry.isDirectory())) found.push(path);
-      else if (entry.isDirectory() && (deep || depth < depthMax)) visit(path, depth + 1);
+      else if (entry.isDirectory() && (deep || depth < depthMax)) visit(path, `${place}/${entry.name}`, depth + 1);
     }
   };
-  visit('', 1);
+  const start = findWildcardDirectory(root, glob);
+  if (start.place !== undefined) visit(start.name, start.place, start.depth + 1);
   return found;
 }
 

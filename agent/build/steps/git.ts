@@ -1,0 +1,108 @@
+import { readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { runOrThrow } from '../../host/index.ts';
+import { resolveInRoot, scratchDirectory } from '../session.ts';
+import type { Session } from '../session.ts';
+
+export interface CloneOptions {
+  readonly keepGitDirectory?: boolean;
+  /** The expected commit, or a prefix of it. */
+  readonly checksum?: string | undefined;
+}
+
+interface GitSource extends CloneOptions {
+  readonly url: string;
+  readonly reference: string;
+  readonly directory: string;
+  readonly submodules: boolean;
+}
+
+/** `https://…/x.git`, `user@host:x.git`, `git://…` or `ssh://…`, followed by `#ref:directory` or a query. */
+export function isRepository(text: string): boolean {
+  return /^(?:git:\/\/|ssh:\/\/|git@|\w[\w-]*@[\w.-]+:|https?:\/\/[^#?]+\.git(?:[#?]|$))/i.test(text);
+}
+
+const queryKeys = ['ref', 'branch', 'tag', 'subdir', 'checksum', 'commit', 'keep-git-dir', 'submodules'];
+
+function parseSource(text: string, options: CloneOptions): GitSource {
+  const [, url = '', search = '', fragment = '', directory = ''] =
+    /^([^?#]*)(?:\?([^#]*))?(?:#([^:]*)(?::(.*))?)?$/s.exec(text) ?? [];
+  const query = new URLSearchParams(search);
+  const unknown = [...query.keys()].find((key) => !queryKeys.includes(key));
+  if (unknown !== undefined) throw new Error(`unexpected query "${unknown}" in a Git URL`);
+  const isSet = (key: string, fallback: boolean): boolean =>
+    query.has(key) ? !/^(?:false|f|0)$/i.test(query.get(key) ?? '') : fallback;
+  const reference = agreed('ref', [
+    fragment,
+    ...query.getAll('ref'),
+    ...query.getAll('branch').map((name) => name.replace(/^(?:refs\/heads\/)?/, 'refs/heads/')),
+    ...query.getAll('tag').map((name) => name.replace(/^(?:refs\/tags\/)?/, 'refs/tags/')),
+  ]);
+  if (url.startsWith('-') || reference.startsWith('-')) throw new Error(`invalid repository URL: ${text}`);
+  return {
+    url,
+    reference: reference === '' ? 'HEAD' : reference,
+    directory: agreed('subdir', [directory, ...query.getAll('subdir')]),
+    checksum: agreed('checksum', [options.checksum ?? '', ...query.getAll('checksum'), ...query.getAll('commit')]),
+    keepGitDirectory: isSet('keep-git-dir', options.keepGitDirectory ?? false),
+    submodules: isSet('submodules', true),
+  };
+}
+
+/** The value of a setting that can be given in several ways; empty if it is not given. */
+function agreed(name: string, values: readonly string[]): string {
+  const [first = '', second] = new Set(values.filter((value) => value !== ''));
+  if (second !== undefined) throw new Error(`${name} conflicts in a Git URL: "${first}" and "${second}"`);
+  return first;
+}
+
+/** Fetches one commit and its submodules, if possible without history. Returns the directory that the URL names. */
+export async function cloneRepository(
+  place: Pick<Session, 'scratch' | 'signal'>,
+  text: string,
+  options: CloneOptions,
+): Promise<string> {
+  const { url, reference, directory, checksum = '', keepGitDirectory, submodules } = parseSource(text, options);
+  const cwd = scratchDirectory(place);
+  const env = { ...process.env, GIT_TERMINAL_PROMPT: '0', LC_ALL: 'C' };
+  const git = (...args: readonly string[]): Promise<unknown> =>
+    runOrThrow('git', args, { cwd, signal: place.signal, env });
+  await git('init', '--quiet');
+  // Relative URLs of submodules are resolved against the remote.
+  await git('config', 'remote.origin.url', url);
+  await git('fetch', '--quiet', '--depth', '1', 'origin', reference).catch(async (error: unknown) => {
+    // A plain web server cannot serve a shallow clone.
+    if (!String(error).includes('dumb http transport')) throw error;
+    await git('fetch', '--quiet', 'origin', reference);
+  });
+  await git('checkout', '--quiet', 'FETCH_HEAD');
+  const commit = readFileSync(join(cwd, '.git/HEAD'), 'utf8').trim();
+  const fetched = readFileSync(join(cwd, '.git/FETCH_HEAD'), 'utf8');
+  // The checksum of an annotated tag may be that of the tag object.
+  if (!commit.startsWith(checksum) && !fetched.startsWith(checksum))
+    throw new Error(`expected checksum to match ${checksum}, got ${commit}`);
+  const [, tag] = /^\w+\t\ttag '(.+?)' of /.exec(fetched) ?? [];
+  if (tag !== undefined) await git('update-ref', `refs/tags/${tag}`, 'FETCH_HEAD');
+  if (submodules) {
+    const update = ['submodule', '--quiet', 'update', '--init', '--recursive'];
+    // Not every server can serve a shallow clone of the recorded commit.
+    await git(...update, '--depth', '1').catch(async () => {
+      await git('submodule', '--quiet', 'deinit', '--all', '--force');
+      rmSync(join(cwd, '.git/modules'), { recursive: true, force: true });
+      await git(...update, '--no-recommend-shallow');
+    });
+  }
+  await (keepGitDirectory === true ? removeCredentials(cwd) : removeGitDirectories(cwd));
+  return resolveInRoot(cwd, directory === '' ? '.' : directory);
+}
+
+/** Git refuses to check out a path named `.git`, so every match is its own. */
+async function removeGitDirectories(root: string): Promise<void> {
+  await runOrThrow('find', [root, '-name', '.git', '-prune', '-exec', 'rm', '-rf', '{}', '+']);
+}
+
+/** A token in the URL must not reach the image through the configuration of the repository or a submodule. */
+async function removeCredentials(root: string): Promise<void> {
+  const edit = ['sed', '-i', '-E', 's#(https?://)[^/@]*@#\\1#'];
+  await runOrThrow('find', [join(root, '.git'), '-type', 'f', '-name', 'config', '-exec', ...edit, '{}', '+']);
+}
