@@ -1,2 +1,2 @@
 /** Of all programs of the project; package.json says the same. */
-export const version = '0.1.0';
+export const version = '0.2.0';
