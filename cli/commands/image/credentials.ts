@@ -10,8 +10,8 @@ import {
   findByRegistry,
   registryOf,
 } from '../../../proto/model/registry.ts';
-import { AppError } from '../../../proto/rpc/error.ts';
-import type { Io } from '../../io.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { note, type Io } from '../../io.ts';
 
 /** Docker's own file, so that a login counts for both. */
 interface ConfigFile {
@@ -64,11 +64,20 @@ function helper(name: string, action: 'get' | 'store' | 'erase', input: string):
   return status === 0 ? stdout : undefined;
 }
 
+const reportedHelpers = new Set<string>();
+
 function findCredentials(io: Io, registry: string): Credentials | undefined {
   const config = readConfig(io);
   const name = helperOf(config, registry);
   if (name !== undefined) {
-    const answer = helper(name, 'get', credentialsKey(registry));
+    let answer: string | undefined;
+    try {
+      answer = helper(name, 'get', credentialsKey(registry));
+    } catch (error) {
+      // Public images need no login, and Docker Desktop leaves its helper's name behind when it is removed.
+      if (!reportedHelpers.has(name)) note(io, `warning: ${toAppError(error).message}; continuing without its logins`);
+      reportedHelpers.add(name);
+    }
     if (answer === undefined) return undefined;
     const { Username: username, Secret: password } = JSON.parse(answer) as { Username: string; Secret: string };
     return username === '<token>' ? { username: '', password: '', identitytoken: password } : { username, password };
