@@ -35,6 +35,7 @@ test('template output matches Go', () => {
     '{{join .Ports ", "}}{{/* no */}}': '80, 443',
     'a {{- .Name -}} b': 'awebb',
     '{{.Name}}\\t{{index .Labels "c"}}': 'web\t',
+    '{{.State.Health.Status}}': '<no value>',
     '{{.Labels.c}}': '<no value>',
     '{{json .State}} {{json .State.Health}}': '{"Running":true,"ExitCode":0} null',
     '{{if and .State.Health (eq .State.Health.Status "healthy")}}a{{else}}b{{end}}': 'b',
@@ -55,7 +56,6 @@ test('an invalid template is rejected with its position', () => {
     '{{json .Nothing}}': /unknown field \.Nothing/,
     '{{range .Nothing}}{{end}}': /unknown field \.Nothing/,
     '{{.Name.First}}': /unknown field \.Name\.First/,
-    '{{.State.Health.Status}}': /Health is not set/,
     '{{.Name 1}}': /only functions take arguments/,
     '{{$x}}': /undefined variable \$x/,
   };

@@ -113,7 +113,7 @@ function compute(expression: Expression, scope: Scope): unknown {
       return scope.variables.get(expression.name);
     case 'field': {
       const start = expression.of === undefined ? scope.dot : valueOf(expression.of, scope);
-      return fieldAt(start, expression.path);
+      return fieldAt(start, expression.path, scope.strict === true);
     }
     case 'method': {
       const method = valueOf(expression.method, scope);

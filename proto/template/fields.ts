@@ -22,13 +22,13 @@ export function keyOf(value: object, name: string): string | undefined {
   return Object.getOwnPropertyNames(value).find((key) => key.toLowerCase() === name.toLowerCase());
 }
 
-/** Follows `.A.B.C` from a value. Throws `MissingFieldError`. */
-export function fieldAt(start: unknown, path: readonly string[]): unknown {
+/** Follows `.A.B.C` from a value. Throws `MissingFieldError`; below an unset field, only if `strict`. */
+export function fieldAt(start: unknown, path: readonly string[], strict = true): unknown {
   return path.reduce((value, name, index) => {
     if (value === undefined) return undefined;
     const field = `.${path.slice(0, index + 1).join('.')}`;
     if (value === null) {
-      if (userMaps.test(path[index - 1] ?? '')) return undefined;
+      if (!strict || userMaps.test(path[index - 1] ?? '')) return undefined;
       throw new MissingFieldError(`cannot read ${field}: ${path[index - 1] ?? 'the value'} is not set`);
     }
     if (typeof value !== 'object') throw new MissingFieldError(`unknown field ${field}`);
