@@ -17,7 +17,14 @@ export function print(io: Io, line: string): void {
 
 /** Progress, hints and errors: never mixed into output that a script reads. */
 export function note(io: Io, line: string): void {
-  io.stderr.write(`${line}\n`);
+  io.stderr.write(`${printable(line)}\n`);
+}
+
+/** Escapes the control characters that a terminal would act on. Newlines and tabs stay. */
+export function printable(text: string): string {
+  return text
+    .replaceAll('\r\n', '\n')
+    .replaceAll(/[^\P{Cc}\n\t]/gu, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 export function isTerminal(stream: NodeJS.WritableStream | NodeJS.ReadableStream): boolean {

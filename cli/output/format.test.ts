@@ -103,6 +103,11 @@ test('lists support every output format', async () => {
   assert.deepEqual(await listLines(listing, rows, {}, 16), ['CURRENT STATE', 'up', 'going down'], 'a narrow terminal');
 });
 
+test('control characters in a cell stay text', async () => {
+  const lines = await listLines(listing, [{ id: 'a', name: '\u001B[2Jone\r\ntwo\u009B' }], {});
+  assert.equal(lines[1], 'a   \\u001b[2Jone two\\u009b');
+});
+
 test('sizes and times are human-readable', () => {
   assert.deepEqual(
     [decimalSize(0), decimalSize(999), decimalSize(1_234_567), binarySize(1536)],

@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import { columnsOf, print, type Io } from '../io.ts';
+import { columnsOf, print, printable, type Io } from '../io.ts';
 import { withoutBytes } from '../../proto/template/bytes.ts';
 import { fieldsOf, fittingColumns, renderTable, type RowFields } from './table.ts';
 
@@ -63,7 +63,9 @@ export async function listLines<Row>(
     case 'wide': {
       const usual = columns.filter((column) => column.wide === undefined);
       const shown = output === 'wide' ? columns : full ? usual : fittingColumns(usual, rows, width);
-      const lines = rows.map((row) => shown.map((column) => column.value(row, full)));
+      const lines = rows.map((row) =>
+        shown.map((column) => printable(column.value(row, full)).replaceAll(/[\n\t]+/g, ' ')),
+      );
       return renderTable(
         shown.map(({ title }) => title),
         lines,

@@ -1,4 +1,4 @@
-import { columnsOf, isTerminal, type Io } from '../io.ts';
+import { columnsOf, isTerminal, printable, type Io } from '../io.ts';
 import { shorten } from './units.ts';
 
 /** Lines that are drawn again in place while something goes on; elsewhere than on a terminal each new line is printed once. */
@@ -12,7 +12,8 @@ export class LiveLines {
     this.isLive = isTerminal(io.stderr);
   }
 
-  show(lines: readonly string[]): void {
+  show(given: readonly string[]): void {
+    const lines = given.map(printable);
     if (lines.join('\n') === this.#before.join('\n')) return;
     const { stderr } = this.#io;
     if (this.isLive) {

@@ -1,3 +1,5 @@
+import { printable } from '../io.ts';
+
 /** Labelled values for `--pretty`. Nested objects become indented sections; empty values and empty sections are left out. */
 export interface Outline {
   readonly [label: string]: string | number | boolean | undefined | readonly string[] | Outline;
@@ -6,7 +8,7 @@ export interface Outline {
 const labelWidth = 22;
 
 export function renderOutline(outline: Outline): string {
-  return linesOf(outline, '').join('\n');
+  return printable(linesOf(outline, '').join('\n'));
 }
 
 function linesOf(outline: Outline, indent: string): string[] {
