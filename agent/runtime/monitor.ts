@@ -1,4 +1,4 @@
-import { closeSync, constants, openSync, unlinkSync, writeSync } from 'node:fs';
+import { closeSync, constants, openSync, rmSync, unlinkSync, writeSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
 import { createPipe, runOrThrow, spawnDetached, streamOf } from '../host/index.ts';
@@ -33,6 +33,8 @@ export interface Launch {
 export async function launchContainer(tools: Tools, launch: Launch): Promise<number> {
   const notes = ['--exit-dir', tools.exitDirectory, '--persist-dir', launch.bundle, '--log-path', launch.log];
   const args = [...commonArgs(tools, launch), ...notes];
+  // conmon 2.0.25 fails if the previous run's pipes or socket still exist.
+  for (const name of ['ctl', 'winsz', 'attach']) rmSync(join(launch.bundle, name), { force: true });
   const pipe = createPipe();
   const answer = firstLine(pipe.read);
   try {

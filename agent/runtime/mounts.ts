@@ -199,14 +199,15 @@ function bindMount(mount: BindMount | VolumeMount | ImageMount, point: MountPoin
   if (stats === undefined) throw new AppError('notFound', `bind source path does not exist: ${source}`);
   // Nothing is mounted below a file, and crun takes the recursive flag for folders only.
   const propagation = (mount.type === 'bind' ? mount.propagation : undefined) ?? 'rprivate';
-  const readOnly = shallow || !stats.isDirectory() ? 'ro' : 'rro';
+  // crun 0.17 ignores `rro`, which alone would leave the mount writable.
+  const readOnly = shallow || !stats.isDirectory() ? ['ro'] : ['ro', 'rro'];
   return {
     destination: point.destination,
     type: 'bind',
     source,
     options: [
       shallow ? 'bind' : 'rbind',
-      ...(point.readOnly ? [readOnly] : []),
+      ...(point.readOnly ? readOnly : []),
       // crun takes the "r" of a propagation for the mount itself, too.
       shallow ? propagation.replace(/^r/, '') : propagation,
     ],
