@@ -42,6 +42,11 @@ describe('tsctl machine over SSH', { skip: skipUnless(findProgram('sshd'), 'sshd
   });
   after(() => lab.down(hosts));
 
+  it("the installer's last step runs a container and an exec, and leaves nothing", async () => {
+    const check = `bash ${import.meta.dirname}/../../deploy/check-host --run`;
+    assert.doesNotMatch(await on('h1', `${check}; tsctl image ls; tsctl container ls -a`), /install-check/);
+  });
+
   it('creates a cluster with the given settings, and resumes when the client has recorded nothing', async () => {
     assert.match(await client('machine init --autolock --task-history-limit 7 root@h1'), /SWMKEY-1-/);
     await on(lab.routerName, 'rm -r /run/home/.config');

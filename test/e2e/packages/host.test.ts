@@ -1,29 +1,23 @@
 import assert from 'node:assert/strict';
-import { spawn, type ChildProcessByStdio } from 'node:child_process';
-import { once } from 'node:events';
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Readable, Writable } from 'node:stream';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { writeHostTarball } from '../../../cli/distribution/host-tarball.ts';
 import { run } from '../../../deploy/lab/run.ts';
 import { version } from '../../../proto/base/version.ts';
 import { findProgram, skipUnless } from '../../../proto/testing/requirements.ts';
 import { projectDirectory } from '../../tidy/sources.ts';
+import { OverlayHost } from './overlay-host.ts';
 
 const skip = skipUnless(findProgram('systemctl'), 'the package systemd is not installed');
 const options = { timeoutMs: 200_000 };
 const unitLink = '/etc/systemd/system/multi-user.target.wants/tsagent.service';
 const installDeb = 'dpkg --no-triggers -i /mnt/tallship.deb';
-let directory: string;
-let host: ChildProcessByStdio<Writable, Readable, null>;
+/** The simulated agent runs no containers, so the installer's last step must fail. */
+const install = '/mnt/tallship/install 2>&1 | grep "^Tallship is installed, but it cannot"';
+let host: OverlayHost;
 
-async function shell(script: string): Promise<string> {
-  const enter = ['-t', String(host.pid), '-m', '-n', 'chroot', join(directory, 'root')];
-  const command = ['env', '-i', 'PATH=/usr/local/bin:/usr/sbin:/usr/bin', 'sh', '-ec', script];
-  return (await run('nsenter', [...enter, ...command], options)).trim();
-}
+const shell = (script: string): Promise<string> => host.shell(script);
 
 async function expectInstalled(unit: RegExp): Promise<void> {
   assert.equal(await shell('tsctl --version'), version);
@@ -42,8 +36,8 @@ async function expectRemoved(): Promise<void> {
 
 describe('host packages', { skip }, () => {
   before(async () => {
-    directory = mkdtempSync(join(tmpdir(), 'tallship-packages-'));
-    const files = join(directory, 'files');
+    host = new OverlayHost();
+    const { directory, files } = host;
     const tarball = join(directory, 'tallship.tar.gz');
     const architecture = process.arch === 'arm64' ? 'arm64' : 'amd64';
     mkdirSync(files);
@@ -57,12 +51,7 @@ describe('host packages', { skip }, () => {
       run('tar', ['-xf', tarball, '-C', files], options),
     ]);
     await run('chown', ['-R', 'nobody', files]);
-    host = spawn('unshare', ['-m', '-n', join(import.meta.dirname, 'overlay-host'), directory], {
-      env: { ...process.env, NODE: process.execPath },
-      stdio: ['pipe', 'pipe', 'inherit'],
-    });
-    await once(host.stdout, 'readable');
-    assert.equal(String(host.stdout.read()), 'ready\n');
+    await host.start();
     await shell('mkdir -p /var/lib/tallship/volumes; echo rows >/var/lib/tallship/volumes/data; : >/run/systemctl.log');
   });
 
@@ -71,14 +60,10 @@ describe('host packages', { skip }, () => {
     assert.doesNotMatch(await shell('cat /run/systemctl.log; : >/run/systemctl.log'), /tallship-shutdown/);
   });
 
-  after(async () => {
-    host.stdin.end();
-    if ((host.exitCode ?? host.signalCode) === null) await once(host, 'exit');
-    rmSync(directory, { recursive: true });
-  });
+  after(() => host.close());
 
-  it('without apt, the installer names everything that is missing and installs nothing', async (t) => {
-    const hidden = (await shell('which apt-get dpkg-query conmon rsync')).replaceAll('\n', ' ');
+  it('without apt or dnf, the installer names everything that is missing and installs nothing', async (t) => {
+    const hidden = (await shell('which apt-get dnf dpkg-query conmon rsync || true')).replaceAll('\n', ' ');
     await shell(`for file in ${hidden}; do mv $file $file.hidden; done`);
     t.after(() => shell(`for file in ${hidden}; do mv $file.hidden $file; done`));
     assert.match(await shell('! /mnt/tallship/install 2>&1'), /lacks:\n {2}conmon .*\n {2}rsync .*\nInstall/);
@@ -86,7 +71,7 @@ describe('host packages', { skip }, () => {
   });
 
   it('the tarball installs and uninstalls', async () => {
-    await shell('umask 077; /mnt/tallship/install; getent group tallship');
+    await shell(`umask 077; ${install}; getent group tallship`);
     await expectInstalled(/^\/etc\//);
     assert.match(await shell('cat /etc/tallship/agent.yaml'), /^socketGroup: tallship$/m);
     await shell('echo "# edited" >>/etc/tallship/agent.yaml; /usr/lib/tallship/install --remove');
@@ -94,7 +79,7 @@ describe('host packages', { skip }, () => {
   });
 
   it("the Debian package replaces a tarball installation, and leaves the host's nats-server alone", async () => {
-    await shell(`/mnt/tallship/install; touch /usr/lib/tallship/bin/old.js; : >/run/systemctl.log; ${installDeb}`);
+    await shell(`${install}; touch /usr/lib/tallship/bin/old.js; : >/run/systemctl.log; ${installDeb}`);
     await expectInstalled(/^\/usr\/lib\//);
     await shell('test ! -e /usr/lib/tallship/bin/old.js');
     assert.doesNotMatch(await shell('cat /run/systemctl.log'), /(stop|disable) nats/);
