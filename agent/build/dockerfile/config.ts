@@ -112,7 +112,7 @@ function shellOf(text: string): string[] {
 }
 
 function volumesOf(text: string, rules: WordRules): string[] {
-  const names = execForm(text)?.map((name) => expandWord(name, rules)) ?? expandWords(text, rules);
+  const names = (execForm(text) ?? splitWords(text, rules.escape)).map((name) => expandWord(name, rules));
   if (names.some((name) => name.trim() === '')) throw new Error('VOLUME specified can not be an empty string');
   return names;
 }

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { applyInstructions } from './changes.ts';
 import { parseDockerfile } from './parse.ts';
 import { Source } from './source.ts';
 import { expandWord, expandWords, splitWords } from './words.ts';
@@ -116,6 +117,7 @@ test('replaces variables with all their modifiers', () => {
     ['${L#*a*a*a*a*a*a*a*a*a*a*a*b}', 'a'.repeat(10_000)],
     ['"a \\" \\n"', 'a " \\n'],
     ['100$', '100$'],
+    ['${P#\\*} ${P//\\//_} a$12', '/a/b.tar.gz _a_b.tar.gz a'],
     ['${U:-"}"}', '}'],
   ];
   for (const [text, expected] of cases) assert.equal(expandWord(text, rules), expected, text);
@@ -124,6 +126,11 @@ test('replaces variables with all their modifiers', () => {
   assert.throws(() => expandWord('${A', rules), /missing '}'/);
   assert.throws(() => expandWord('${A^}', rules), /unsupported modifier/);
   assert.throws(() => expandWord('"a', rules), /double-quote/);
+});
+
+test('a variable in VOLUME is one path, and CMD may be empty', () => {
+  const { Volumes, Cmd } = applyInstructions({}, ['ENV D="/my data"', 'VOLUME $D /logs', 'CMD']);
+  assert.deepEqual([Volumes, Cmd], [{ '/my data': {}, '/logs': {} }, ['/bin/sh', '-c', '']]);
 });
 
 test('splits words at unquoted white space', () => {

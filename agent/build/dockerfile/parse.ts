@@ -41,6 +41,8 @@ const keywords = new Set(
   ),
 );
 const withFlags = new Set(['ADD', 'COPY', 'FROM', 'HEALTHCHECK', 'RUN']);
+/** Their command may be empty. */
+const withCommand = new Set(['CMD', 'ENTRYPOINT', 'RUN']);
 const withHeredocs = new Set(['ADD', 'COPY', 'RUN']);
 
 /** Throws an `invalid` error that points at the place of the first fault. */
@@ -134,7 +136,8 @@ function readInstruction(lines: Lines, { text, position }: Line): Instruction {
   if (!keywords.has(keyword)) throw source.error(position, `unknown instruction: ${word.slice(0, 200)}`);
   const value = text.slice(word.length).trim();
   const { flags, rest } = splitFlags(value, withFlags.has(keyword), lines.escape);
-  if (rest === '') throw source.error(position, `${keyword} requires at least one argument`);
+  if (rest === '' && !withCommand.has(keyword))
+    throw source.error(position, `${keyword} requires at least one argument`);
   // What ONBUILD puts off may have them too.
   const [inner = ''] = keyword === 'ONBUILD' ? (/^\w+/.exec(rest) ?? []) : [keyword];
   const mayHave = withHeredocs.has(inner.toUpperCase()) && execForm(rest) === undefined;
