@@ -112,7 +112,10 @@ export class Context {
     const { Remote } = await import('./client/remote/remote.ts');
     // Members of the socket group reach the local manager through the agent.
     const local: Target = { ...this.target, endpoints: [{ kind: 'unix', path: settingsOf(this.io).agentSocket }] };
-    this.#remote ??= new Remote(this.isRemote ? this.target : local, this.io);
+    const { withMachines } = await import('./machine/failover.ts');
+    const isSshContext = this.target.name !== undefined && this.target.endpoints[0]?.kind === 'ssh';
+    const remote = isSshContext ? withMachines(this.io, this.target) : this.target;
+    this.#remote ??= new Remote(this.isRemote ? remote : local, this.io);
     return this.#remote;
   }
 
