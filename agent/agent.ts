@@ -3,7 +3,7 @@ import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Log } from '../proto/base/index.ts';
-import { noNatsServerCapability } from '../proto/model/nats-server.ts';
+import { noNatsServerCapability } from '../proto/rpc/nats-server.ts';
 import { connect } from '../proto/rpc/index.ts';
 import { openBuilder, type Builder } from './build/index.ts';
 import { ClusterNode } from './cluster-node.ts';

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { missingNatsServer } from '../proto/model/nats-server.ts';
+import { missingNatsServer } from '../proto/rpc/nats-server.ts';
 
 /** Only managers run nats-server, and some distributions have no package of it. */
 export function hasNatsServer(): boolean {

@@ -1,5 +1,5 @@
 import type { Node } from '../../proto/model/index.ts';
-import { missingNatsServer } from '../../proto/model/nats-server.ts';
+import { missingNatsServer } from '../../proto/rpc/nats-server.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { quoteForShell } from '../client/ssh-arguments.ts';
 import { note, type Io } from '../io.ts';

@@ -1,4 +1,4 @@
-import { AppError } from '../rpc/error.ts';
+import { AppError } from './error.ts';
 
 /** In the description of a node that lacks nats-server. Agents that predate it could not be installed without one. */
 export const noNatsServerCapability = 'no-nats-server';
