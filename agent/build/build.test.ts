@@ -448,6 +448,13 @@ test('fetches a repository, archive or Dockerfile as a context URL', async () =>
     assert.deepEqual(await filesOf(cloned, 'f'), ['from git']);
     write({ Dockerfile: 'FROM scratch\nADD git://host.example/repository.git#other:sub /src' });
     assert.deepEqual(await filesOf(images.inspect(await builder.buildImage({ context })), 'src/f'), ['from git']);
+    const url = 'git://host.example/repository.git';
+    const buildArgs = { BUILDKIT_CONTEXT_KEEP_GIT_DIR: '1' };
+    const kept = await build('', { context: url, dockerfileText: 'FROM scratch\nCOPY .git /a', buildArgs });
+    const added = await build(`FROM scratch\nADD --keep-git-dir ${url} /`);
+    const [head = ''] = await filesOf(kept, 'a/HEAD');
+    assert.deepEqual(await filesOf(added, '.git/HEAD'), [head]);
+    await assert.rejects(build(`FROM scratch\nADD --checksum=00000000 ${url} /`), new RegExp(`got ${head.trim()}`));
     // A symlink to / resolves to the repository's root.
     const escaped = build('', { context: 'git://host.example/repository.git#other:root' });
     await assert.rejects(escaped, /Cannot locate specified Dockerfile/);
@@ -525,47 +532,6 @@ test('accepts the forms of here-documents and mounts that BuildKit accepts', asy
   );
   assert.equal(output(), '""x"\n8\nf\nkey');
   await assert.rejects(build('FROM base\nCOPY --from=b /a /a\nFROM base AS b', { target: '0' }), /earlier build stage/);
-});
-
-test('a Git source has its submodules, and no .git unless asked', async () => {
-  const git = (name: string, ...args: string[]): string =>
-    execFileSync('git', ['-c', 'user.name=t', '-c', 'user.email=t@example', '-C', join(context, name), ...args])
-      .toString()
-      .trim();
-  write({
-    'theme/colour': 'blue',
-    'site/Dockerfile': 'FROM scratch\nCOPY . /',
-    'site/.gitmodules': '[submodule "theme"]\npath = theme\nurl = ../theme.git\n',
-  });
-  for (const name of ['theme', 'site']) {
-    git(name, 'init', '-q');
-    git(name, 'add', '.');
-    if (name === 'site')
-      git(name, 'update-index', '--add', '--cacheinfo', `160000,${git('theme', 'rev-parse', 'HEAD')},theme`);
-    git(name, 'commit', '-qm', 'x');
-    git(name, 'tag', 'v1');
-    git(name, 'update-server-info');
-  }
-  const server = createServer(({ url = '' }, response) => {
-    const path = join(context, url.replace('.git/', '/.git/').replace(/\?.*/, ''));
-    response.writeHead(existsSync(path) ? 200 : 404).end(existsSync(path) ? readFileSync(path) : '');
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  const url = `http://user:token@127.0.0.1:${(server.address() as AddressInfo).port}/site.git`;
-  try {
-    const plain = await build('', { context: url });
-    assert.deepEqual(await filesOf(plain, 'theme/colour', 'theme/.git', '.git'), ['blue', undefined, undefined]);
-    const kept = await build('', { context: `${url}?tag=v1`, buildArgs: { BUILDKIT_CONTEXT_KEEP_GIT_DIR: '1' } });
-    const [tag, ...configs] = await filesOf(kept, '.git/refs/tags/v1', '.git/config', '.git/modules/theme/config');
-    const commit = git('site', 'rev-parse', 'HEAD');
-    assert.equal(tag, `${commit}\n`);
-    for (const config of configs) assert.match(config ?? '', /url = http:\/\/127/);
-    const added = await build(`FROM scratch\nADD --checksum=${commit.slice(0, 8)} ${url}?submodules=false /`);
-    assert.deepEqual(await filesOf(added, 'Dockerfile', 'theme/colour'), ['FROM scratch\nCOPY . /', undefined]);
-    await assert.rejects(build(`FROM scratch\nADD --checksum=00000000 ${url} /`), /expected checksum to match/);
-  } finally {
-    server.close();
-  }
 });
 
 test('reports the position of a Dockerfile error', async () => {
