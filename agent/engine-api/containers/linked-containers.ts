@@ -1,7 +1,7 @@
 import { AppError } from '../../../proto/rpc/error.ts';
 import { makeName, type ContainerConfig, type MountPoint, type MountSpec } from '../../runtime/index.ts';
 import type { ApiContext } from '../context.ts';
-import { linkTo } from './links.ts';
+import { linkTo, withoutCopiedVariables } from './links.ts';
 import { parseLink, showNetworkMode } from '../mapping/network.ts';
 
 /** Adds what a container takes from others: their volumes (`--volumes-from`) and their addresses (`--link`). */
@@ -23,7 +23,7 @@ export function withLinkedContainers(context: ApiContext, config: ContainerConfi
   return {
     ...config,
     name,
-    env: [...links.flatMap(({ env }) => env), ...(config.env ?? [])],
+    env: [...links.flatMap(({ env }) => env), ...links.reduce(withoutCopiedVariables, config.env ?? [])],
     mounts: [...own, ...taken.values()],
     network: { ...network, linkHosts: follows ? [] : links.flatMap(({ hosts }) => hosts) },
   };

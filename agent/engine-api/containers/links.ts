@@ -29,6 +29,14 @@ export function linkTo(context: ApiContext, text: string, ownName: string): Link
   };
 }
 
+/** A request made from inspect's output holds the link's old variables, whose addresses would override the present ones. */
+export function withoutCopiedVariables(env: readonly string[], link: Link): readonly string[] {
+  const nameOf = (entry: string): string => entry.split('=', 1)[0] ?? '';
+  const names = new Set(link.env.map(nameOf));
+  const isCopy = env.some((entry) => /^[^=]+_NAME=\/[^/]+\/[^/]+$/.test(entry) && names.has(nameOf(entry)));
+  return isCopy ? env.filter((entry) => !names.has(nameOf(entry))) : env;
+}
+
 /** One that shares the network of another has that one's address. */
 function addressOf(context: ApiContext, { endpoints, config }: Container): string {
   const owner = endpoints.length === 0 ? context.runtime.find(config.network?.joins ?? '') : undefined;
