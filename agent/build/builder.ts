@@ -3,7 +3,8 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { buildImage, buildPrefix, keptFilesDirectory } from './build.ts';
-import { BuildCache, unusedMsOf } from './cache.ts';
+import { unusedMsOf } from './cache-policy.ts';
+import { BuildCache } from './cache.ts';
 import { pruneKeptFiles } from './kept-files.ts';
 import type { Builder, BuilderOptions } from './types.ts';
 
@@ -19,18 +20,13 @@ export async function openBuilder(options: BuilderOptions): Promise<Builder> {
   const keptFiles = join(options.root, keptFilesDirectory);
   await pruneKeptFiles(keptFiles, unusedMsOf({}));
   const builderContext = { options, cache, locks: new KeyedLock(), usedMounts: new Set<string>() };
-  let running = 0;
   return {
-    buildImage: (request) => {
-      running += 1;
-      return buildImage(builderContext, request).finally(() => {
-        running -= 1;
-      });
-    },
-    isBuilding: () => running > 0,
+    cache,
+    buildImage: (request) => cache.during(() => buildImage(builderContext, request)),
+    isBuilding: () => cache.isBuilding(),
     cacheEntries: () => cache.entries(),
     pruneCache: async (prune = {}) => {
-      await pruneKeptFiles(keptFiles, unusedMsOf(prune));
+      if (!cache.isBuilding()) await pruneKeptFiles(keptFiles, unusedMsOf(prune));
       return await cache.prune(prune);
     },
   };

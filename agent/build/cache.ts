@@ -7,8 +7,6 @@ import { ownBytes, planPrune } from './cache-policy.ts';
 import type { CacheRecord, PrunePolicy } from './cache-policy.ts';
 import type { BuildImages } from './types.ts';
 
-export { unusedMsOf } from './cache-policy.ts';
-
 /** What a finished step left: the image whose layers are the result. */
 export interface CachedStep {
   readonly image: string;

@@ -2,6 +2,7 @@ import type { IdMap } from '../host/index.ts';
 import type { ContainerDefaults, ImageStore, Platform, Progress, RegistryAuth } from '../image/index.ts';
 import type { ContainerConfig } from '../runtime/config.ts';
 import type { Source } from './dockerfile/source.ts';
+import type { BuildCache } from './cache.ts';
 
 /** An additional mount of a build step. */
 export type StepMount =
@@ -176,6 +177,7 @@ export interface CachePruneOptions {
 }
 
 export interface Builder {
+  readonly cache: Pick<BuildCache, 'usage' | 'prune'>;
   /** Builds an image and gives its id. Errors are `AppError`s that name line and column of the Dockerfile. */
   buildImage(request: BuildRequest): Promise<string>;
   isBuilding(): boolean;

@@ -11,6 +11,7 @@ import { defined } from './defined.ts';
 import type { Exchange } from './exchange.ts';
 import type { Route } from './router.ts';
 import type { Handler } from './server.ts';
+import { guarded } from './streams.ts';
 
 const extrasBytesMax = 16 << 20;
 
@@ -48,7 +49,7 @@ export class BuildExtras {
     const secrets = new Map(Object.entries(extras.secrets).map(([id, data]) => [id, Buffer.from(data, 'base64')]));
     return {
       ...defined({
-        context: exchange.text('remote') === '' ? Readable.from(reader.take(Infinity)) : undefined,
+        context: exchange.text('remote') === '' ? guarded(Readable.from(reader.take(Infinity))) : undefined,
         dockerfileText: extras.dockerfileText,
         noCache: extras.noCacheStages.length === 0 || exchange.flag('nocache') ? undefined : extras.noCacheStages,
       }),

@@ -3,14 +3,14 @@ import { forCluster, parseRegistryAuths } from '../image/index.ts';
 import { BuildExtras } from './build-extras.ts';
 import {
   attributesOf,
+  cacheFields,
   limitsOf,
   openBuildKit,
+  parseCacheFilters,
   readAttributes,
-  refuseFreeSpace,
   remoteContext,
 } from './buildkit/index.ts';
 import type { ApiContext } from './context.ts';
-import { defined } from './defined.ts';
 import type { Exchange } from './exchange.ts';
 import { familiarName, registryOf } from './images/names.ts';
 import { emitTags } from './images/request.ts';
@@ -89,20 +89,22 @@ function lineOf(progress: BuildProgress): string {
   }
 }
 
-/** Since 1.48 there are several names for what stays. */
-const keptSpace = ['keep-storage', 'reserved-space', 'max-used-space'];
-
 async function prune({ builder, now }: ApiContext, exchange: Exchange): Promise<void> {
-  refuseFreeSpace(exchange.number('min-free-space'));
-  const filters = exchange.filters(['label', 'label!', 'until']);
-  const until = filters.moment('until', now());
-  const options = defined({
-    all: exchange.flag('all'),
-    keepBytes: Math.max(...keptSpace.map((name) => exchange.number(name) ?? 0)),
-    unusedMs: until === undefined ? undefined : now() - until,
+  const filters = exchange.filters(['label', 'label!', 'until', 'unused-for', ...cacheFields]);
+  const until = filters.moment('until', now()) ?? filters.moment('unused-for', now());
+  const selectors = cacheFields.flatMap((name) =>
+    filters.get(name).map((value) => `${name}${name === 'id' ? '~=' : '=='}${JSON.stringify(value)}`),
+  );
+  const matches = parseCacheFilters([selectors.join(',')]);
+  const { removed, bytesReclaimed } = await builder.cache.prune({
+    // `docker system prune` passes its label filters on, and cache records have no labels.
+    matches: (record) => filters.labels({}) && matches(record),
+    keepShared: !exchange.flag('all'),
+    unusedMs: until === undefined ? 0 : now() - until,
+    // API 1.48 renamed keep-storage.
+    keepBytes: exchange.number('reserved-space') || (exchange.number('keep-storage') ?? 0),
+    maxUsedBytes: exchange.number('max-used-space') ?? 0,
+    minFreeBytes: exchange.number('min-free-space') ?? 0,
   });
-  // `docker system prune` has one filter for all: who asks for a label means none of the steps, which have none.
-  const isMeant = filters.labels({});
-  const { removed, bytesReclaimed } = isMeant ? await builder.pruneCache(options) : { removed: [], bytesReclaimed: 0 };
   exchange.send(200, { CachesDeleted: removed, SpaceReclaimed: bytesReclaimed });
 }

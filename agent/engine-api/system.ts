@@ -3,7 +3,7 @@ import { availableParallelism, hostname, machine, release, totalmem, version as 
 import * as z from 'zod';
 import { parseNodeResources } from '../../proto/model/generic-resources.ts';
 import { hostPlatform } from '../build/index.ts';
-import type { BuildCacheEntry } from '../build/types.ts';
+import type { CacheRecord } from '../build/cache-policy.ts';
 import { parseRegistryAuth } from '../image/index.ts';
 import { isRunning } from './containers/show.ts';
 import { showSummary } from './containers/list.ts';
@@ -178,7 +178,7 @@ async function diskUsage(context: ApiContext, exchange: Exchange): Promise<void>
       ? { Containers: context.runtime.list().map((container) => showSummary(context, container, sizes)) }
       : {}),
     ...(wants('volume') ? { Volumes: await volumeSizes(context) } : {}),
-    ...(wants('build-cache') ? { BuildCache: context.builder.cacheEntries().map(showCacheEntry) } : {}),
+    ...(wants('build-cache') ? { BuildCache: (await context.builder.cache.usage()).map(showCacheEntry) } : {}),
   });
 }
 
@@ -191,18 +191,19 @@ function volumeSizes({ volumes }: ApiContext): Promise<object[]> {
   );
 }
 
-function showCacheEntry({ id, description, bytes, createdMs, lastUsedMs }: BuildCacheEntry): object {
+function showCacheEntry(record: CacheRecord): object {
+  const { id, type, description, inUse, shared, bytes, createdMs, lastUsedMs, usageCount } = record;
   return {
     ID: id,
     Parents: null,
-    Type: 'regular',
+    Type: type,
     Description: description,
-    InUse: false,
-    Shared: false,
+    InUse: inUse,
+    Shared: shared,
     Size: bytes,
     CreatedAt: new Date(createdMs).toISOString(),
     LastUsedAt: new Date(lastUsedMs).toISOString(),
-    UsageCount: 1,
+    UsageCount: usageCount,
   };
 }
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -16,13 +16,13 @@ import type { TestEngine } from '../../agent/engine-api/testing/test-engine.ts';
 import { tarOf } from '../../agent/image/testing/images.ts';
 import { startRegistry } from '../../agent/image/testing/registry.ts';
 import { inOwnMounts } from '../../agent/runtime/testing/own-mounts.ts';
+import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
 import { fetchPrograms } from '../bench/peer-programs.ts';
-import { BuildClient } from './build-client.ts';
 
-/*
- * The two ways in which people build today: Debian's command line with a session, and buildx, which is not in Debian 12 and has a client of our
- * own in its place. Needs root.
- */
+/* Builds with Debian's docker CLI, which has its own BuildKit client, and with buildx. Needs root. */
+
+const buildx = findProgram('docker-buildx');
+const withBuildx = { skip: skipUnless(buildx, 'docker-buildx is not installed; run test/install-programs') };
 
 /** Fetched out here: the namespaces have no way to a mirror. */
 const docker = join(fetchPrograms(['docker.io']).at(-1) ?? '', 'docker');
@@ -31,16 +31,12 @@ if (inOwnMounts(import.meta.filename)) {
   const folder = mkdtempSync(join(tmpdir(), 'ts-build-'));
   const context = join(folder, 'context');
   let engine: TestEngine;
-  let client: BuildClient;
 
   before(async () => {
     engine = await startEngine();
-    client = await BuildClient.connect(engine.socketPath);
   });
   after(async () => {
-    // The engine does not wait for clients that are still there.
     await engine.close();
-    client.close();
     rmSync(folder, { recursive: true, force: true });
   });
 
@@ -56,7 +52,7 @@ if (inOwnMounts(import.meta.filename)) {
   /** Runs a line of shell in the context, where `docker` is Debian's with BuildKit. */
   async function run(line: string): Promise<RunResult & { readonly text: string }> {
     const environment = [`DOCKER_HOST=unix://${engine.socketPath}`, 'DOCKER_BUILDKIT=1', `HOME=${folder}`];
-    const shell = `exec 2>&1; docker() { ${docker} "$@"; }; ${line}`;
+    const shell = `exec 2>&1; docker() { ${docker} "$@"; }; buildx() { ${buildx} "$@"; }; ${line}`;
     const result = await runResult('env', ['-C', context, ...environment, 'bash', '--norc', '-c', shell], {
       timeoutMs: 60_000,
     });
@@ -152,7 +148,12 @@ if (inOwnMounts(import.meta.filename)) {
     assert.ok((await rode.getImage('rode:1').inspect()).Id.startsWith('sha256:'));
   });
 
-  test('a client that steers its build as buildx does gets an image, progress and archives', async () => {
+  function reportedDigest(): string {
+    const metadata: unknown = JSON.parse(readFileSync(join(folder, 'meta.json'), 'utf8'));
+    return z.object({ 'containerimage.digest': z.string() }).parse(metadata)['containerimage.digest'];
+  }
+
+  test('buildx gets an image, progress, archives and their digests', withBuildx, async () => {
     write({
       Dockerfile: [
         'FROM base',
@@ -161,69 +162,90 @@ if (inOwnMounts(import.meta.filename)) {
         'RUN --mount=type=secret,id=s echo $WHO $(cat /run/secrets/s /f); grep -c 10.1.2.3 /etc/hosts',
       ].join('\n'),
       'more/f': ' more',
+      s: 'hush',
     });
-    const lent = { folders: { context, dockerfile: context, other: join(context, 'more') }, secrets: { s: 'hush' } };
-    const attributes = {
-      filename: 'Dockerfile',
-      'build-arg:WHO': 'me',
-      'label:a': 'b',
-      'add-hosts': 'db=10.1.2.3',
-      'context:base': 'docker-image://box',
-      'context:more': 'local:other',
-    };
-    const moby = { type: 'moby', attributes: { name: 'steered:1' } };
-    const { response, statuses } = await client.build({ ...lent, attributes, exporter: moby });
-    const id = response['containerimage.digest'] ?? '';
-    await expect("docker image inspect -f '{{.ID}} {{.Config.Labels.a}}' steered:1", new RegExp(`^${id} b\n$`));
-    const logs = statuses.flatMap((status) => status.logs.map(({ data }) => data.toString()));
-    assert.equal(logs.join(''), 'me hush more\n1\n');
-    const names = new Set(statuses.flatMap((status) => status.vertexes.map(({ name }) => name)));
-    assert.ok(names.has('[2/3] COPY --from=more f /f'), [...names].join('\n'));
-    const { file } = await client.build({
-      ...lent,
-      attributes,
-      exporter: { type: 'docker', attributes: { name: 'sent:1' } },
-    });
-    writeFileSync(join(folder, 'sent.tar'), file);
+    const build = [
+      'buildx build --progress plain --build-arg WHO=me --label a=b --add-host db=10.1.2.3 --secret id=s,src=s',
+      '--build-context base=docker-image://box --build-context more=more --metadata-file ../meta.json .',
+    ].join(' ');
+    await expect(`${build} -t app:2 --iidfile ../id`, /\[2\/3\] COPY --from=more f \/f[^]* me hush more\n.* 1\n/);
+    const id = readFileSync(join(folder, 'id'), 'utf8');
+    await expect("docker image inspect -f '{{.ID}} {{.Config.Labels.a}}' app:2", new RegExp(`^${id} b\n$`));
+    await expect(`${build.replace('--progress plain', '-q')}`, new RegExp(`^${id}\n$`));
+    await expect(`${build} -t sent:1 -o type=oci,dest=../sent.tar`, /CACHED/);
+    await expect('tar -xOf ../sent.tar index.json', new RegExp(reportedDigest()));
     await expect('docker image ls -q sent; docker load -i ../sent.tar', /^Loaded image: sent:1\n$/);
   });
 
-  test("a client's own login opens registries, for what it builds from and for what it pushes", async () => {
+  test('buildx pushes and pulls with its own login, and reports the digest in the registry', withBuildx, async () => {
     // The password is "secret".
     const htpasswd = 'user:$2b$05$abcdefghijklmnopqrstuuOQiyCxlgf/oeuTqixKmWdcYUh4Hjl0a';
     const registry = await startRegistry(join(folder, 'registry'), { htpasswd });
+    const logIn = (password: string): void => {
+      const auths = { [registry.host]: { auth: btoa(`user:${password}`) } };
+      mkdirSync(join(folder, '.docker'), { recursive: true });
+      writeFileSync(join(folder, '.docker/config.json'), JSON.stringify({ auths }));
+    };
     try {
-      const name = `${registry.host}/a/b:1`;
-      const build = (dockerfile: string, exporter: object, login: readonly [string, string]): Promise<unknown> => {
-        write({ Dockerfile: dockerfile });
-        return client.build({ folders: { context, dockerfile: context }, attributes: {}, exporter, login });
-      };
-      const pushed = { type: 'image', attributes: { name, push: 'true' } };
-      await assert.rejects(build('FROM box', pushed, ['user', 'wrong']), { code: 'unauthenticated' });
-      await build('FROM box', pushed, ['user', 'secret']);
+      const name = `${registry.host}/a/b`;
+      const push = `buildx build -q --push -t ${name} --metadata-file ../meta.json .`;
+      write({ Dockerfile: 'FROM box\nRUN touch /pushed' });
+      logIn('wrong');
+      await expect(push, /cannot push/, 1);
+      logIn('secret');
+      await expect(push, /^sha256:/);
+      const pinned = `${name}@${reportedDigest()}`;
+      await expect(`docker image inspect -f '{{.RepoDigests}}' ${name}`, new RegExp(pinned));
       await expect(`docker rmi ${name}`, /Untagged/);
-      await build(`FROM ${name}`, { type: 'moby', attributes: { name: 'pulled' } }, ['user', 'secret']);
-      await expect('docker image ls -q pulled', /^[0-9a-f]{12}\n$/);
+      write({ Dockerfile: `FROM ${pinned}\nRUN ls /pushed` });
+      await expect('buildx build --progress plain .', / \/pushed\n/);
     } finally {
       await registry.stop();
     }
   });
 
-  test('such a client learns what this builder is, and what it does not do', async () => {
-    const [worker] = (await client.workers()).workers;
-    assert.equal(worker?.platforms[0]?.os, 'linux');
-    assert.equal(worker.version?.version, 'v1.2.3');
-    const { records } = await client.ask('DiskUsage', ['FilterRequest', 'DiskUsage'], {});
-    assert.ok(records.length > 0);
-    const solve = (request: object): Promise<unknown> =>
-      client.ask('Solve', ['SolveRequest', 'SolveResponse'], { ref: 'refused', ...request });
-    await assert.rejects(
-      solve({ definition: { operations: [Buffer.from('x')] } }),
-      /LLB definitions are not supported/,
+  test('buildx learns what this builder is, and what it does not do', withBuildx, async () => {
+    write({ Dockerfile: 'FROM box' });
+    await expect('buildx inspect', /v1\.2\.3[^]*Platforms: +linux\//);
+    await expect('buildx build --cache-to type=local,dest=../cache .', /remove --cache-to type=local/, 1);
+    await expect('buildx build --platform linux/amd64,linux/arm64 .', /one platform at a time/, 1);
+  });
+
+  test('cache mounts are counted, and pruned by filters and space limits', withBuildx, async () => {
+    await expect('buildx prune -af && buildx du', /Total:\s+0B\n$/);
+    write({ Dockerfile: 'FROM box\nRUN --mount=type=cache,target=/c head -c 3000000 /dev/zero >/c/f; touch /kept' });
+    await expect('buildx build -q -t cached .', /^sha256:/);
+    const mounts = 'buildx du --verbose --filter type=exec.cachemount';
+    await expect(mounts, /Size:\s+3(\.\d+)?MB[^]*cached mount \/c/);
+    await expect('docker system df', /Build Cache .* 3(\.\d+)?MB/);
+    for (const spare of ['--filter until=1h', '--max-used-space 1gb', '--min-free-space 1', '--reserved-space 1gb'])
+      await expect(`buildx prune -f ${spare}`, /^Total:\s+0B\n$/);
+    await expect('docker builder prune -f --filter type=regular', /space: 0B/);
+    await expect('buildx prune -f --filter colour=red', /invalid build cache filter/, 1);
+    await expect('buildx prune -f --max-used-space 1mb', /Total:\s+3(\.\d+)?MB/);
+    await expect(mounts, /^$/);
+    await expect('docker builder prune -f && buildx build --progress plain .', /CACHED/);
+    await expect(
+      'docker builder prune -af && docker run --rm cached ls /kept && buildx du',
+      /kept\n[^]*Total:\s+0B\n$/,
     );
-    await assert.rejects(solve({ frontend: 'gateway.v0' }), /only dockerfile\.v0 is available/);
-    await assert.rejects(solve({ cache: { exports: [{ type: 'registry' }] } }), /remove --cache-to type=registry/);
-    const platforms = { frontend: 'dockerfile.v0', frontendAttributes: { platform: 'linux/amd64,linux/arm64' } };
-    await assert.rejects(solve(platforms), /one platform at a time/);
+  });
+
+  test('a running build keeps its cache, and Ctrl-C leaves no process or mount', withBuildx, async () => {
+    write({ Dockerfile: 'FROM box\nRUN touch /first\nRUN --mount=type=cache,target=/c echo at-$((6*7)); sleep 98765' });
+    const mounts = (): string[] => readFileSync('/proc/self/mounts', 'utf8').match(/\S*build-[0-9a-f]{12}\S*/g) ?? [];
+    const script = [
+      // Without job control, background commands ignore SIGINT.
+      `set -m; ${buildx} build --progress plain . >../log 2>&1 & build=$!`,
+      'until grep -qs at-42 ../log; do sleep 0.1; done',
+      'buildx prune -af',
+      'kill -INT $build; wait $build',
+      'while buildx du | grep -qw false; do sleep 0.1; done',
+      "grep -las 'sleep.9876[5]' /proc/[0-9]*/cmdline; echo end",
+    ];
+    const output = await expect(script.join('\n'), /^Total:\s+0B\n[^]*end\n$/);
+    assert.doesNotMatch(output, /\/proc\/\d+/);
+    assert.deepEqual(mounts(), []);
+    await expect('buildx du --verbose', /touch \/first[^]*cached mount/);
   });
 }

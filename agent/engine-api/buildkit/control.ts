@@ -41,7 +41,6 @@ async function run(
   signal: AbortSignal,
 ): Promise<Draft<'SolveResponse'>> {
   const { context, sessions, jobs } = kit;
-  const exports = exportsOf(request);
   const outcome = Promise.withResolvers<string>();
   // A client may end the steering of a build that it does not steer.
   outcome.promise.catch(() => undefined);
@@ -56,6 +55,8 @@ async function run(
   });
   jobs.add(request.ref, job);
   try {
+    // Refused only now, or the client's other calls would wait for a job that never comes.
+    const exports = exportsOf(request);
     const isSteered = request.frontend === '';
     const solving = isSteered ? outcome.promise : job.steering.solve(request.frontendAttributes);
     const image = await untilAborted(solving, signal);
@@ -134,5 +135,6 @@ export async function serveSession(
     throw error;
   }
   await session.ended();
-  sessions.remove(id);
+  // A build that needs nothing from its session may name it after the connection has ended, as dockerode's does.
+  setTimeout(() => sessions.remove(id), forgetMs).unref();
 }

@@ -22,6 +22,8 @@ export function addGatewayCalls(service: GrpcService, kit: BuildKit): void {
   service
     .answer('Ping', ['Empty', 'Pong'], () => ({
       frontendCapabilities: capabilities.map((id) => ({ id, enabled: true })),
+      // buildx refuses --max-used-space and --min-free-space without this.
+      builderCapabilities: [{ id: 'gc.freespacefilter', enabled: true }],
       workers: [describeWorker(kit.context)],
     }))
     .answer('Solve', ['FrontendRequest', 'FrontendResponse'], async (request, caller) =>

@@ -17,7 +17,7 @@ import { addWorkerCalls } from './worker.ts';
 export { readAttributes } from './attributes.ts';
 export { attributesOf, limitsOf } from './query.ts';
 export { remoteContext } from './files.ts';
-export { refuseFreeSpace } from './worker.ts';
+export { cacheFields, parseCacheFilters } from './cache-filter.ts';
 
 interface BuildKitApi {
   /** `POST /build?version=2`. */

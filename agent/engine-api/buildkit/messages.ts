@@ -98,6 +98,7 @@ const schema = {
     usageCount: [8, 'int64'],
     description: [9, 'string'],
     recordType: [10, 'string'],
+    shared: [11, 'bool'],
   },
   FilterRequest: { filter: [1, 'string', 'list'] },
   PruneRequest: {
@@ -113,7 +114,11 @@ const schema = {
 
   // Builds that the client steers itself.
   Capability: { id: [1, 'string'], enabled: [2, 'bool'] },
-  Pong: { frontendCapabilities: [1, 'Capability', 'list'], workers: [3, 'Worker', 'list'] },
+  Pong: {
+    frontendCapabilities: [1, 'Capability', 'list'],
+    builderCapabilities: [2, 'Capability', 'list'],
+    workers: [3, 'Worker', 'list'],
+  },
   FrontendRequest: {
     definition: [1, 'Definition'],
     frontend: [2, 'string'],

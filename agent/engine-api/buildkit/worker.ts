@@ -1,9 +1,9 @@
 import { hostname } from 'node:os';
 import { nanosecondsPerMs } from '../../../proto/base/duration.ts';
-import { AppError } from '../../../proto/rpc/error.ts';
 import { hostPlatform } from '../../build/index.ts';
-import type { BuildCacheEntry } from '../../build/types.ts';
+import type { CacheRecord } from '../../build/cache-policy.ts';
 import type { ApiContext } from '../context.ts';
+import { parseCacheFilters } from './cache-filter.ts';
 import type { GrpcService } from './grpc-service.ts';
 import type { Draft } from './messages.ts';
 import { timestamp } from './messages.ts';
@@ -13,20 +13,20 @@ export function addWorkerCalls(service: GrpcService, context: ApiContext): void 
   service
     .answer('Info', ['Empty', 'Info'], () => ({ version: versionOf(context) }))
     .answer('ListWorkers', ['FilterRequest', 'Workers'], () => ({ workers: [describeWorker(context)] }))
-    .answer('DiskUsage', ['FilterRequest', 'DiskUsage'], ({ filter }) => {
-      refuseFilters(filter);
-      return { records: context.builder.cacheEntries().map(showEntry) };
+    .answer('DiskUsage', ['FilterRequest', 'DiskUsage'], async ({ filter }) => {
+      const matches = parseCacheFilters(filter);
+      return { records: (await context.builder.cache.usage()).filter(matches).map(showRecord) };
     })
     .stream('Prune', ['PruneRequest', 'UsageRecord'], async function* (request) {
-      refuseFilters(request.filter);
-      refuseFreeSpace(request.minFreeSpace);
-      const before = context.builder.cacheEntries();
-      const { removed } = await context.builder.pruneCache({
-        all: request.all,
-        keepBytes: Math.max(request.reservedSpace, request.maxUsedSpace),
-        ...(request.keepDuration === 0 ? {} : { unusedMs: request.keepDuration / nanosecondsPerMs }),
+      const { records } = await context.builder.cache.prune({
+        matches: parseCacheFilters(request.filter),
+        keepShared: !request.all,
+        unusedMs: request.keepDuration / nanosecondsPerMs,
+        keepBytes: request.reservedSpace,
+        maxUsedBytes: request.maxUsedSpace,
+        minFreeBytes: request.minFreeSpace,
       });
-      yield* before.filter(({ id }) => removed.includes(id)).map(showEntry);
+      yield* records.map(showRecord);
     });
 }
 
@@ -51,24 +51,18 @@ function versionOf({ host }: ApiContext): Draft<'Version'> {
   return { package: 'tallship', version: `v${host.version}`, revision: '' };
 }
 
-function refuseFilters(filters: readonly string[]): void {
-  if (filters.length > 0)
-    throw new AppError('unsupported', `unsupported build cache filter "${filters.join(',')}": remove --filter`);
-}
-
-export function refuseFreeSpace(bytes = 0): void {
-  if (bytes > 0)
-    throw new AppError('unsupported', 'pruning the build cache by free space is not supported: use --max-used-space');
-}
-
-function showEntry({ id, description, bytes, createdMs, lastUsedMs }: BuildCacheEntry): Draft<'UsageRecord'> {
+function showRecord(record: CacheRecord): Draft<'UsageRecord'> {
+  const { id, type, description, inUse, shared, usageCount } = record;
   return {
     id,
-    size: bytes,
-    createdAt: timestamp(createdMs),
-    lastUsedAt: timestamp(lastUsedMs),
-    usageCount: 1,
+    mutable: type !== 'regular',
+    inUse,
+    size: record.bytes,
+    createdAt: timestamp(record.createdMs),
+    lastUsedAt: timestamp(record.lastUsedMs),
+    usageCount,
     description,
-    recordType: 'regular',
+    recordType: type,
+    shared,
   };
 }

@@ -6,6 +6,7 @@ import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Route } from '../router.ts';
 import type { Handler } from '../server.ts';
+import { guarded } from '../streams.ts';
 
 export function archiveRoutes(context: ApiContext): Route<Handler>[] {
   const { runtime } = context;
@@ -34,7 +35,7 @@ export function archiveRoutes(context: ApiContext): Route<Handler>[] {
       pattern,
       handler: async (exchange) => {
         const [id, path] = [exchange.parameter('id'), pathOf(exchange)];
-        await runtime.copyIn(id, path, Readable.from(plainArchive(exchange.body)), {
+        await runtime.copyIn(id, path, guarded(Readable.from(plainArchive(exchange.body))), {
           noOverwriteDirNonDir: exchange.flag('noOverwriteDirNonDir'),
           copyUidGid: exchange.flag('copyUIDGID'),
         });
