@@ -1,7 +1,14 @@
 import { AppError } from '../../proto/rpc/error.ts';
 import { chainIds, digestOf, shortDigest } from './digest.ts';
 import type { Digest } from './digest.ts';
-import { choosePlatform, hostPlatform, parseConfig, parseManifest, platformText } from './manifest.ts';
+import {
+  choosePlatform,
+  hostPlatform,
+  parseConfig,
+  parseManifest,
+  platformDistance,
+  platformText,
+} from './manifest.ts';
 import type { Descriptor, Manifest } from './manifest.ts';
 import { defaultTag, locate, nameOf, parseReference, taggedName } from './reference.ts';
 import type { Location, Reference } from './reference.ts';
@@ -120,7 +127,10 @@ async function fetchConfig({ parts, client, location, options, pin }: Pull, conf
 /** Only a platform that was asked for by name is a reason to refuse. */
 function checkPlatform({ options, report }: Pull, config: ImageConfig): void {
   const wanted = options.platform ?? hostPlatform();
-  if (config.os === wanted.os && (config.architecture === wanted.architecture || config.architecture === '')) return;
+  // What the config leaves out fits any platform.
+  const { os, architecture, variant = wanted.variant ?? '' } = config;
+  if (platformDistance({ os, architecture: architecture || wanted.architecture, variant }, wanted) !== undefined)
+    return;
   const found = platformText(config);
   if (options.platform !== undefined) {
     throw new AppError(
