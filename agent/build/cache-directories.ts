@@ -4,7 +4,7 @@ import { readdir, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
 import { run } from '../host/index.ts';
-import type { CacheRecord } from './cache-policy.ts';
+import type { CacheRecord } from './types.ts';
 
 type DirectoryRecord = Omit<CacheRecord, 'inUse'>;
 type DirectoryType = Exclude<CacheRecord['type'], 'regular'>;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { planPrune } from './cache-policy.ts';
-import type { CacheRecord, PrunePolicy } from './cache-policy.ts';
+import type { CacheRecord, PrunePolicy } from './types.ts';
 
 function record(id: string, lastUsedMs: number, more: Partial<CacheRecord> = {}): CacheRecord {
   const flags = { inUse: false, shared: false };

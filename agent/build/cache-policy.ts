@@ -1,21 +1,4 @@
-import type { BuildCacheEntry, CachePruneOptions } from './types.ts';
-
-/** A step's layer, a cache mount or the files of a client's context, under BuildKit's names for them. */
-export interface CacheRecord extends BuildCacheEntry {
-  readonly type: 'regular' | 'exec.cachemount' | 'source.local';
-  /** A running build may need it. */
-  readonly inUse: boolean;
-  /** Its layer belongs to a listed image too, so deleting it frees nothing. */
-  readonly shared: boolean;
-  readonly usageCount: number;
-}
-
-/** Zero means no limit. `keepBytes` is BuildKit's reserved space, which overrides the other two. */
-export interface PrunePolicy extends CachePruneOptions {
-  readonly matches?: (record: CacheRecord) => boolean;
-  readonly maxUsedBytes?: number;
-  readonly minFreeBytes?: number;
-}
+import type { CachePruneOptions, CacheRecord, PrunePolicy } from './types.ts';
 
 const weekMs = 7 * 24 * 3600 * 1000;
 

@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { writeFileAtomic } from '../host/index.ts';
 import { CacheDirectories } from './cache-directories.ts';
 import { ownBytes, planPrune } from './cache-policy.ts';
-import type { CacheRecord, PrunePolicy } from './cache-policy.ts';
-import type { BuildImages } from './types.ts';
+import type { BuildImages, CacheRecord, PrunePolicy } from './types.ts';
 
 /** What a finished step left: the image whose layers are the result. */
 export interface CachedStep {

@@ -2,7 +2,6 @@ import type { IdMap } from '../host/index.ts';
 import type { ContainerDefaults, ImageStore, Platform, Progress, RegistryAuth } from '../image/index.ts';
 import type { ContainerConfig } from '../runtime/config.ts';
 import type { Source } from './dockerfile/source.ts';
-import type { BuildCache } from './cache.ts';
 
 /** An additional mount of a build step. */
 export type StepMount =
@@ -176,8 +175,28 @@ export interface CachePruneOptions {
   readonly keepShared?: boolean;
 }
 
+/** A step's layer, a cache mount or the files of a client's context, under BuildKit's names for them. */
+export interface CacheRecord extends BuildCacheEntry {
+  readonly type: 'regular' | 'exec.cachemount' | 'source.local';
+  /** A running build may need it. */
+  readonly inUse: boolean;
+  /** Its layer belongs to a listed image too, so deleting it frees nothing. */
+  readonly shared: boolean;
+  readonly usageCount: number;
+}
+
+/** Zero means no limit. `keepBytes` is BuildKit's reserved space, which overrides the other two. */
+export interface PrunePolicy extends CachePruneOptions {
+  readonly matches?: (record: CacheRecord) => boolean;
+  readonly maxUsedBytes?: number;
+  readonly minFreeBytes?: number;
+}
+
 export interface Builder {
-  readonly cache: Pick<BuildCache, 'usage' | 'prune'>;
+  readonly cache: {
+    usage(): Promise<CacheRecord[]>;
+    prune(policy: PrunePolicy): Promise<{ removed: string[]; records: CacheRecord[]; bytesReclaimed: number }>;
+  };
   /** Builds an image and gives its id. Errors are `AppError`s that name line and column of the Dockerfile. */
   buildImage(request: BuildRequest): Promise<string>;
   isBuilding(): boolean;

@@ -3,7 +3,7 @@ import { availableParallelism, hostname, machine, release, totalmem, version as 
 import * as z from 'zod';
 import { parseNodeResources } from '../../proto/model/generic-resources.ts';
 import { hostPlatform } from '../build/index.ts';
-import type { CacheRecord } from '../build/cache-policy.ts';
+import type { CacheRecord } from '../build/types.ts';
 import { parseRegistryAuth } from '../image/index.ts';
 import { isRunning } from './containers/show.ts';
 import { showSummary } from './containers/list.ts';

@@ -1,5 +1,5 @@
 import { AppError } from '../../../proto/rpc/error.ts';
-import type { CacheRecord } from '../../build/cache-policy.ts';
+import type { CacheRecord } from '../../build/types.ts';
 
 type Predicate = (record: CacheRecord) => boolean;
 

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { nanosecondsPerMs } from '../../../proto/base/duration.ts';
 import { hostPlatform } from '../../build/index.ts';
-import type { CacheRecord } from '../../build/cache-policy.ts';
+import type { CacheRecord } from '../../build/types.ts';
 import type { ApiContext } from '../context.ts';
 import { parseCacheFilters } from './cache-filter.ts';
 import type { GrpcService } from './grpc-service.ts';
