@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { after, before, test } from 'node:test';
 import type { Network } from '../../proto/gen/tallship/v1/Network.ts';
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
@@ -162,6 +163,53 @@ test('every host answers on a published port, and the task sees the client’s o
     assert.match(await ask(lab.client, `10.77.${number}.2`, 8080), /^(one|two) 10\.77\.9\.2$/);
     assert.match(await ask(lab.client, `fd77:${number}::2`, 8080), /^(one|two) fd77:9::2$/);
   }
+});
+
+test('one port on several host addresses reaches each address’s own target, on every host', async (t) => {
+  t.after(() => Promise.all(lab.hosts.map((each) => each.call('applyPublished', [published]))));
+  const targets = { '127.0.0.1': 9000, '10.77.1.2': 9001, '10.77.3.2': 9002, 'fd77:3::2': 9003 };
+  const ports = Object.entries(targets).map(
+    ([hostIp, targetPort]) =>
+      ({ protocol: 'TCP', publishedPort: 8180, mode: 'INGRESS', name: '', hostIp, targetPort }) as const,
+  );
+  for (const number of [1, 2]) for (const port of Object.values(targets)) await lab.serve(box(number), port, `${port}`);
+  await Promise.all(lab.hosts.map((each) => each.call('applyPublished', [{ ...published, ports }])));
+  for (const [address, port] of Object.entries(targets))
+    for (const from of address === '127.0.0.1' ? [host(1).namespace, host(3).namespace] : [lab.client])
+      assert.match(await ask(from, address, 8180), new RegExp(`^${port} `));
+  for (const address of ['10.77.2.2', 'fd77:1::2'])
+    await assert.rejects(ask(lab.client, address, 8180), /ECONNREFUSED/);
+});
+
+test('a running UDP flow follows its address’s target, and ends when the port moves to loopback', async (t) => {
+  t.after(() => Promise.all(lab.hosts.map((each) => each.call('applyPublished', [published]))));
+  const publish = async (targets: Readonly<Record<string, number>>): Promise<void> => {
+    const ports = Object.entries(targets).map(
+      ([hostIp, targetPort]) =>
+        ({ protocol: 'UDP', publishedPort: 5353, mode: 'INGRESS', name: '', hostIp, targetPort }) as const,
+    );
+    await Promise.all(
+      lab.hosts.map((each) => each.call('applyPublished', [{ ...published, nodeIds: ['node1'], ports }])),
+    );
+  };
+  for (const port of [53, 54]) {
+    const server = await lab.datagrams(box(1), port);
+    server.on('message', (_, from) => server.send(`${port}`, from.port, from.address));
+  }
+  const client = await lab.datagrams(lab.client);
+  const query = async (number: number, waitMs = 10_000): Promise<string> => {
+    client.send('?', 5353, host(number).address);
+    return String((await once(client, 'message', { signal: AbortSignal.timeout(waitMs) }))[0]);
+  };
+  for (const [first, third] of [
+    [53, 54],
+    [54, 53],
+  ] as const) {
+    await publish({ '10.77.1.2': first, '10.77.3.2': third });
+    assert.deepEqual([await query(1), await query(3)], [`${first}`, `${third}`]);
+  }
+  await publish({ '127.0.0.1': 54 });
+  for (const number of [1, 3]) await assert.rejects(query(number, 500), { name: 'AbortError' });
 });
 
 test('a host reaches the published ports by its own addresses, and so do its containers', async () => {

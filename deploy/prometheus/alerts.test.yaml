@@ -358,3 +358,18 @@ tests:
         exp_alerts:
           - exp_labels: { credential: a, severity: warning }
             exp_annotations: { summary: 'Client credential a expires within a week.' }
+
+  - interval: 1m
+    input_series:
+      - { series: 'tallship_kernel_table_entries{instance="a",table="conntrack"}', values: 900x60 }
+      - { series: 'tallship_kernel_table_limit{instance="a",table="conntrack"}', values: 1000x60 }
+      - { series: 'tallship_kernel_table_overflows_total{instance="b",table="neighbour_ipv4"}', values: 0+1x60 }
+      - { series: 'tallship_kernel_table_overflows_total{instance="c",table="neighbour_ipv4"}', values: 7x60 }
+    alert_rule_test:
+      - alertname: TallshipKernelTableFilling
+        eval_time: 30m
+        exp_alerts:
+          - exp_labels: { instance: a, table: conntrack, severity: warning }
+            exp_annotations: { summary: 'The conntrack table of a is nearly full or has dropped packets.' }
+          - exp_labels: { instance: b, table: neighbour_ipv4, severity: warning }
+            exp_annotations: { summary: 'The neighbour_ipv4 table of b is nearly full or has dropped packets.' }

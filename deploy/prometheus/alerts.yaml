@@ -160,6 +160,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.path }} on {{ $labels.instance }} is low on space or inodes.'
+      - alert: TallshipKernelTableFilling
+        expr: |
+          tallship_kernel_table_entries / tallship_kernel_table_limit > 0.8
+          or increase(tallship_kernel_table_overflows_total[15m]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The {{ $labels.table }} table of {{ $labels.instance }} is nearly full or has dropped packets.'
       - alert: TallshipDiskPressure
         expr: max by (job, node) (tallship_node_disk_pressure) == 1
         for: 2m
