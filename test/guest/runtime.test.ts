@@ -1,0 +1,15 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runInGuest, skip } from './guest.ts';
+
+const files = ['agent/runtime/*.test.ts', 'test/guest/inside/*.ts'];
+
+for (const pattern of files) {
+  test(`${pattern} passes on cgroup v2 with default sysctls`, { skip }, async ({ signal }) => {
+    const output = await runInGuest(
+      ['--test', '--test-force-exit', '--test-reporter=spec', '--test-concurrency=1', pattern],
+      signal,
+    );
+    assert.match(output, /^ℹ pass [1-9]/m);
+  });
+}
