@@ -1,4 +1,4 @@
-import { pino, type Logger } from 'pino';
+import { pino, stdSerializers, type LogFn, type Logger } from 'pino';
 
 export type Log = Logger;
 
@@ -8,15 +8,53 @@ export interface LogOptions {
   readonly level?: string;
 }
 
+/** Lines that cannot be written, as on a full disk, wait in memory up to this size. */
+const bufferedBytesMax = 4 << 20;
+
 /**
- * A log of JSON lines on standard error. Fields named like secrets are struck out wherever they stand one or two levels deep; secrets must
- * not be handed in all the same.
+ * A log of JSON lines on standard error. An error in any field is written with its message, causes and stack. Logging never throws.
+ * Fields named like secrets are redacted down to two levels of nesting; callers must still not pass secrets.
  */
 export function createLog({ component, level = 'info' }: LogOptions): Log {
   const names = ['token', 'key', 'rootKey', 'password', 'registryAuth', 'authorization'];
   const paths = names.flatMap((name) => [name, `*.${name}`, `*.*.${name}`]);
+  const destination = pino.destination({ dest: 2, sync: true, maxLength: bufferedBytesMax });
+  // The log has nowhere to report its own failure. The next line retries the write.
+  destination.on('error', () => undefined);
+  destination.on('drop', () => destination.write(''));
   return pino(
-    { name: component, level, redact: { paths, censor: '[secret]' } },
-    pino.destination({ dest: 2, sync: true }),
+    {
+      name: component,
+      level,
+      redact: { paths, censor: '[secret]' },
+      formatters: { log: (fields) => mapValues(fields, serializeError) },
+      // The formatter has already serialized this field.
+      serializers: { err: (value: unknown) => value },
+      hooks: { logMethod },
+    },
+    destination,
   );
+}
+
+function mapValues(fields: object, map: (value: unknown) => unknown): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, map(value)]));
+}
+
+/** JSON omits an error's message, and redaction copies objects, which breaks the getters of a `DOMException`. */
+function serializeError(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(serializeError);
+  return value instanceof Error ? stdSerializers.err(value) : value;
+}
+
+/** If the fields cannot be serialized, writes the message with only the text of its errors. */
+function logMethod(this: Log, args: Parameters<LogFn>, write: LogFn): void {
+  try {
+    write.apply(this, args);
+  } catch (failure) {
+    const [fields, message] = args;
+    const descriptors = Object.values(Object.getOwnPropertyDescriptors(fields ?? {}));
+    const errors = descriptors.flatMap(({ value }) => (value instanceof Error ? [value.message] : []));
+    const logError = failure instanceof Error ? failure.message : 'unknown';
+    write.apply(this, [{ errors, logError }, message]);
+  }
 }
