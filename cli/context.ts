@@ -135,3 +135,9 @@ export class Context {
     };
   }
 }
+
+/** New connections, which see changes to the saved context. */
+export function reopen(context: Context, targetFlags = context.targetFlags): Context & Disposable {
+  const fresh = new Context(context.io);
+  return Object.assign(fresh, { targetFlags, [Symbol.dispose]: () => fresh.close() });
+}

@@ -1,6 +1,6 @@
 import { ContextStore, type SavedContext } from '../client/context-store.ts';
 import { formatEndpoint } from '../client/endpoint.ts';
-import { Context } from '../context.ts';
+import type { Context } from '../context.ts';
 import type { Login } from './host.ts';
 
 /** The selected context, if it reaches its managers over SSH. */
@@ -17,10 +17,4 @@ export function withManager(saved: SavedContext, login: Login): SavedContext {
     endpoints: [...new Set([...saved.endpoints, formatEndpoint(login.endpoint)])],
     sshOptions: hasOptions ? sshOptions : [...sshOptions, ...login.sshOptions],
   };
-}
-
-/** New connections, which see changes to the saved context. */
-export function reopen(context: Context, targetFlags = context.targetFlags): Context & Disposable {
-  const fresh = new Context(context.io);
-  return Object.assign(fresh, { targetFlags, [Symbol.dispose]: () => fresh.close() });
 }
