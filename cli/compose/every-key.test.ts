@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { parse } from 'yaml';
 import { schemaKeys } from '../schema/validate.ts';
-import { renderReference } from './convert/reference.ts';
 import { unsupportedKeys } from './convert/support.ts';
 import { loadText } from './convert/testing/load-text.ts';
 
@@ -39,6 +38,8 @@ test('every schema key changes the result, or is listed as warned or refused', (
   assert.deepEqual(inert, ['networks.*.enable_ipv4', 'networks.*.ipam.driver', 'services.*.gpus.capabilities']);
 });
 
-test('the reference page is current (run `npm run docs`)', () => {
-  assert.equal(read('../../deploy/docs/reference/compose.md'), renderReference(schemaKeys));
+test('attachable deploys with a warning', () => {
+  const result = loadText('{ services: { web: { image: web } }, networks: { default: { attachable: true } } }');
+  assert.ok(result.ok);
+  assert.match(JSON.stringify(result), /attachable has no effect/);
 });

@@ -13,6 +13,8 @@ import {
   type Cluster,
   type Replica,
 } from './cluster.ts';
+import { runTopic } from './compose-keys/run-topic.ts';
+import { topics } from './compose-keys/topics.ts';
 
 let cluster: Cluster;
 before(async () => (cluster = await openCluster()));
@@ -82,3 +84,7 @@ test('Compose names connect before health, ports wait for it, and a sidecar foll
     return true;
   });
 });
+
+for (const topic of topics) {
+  test(`keys take effect: ${topic.stack}`, { concurrency: true }, (context) => runTopic(context, cluster, topic));
+}

@@ -54,13 +54,20 @@ function convertOne(key: string, { at, value }: Entry, conversion: Conversion): 
     if (!option.startsWith('com.docker.network.bridge.')) continue;
     conversion.warn(fields.positionOf('driver_opts'), `${option} has no effect: the network is an overlay`);
   }
+  // The value is still stored: networks cannot be changed, so a redeploy must ask for the same one.
+  const attachable = fields.parsed('attachable', parseFlag);
+  if (attachable)
+    conversion.warn(
+      fields.positionOf('attachable'),
+      'attachable has no effect: standalone containers cannot join stack networks',
+    );
   const spec: NetworkSpecInput = {
     name,
     labels: { ...fields.pairs('labels'), [stackLabel]: conversion.stack },
     driver: isBridge ? 'overlay' : driver,
     driverOptions: fields.pairs('driver_opts'),
     internal: fields.parsed('internal', parseFlag) ?? false,
-    attachable: fields.parsed('attachable', parseFlag) ?? isBridge,
+    attachable: attachable ?? isBridge,
     ipv6: fields.parsed('enable_ipv6', parseFlag) ?? false,
     subnets: subnetsOf(fields.table('ipam')),
   };
