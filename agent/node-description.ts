@@ -1,7 +1,7 @@
 import { arch, availableParallelism, hostname, totalmem } from 'node:os';
 import { formatCapability } from '../proto/model/format.ts';
 import type { NodeDescriptionInput } from '../proto/gen/tallship/v1/NodeDescription.ts';
-import { version } from '../proto/base/version.ts';
+import { commit, version } from '../proto/base/version.ts';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
 import { cgroupV2Capability } from '../proto/model/cgroup-limits.ts';
 import { contentCapability } from '../proto/model/content.ts';
@@ -34,6 +34,7 @@ export function describeNode(
       generic: parseNodeResources(genericResources).resources,
     },
     version,
+    ...(commit === undefined ? {} : { commit }),
     kernel: facts.kernelRelease,
     labels,
     capabilities:

@@ -1,5 +1,5 @@
 import { Command, CommanderError } from 'commander';
-import { version } from '../proto/base/version.ts';
+import { buildName, commit, version } from '../proto/base/version.ts';
 import { AppError, toAppError } from '../proto/rpc/error.ts';
 import type { TargetFlags } from './client/target.ts';
 import { repeated } from './commands/repeated.ts';
@@ -47,7 +47,7 @@ export async function run(args: readonly string[], io: Io): Promise<number> {
 async function programFor(args: readonly string[], context: Context): Promise<Command> {
   const program = new Command('tsctl')
     .description('Run containers across a cluster of Linux hosts')
-    .version(version)
+    .version(buildName({ version, commit }))
     .option('--node <node>', 'target node (default: the local node)')
     .option('-c, --context <context>', 'context to use (default: set by `tsctl context use`)')
     .addOption(repeated('-H, --host <endpoint>', 'endpoint to connect to, such as ssh://admin@vm1'))

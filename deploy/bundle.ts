@@ -8,6 +8,7 @@ import { chmod, copyFile, cp, mkdir, readFile, realpath, rm, writeFile } from 'n
 import { basename, join, resolve } from 'node:path';
 import { parseArgs, promisify } from 'node:util';
 import { build } from 'esbuild';
+import { sourceCommit } from './bundle-commit.ts';
 import { bundleDashboard } from './bundle-dashboard.ts';
 import { dynamicPackages, lazyBuiltins, parsedProtos } from './bundle-plugins.ts';
 
@@ -53,6 +54,7 @@ await build({
   minifyWhitespace: true,
   lineLimit: 120,
   legalComments: 'none',
+  define: { TALLSHIP_COMMIT: JSON.stringify(sourceCommit(project)) ?? 'undefined' },
   external: ['koffi'],
   plugins: [lazyBuiltins, dynamicPackages, parsedProtos],
   logLevel: 'warning',

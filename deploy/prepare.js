@@ -41,6 +41,8 @@ execFileSync(process.execPath, [outfile, '--portable', 'dist/npm'], options);
 
 // `npm install --global GIT-URL` passes --global on to the npm that should install the clone's dependencies, which instead replaces the
 // destination with a link to the clone. Restore the directory, or the package is unpacked into the clone and deleted with it.
+// Dependencies that npm unpacks there meanwhile would be damaged. package.json therefore has `bundleDependencies`: npm unpacks such a
+// package before its dependencies. The entry is a development dependency, so it adds no files.
 const prefix = process.env['npm_config_global_prefix'];
 if (isTemporaryClone && prefix !== undefined) {
   const destination = join(prefix, process.platform === 'win32' ? '' : 'lib', 'node_modules/tallship');

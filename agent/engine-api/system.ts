@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { availableParallelism, hostname, machine, release, totalmem, version as kernelVersion } from 'node:os';
+import { commit } from '../../proto/base/version.ts';
 import * as z from 'zod';
 import { parseNodeResources } from '../../proto/model/generic-resources.ts';
 import { hostPlatform } from '../build/index.ts';
@@ -53,7 +54,7 @@ function showVersion({ host }: ApiContext): object {
   const details = {
     ApiVersion: apiVersion,
     Arch: hostPlatform.architecture,
-    GitCommit: '',
+    GitCommit: commit ?? '',
     KernelVersion: release(),
     MinAPIVersion: minimumApiVersion,
     Os: 'linux',

@@ -1,4 +1,5 @@
 import { Command, Option } from 'commander';
+import { buildName } from '../../proto/base/version.ts';
 import type { NodeSpec } from '../../proto/gen/tallship/v1/NodeSpec.ts';
 import { isEqual, type Node } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
@@ -35,6 +36,7 @@ const nodeListing: Listing<Node> = {
     { title: 'AVAILABILITY', value: ({ spec }) => capitalized(spec.availability) },
     { title: 'MANAGER STATUS', value: managerStatus },
     { title: 'ADDRESS', value: ({ status }) => status.address },
+    { title: 'BUILD', value: ({ description }) => buildName(description) },
     { title: 'ROLE', wide: true, value: ({ spec }) => spec.role.toLowerCase() },
     { title: 'ENGINE VERSION', wide: true, value: ({ description }) => description.version },
     { title: 'PLATFORM', wide: true, value: platformOf },

@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { version } from '../../proto/base/version.ts';
+import { commit, version } from '../../proto/base/version.ts';
 import type { Context } from '../context.ts';
 import { print } from '../io.ts';
 import { printInspected, withInspectFlags, type InspectFlags } from './inspect.ts';
@@ -9,7 +9,7 @@ export function versionCommand(context: Context): Command {
   return withInspectFlags(new Command('version').description('Show the versions of tsctl and of the agent')).action(
     async (flags: InspectFlags, self: Command) => {
       const server = await (await context.engine()).json<{ Version: string }>('GET', '/version');
-      const versions = { Client: { Version: version }, Server: server };
+      const versions = { Client: { Version: version, GitCommit: commit ?? '' }, Server: server };
       if (flags.format !== undefined || self.getOptionValueSource('output') === 'cli') {
         await printInspected(context, [versions], flags);
       } else {

@@ -20,7 +20,7 @@ let host: OverlayHost;
 const shell = (script: string): Promise<string> => host.shell(script);
 
 async function expectInstalled(unit: RegExp): Promise<void> {
-  assert.equal(await shell('tsctl --version'), version);
+  assert.equal((await shell('tsctl --version')).split('+')[0], version);
   assert.equal(await shell('id -u tallship-manager; id -Gn tallship-manager'), '65523\ntallship-manager');
   assert.match(await shell(`readlink -e ${unitLink}`), unit);
   await shell(`test -e "$(dirname "$(readlink -e ${unitLink})")/tallship-shutdown.service"`);

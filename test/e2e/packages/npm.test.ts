@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { after, before, it } from 'node:test';
 import { run } from '../../../deploy/lab/run.ts';
+import { version } from '../../../proto/base/version.ts';
 import { listFiles, projectDirectory } from '../../tidy/sources.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'tallship-npm-'));
@@ -13,30 +14,37 @@ const path = (process.env['PATH'] ?? '')
   .split(delimiter)
   .filter((entry) => !entry.includes('node_modules'))
   .join(delimiter);
-const install = 'npm install --global --prefer-offline --no-audit --no-fund --loglevel=error';
+const install = 'npm install --global --prefer-offline --no-audit --no-fund';
+let build: string;
 
 function shell(script: string): Promise<string> {
   const variables = [`PATH=${path}`, `TALLSHIP_QUICKSTART_LAB=${labName}`];
   return run('env', ['-C', directory, ...variables, 'sh', '-ec', script], { timeoutMs: 600_000 });
 }
 
+async function expectFewLines(script: string): Promise<void> {
+  const output = await shell(`exec 2>&1; ${script}`);
+  assert.ok(output.trim().split('\n').length <= 12, output);
+}
+
 async function expectWorkingClient(tsctl: string): Promise<void> {
+  assert.equal(await shell(`${tsctl} --version`), `${build}\n`);
   assert.match(await shell(`${tsctl} stack config --env-file app.env`), /image: registry:5000\/web:7/);
 }
 
-before(() => {
+before(async () => {
   for (const file of listFiles()) cpSync(join(projectDirectory, file), join(directory, 'source', file));
   writeFileSync(join(directory, 'compose.yaml'), 'services: { web: { image: "registry:5000/web:${TAG}" } }');
   // The app's Node options must not reach the Node that runs tsctl.
   writeFileSync(join(directory, 'app.env'), 'TAG=7\nNODE_OPTIONS=--require=./missing.js\n');
+  const commit = await shell(`cd source; git init -q; git add .
+    git -c user.name=test -c user.email=test@example.test commit -qm test; git rev-parse HEAD`);
+  build = `${version}+${commit.slice(0, 7)}`;
 });
 after(() => rmSync(directory, { recursive: true }));
 
 it('installs from a git URL and runs the sample cluster', async (t) => {
-  await shell(
-    'cd source; git init -q; git add .; git -c user.name=test -c user.email=test@example.test commit -qm test',
-  );
-  await shell(`${install} --prefix "$PWD/git" "git+file://$PWD/source"`);
+  await expectFewLines(`${install} --prefix "$PWD/git" "git+file://$PWD/source"`);
   const tsctl = join(directory, 'git/bin/tsctl');
   await expectWorkingClient(tsctl);
 
@@ -49,6 +57,8 @@ it('installs from a git URL and runs the sample cluster', async (t) => {
   });
   assert.match(await shell(`${tsctl} quickstart`), /The cluster is ready.*tsctl quickstart down/s);
   const onHost = `${tsctl} quickstart lab exec h1 env PATH="$PATH" ${tsctl}`;
+  const builds = await shell(`${onHost} node ls --format '{{.EngineVersion}} {{.Build}}'`);
+  assert.equal(builds, `${version} ${build}\n`.repeat(5));
   await shell(`mkdir app; cd app; echo FROM registry:5000/shop/web:1 >Dockerfile; echo hello >page
     echo 'services: { web: { build: ., volumes: ["./page:/page:ro"] } }' >compose.yaml
     ${onHost} stack deploy -c "$PWD/compose.yaml" app`);
@@ -57,9 +67,8 @@ it('installs from a git URL and runs the sample cluster', async (t) => {
 
 it('installs from npm pack, with no native code on macOS', async () => {
   symlinkSync(join(projectDirectory, 'node_modules'), join(directory, 'source/node_modules'));
-  await shell(
-    `${install} --prefix "$PWD/packed" --os darwin --ignore-scripts "./source/$(cd source; npm pack --silent)"`,
-  );
+  await expectFewLines(`(cd source; npm pack)
+    ${install} --prefix "$PWD/packed" --os darwin --ignore-scripts ./source/tallship-${version}.tgz`);
   const root = join(directory, 'packed/lib/node_modules/tallship');
   assert.deepEqual(globSync(['**/*.node', '**/bin/node'], { cwd: root }), []);
   await expectWorkingClient('packed/bin/tsctl');

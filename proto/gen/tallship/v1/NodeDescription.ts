@@ -41,6 +41,10 @@ export interface NodeDescriptionInput {
    */
   'wireguardKey'?: (string);
   'trust'?: (_tallship_v1_NodeTrustInput);
+  /**
+   * The commit that the agent was built from. It is not part of `version`, which programs compare.
+   */
+  'commit'?: (string);
 }
 
 export interface NodeDescription {
@@ -78,4 +82,8 @@ export interface NodeDescription {
    */
   'wireguardKey'?: (string);
   'trust'?: (_tallship_v1_NodeTrust);
+  /**
+   * The commit that the agent was built from. It is not part of `version`, which programs compare.
+   */
+  'commit'?: (string);
 }
