@@ -123,6 +123,8 @@ async function upload(
   id: string,
 ): Promise<void> {
   const file = createReadStream(parts.blobs.path(blob.digest), { highWaterMark: chunkBytes });
+  // Opening can fail before the request reads the body, which then reports the error.
+  file.on('error', () => undefined);
   async function* counted(): AsyncGenerator<Buffer> {
     let current = 0;
     for await (const chunk of file as AsyncIterable<Buffer>) {

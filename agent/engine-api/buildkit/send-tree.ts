@@ -1,4 +1,4 @@
-import { closeSync, constants, createReadStream, lstatSync, openSync, readdirSync, readlinkSync } from 'node:fs';
+import { constants, createReadStream, lstatSync, openSync, readdirSync, readlinkSync } from 'node:fs';
 import type { Stats } from 'node:fs';
 import { join } from 'node:path';
 import { AppError } from '../../../proto/rpc/error.ts';
@@ -59,11 +59,8 @@ async function sendFile(
 ): Promise<void> {
   if (path === undefined) throw new AppError('invalid', `the client requested an unknown file (${id})`);
   const descriptor = openSync(join(root, path), constants.O_RDONLY | constants.O_NOFOLLOW);
-  try {
-    const content = createReadStream('', { fd: descriptor, autoClose: false, highWaterMark: 32 * 1024 });
-    for await (const data of content as AsyncIterable<Buffer>) await call.write({ type: packetTypes.data, id, data });
-  } finally {
-    closeSync(descriptor);
-  }
+  // The stream owns the descriptor: leaving the loop early closes it even with `autoClose: false`.
+  const content = createReadStream('', { fd: descriptor, highWaterMark: 32 * 1024 });
+  for await (const data of content as AsyncIterable<Buffer>) await call.write({ type: packetTypes.data, id, data });
   await call.write({ type: packetTypes.data, id });
 }

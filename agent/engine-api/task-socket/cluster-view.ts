@@ -53,14 +53,19 @@ export class ClusterView {
     }
   }
 
+  /** Starting a call can throw as well, which must not reject `#watch`: nothing waits for it. */
+  async #follow(nodeId: string): Promise<void> {
+    const watch = this.#cluster.control.watch({ kinds: ['SERVICE', 'TASK'] }, { signal: this.#signal });
+    await this.containers.follow(watch, nodeId);
+  }
+
   async #watch(): Promise<void> {
     const signal = this.#signal;
     while (!signal.aborted) {
       const { member } = this.#cluster;
       if (member?.role === 'manager') {
-        const watch = this.#cluster.control.watch({ kinds: ['SERVICE', 'TASK'] }, { signal });
         // Whatever ends a watch, the next one catches up.
-        await this.containers.follow(watch, member.nodeId).catch(() => undefined);
+        await this.#follow(member.nodeId).catch(() => undefined);
       } else this.containers.clear();
       await sleep(rewatchMs, undefined, { signal }).catch(() => undefined);
     }
