@@ -138,7 +138,7 @@ if (inOwnMounts(import.meta.filename)) {
       [create({ Image: 'box', NetworkingConfig: endpoint }), 400, /^IPAMConfig.LinkLocalIPs is not supported/],
       [create({ Image: 'box', HostConfig: { NetworkMode: 'bridge', CapAdd: ['FLY'] } }), 201, /^$/],
       [call('POST', '/images/create?fromImage=127.0.0.1:1/x&tag=1'), 500, /cannot reach registry 127.0.0.1:1/],
-      [call('POST', '/build/prune?min-free-space=1'), 501, /use --max-used-space/],
+      [call('POST', '/build/prune?min-free-space=much'), 400, /parsing "much"/],
       [call('GET', '/images/none/json'), 404, /^No such image: none:latest$/],
       [call('GET', '/volumes/none'), 404, /no such volume/],
       [call('GET', '/networks/nonet'), 404, /^network nonet not found$/],
