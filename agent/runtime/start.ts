@@ -128,7 +128,7 @@ function unpublished({ exposedPorts = [], ports = [] }: NetworkConfig): PortBind
   return exposedPorts.flatMap((text) => {
     const [port = '', protocol = 'tcp'] = text.split('/');
     const known = (['tcp', 'udp', 'sctp'] as const).find((name) => name === protocol);
-    if (known === undefined || taken.has(`${port}/${protocol}`)) return [];
+    if (known === undefined || Number(port) === 0 || taken.has(`${port}/${protocol}`)) return [];
     return [{ protocol: known, containerPort: Number(port), hostPort: 0, hostIp: '' }];
   });
 }

@@ -120,9 +120,9 @@ function volumesOf(text: string, rules: WordRules): string[] {
 /** `80`, `80/udp`, `7000-7010/tcp`, and Docker's `host:container` of which only the container's part counts. */
 function portsOf(word: string, { budget }: WordRules): string[] {
   const [, first = '', last = first, protocol = 'tcp'] =
-    /^(?:.*:)?(\d+)(?:-(\d+))?(?:\/(tcp|udp|sctp))?$/i.exec(word) ?? [];
+    /^(?:.*:)?(\d+)(?:-(\d+))?(?:\/(tcp|udp|sctp)?)?$/i.exec(word) ?? [];
   const [from, to] = [Number(first), Number(last)];
-  if (first === '' || from < 1 || to > 65535 || to < from) throw new Error(`invalid containerPort: ${word}`);
+  if (first === '' || to > 65535 || to < from) throw new Error(`invalid containerPort: ${word}`);
   budget?.spend((to - from + 1) * portCost);
   return Array.from({ length: to - from + 1 }, (_, index) => `${from + index}/${protocol.toLowerCase()}`);
 }

@@ -4,7 +4,7 @@ import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Filters } from '../filters.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { parsePort } from './ports.ts';
+import { parseExposedPorts, parsePort } from './ports.ts';
 import type { Port } from './ports.ts';
 import { showNetworkMode } from '../mapping/network.ts';
 import { isRunning, showMounts, showNetworks, statusText } from './show.ts';
@@ -86,7 +86,7 @@ function fits(context: ApiContext, container: Container, filters: Filters): bool
       container.mounts.some(({ name, source, destination }) => [name, source, destination].includes(value)),
     ) &&
     filters.any('network', (value) => isIn(context, container, value)) &&
-    filters.any('expose', (value) => hasPort(value, exposedPorts.map(parsePort))) &&
+    filters.any('expose', (value) => hasPort(value, parseExposedPorts(exposedPorts))) &&
     filters.any('publish', (value) =>
       hasPort(
         value,
@@ -161,7 +161,7 @@ function showPorts({ ports, config, pid }: Container): object[] {
     })),
   );
   const taken = new Set(ports.map(({ containerPort, protocol }) => `${containerPort}/${protocol}`));
-  const exposed = (config.network?.exposedPorts ?? []).map(parsePort);
+  const exposed = parseExposedPorts(config.network?.exposedPorts ?? []);
   const plain = exposed.filter(({ port, protocol }) => !taken.has(`${port}/${protocol}`));
   return [...plain.map(({ port, protocol }) => ({ PrivatePort: port, Type: protocol })), ...published];
 }

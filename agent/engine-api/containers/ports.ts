@@ -23,6 +23,11 @@ export function parsePort(text: string): Port {
   return { port, protocol: known };
 }
 
+/** An image may expose port 0, which is no reason to fail a listing. */
+export function parseExposedPorts(texts: readonly string[]): Port[] {
+  return texts.filter((one) => Number.parseInt(one) !== 0).map(parsePort);
+}
+
 /** The API's map as a list. A host port may be a range, `9090-9092`, of which one will do. */
 export function toBindings(map: PortMap): RequestedPort[] {
   return Object.entries(map).flatMap(([name, bindings]) => {
