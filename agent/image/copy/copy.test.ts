@@ -134,7 +134,7 @@ test('sets owner and mode where asked', async () => {
         [7, 8],
       ],
     );
-    assert.equal(lstatSync(join(path, 'to/deep')).mode & 0o777, 0o700);
+    assert.equal(lstatSync(join(path, 'to/deep')).mode & 0o777, 0o755);
     assert.ok(lstatSync(join(path, 'to/deep/outside')).isSymbolicLink());
   });
   await copied({ ...request, mode: '750' }, (path) =>

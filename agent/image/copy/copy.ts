@@ -1,4 +1,4 @@
-import { lchownSync } from 'node:fs';
+import { chmodSync, lchownSync, realpathSync } from 'node:fs';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { hostOwner } from '../../host/index.ts';
@@ -12,7 +12,7 @@ import { TreeWriter } from '../tree/writer.ts';
 import type { TreeLimits } from '../tree/writer.ts';
 import { chunkBytes } from '../work/compression.ts';
 import type { JobContext } from '../work/layer.ts';
-import { parseModeChange } from './mode.ts';
+import { isOctalMode, parseModeChange } from './mode.ts';
 import type { ModeChange } from './mode.ts';
 import { checkWildcardDirectories, selectSources } from './select.ts';
 import type { SelectedFile, SelectedSource, Selection } from './select.ts';
@@ -74,6 +74,9 @@ class Copier {
   readonly #buffer = Buffer.allocUnsafe(chunkBytes);
   readonly #links = new Map<string, ByteString>();
   readonly #changeMode: ModeChange | undefined;
+  /** As in BuildKit, an octal mode also applies to the directories that lead to the destination. */
+  readonly #directoryMode: number;
+  #hasUnpacked = false;
   #turnStartedMs = performance.now();
 
   constructor(job: CopyJob, context: JobContext) {
@@ -81,6 +84,8 @@ class Copier {
     this.#context = context;
     this.#writer = new TreeWriter(toByteString(job.target), job.limits, false, job.idMap);
     this.#changeMode = job.mode === undefined ? undefined : modeChangeOf(job.mode);
+    this.#directoryMode =
+      job.mode !== undefined && isOctalMode(job.mode) ? Number.parseInt(job.mode, 8) & 0o777 : 0o755;
   }
 
   /** Returns whether the source was a directory or an archive. */
@@ -94,18 +99,26 @@ class Copier {
       } finally {
         archive.discard();
       }
+      this.#hasUnpacked = true;
       return true;
     }
     for (const file of source.files) {
-      // A directory that is there keeps its owner and mode.
-      if (file.path === '' && source.isDirectory && destinationExists && !this.#job.parents) continue;
-      this.#copyFile(file, joinFile(destination, file.path));
+      const isDestination = file.path === '' && source.isDirectory && !this.#job.parents;
+      if (!isDestination) this.#copyFile(file, joinFile(destination, file.path));
+      else if (!destinationExists) this.#createDestination(file, destination);
       if (performance.now() - this.#turnStartedMs < 50) continue;
       await nextTurn();
       this.#context.signal.throwIfAborted();
       this.#turnStartedMs = performance.now();
     }
     return source.isDirectory;
+  }
+
+  /** Only a directory's content is copied, so the destination gets neither its owner nor its mode. */
+  #createDestination({ place, stat }: SelectedFile, target: ByteString): void {
+    const found = describeFile(target, place, stat);
+    if (found !== undefined)
+      this.#writer.entry({ ...found, uid: 0, gid: 0, ...this.#job.owner, mode: this.#directoryMode });
   }
 
   #copyFile({ place, stat }: SelectedFile, target: ByteString): void {
@@ -135,13 +148,26 @@ class Copier {
     this.#writer.finish();
     const { owner = { uid: 0, gid: 0 }, idMap, target } = this.#job;
     const { uid, gid } = hostOwner(owner, idMap);
+    const root = realpathSync.native(target, 'latin1');
     for (const folder of this.#writer.implied) {
-      if (folder !== '') lchownSync(fsPath(`${toByteString(target)}/${folder}`), uid, gid);
+      const path = `${root}/${folder}`;
+      // A later source may have replaced it or one of its parents with a symlink.
+      if (folder === '' || !isRealDirectory(path)) continue;
+      lchownSync(fsPath(path), uid, gid);
+      if (!this.#hasUnpacked) chmodSync(fsPath(path), this.#directoryMode);
     }
   }
 
   close(): void {
     this.#writer.abort();
+  }
+}
+
+function isRealDirectory(path: ByteString): boolean {
+  try {
+    return realpathSync.native(fsPath(`${path}/.`), 'latin1') === path;
+  } catch {
+    return false;
   }
 }
 

@@ -5,9 +5,13 @@ const affectedBy: Readonly<Record<string, number>> = { u: 0o4700, g: 0o2070, o: 
 const bitsOf: Readonly<Record<string, number>> = { r: 0o444, w: 0o222, x: 0o111, s: 0o6000, t: 0o1000 };
 const shifts: Readonly<Record<string, number>> = { u: 6, g: 3, o: 0 };
 
+export function isOctalMode(text: string): boolean {
+  return /^[0-7]{1,4}$/.test(text);
+}
+
 /** A change as chmod(1) takes it: octal digits, or clauses such as `u=rwX,go-w`. Undefined for what is neither. */
 export function parseModeChange(text: string): ModeChange | undefined {
-  if (/^[0-7]{1,4}$/.test(text)) return () => Number.parseInt(text, 8);
+  if (isOctalMode(text)) return () => Number.parseInt(text, 8);
   const clauses = text.split(',').map((clause) => /^([ugoa]*)((?:[-+=](?:[ugo]|[rwxXst]*))+)$/.exec(clause));
   const steps = clauses.flatMap((clause): ModeChange[] => {
     const [, who = '', actions = ''] = clause ?? [];
