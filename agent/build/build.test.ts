@@ -8,6 +8,7 @@ import {
   mkdtempSync,
   readFileSync,
   readdirSync,
+  readlinkSync,
   rmSync,
   symlinkSync,
   writeFileSync,
@@ -92,7 +93,7 @@ test('builds an image with files, commands and settings', async () => {
       'RUN echo "$GREETING $FROM_BASE" > out && pwd >> out && id -u',
       'USER user',
       'LABEL a.b="c d"',
-      'EXPOSE 80 7000-7001/udp',
+      'EXPOSE 80 7000-7001/udp 0 81/',
       'VOLUME /data ["x"]',
       'ENTRYPOINT ["sh"]',
       'HEALTHCHECK --interval=1m30s CMD true',
@@ -106,7 +107,7 @@ test('builds an image with files, commands and settings', async () => {
   assert.equal(config?.WorkingDir, '/srv/app');
   assert.equal(config?.User, 'user');
   assert.deepEqual(config?.Labels, { 'a.b': 'c d', extra: 'x' });
-  assert.deepEqual(Object.keys(config?.ExposedPorts ?? {}), ['80/tcp', '7000/udp', '7001/udp']);
+  assert.deepEqual(Object.keys(config?.ExposedPorts ?? {}), ['80/tcp', '7000/udp', '7001/udp', '0/tcp', '81/tcp']);
   assert.deepEqual([config?.Entrypoint, config?.Cmd], [['sh'], undefined]);
   assert.deepEqual(config?.Healthcheck, { Test: ['CMD-SHELL', 'true'], Interval: 90e9 });
   assert.equal(config?.StopSignal, 'SIGUSR1');
@@ -345,6 +346,93 @@ test('lets named contexts override images and stages', async () => {
   assert.deepEqual(await filesOf(image, 'f', 'm/f', 'm/no'), ['f', 'f', undefined]);
 });
 
+test('matches named contexts by normalized reference', async () => {
+  for (const [key, name] of [
+    ['nowhere', 'docker.io/library/nowhere:latest'],
+    ['docker.io/team/nowhere:1', 'team/nowhere:1'],
+    ['nowhere:latest', 'nowhere'],
+  ] as const) {
+    const image = await build(`FROM ${name}\nCOPY --from=${name} /etc/passwd /p`, {
+      contexts: new Map([[key, 'base']]),
+    });
+    assert.match((await filesOf(image, 'p'))[0] ?? '', /^root/);
+  }
+  await assert.rejects(build('FROM nowhere:2', { contexts: new Map([['nowhere', 'base']]) }), /has no registry/);
+});
+
+test('gives the directories that COPY creates the modes that BuildKit does', async () => {
+  write({ f: 'f' });
+  writeFileSync(join(context, 'a.tar'), tarOf([{ path: 'f', content: 'x' }]));
+  await build(
+    [
+      'FROM base AS source',
+      'RUN mkdir -m 700 /private && busybox chown 5 /private',
+      'FROM base',
+      'COPY --chmod=750 f /etc/octal/deep/',
+      'COPY --chmod=go= f /symbolic/f',
+      'ADD --chmod=700 a.tar /unpacked/',
+      'COPY --from=source /private /plain',
+      'COPY --from=source --chmod=770 --chown=6 /private /given',
+      "RUN stat -c '%a:%u' /etc /etc/octal /etc/octal/deep /symbolic /unpacked /plain /given",
+    ].join('\n'),
+  );
+  assert.equal(output().replaceAll('\n', ' '), '755:0 750:0 750:0 755:0 755:0 755:0 770:6 ');
+});
+
+test('SSH_AUTH_SOCK names the first SSH mount, unless the Dockerfile sets it', async () => {
+  const sshAgent = async (_: string, path: string): Promise<boolean> => {
+    writeFileSync(path, '');
+    return true;
+  };
+  const run = 'RUN --mount=type=ssh,target=/one --mount=type=ssh,id=other,target=/two echo $SSH_AUTH_SOCK';
+  await build(['FROM base', run, 'ENV SSH_AUTH_SOCK=/two', run].join('\n'), { sshAgent });
+  assert.equal(output(), '/one\n/two\n');
+});
+
+test("RUN --network=default uses the build's network", async () => {
+  const show = 'busybox readlink /proc/self/ns/net';
+  await build(`FROM base\nRUN --network=default ${show}\nRUN --network=none ${show}`, { network: 'host' });
+  const isHost = (line: string): boolean => line === readlinkSync('/proc/self/ns/net');
+  assert.deepEqual(output().trim().split('\n').map(isHost), [true, false]);
+});
+
+test('a layer that --no-cache replaced is still counted and pruned', async () => {
+  const dockerfile = 'FROM base AS big\nRUN busybox head -c 1000000 /dev/urandom >/replaced';
+  const request = { noCache: true, target: 'big' };
+  await images.remove((await build(dockerfile, request)).id);
+  await build(dockerfile, { ...request, tags: ['replacing'] });
+  const matches = ({ description }: { description: string }): boolean => description.includes('/replaced');
+  const layerCount = (): number =>
+    new Set(images.list({ all: true }).flatMap(({ layers }) => layers.map(({ chainId }) => chainId))).size;
+  const count = layerCount();
+  const { bytesReclaimed } = await builder.cache.prune({ matches, unusedMs: 0, keepShared: true });
+  assert.ok(bytesReclaimed >= 1_000_000);
+  assert.equal(layerCount(), count - 1);
+  await build(dockerfile, { target: 'big' });
+  assert.deepEqual(cachedSteps(), [2]);
+});
+
+test('a cache mount is measured again only after a build has used it', async () => {
+  const fill = (name: string): Promise<Image> =>
+    build(`FROM base\nRUN --mount=type=cache,target=/measured busybox head -c 1000000 /dev/zero >/measured/${name}`);
+  const measure = async (): Promise<{ id: string; megabytes: number }> => {
+    const record = (await builder.cache.usage()).find(({ description }) =>
+      description.startsWith('cached mount /measured'),
+    );
+    return { id: record?.id ?? '', megabytes: Math.round((record?.bytes ?? 0) / 1e6) };
+  };
+  await fill('a');
+  const { id, megabytes } = await measure();
+  assert.equal(megabytes, 1);
+  // Only another walk could find this file.
+  writeFileSync(join(folder, 'build/mounts', id, 'b'), Buffer.alloc(1e6));
+  await build('FROM base\nRUN --mount=type=cache,target=/unrelated true');
+  await builder.pruneCache();
+  assert.equal((await measure()).megabytes, 1);
+  await fill('c');
+  assert.equal((await measure()).megabytes, 3);
+});
+
 test('ADD unpacks archives and fetches files', async () => {
   writeFileSync(join(context, 'a.tar'), tarOf([{ path: 'in/side', content: 'x' }]));
   const server = createServer((_, response) => response.end('fetched'));
@@ -353,6 +441,10 @@ test('ADD unpacks archives and fetches files', async () => {
     const { port } = server.address() as AddressInfo;
     const image = await build(`FROM scratch\nADD a.tar /to\nADD http://127.0.0.1:${port}/dir/file?x=1 /to/`);
     assert.deepEqual(await filesOf(image, 'to/in/side', 'to/file'), ['x', 'fetched']);
+    const unnamed = await build(
+      `FROM scratch\nADD http://127.0.0.1:${port}/ /to/\nADD http://127.0.0.1:${port} /named`,
+    );
+    assert.deepEqual(await filesOf(unnamed, 'to/__unnamed__', 'named'), ['fetched', 'fetched']);
     const wrong = `FROM scratch\nADD --checksum=sha256:${'0'.repeat(64)} http://127.0.0.1:${port}/f /`;
     await assert.rejects(build(wrong), /Dockerfile:2:1: .*digest mismatch/);
   } finally {
@@ -414,6 +506,8 @@ test('fetches a repository, archive or Dockerfile as a context URL', async () =>
   mkdirSync(join(repository, 'sub'), { recursive: true });
   writeFileSync(join(repository, 'sub/Dockerfile'), 'FROM scratch\nCOPY f /');
   writeFileSync(join(repository, 'sub/f'), 'from git');
+  // It has no effect in a repository.
+  writeFileSync(join(repository, 'sub/.dockerignore'), 'f');
   symlinkSync('/', join(repository, 'root'));
   const identity = ['-c', 'user.name=t', '-c', 'user.email=t@example'];
   for (const args of [

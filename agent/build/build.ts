@@ -11,6 +11,8 @@ import { openContext } from './context.ts';
 import { parseDockerfile } from './dockerfile/parse.ts';
 import { findStage, lastStageName, neededStages, planStages } from './dockerfile/stages.ts';
 import type { Stage, StagePlan } from './dockerfile/stages.ts';
+import { keptFilesDirectory } from './kept-files.ts';
+import { NamedContexts } from './named-contexts.ts';
 import { hostPlatform, platformArgs } from './platform.ts';
 import { buildArgOf, ReadableRoots } from './session.ts';
 import type { Session } from './session.ts';
@@ -21,9 +23,6 @@ import type { BuildImages, BuildRequest, BuilderOptions } from './types.ts';
 
 /** Of the roots that builds work on. */
 export const buildPrefix = 'build-';
-
-/** In the builder's directory, with files that clients have sent. */
-export const keptFilesDirectory = 'files';
 
 /** What all builds of this host share. */
 export interface BuilderContext {
@@ -82,6 +81,7 @@ async function openSession(builderContext: BuilderContext, request: BuildRequest
     ...own,
     request,
     context,
+    namedContexts: new NamedContexts(request.contexts),
     plan: planStages(context.dockerfile, parsed, given, predefined),
     escape: parsed.escape,
     images: options.images,
@@ -109,7 +109,7 @@ function epochOf({ buildArgs }: BuildRequest): number | undefined {
 async function buildTarget(session: Session, stop: AbortController): Promise<string> {
   const { plan, request } = session;
   const target = targetOf(plan, request.target);
-  const builder = new StageBuilder(session, neededStages(plan.stages, target, request.contexts ?? new Map()));
+  const builder = new StageBuilder(session, neededStages(plan.stages, target, session.namedContexts));
   // The first failure ends the other stages; it is the one to tell.
   const state = await builder.run(target, stop);
   warn(session);

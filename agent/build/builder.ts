@@ -2,10 +2,9 @@ import { mkdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import { buildImage, buildPrefix, keptFilesDirectory } from './build.ts';
+import { buildImage, buildPrefix } from './build.ts';
 import { unusedMsOf } from './cache-policy.ts';
 import { BuildCache } from './cache.ts';
-import { pruneKeptFiles } from './kept-files.ts';
 import type { Builder, BuilderOptions } from './types.ts';
 
 /** Opens the build cache, and deletes what interrupted builds left. */
@@ -17,8 +16,7 @@ export async function openBuilder(options: BuilderOptions): Promise<Builder> {
   await Promise.all(rubbish.map((id) => options.images.removeRoot(id)));
   const cache = new BuildCache(options.root, options.images);
   await cache.open();
-  const keptFiles = join(options.root, keptFilesDirectory);
-  await pruneKeptFiles(keptFiles, unusedMsOf({}));
+  await cache.pruneUploads(unusedMsOf({}));
   const builderContext = { options, cache, locks: new KeyedLock(), usedMounts: new Set<string>() };
   return {
     cache,
@@ -26,7 +24,7 @@ export async function openBuilder(options: BuilderOptions): Promise<Builder> {
     isBuilding: () => cache.isBuilding(),
     cacheEntries: () => cache.entries(),
     pruneCache: async (prune = {}) => {
-      if (!cache.isBuilding()) await pruneKeptFiles(keptFiles, unusedMsOf(prune));
+      await cache.pruneUploads(unusedMsOf(prune));
       return await cache.prune(prune);
     },
   };

@@ -4,14 +4,17 @@ import { readdir, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
 import { run } from '../host/index.ts';
+import { keptFilesDirectory, pruneKeptFiles } from './kept-files.ts';
 import type { CacheRecord } from './types.ts';
 
 type DirectoryRecord = Omit<CacheRecord, 'inUse'>;
 type DirectoryType = Exclude<CacheRecord['type'], 'regular'>;
+type IsInUse = (record: Pick<CacheRecord, 'id' | 'type'>) => boolean;
+type Measurements = Map<string, Promise<DirectoryRecord | undefined>>;
 
 const kinds = {
   'exec.cachemount': { parent: 'mounts', description: 'cached mount' },
-  'source.local': { parent: 'files', description: 'local source for context' },
+  'source.local': { parent: keptFilesDirectory, description: 'local source for context' },
 } as const;
 
 /** A file beside a cache mount describes it. Directories of older releases have none. */
@@ -21,9 +24,14 @@ const noteSchema = z.object({ description: z.string(), usageCount: z.number() })
 /** The parts of the build cache that are plain directories: cache mounts and uploaded contexts. */
 export class CacheDirectories {
   readonly #root: string;
+  readonly #isInUse: IsInUse;
+  /** Only builds change a directory, so it is walked once and then not again until one has used it. */
+  readonly #measured: Record<DirectoryType, Measurements> = { 'exec.cachemount': new Map(), 'source.local': new Map() };
+  #oldestUploadMs = 0;
 
-  constructor(root: string) {
+  constructor(root: string, isInUse: IsInUse) {
     this.#root = root;
+    this.#isInUse = isInUse;
   }
 
   /** Records the use of a cache mount, and returns its ID. */
@@ -31,7 +39,23 @@ export class CacheDirectories {
     const note = `${path}${noteSuffix}`;
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(note, JSON.stringify({ description, usageCount: (readNote(note)?.usageCount ?? 0) + 1 }));
+    this.#measured['exec.cachemount'].delete(basename(path));
     return basename(path);
+  }
+
+  /** Call when uploaded contexts may change. */
+  forgetUploads(): void {
+    this.#measured['source.local'].clear();
+  }
+
+  /** Walks the uploaded files only if one of them can be old enough. */
+  async pruneUploads(unusedMs: number): Promise<void> {
+    const limitMs = Date.now() - unusedMs;
+    if (limitMs < this.#oldestUploadMs) return;
+    const oldestMs = await pruneKeptFiles(join(this.#root, keptFilesDirectory), limitMs).finally(() =>
+      this.forgetUploads(),
+    );
+    this.#oldestUploadMs = oldestMs;
   }
 
   async measure(): Promise<DirectoryRecord[]> {
@@ -47,33 +71,49 @@ export class CacheDirectories {
     const trash = join(this.#root, 'tmp', randomUUID());
     mkdirSync(dirname(trash), { recursive: true });
     renameSync(path, trash);
+    this.#measured[type].delete(id);
     rmSync(`${path}${noteSuffix}`, { force: true });
     await rm(trash, { recursive: true, force: true });
   }
 
   async #measureAll(type: DirectoryType): Promise<DirectoryRecord[]> {
     const parent = join(this.#root, kinds[type].parent);
+    const known = this.#measured[type];
     const records: DirectoryRecord[] = [];
-    for (const id of await readdir(parent).catch(() => [])) {
-      const path = join(parent, id);
-      const directory = await stat(path).catch(() => undefined);
-      if (directory?.isDirectory() !== true) continue;
-      const noted = await stat(`${path}${noteSuffix}`).catch(() => undefined);
-      // A build links the uploaded files that it uses, which changes their ctime. Files may vanish meanwhile.
-      const { stdout } = await run('du', ['-sb', '--time=ctime', '--time-style=+%s.%N', path]);
-      const [bytes = 0, changed = 0] = stdout.split('\t', 2).map(Number);
-      records.push({
-        id,
-        type,
-        ...(readNote(`${path}${noteSuffix}`) ?? { description: kinds[type].description, usageCount: 1 }),
-        bytes,
-        createdMs: Math.floor(directory.birthtimeMs || directory.ctimeMs),
-        lastUsedMs: Math.floor(Math.max(changed * 1000, noted?.mtimeMs ?? 0)),
-        shared: false,
+    for (const entry of await readdir(parent, { withFileTypes: true }).catch(() => [])) {
+      if (!entry.isDirectory()) continue;
+      const id = entry.name;
+      const measuring = known.get(id) ?? measureDirectory(type, join(parent, id));
+      // Stored before the wait, so that a build that starts meanwhile discards it.
+      if (!this.#isInUse({ id, type })) known.set(id, measuring);
+      const record = await measuring.catch((error: unknown) => {
+        known.delete(id);
+        throw error;
       });
+      if (record === undefined) known.delete(id);
+      else records.push(record);
     }
     return records;
   }
+}
+
+/** Undefined if the directory has been removed. */
+async function measureDirectory(type: DirectoryType, path: string): Promise<DirectoryRecord | undefined> {
+  const directory = await stat(path).catch(() => undefined);
+  if (directory === undefined) return undefined;
+  const noted = await stat(`${path}${noteSuffix}`).catch(() => undefined);
+  // A build links the uploaded files that it uses, which changes their ctime. Files may vanish meanwhile.
+  const { stdout } = await run('du', ['-sb', '--time=ctime', '--time-style=+%s.%N', path]);
+  const [bytes = 0, changed = 0] = stdout.split('\t', 2).map(Number);
+  return {
+    id: basename(path),
+    type,
+    ...(readNote(`${path}${noteSuffix}`) ?? { description: kinds[type].description, usageCount: 1 }),
+    bytes,
+    createdMs: Math.floor(directory.birthtimeMs || directory.ctimeMs),
+    lastUsedMs: Math.floor(Math.max(changed * 1000, noted?.mtimeMs ?? 0)),
+    shared: false,
+  };
 }
 
 function readNote(path: string): z.infer<typeof noteSchema> | undefined {

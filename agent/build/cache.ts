@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -36,7 +37,7 @@ export class BuildCache {
   constructor(root: string, images: BuildImages) {
     this.#path = join(root, 'cache.json');
     this.#root = root;
-    this.#directories = new CacheDirectories(root);
+    this.#directories = new CacheDirectories(root, (record) => this.#isInUse(record));
     this.#images = images;
   }
 
@@ -54,6 +55,7 @@ export class BuildCache {
   async during<T>(build: () => Promise<T>): Promise<T> {
     const used = new Set<string>();
     this.#builds.add(used);
+    this.#directories.forgetUploads();
     try {
       return await build();
     } finally {
@@ -73,6 +75,8 @@ export class BuildCache {
   }
 
   put(key: string, step: Omit<CachedStep, 'lastUsedMs'>): void {
+    const replaced = this.#steps.get(key);
+    if (replaced !== undefined && replaced.image !== step.image) this.#retire(replaced);
     this.#steps.set(key, { ...step, lastUsedMs: Date.now(), usageCount: (step.usageCount ?? 0) + 1 });
     this.#hold(key);
     this.#changed = true;
@@ -82,6 +86,11 @@ export class BuildCache {
   /** Call before a step looks for the directory of a cache mount. */
   useDirectory(path: string, description: string): void {
     this.#hold(this.#directories.use(path, description));
+  }
+
+  /** Deletes single files of uploaded contexts. */
+  async pruneUploads(unusedMs: number): Promise<void> {
+    if (!this.isBuilding()) await this.#directories.pruneUploads(unusedMs);
   }
 
   /** Resolves when everything is on the disk. */
@@ -128,6 +137,14 @@ export class BuildCache {
     if (records.length > 0) await this.#save();
     const bytesReclaimed = records.reduce((sum, record) => sum + ownBytes(record), 0);
     return { removed: records.map(({ id }) => id), records, bytesReclaimed };
+  }
+
+  /** A result that `--no-cache` replaced stays as a record that no step finds, so that it is counted and pruned. */
+  #retire(step: CachedStep): void {
+    if (this.#images.resolve(step.image) === undefined) return;
+    const id = randomBytes(32).toString('hex');
+    this.#steps.set(id, step);
+    this.#hold(id);
   }
 
   async #removeStep(key: string): Promise<void> {

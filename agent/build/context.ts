@@ -13,7 +13,7 @@ import { hostPlatform } from './platform.ts';
 import { scratchDirectory } from './session.ts';
 import type { Session } from './session.ts';
 import { cloneRepository, isRepository } from './steps/git.ts';
-import { isUrl } from './steps/remote.ts';
+import { isAddress, isUrl } from './steps/remote.ts';
 import { escapeGlob } from './steps/sources.ts';
 import type { BuildContext, BuildImages, BuildRequest, RemoteDirectory } from './types.ts';
 
@@ -28,7 +28,7 @@ export async function openContext(images: BuildImages, request: BuildRequest, pl
   await beside.bring([...names, ...names.map((one) => `${one}.dockerignore`)], []);
   const text = found.dockerfileText ?? request.dockerfileText ?? readFirst(beside.folder, names);
   if (text === undefined) throw new AppError('invalid', `Cannot locate specified Dockerfile: ${name}`);
-  const ignore = await readIgnore(found, beside.folder, names);
+  const ignore = isRemote(request.context) ? [] : await readIgnore(found, beside.folder, names);
   return {
     folder: found.folder,
     ignore,
@@ -57,7 +57,7 @@ export async function copyContext(
 export async function contextImage(session: Session, context: string | RemoteDirectory): Promise<Image> {
   const { images } = session;
   const found = await findDirectory(images, context, session);
-  const ignore = await readIgnore(found, found.folder, []);
+  const ignore = isRemote(context) ? [] : await readIgnore(found, found.folder, []);
   const id = `${session.id}-${randomBytes(6).toString('hex')}`;
   try {
     await copyContext(images, id, { folder: found.folder, ignore, bring: (paths) => found.bring(paths, ignore) }, '/');
@@ -67,6 +67,11 @@ export async function contextImage(session: Session, context: string | RemoteDir
   } finally {
     await images.removeRoot(id);
   }
+}
+
+/** As in BuildKit, .dockerignore does not filter a repository or a downloaded archive. */
+function isRemote(context: BuildRequest['context']): boolean {
+  return typeof context === 'string' && isAddress(context);
 }
 
 type Place = Pick<Session, 'scratch' | 'signal' | 'keptFiles'>;

@@ -6,6 +6,7 @@ import type { IdMap } from '../host/index.ts';
 import type { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { BuildCache } from './cache.ts';
 import type { StagePlan } from './dockerfile/stages.ts';
+import type { NamedContexts } from './named-contexts.ts';
 import type { BuildContext, BuildImages, BuildProgress, BuildRequest, StepRunner } from './types.ts';
 
 /** State shared by all steps of a build. */
@@ -23,6 +24,7 @@ export interface Session {
   readonly usedMounts: Set<string>;
   readonly request: BuildRequest;
   readonly context: BuildContext;
+  readonly namedContexts: NamedContexts;
   readonly plan: StagePlan;
   readonly escape: string;
   readonly images: BuildImages;

@@ -57,8 +57,8 @@ export class StageBuilder {
 
   /** The stage that another starts from, unless a further context stands in its place. */
   #baseStage({ base, from }: Stage): Stage | undefined {
-    const { plan, request } = this.#session;
-    return base === undefined || request.contexts?.has(from) === true ? undefined : plan.stages[base];
+    const { plan, namedContexts } = this.#session;
+    return base === undefined || namedContexts.has(from) ? undefined : plan.stages[base];
   }
 
   #result(index: number): Promise<StageState> {
@@ -106,7 +106,7 @@ export class StageBuilder {
 
   async #find(requested: string, platform: Platform | undefined, step: number): Promise<Image> {
     const { images, request, signal, report } = this.#session;
-    const context = request.contexts?.get(requested);
+    const context = this.#session.namedContexts.get(requested);
     const isDirectory = context !== undefined && (typeof context !== 'string' || isAddress(context));
     if (isDirectory) return await contextImage(this.#session, context);
     const name = context ?? requested;

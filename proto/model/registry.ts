@@ -54,3 +54,13 @@ export function isLocallyNamed(reference: string, repoDigests: readonly string[]
   const repository = (name: string): string => name.replace(/[:@][^/]*$/, '').replace(/^library\//, '');
   return !repoDigests.some((name) => repository(name) === repository(reference));
 }
+
+/**
+ * Docker's clients expand short names to `docker.io/library/…`. This restores the short name, which belongs to the agent's default
+ * registry.
+ */
+export function familiarName(name: string): string {
+  const path = name.replace(/^(?:index\.)?docker\.io\//, '');
+  // Without its prefix, `docker.io/a.b/c` would name the registry a.b.
+  return registryOf(path) === '' ? path.replace(/^library\/(?=[^/]+$)/, '') : name;
+}

@@ -17,7 +17,7 @@ export function escapeGlob(path: string): string {
 
 /** The image that `--from` or `from=` means: a further context, an earlier stage, else an image of this host or a registry. */
 export async function imageFrom(session: Session, sources: Sources, stage: Stage, name: string): Promise<string> {
-  if (session.request.contexts?.has(name) === true) return await sources.namedImage(name, stage);
+  if (session.namedContexts.has(name)) return await sources.namedImage(name, stage);
   const found = findStage(session.plan.stages.slice(0, stage.index), name);
   if (found !== undefined) return await sources.stageImage(found.index);
   if (/^\d+$/.test(name) || findStage(session.plan.stages, name) !== undefined) {
