@@ -1,20 +1,28 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { execFileSync, spawn } from 'node:child_process';
+import type { ChildProcessWithoutNullStreams } from 'node:child_process';
+import { once } from 'node:events';
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, watch, writeFileSync } from 'node:fs';
+import { request } from 'node:http';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
+import type { Duplex } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
 import Docker from 'dockerode';
 import * as z from 'zod';
 import { runResult } from '../../deploy/lab/run.ts';
 import type { RunResult } from '../../deploy/lab/index.ts';
+import { GrpcConnection } from '../../agent/engine-api/buildkit/connection.ts';
+import type { Draft } from '../../agent/engine-api/buildkit/messages.ts';
 import { startEngine } from '../../agent/engine-api/testing/test-engine.ts';
 import type { TestEngine } from '../../agent/engine-api/testing/test-engine.ts';
-import { tarOf } from '../../agent/image/testing/images.ts';
+import { imageOf, tarOf } from '../../agent/image/testing/images.ts';
 import { startRegistry } from '../../agent/image/testing/registry.ts';
+import { startScriptedRegistry } from '../../agent/image/testing/scripted-registry.ts';
 import { inOwnMounts } from '../../agent/runtime/testing/own-mounts.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
 import { fetchPrograms } from '../bench/peer-programs.ts';
@@ -209,7 +217,114 @@ if (inOwnMounts(import.meta.filename)) {
     await expect('buildx inspect', /v1\.2\.3[^]*Platforms: +linux\//);
     await expect('buildx build --cache-to type=local,dest=../cache .', /remove --cache-to type=local/, 1);
     await expect('buildx build --platform linux/amd64,linux/arm64 .', /one platform at a time/, 1);
+    await expect(
+      'buildx build --build-arg BUILDKIT_SYNTAX=box .',
+      /unsupported frontend "gateway.v0": only dockerfile/,
+      1,
+    );
   });
+
+  // buildx cannot be told to send these; buildctl and programs that use BuildKit's library do.
+  test('raw LLB and other frontends are refused', async () => {
+    const headers = { Connection: 'Upgrade', Upgrade: 'h2c' };
+    const upgrade = request({ socketPath: engine.socketPath, method: 'POST', path: '/grpc', headers }).end();
+    const socket = await new Promise<Duplex>((resolve) =>
+      upgrade.on('upgrade', (_, upgraded, head) => {
+        upgraded.unshift(head);
+        resolve(upgraded);
+      }),
+    );
+    const connection = new GrpcConnection(socket);
+    const solve = async (draft: Draft<'SolveRequest'>): Promise<unknown> => {
+      const options = { signal: AbortSignal.timeout(60_000) };
+      const call = connection.open('/moby.buildkit.v1.Control/Solve', ['SolveRequest', 'SolveResponse'], options);
+      call.send(draft);
+      call.end();
+      return await Array.fromAsync(call);
+    };
+    try {
+      const definition = { operations: [Buffer.from('x')] };
+      await assert.rejects(solve({ ref: 'llb', definition }), /LLB definitions are not supported/);
+      await assert.rejects(solve({ ref: 'other', frontend: 'gateway.v0' }), /only dockerfile\.v0 is available/);
+    } finally {
+      connection.close();
+    }
+  });
+
+  test('an image that exposes port 0 runs and is listed', async () => {
+    write({ Dockerfile: 'FROM box\nEXPOSE 0 80' });
+    await expect('docker build -q -t zero . && docker run -dP --name zero zero sleep 999', /^sha256:/);
+    await expect("docker ps --filter expose=80 --format '{{.Ports}}' && docker rm -f zero", /->80\/tcp\nzero\n$/);
+  });
+
+  const buildMounts = (): string[] =>
+    readFileSync('/proc/self/mounts', 'utf8').match(/\S*build-(?:export-)?[0-9a-f]{12}\S*/g) ?? [];
+
+  /** Signals buildx at `moment`. The engine runs in this process, so an unhandled error in it fails the test. */
+  async function interrupt(
+    args: string,
+    signal: NodeJS.Signals,
+    moment: (child: ChildProcessWithoutNullStreams) => Promise<unknown>,
+  ): Promise<void> {
+    const env = { DOCKER_HOST: `unix://${engine.socketPath}`, HOME: folder };
+    const child = spawn(buildx ?? '', ['build', ...args.split(' '), '.'], { cwd: context, env });
+    const [exited, output] = [once(child, 'exit'), text(child.stderr)];
+    await Promise.race([moment(child), exited]);
+    assert.ok(child.kill(signal), 'buildx ended before it was interrupted');
+    child.stdout.resume();
+    assert.notEqual((await exited)[0], 0, await output);
+    while (buildMounts().length > 0) await sleep(50);
+    await expect('buildx du', /Total:/);
+  }
+
+  const withLimit = { ...withBuildx, timeout: 300_000 };
+  for (const signal of ['SIGINT', 'SIGKILL'] as const) {
+    test(`${signal} for buildx during a pull or a push ends the transfer`, withLimit, async () => {
+      const image = imageOf([tarOf([{ path: 'f', content: signal }])]);
+      const layer = [...image.blobs.keys()].at(-1) ?? '';
+      let stalled = Promise.withResolvers<{ closed: Promise<unknown> }>();
+      const registry = await startScriptedRegistry(({ method, url = '', socket }, response) => {
+        if (method === 'POST') return Boolean(response.writeHead(202, { location: '/v2/a/blobs/uploads/1' }).end());
+        if (method === 'GET' && url.endsWith(layer)) response.writeHead(200).flushHeaders();
+        else if (method !== 'PUT' && method !== 'PATCH') return false;
+        response.req.resume();
+        stalled.resolve({ closed: new Promise((resolve) => socket.once('close', resolve)) });
+        return true;
+      });
+      registry.add('1', image);
+      try {
+        for (const [base, args] of [
+          [`${registry.host}/a:1`, '-t pulled'],
+          ['box', `--push -t ${registry.host}/a:2`],
+        ] as const) {
+          write({ Dockerfile: `FROM ${base}` });
+          stalled = Promise.withResolvers();
+          await interrupt(args, signal, () => stalled.promise);
+          await (
+            await stalled.promise
+          ).closed;
+        }
+        await expect('docker image ls -q pulled', /^$/);
+        assert.ok(!registry.requests.some((line) => /^PUT .*manifests/.test(line)));
+      } finally {
+        await registry.stop();
+      }
+    });
+
+    test(`${signal} for buildx during an export leaves no mount or tag`, withLimit, async () => {
+      write({
+        Dockerfile: 'FROM box AS a\nRUN head -c 40000000 /dev/urandom >/big\nFROM scratch\nCOPY --from=a /big /',
+      });
+      // Nothing reads the archive, so the export stalls.
+      for (const type of ['tar', 'oci'])
+        await interrupt(`-t exported -o type=${type},dest=-`, signal, ({ stdout }) => once(stdout, 'readable'));
+      await expect('while docker image inspect exported >/dev/null 2>&1; do sleep 0.1; done', /^$/);
+      const out = mkdtempSync(join(folder, 'out-'));
+      const watcher = watch(out);
+      const written = new Promise((resolve) => watcher.on('change', (event) => event === 'change' && resolve(event)));
+      await interrupt(`-o type=local,dest=${out}`, signal, () => written).finally(() => watcher.close());
+    });
+  }
 
   test('cache mounts are counted, and pruned by filters and space limits', withBuildx, async () => {
     await expect('buildx prune -af && buildx du', /Total:\s+0B\n$/);
@@ -233,7 +348,6 @@ if (inOwnMounts(import.meta.filename)) {
 
   test('a running build keeps its cache, and Ctrl-C leaves no process or mount', withBuildx, async () => {
     write({ Dockerfile: 'FROM box\nRUN touch /first\nRUN --mount=type=cache,target=/c echo at-$((6*7)); sleep 98765' });
-    const mounts = (): string[] => readFileSync('/proc/self/mounts', 'utf8').match(/\S*build-[0-9a-f]{12}\S*/g) ?? [];
     const script = [
       // Without job control, background commands ignore SIGINT.
       `set -m; ${buildx} build --progress plain . >../log 2>&1 & build=$!`,
@@ -245,7 +359,7 @@ if (inOwnMounts(import.meta.filename)) {
     ];
     const output = await expect(script.join('\n'), /^Total:\s+0B\n[^]*end\n$/);
     assert.doesNotMatch(output, /\/proc\/\d+/);
-    assert.deepEqual(mounts(), []);
+    assert.deepEqual(buildMounts(), []);
     await expect('buildx du --verbose', /touch \/first[^]*cached mount/);
   });
 }
