@@ -9,7 +9,7 @@ record() {
   all=$(count tests "$log") passed=$(count pass "$log") failed=$(($(count fail "$log") + $(count cancelled "$log")))
   # The runner's own count leaves out skipped suites, but it marks them like skipped tests.
   skipped=$(grep -c '^ *﹣ ' "$log")
-  grep '^ *﹣ ' "$log"
+  sed -n "s/^ *﹣ /  $name: /p" "$log" >>"$logs/skipped"
   [ "$skipped" = 0 ] || [ -z "${CI:-}" ] || [ "$code" != 0 ] || code=1
   [ "$all" -gt 0 ] || all=1 passed=$((code == 0))
   [ "$code" = 0 ] || [ "$failed" -gt 0 ] || failed=1
@@ -18,6 +18,9 @@ record() {
   echo "✖ $name: $failed of $all failed in $3 s (exit code $code)"
   return 1
 }
+
+# only_timed_out NAME: whether every failure that test/failure-kinds.ts recorded for the job is a timeout
+only_timed_out() { [ "$(sort -u "$logs/$1.failures")" = timeout ]; }
 
 flaky=()
 mark_flaky() {
@@ -44,9 +47,10 @@ summarize() {
     echo "--- $name"
     sed -n '/^✖ failing tests:/,$p' "$logs/$name.log" | grep -v '^ *at .*node:' || tail -n 100 "$logs/$name.log"
   done
+  [ ! -s "$logs/skipped" ] || { echo '--- skipped'; cat "$logs/skipped"; }
   awk -v ms=$((SECONDS * 1000)) '{ all += $2; passed += $3; failed += $4; skipped += $5 } END {
     printf "\nℹ tests %d\nℹ suites 0\nℹ pass %d\nℹ fail %d\nℹ cancelled 0\nℹ skipped %d\nℹ todo 0\nℹ duration_ms %d\n", all, passed, failed, skipped, ms
   }' "$logs/results"
-  [ ${#flaky[@]} = 0 ] || echo "FLAKY, passed only on a second run: ${flaky[*]}"
+  [ ${#flaky[@]} = 0 ] || echo "FLAKY, timed out and passed on a second run: ${flaky[*]}"
   [ -z "$failures" ] || { echo "failed: $failures (full output in $logs)"; return 1; }
 }

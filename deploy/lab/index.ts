@@ -7,5 +7,5 @@ export { cut, down, heal, saveLogs, up } from './lab.ts';
 export { findLeftovers } from './leftovers.ts';
 export { addressesOf, hostNames, mainAddress, routerName } from './plan.ts';
 export { registryAddress } from './registry.ts';
-export { until } from './run.ts';
+export { TimeoutError, until } from './run.ts';
 export type { RunOptions, RunResult } from './run.ts';

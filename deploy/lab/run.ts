@@ -9,11 +9,17 @@ export interface RunOptions {
   readonly timeoutMs?: number;
 }
 
+/** A wait or a command ran out of time. This is the only failure after which `test/run` repeats a file. */
+export class TimeoutError extends Error {
+  override readonly name = 'TimeoutError';
+}
+
 export interface RunResult {
   /** The exit code; 128 + n when signal n ended it. */
   readonly code: number;
   readonly stdout: string;
   readonly stderr: string;
+  readonly timedOut?: true;
 }
 
 const outputBytesMax = 64 * 1024 * 1024;
@@ -33,8 +39,9 @@ export function runResult(file: string, args: readonly string[], options: RunOpt
         ...(options.cwd === undefined ? {} : { cwd: options.cwd }),
       },
       (error, stdout, stderr) => {
-        const note = error !== null && error.killed === true ? `\n${file}: timed out` : '';
-        resolve({ code: exitCode(error, child.exitCode), stdout, stderr: stderr + note });
+        const code = exitCode(error, child.exitCode);
+        if (error?.killed === true) resolve({ code, stdout, stderr: `${stderr}\n${file}: timed out`, timedOut: true });
+        else resolve({ code, stdout, stderr });
       },
     );
     // A command that ends without reading its input is no error of ours.
@@ -57,7 +64,7 @@ export async function run(file: string, args: readonly string[], options: RunOpt
 export function outputOf(command: string, result: RunResult): string {
   if (result.code === 0) return result.stdout;
   const said = (result.stderr.trim() || result.stdout.trim()).slice(-4000);
-  throw new Error(`"${command}" failed with code ${result.code}: ${said}`);
+  throw new (result.timedOut ? TimeoutError : Error)(`"${command}" failed with code ${result.code}: ${said}`);
 }
 
 /** Runs a command on this terminal and gives its exit code. */
@@ -79,7 +86,7 @@ export async function until<T>(
   for (;;) {
     const value = await attempt();
     if (value !== undefined) return value;
-    if (performance.now() > deadline) throw new Error(`timed out waiting until ${what}`);
+    if (performance.now() > deadline) throw new TimeoutError(`timed out waiting until ${what}`);
     await new Promise((resolve) => setTimeout(resolve, options.pauseMs ?? 20));
   }
 }

@@ -1,3 +1,4 @@
+import { AssertionError } from 'node:assert';
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -264,20 +265,21 @@ export async function withFile<T>(name: string, text: string, use: (path: string
   }
 }
 
-/** Asks again and again until the answer is yes. An attempt that throws counts as no; the last reason is told at the end. */
+/** Polls until `holds` is true. An attempt that throws counts as false; if the last one failed an assertion, so does the wait. */
 export async function eventually(what: string, holds: () => Promise<boolean>): Promise<void> {
-  let reason = '';
+  let last: unknown;
   const attempt = async (): Promise<true | undefined> => {
     try {
-      const yes = await holds();
-      reason = '';
-      return yes ? true : undefined;
+      last = undefined;
+      return (await holds()) ? true : undefined;
     } catch (error) {
-      reason = `; at last: ${error instanceof Error ? error.message : 'an unknown error'}`;
+      last = error;
       return undefined;
     }
   };
   await lab.until(what, attempt, { timeoutMs: waitLimitMs, pauseMs: 500 }).catch((error: unknown) => {
-    throw new Error(`${String(error)}${reason}`);
+    if (!(last instanceof Error)) throw error;
+    const message = `timed out waiting until ${what}; last error: ${last.message}`;
+    throw last instanceof AssertionError ? new AssertionError({ message }) : new lab.TimeoutError(message);
   });
 }

@@ -1,0 +1,16 @@
+import type { TestEvent } from 'node:test/reporters';
+
+/** Failures that only repeat a child's or a parent's. */
+const derivedFailures = ['subtestsFailed', 'cancelledByParent'];
+
+/** A reporter for Node's test runner: one line per failure, `timeout` or `error`. `test/run` repeats a file only after timeouts alone. */
+export default async function* failureKinds(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
+  for await (const event of events) {
+    if (event.type !== 'test:fail') continue;
+    const { error } = event.data.details;
+    const failureType = 'failureType' in error ? String(error.failureType) : '';
+    if (derivedFailures.includes(failureType)) continue;
+    const isTimeout = failureType === 'testTimeoutFailure' || error.cause?.name === 'TimeoutError';
+    yield isTimeout ? 'timeout\n' : 'error\n';
+  }
+}
