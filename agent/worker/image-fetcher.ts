@@ -2,7 +2,14 @@ import { untilAborted } from '../../proto/base/index.ts';
 import { isLocallyNamed } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { parsePlatform } from '../build/index.ts';
-import { forCluster, type Image, type ImageStore, type PullOptions, type RegistryAuth } from '../image/index.ts';
+import {
+  forCluster,
+  platformDistance,
+  type Image,
+  type ImageStore,
+  type PullOptions,
+  type RegistryAuth,
+} from '../image/index.ts';
 
 export type TaskImages = Pick<ImageStore, 'pull' | 'resolve'>;
 
@@ -59,10 +66,10 @@ export class ImageFetcher {
   #stored(reference: string, { platform }: PullOptions): Image | undefined {
     const image = this.#images.resolve(reference);
     if (image === undefined || platform === undefined) return image;
-    const { os, architecture, variant = platform.variant } = image.config;
-    const matches =
-      os === platform.os && architecture === platform.architecture && variant === (platform.variant ?? variant);
-    return matches ? image : undefined;
+    // A variant that only one side names matches any.
+    const { os, architecture, variant = platform.variant ?? '' } = image.config;
+    const wanted = { ...platform, variant: platform.variant ?? variant };
+    return platformDistance({ os, architecture, variant }, wanted) === 0 ? image : undefined;
   }
 
   /** Takes no signal: stopping one task must not cancel the pull for the others. */
