@@ -5,7 +5,7 @@ import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
 import { boundPort, endHolder, holdDescriptors, openSocket, takeHeld } from '../host/index.ts';
 import type { NameServerHandle, NameServerOptions } from '../network/index.ts';
-import { answerOwn, isFailure, parseQuery, refuseName, reportFailure } from './answer.ts';
+import { answerOwn, isFailure, parseQuery, refuseName, reportFailure, type Query } from './answer.ts';
 import { forwardQuery, framed } from './forward.ts';
 import type { LookupCounter } from './lookup-counter.ts';
 
@@ -84,21 +84,21 @@ export class NameServer {
   async #answer(packet: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {
     const query = parseQuery(packet, transport);
     if (query === undefined) return undefined;
-    const { containerId, names, forwardTo } = this.#request;
+    const { containerId, names } = this.#request;
     const answer =
-      answerOwn(query, names, this.#turn++) ??
-      (forwardTo.length === 0 ? refuseName(query) : await this.#forward(packet, transport)) ??
-      reportFailure(query);
+      answerOwn(query, names, this.#turn++) ?? (await this.#forward(query, packet, transport)) ?? reportFailure(query);
     this.#lookups?.count(containerId, query.question.name, answer);
     return answer;
   }
 
-  async #forward(packet: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {
+  async #forward(query: Query, packet: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {
+    const servers = this.#request.forwardTo();
+    if (servers.length === 0) return refuseName(query);
     if (this.#forwards >= forwardsMax) return undefined;
     this.#forwards++;
     try {
       let failure: Buffer | undefined;
-      for (const server of this.#request.forwardTo) {
+      for (const server of servers) {
         const answer = await forwardQuery({ packet, transport, server, namespace: this.#request.namespace });
         if (answer !== undefined && !isFailure(answer)) return answer;
         failure ??= answer;

@@ -316,7 +316,7 @@ export class Sandboxes {
       containerId,
       namespace: record.path,
       names: this.#names.sourceFor(containerId),
-      forwardTo: this.forwardTo(record),
+      forwardTo: () => this.forwardTo(this.#context.model.sandboxes.get(containerId) ?? record),
       ...(record.nameServer === undefined ? {} : { place: record.nameServer }),
     });
     const named = { ...record, nameServer };

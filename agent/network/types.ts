@@ -128,8 +128,8 @@ export interface NameServerOptions {
   /** Path of the network namespace where it listens, on 127.0.0.11. */
   readonly namespace: string;
   readonly names: NameSource;
-  /** Who is asked for all other names, in order; nobody on internal networks. */
-  readonly forwardTo: readonly ForwardServer[];
+  /** The servers for all other names, in order; none on internal networks. Called per query, because the host's resolver can change. */
+  readonly forwardTo: () => readonly ForwardServer[];
   /** What `start` returned before the agent was restarted: the same sockets are served again. */
   readonly place?: NameServerHandle;
 }
