@@ -51,6 +51,10 @@ class OneContainer implements TaskRuntime {
   }
 }
 
+function pendingHooks(isPending = false): TaskPorts['pendingHooks'] {
+  return { get: () => isPending, set: async (value) => void (isPending = value) };
+}
+
 function run(
   desiredState: TaskState,
   ports: Partial<TaskPorts> = {},
@@ -74,6 +78,7 @@ function run(
     runtime,
     tasks: () => [],
     processEnd: () => new Promise(() => undefined),
+    pendingHooks: pendingHooks(),
     prepare: async () => ({ name: 'web.1.t1', image: 'web' }),
     serve: async () => undefined,
     reload: () => assert.fail('no reload was requested'),
@@ -118,6 +123,20 @@ describe('TaskRunner', () => {
     runner.update({ ...(await reached('TASK_READY')), spec, desiredState: 'RUNNING' });
     const { error, exitCode } = (await reached('FAILED')).status;
     assert.deepEqual([error, exitCode], ['post_start hook exited with code 2: no such table', 143]);
+  });
+
+  it('is not running before its post_start hooks have finished, even if it is healthy', async () => {
+    const { runtime, runner, reached } = run('TASK_READY');
+    const hook = Promise.withResolvers<{ exitCode: number; output: string }>();
+    runtime.execCollect = () => hook.promise;
+    const spec = decode('TaskSpec', encode('TaskSpec', { container: { postStart: [{ command: ['seed'] }] } }));
+    runner.update({ ...(await reached('TASK_READY')), spec, desiredState: 'RUNNING' });
+    await setImmediate();
+    runner.observe({ ...runtime.container, health: { status: 'healthy' } } as Container);
+    await setImmediate();
+    assert.equal(runner.task.status.message, 'running post_start hooks');
+    hook.resolve({ exitCode: 0, output: '' });
+    await reached('RUNNING');
   });
 
   it('creates the container again when its namespace owner is gone before it starts', async () => {

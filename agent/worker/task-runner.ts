@@ -7,6 +7,7 @@ import type { Fence } from './fence.ts';
 import { execHooks, runInitContainers, type HookRuntime } from './hooks.ts';
 import { needsReload } from './reload.ts';
 import { joinSiblings, namespaceOwners } from './siblings.ts';
+import type { PendingHooks } from './task-store.ts';
 
 export type TaskRuntime = HookRuntime & Pick<Runtime, 'stop'>;
 
@@ -23,6 +24,7 @@ export interface TaskPorts {
   readonly reload: (task: Task) => Promise<void>;
   /** Resolves when the process has ended, long before the runtime has cleaned up after it. */
   readonly processEnd: (pid: number) => Promise<void>;
+  readonly pendingHooks: PendingHooks;
   /** Called for every new status; it is stored and told to the leader. */
   readonly onStatus: (task: Task) => void;
   /** Only for fenced tasks. Their final status frees the lease, so it must not be reported while the container runs. */
@@ -92,7 +94,8 @@ export class TaskRunner {
   observe(container: Container): void {
     // While it is shut down it may well refuse the check; a second signal would cut short what it still has to do.
     if (this.#shutdown.signal.aborted) return;
-    if (this.#task.status.state === 'STARTING' && container.health?.status === 'healthy') void this.#running(container);
+    const isStarted = this.#task.status.state === 'STARTING' && !this.#hasPendingHooks();
+    if (isStarted && container.health?.status === 'healthy') void this.#running(container);
     if (container.health?.status === 'unhealthy' && !isFinal(this.#task.status.state)) this.#failUnhealthy(container);
   }
 
@@ -180,7 +183,7 @@ export class TaskRunner {
   }
 
   async #startContainer(prepared: Container): Promise<Container> {
-    const { runtime } = this.#ports;
+    const { runtime, pendingHooks } = this.#ports;
     const signal = AbortSignal.any([this.#shutdown.signal, this.#left.signal]);
     if (this.#ports.fence !== undefined) await untilAborted(this.#holdLease(), signal);
     signal.throwIfAborted();
@@ -189,13 +192,22 @@ export class TaskRunner {
     // The files may have changed while the container was being created.
     if (needsReload(this.#task)) await this.reload();
     await runInitContainers(this.#task, container, { runtime, signal, prepare: (task) => this.#prepare(task, signal) });
+    if (this.#task.spec.container.postStart.length === 0) return runtime.start(container.id);
+    await pendingHooks.set(true);
     const started = await runtime.start(container.id);
-    if (this.#task.spec.container.postStart.length === 0 || signal.aborted) return started;
+    if (signal.aborted) return started;
     this.#set('STARTING', { pid: started.pid, message: 'running post_start hooks' });
-    await untilAborted(execHooks(runtime, this.#task, container.id, 'post_start'), signal).catch((error: unknown) => {
+    try {
+      await untilAborted(execHooks(runtime, this.#task, container.id, 'post_start'), signal);
+      await pendingHooks.set(false);
+    } catch (error) {
       this.#abandon(error instanceof Error ? error.message : String(error));
-    });
+    }
     return runtime.find(container.id) ?? started;
+  }
+
+  #hasPendingHooks(): boolean {
+    return this.#task.spec.container.postStart.length > 0 && this.#ports.pendingHooks.get();
   }
 
   /** Stops the container and then reports the task as failed. */
@@ -232,6 +244,8 @@ export class TaskRunner {
       current = await this.#startContainer(container);
     } else if (isLive(container)) {
       void this.#holdLease();
+      // The interrupted hook's result is unknown, and it may not be safe to repeat. The task's replacement runs all hooks.
+      if (this.#hasPendingHooks()) this.#abandon('the agent restarted before the post_start hooks had finished');
     }
     if (isLive(current) && (current.health === undefined || current.health.status === 'healthy'))
       await this.#running(current);
@@ -275,9 +289,11 @@ export class TaskRunner {
     await this.#ports.serve(this.#task, true);
     if (this.#shutdown.signal.aborted) return;
     const ports = this.#task.hostPorts.map((port) => {
+      if (port.publishedPort !== 0) return port;
       const protocol = port.protocol === 'UDP' ? 'udp' : 'tcp';
-      const bound = container.ports.find((own) => own.protocol === protocol && own.containerPort === port.targetPort);
-      return { ...port, publishedPort: bound?.hostPort ?? port.publishedPort };
+      const bound = container.ports.filter((own) => own.protocol === protocol && own.containerPort === port.targetPort);
+      const chosen = bound.find((own) => own.hostIp === port.hostIp) ?? bound[0];
+      return { ...port, publishedPort: chosen?.hostPort ?? 0 };
     });
     this.#set('RUNNING', { containerId: container.id, pid: container.pid, message: 'started', healthy: true, ports });
   }

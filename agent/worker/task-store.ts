@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Log } from '../../proto/base/index.ts';
@@ -5,6 +6,12 @@ import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import type { Task } from '../../proto/model/index.ts';
 import { writeFileAtomic } from '../host/index.ts';
+
+/** Whether a task's `post_start` hooks have yet to finish. It outlives the agent. */
+export interface PendingHooks {
+  get(): boolean;
+  set(isPending: boolean): Promise<void>;
+}
 
 /**
  * The tasks of this node on disk, one file each, with the status that was last reached. So the agent knows after a restart which
@@ -54,7 +61,18 @@ export class TaskStore {
   }
 
   remove(taskId: string): Promise<void> {
-    return this.#lock.run(taskId, () => rm(this.#path(taskId), { force: true }));
+    return this.#lock.run(taskId, async () => {
+      await this.pendingHooks(taskId).set(false);
+      await rm(this.#path(taskId), { force: true });
+    });
+  }
+
+  pendingHooks(taskId: string): PendingHooks {
+    const path = join(this.#directory, `${taskId}.hooks`);
+    return {
+      get: () => existsSync(path),
+      set: (isPending) => (isPending ? writeFileAtomic(path, '') : rm(path, { force: true })),
+    };
   }
 
   #path(taskId: string): string {
