@@ -78,7 +78,7 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
     logs: openLogs({ defaults: config.log, log }),
     log,
     runtimePath: config.runtime,
-    bindSource: (source, labels) => resolveBindSource(config, source, labels),
+    bindSource: (source, isTask) => resolveBindSource(config, source, isTask),
     defaults: {
       ...config.containers,
       ulimits: Object.entries(config.containers.ulimits).map(([name, limit]) => ({ name, ...limit })),

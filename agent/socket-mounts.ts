@@ -7,7 +7,6 @@ import { findInside, makeNode, openFlags } from './host/index.ts';
 import { replaceMount } from './host/replace-mount.ts';
 import type { ImageStore } from './image/index.ts';
 import type { Container, Runtime } from './runtime/index.ts';
-import { taskIdLabel } from './worker/container-config.ts';
 
 /*
  * Bind mounts of the agent's API sockets. A bind mount refers to an inode, and every agent process creates new sockets, so a starting
@@ -15,17 +14,15 @@ import { taskIdLabel } from './worker/container-config.ts';
  */
 
 type SocketConfig = Pick<AgentConfig, 'runDirectory' | 'hosts' | 'dockerSocketMounts'>;
-type Labels = Readonly<Record<string, string>> | undefined;
 
 export function socketPaths({ runDirectory }: SocketConfig): { readonly agent: string; readonly tasks: string } {
   return { agent: join(runDirectory, 'agent.sock'), tasks: join(runDirectory, 'tasks.sock') };
 }
 
 /** The agent's socket that a bind source stands for; undefined for any other source. */
-function socketOf(config: SocketConfig, source: string, labels: Labels): string | undefined {
+function socketOf(config: SocketConfig, source: string, isTask: boolean): string | undefined {
   const { agent, tasks } = socketPaths(config);
-  if (config.dockerSocketMounts === 'agent' && isDockerSocket(source))
-    return labels?.[taskIdLabel] === undefined ? agent : tasks;
+  if (config.dockerSocketMounts === 'agent' && isDockerSocket(source)) return isTask ? tasks : agent;
   const sockets = [agent, tasks, ...config.hosts.flatMap((host) => /^unix:\/\/(.+)$/.exec(host)?.[1] ?? [])];
   if (sockets.includes(source)) return source;
   // Resolving every source could block on an unreachable network file system.
@@ -37,8 +34,8 @@ function resolveLinks(path: string): string {
 }
 
 /** The host path to mount for a bind source. */
-export function resolveBindSource(config: SocketConfig, source: string, labels: Labels): string {
-  const socket = socketOf(config, source, labels);
+export function resolveBindSource(config: SocketConfig, source: string, isTask: boolean): string {
+  const socket = socketOf(config, source, isTask);
   if (socket === undefined) return source;
   // After a reboot, restart policies start containers before the API listens. They get a placeholder until it does.
   if (!existsSync(socket)) makeNode(socket, { type: 'socket', mode: 0o600 });
@@ -55,7 +52,7 @@ export async function repairSocketMounts(config: SocketConfig, { runtime, images
   const repair = async (container: Container, isAdopted: boolean): Promise<void> => {
     for (const { type, source, destination: target, readOnly } of container.mounts) {
       try {
-        const socket = type === 'bind' ? socketOf(config, source, container.config.labels) : undefined;
+        const socket = type === 'bind' ? socketOf(config, source, Boolean(container.config.taskId)) : undefined;
         if (socket === undefined) continue;
         if (isAdopted) await replaceDirectory(images, container.id, target);
         if (container.pid !== 0 && isStale(container.pid, target))

@@ -54,6 +54,24 @@ if (inOwnMounts(import.meta.filename)) {
     await runtime.close();
   });
 
+  test("a task's labels do not make a container the task's, also in records that name no owner", async () => {
+    runtime = await host.open();
+    const labels = { 'com.docker.swarm.task.id': 't1' };
+    const old = ['web.1.t1', 'web.1.t1.pre-start', 'copy'];
+    const names = [...old, 'new.1.t1'];
+    for (const name of names) await runtime.create({ name, image: 'busybox', labels });
+    const records = old.map((name) => join(host.directory, 'containers', runtime.get(name).id, 'container.json'));
+    await runtime.close();
+    for (const path of records) writeFileSync(path, readFileSync(path, 'utf8').replace('"taskId":"",', ''));
+    runtime = await host.open();
+    assert.deepEqual(
+      names.map((name) => runtime.get(name).config.taskId),
+      ['t1', 't1', '', ''],
+    );
+    for (const name of names) await runtime.remove(name);
+    await runtime.close();
+  });
+
   test('a container whose conmon was killed is started anew, and its log goes on', async () => {
     runtime = await host.open();
     const logged = async (id: string, lines: string): Promise<void> => {

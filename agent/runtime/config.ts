@@ -24,6 +24,8 @@ type SpecFields = {
 export interface ContainerConfig extends SpecFields {
   /** Without a leading slash, unique on the host. Empty: the runtime makes one up. */
   readonly name: string;
+  /** The task that owns the container; empty or absent for a standalone one. Labels never decide this, because images inherit them. */
+  readonly taskId?: string;
   /** Reference or id, as the user wrote it; it must be present on the host already. */
   readonly image: string;
   /** An empty list removes the image's entrypoint. Setting it also drops the image's command. */

@@ -67,4 +67,4 @@ export function timestamp(ms: number): string {
 }
 
 /** Maps a bind mount's source to the host path that is really mounted, given the container's labels. */
-export type BindSourceResolver = (source: string, labels: Readonly<Record<string, string>> | undefined) => string;
+export type BindSourceResolver = (source: string, isTask: boolean) => string;

@@ -27,7 +27,7 @@ export async function createUnit(context: Context, request: ContainerConfig): Pr
   const completed = mergeImage(withDefaults(request, context.defaults), image.config.config ?? {});
   const merged = withUserNamespace(completed, context.userNamespace);
   const limits = possibleLimits(merged.limits ?? {}, context.facts);
-  const config = { ...merged, limits, log: context.logs.settle(merged.log ?? {}) };
+  const config = { taskId: '', ...merged, limits, log: context.logs.settle(merged.log ?? {}) };
   const [path = '', ...args] = commandOf({ ...config, init: false }, undefined);
   const id = randomBytes(32).toString('hex');
   const name = request.name === '' ? makeName((taken) => context.units.isClaimed(taken)) : request.name;

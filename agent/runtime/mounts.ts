@@ -53,8 +53,8 @@ function checkTarget({ type, target, source = '' }: MountSpec & { readonly sourc
   }
 }
 
-function hostPathOf({ bindSource }: Context, { labels }: ContainerConfig, { source }: BindMount): string {
-  return bindSource?.(source, labels) ?? source;
+function hostPathOf({ bindSource }: Context, { taskId }: ContainerConfig, { source }: BindMount): string {
+  return bindSource?.(source, Boolean(taskId)) ?? source;
 }
 
 function bindPoint(mount: BindMount, hostPath: string): MountPoint {

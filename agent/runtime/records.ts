@@ -77,12 +77,22 @@ export async function loadUnits(paths: Paths): Promise<LoadedUnits> {
     const hasRun = Boolean(state?.container?.startedAt) && state?.container?.status !== 'removing';
     if (version > 1) loaded.quarantined.set(id, `its record has the newer version ${version}`);
     else if (record?.container?.id === id && record.container.config && record.container.mounts && record.hidden) {
-      loaded.units.push(new Unit({ ...record.container, ...state?.container }, state?.hidden ?? record.hidden));
+      const container = withOwner({ ...record.container, ...state?.container });
+      loaded.units.push(new Unit(container, state?.hidden ?? record.hidden));
     } else if (existsSync(paths.record(id))) loaded.quarantined.set(id, 'its record is unreadable');
     else if (hasRun) loaded.quarantined.set(id, 'its record is missing');
     else loaded.remains.push(id);
   }
   return loaded;
+}
+
+/** Version 0.1.0 recorded no owner. Its tasks' containers have the task's ID in a label, which copies inherit, and also in their name. */
+function withOwner(container: Container): Container {
+  const { config, name } = container;
+  if (config.taskId !== undefined) return container;
+  const label = config.labels?.['com.docker.swarm.task.id'] ?? '';
+  const isTask = name.replace(/\.pre-start$/, '').endsWith(`.${label}`);
+  return { ...container, config: { ...config, taskId: isTask ? label : '' } };
 }
 
 /** Errors of the file itself affect one container. Others, such as EMFILE, must not quarantine a healthy one. */

@@ -4,7 +4,6 @@ import type { ContainerStats, NodeReport } from '../../proto/model/telemetry.ts'
 import type { Container, Runtime } from '../runtime/index.ts';
 
 export const serviceLabel = 'com.docker.swarm.service.name';
-const taskLabel = 'com.docker.swarm.task.id';
 /** USER_HZ is 100 on every architecture that Node runs on. */
 const nsPerTick = 1e7;
 
@@ -27,14 +26,14 @@ export class StatsSampler {
       this.#cpuNs.set(key, totalNs);
       return Math.max(0, totalNs - (before.get(key) ?? 0)) / elapsedNs;
     };
-    const describe = ({ id, name, startedAt, config: { labels = {} } }: Container): ContainerStats[] => {
+    const describe = ({ id, name, startedAt, config: { labels = {}, taskId = '' } }: Container): ContainerStats[] => {
       try {
         const { cpuTotalNs, ...memory } = this.#runtime.sample(id);
         return [
           {
             name,
-            taskId: labels[taskLabel] ?? '',
-            service: labels[serviceLabel] ?? '',
+            taskId,
+            service: taskId === '' ? '' : (labels[serviceLabel] ?? ''),
             cpuCores: cores(id + startedAt, cpuTotalNs),
             ...memory,
           },

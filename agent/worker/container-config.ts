@@ -39,6 +39,7 @@ export function containerConfigOf(task: Task, context: TaskContext): ContainerCo
   return {
     ...setFields({ ...spec, hostname: expand(spec.hostname) }, resolvedSpecFields),
     name,
+    taskId: task.id,
     image: spec.image,
     ...(spec.command.length > 0 || spec.clearEntrypoint ? { entrypoint: spec.command } : {}),
     ...(spec.args.length > 0 || spec.clearCommand ? { command: spec.args } : {}),

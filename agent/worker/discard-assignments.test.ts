@@ -8,7 +8,7 @@ import type { Container } from '../runtime/index.ts';
 import { taskIdLabel } from './container-config.ts';
 import { discardAssignments } from './discard-assignments.ts';
 
-const container = (id: string, labels: object): Container => ({ id, config: { labels } }) as Container;
+const container = (id: string, config: object): Container => ({ id, config }) as Container;
 
 test('a locked node that leaves removes its tasks and networks, and keeps standalone containers', async (t) => {
   const directory = mkdtempSync(join(tmpdir(), 'ts-discard-'));
@@ -19,7 +19,7 @@ test('a locked node that leaves removes its tasks and networks, and keeps standa
   await discardAssignments({
     directory,
     runtime: {
-      list: () => [container('task', { [taskIdLabel]: 't' }), container('standalone', {})],
+      list: () => [container('task', { taskId: 't' }), container('standalone', { labels: { [taskIdLabel]: 't' } })],
       stop: (id) => record(`stop ${id}`),
       remove: (id) => record(`remove ${id}`),
     },

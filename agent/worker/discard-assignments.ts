@@ -1,6 +1,5 @@
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { taskIdLabel } from './container-config.ts';
 import { NetworkSync, type ClusterNetwork } from './network-sync.ts';
 import type { WorkerOptions } from './worker.ts';
 
@@ -19,7 +18,7 @@ export async function discardAssignments({ directory, runtime, network, log }: D
       log.warn({ err: error, container: id }, "cannot remove a task's container");
     }
   };
-  const containers = runtime.list().filter(({ config }) => config.labels?.[taskIdLabel] !== undefined);
+  const containers = runtime.list().filter(({ config }) => config.taskId);
   await Promise.all(containers.map(remove));
   await rm(join(directory, 'tasks'), { recursive: true, force: true });
   const fetch = (): Promise<never> => Promise.reject(new Error('this node has left the cluster'));

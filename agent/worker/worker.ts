@@ -7,7 +7,7 @@ import type { Content } from '../content/index.ts';
 import { parseRegistryAuth } from '../image/index.ts';
 import { processEnd } from '../host/index.ts';
 import type { ContainerConfig, Runtime } from '../runtime/index.ts';
-import { containerConfigOf, containerNameOf, taskIdLabel, type TaskContext } from './container-config.ts';
+import { containerConfigOf, containerNameOf, type TaskContext } from './container-config.ts';
 import type { LogLinkPorts } from './log-link.ts';
 import { LogShipper } from './log-shipper.ts';
 import { Fence, type FenceOptions } from './fence.ts';
@@ -62,11 +62,9 @@ export class Worker {
   async start(): Promise<void> {
     const { runtime } = this.#options;
     this.#unsubscribe = runtime.subscribe((event) => {
-      const taskId = event.attributes[taskIdLabel];
-      const container = taskId === undefined ? undefined : runtime.find(event.containerId);
-      if (container !== undefined && event.action.startsWith('health_status')) {
-        this.#runners.get(taskId ?? '')?.observe(container);
-      }
+      const container = event.action.startsWith('health_status') ? runtime.find(event.containerId) : undefined;
+      // The container of a pre_start hook has no health check.
+      if (container?.config.taskId) this.#runners.get(container.config.taskId)?.observe(container);
     });
     await this.#logs.start();
     for (const task of await this.#store.load()) {
@@ -133,6 +131,7 @@ export class Worker {
       serve: (changed, ready) => this.#serve(changed, ready),
       reload: (changed) => reloadContainer(changed, this.#options.runtime, this.#taskContext()),
       processEnd,
+      pendingHooks: this.#store.pendingHooks(task.id),
       fence: isFenced(task) ? new Fence(task.id, this.#options) : undefined,
       tasks: () => this.tasks(),
       onStatus: (changed) => {
@@ -204,8 +203,8 @@ export class Worker {
   #removeStrays(): void {
     const { runtime, log } = this.#options;
     for (const container of runtime.list()) {
-      const taskId = container.config.labels?.[taskIdLabel];
-      if (taskId === undefined || this.#runners.has(taskId)) continue;
+      const { taskId } = container.config;
+      if (!taskId || this.#runners.has(taskId)) continue;
       runtime.remove(container.id, { force: true }).catch((error: unknown) => {
         log.warn({ err: error, container: container.id }, 'cannot remove an orphaned container');
       });

@@ -8,7 +8,6 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import type { Content } from '../../content/index.ts';
 import { fsyncDirectory, runOrThrow, type ByteStreams } from '../../host/index.ts';
 import type { Container } from '../../runtime/index.ts';
-import { taskIdLabel } from '../container-config.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
 import { Item, type ItemOptions } from './item.ts';
 import { invalidate, receive, requireUnchanged, scan, send } from './transfer.ts';
@@ -159,5 +158,5 @@ async function requireRsync(): Promise<void> {
 }
 
 function isTask({ config }: Container): boolean {
-  return config.labels?.[taskIdLabel] !== undefined;
+  return Boolean(config.taskId);
 }
