@@ -132,6 +132,7 @@ export const containerConfig = fields<ContainerConfig>(
     explicitLogDriver: 'computed',
     files: 'unmapped',
     leaseFile: 'unmapped',
+    taskId: 'unmapped',
     // These two are query parameters.
     name: 'unmapped',
     platform: 'unmapped',
