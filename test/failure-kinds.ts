@@ -4,6 +4,7 @@ import type { TestEvent } from 'node:test/reporters';
 const derivedFailures = ['subtestsFailed', 'cancelledByParent'];
 
 /** A reporter for Node's test runner: one line per failure, `timeout` or `error`. `test/run` repeats a file only after timeouts alone. */
+// oxlint-disable-next-line import/no-default-export -- Node loads a reporter by its default export.
 export default async function* failureKinds(events: AsyncIterable<TestEvent>): AsyncGenerator<string> {
   for await (const event of events) {
     if (event.type !== 'test:fail') continue;
