@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 import * as z from 'zod';
-import type { Credentials } from '../proto/rpc/index.ts';
+import { AppError, type Credentials } from '../proto/rpc/index.ts';
 
 const schema = z.object({
   nodeId: z.string().min(1),
@@ -42,8 +42,18 @@ const schema = z.object({
 /** What the agent writes for its tsmanager. */
 export type ManagerConfig = z.infer<typeof schema>;
 
+/** Throws with one line for each problem. The file holds keys, so no message quotes it. */
 export async function readConfig(path: string): Promise<ManagerConfig> {
-  return schema.parse(JSON.parse(await readFile(path, 'utf8')));
+  const text = await readFile(path, 'utf8');
+  let json: unknown;
+  try {
+    json = JSON.parse(text);
+  } catch {
+    throw new AppError('invalid', 'not valid JSON');
+  }
+  const { data, error } = schema.safeParse(json);
+  if (data !== undefined) return data;
+  throw new AppError('invalid', error.issues.map((issue) => [...issue.path, issue.message].join(': ')).join('\n'));
 }
 
 export async function readCredentials(config: ManagerConfig): Promise<Credentials> {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { spawnSync } from 'node:child_process';
+import { mkdtemp, mkdtempDisposable, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,6 +12,23 @@ import { readCredentials } from './config.ts';
 import { issueFor, withRetries, pauseMs, TestManager } from './testing/test-manager.ts';
 
 const web = { name: 'web', task: { container: { image: 'web' } } };
+
+it('a bad configuration ends tsmanager with plain lines that quote none of its keys', async () => {
+  await using directory = await mkdtempDisposable(join(tmpdir(), 'ts-manager-'));
+  const file = join(directory.path, 'manager.json');
+  for (const [text, expected] of [
+    [undefined, /^tsmanager: \S+manager\.json: ENOENT.*\n$/],
+    ['{"rootKey": secret}', /^tsmanager: \S+manager\.json: not valid JSON\n$/],
+    ['{"nodeId": 7}', /^tsmanager: \S+manager\.json: nodeId: .*expected string.*\n(tsmanager: .*\n)+$/],
+  ] as const) {
+    if (text !== undefined) await writeFile(file, text);
+    const { status, stderr } = spawnSync(join(import.meta.dirname, 'tsmanager'), ['--config', file], {
+      encoding: 'utf8',
+    });
+    assert.match(stderr, expected);
+    assert.equal(status, 1);
+  }
+});
 
 describe('manager processes', () => {
   let folder: string;

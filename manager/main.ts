@@ -25,7 +25,12 @@ if (values.config === undefined) {
   process.exit(2);
 }
 
-const { config, boundPort } = await readConfig(values.config).then(dropPrivileges).catch(fail);
+const configured = await readConfig(values.config).catch((error: unknown) => {
+  const reason = error instanceof Error ? error.message : String(error);
+  for (const line of reason.split('\n')) console.error(`tsmanager: ${values.config}: ${line}`);
+  return process.exit(1);
+});
+const { config, boundPort } = await dropPrivileges(configured).catch(fail);
 const manager = await startManager({ config, boundPort, log, onFailure: fail }).catch(fail);
 
 process.on('SIGHUP', () => {
