@@ -38,13 +38,14 @@ async function startManager(
   t: TestContext,
   served: RootCertificateInput,
   onIssue?: (request: string) => void,
+  role: 'manager' | 'worker' = 'worker',
 ): Promise<string> {
   const CertificateAuthority: Implementation<'CertificateAuthority'> = {
     GetRoot: async () => served,
     async Issue({ signingRequest, previousCertificate, formatVersion }) {
       if (previousCertificate === '') assert.equal(formatVersion, 2);
       onIssue?.(signingRequest);
-      return { certificate: await issueCertificate({ ...leaf, role: 'worker', root: next, signingRequest }) };
+      return { certificate: await issueCertificate({ ...leaf, role, root: next, signingRequest }) };
     },
   };
   const listener = new TlsListener(await credentialsOf(next));
@@ -90,6 +91,13 @@ test('an update that the trusted root has not signed is ignored', async (t) => {
 test('a join trusts only the root that its token names, not one appended to it', async (t) => {
   const address = await startManager(t, { certificate: both });
   await assert.rejects(requestCertificate(address, token, 'ACTIVE'), /not trusted/);
+});
+
+test('a node that cannot be a manager rejects the certificate of a manager that ignores its refusal', async (t) => {
+  const address = await startManager(t, { certificate: next.certificate }, undefined, 'manager');
+  const refusal = new AppError('failedPrecondition', 'no nats-server');
+  const own = `TSTKN-1-${trustDigest(next.certificate)}-secret`;
+  await assert.rejects(requestCertificate(address, own, 'ACTIVE', undefined, refusal), refusal);
 });
 
 test('a failed join is repeated with the same request after a restart, and a completed one never', async (t) => {

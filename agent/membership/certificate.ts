@@ -21,18 +21,28 @@ const probeTimeoutMs = 4000;
 
 /**
  * The first certificate of a joining node. The token holds the digest of the cluster's root certificate, so nobody in between can
- * pass for a manager. Throws `invalid` for a malformed token, `unauthenticated` for a wrong one.
+ * pass for a manager. Throws `invalid` for a malformed token, `unauthenticated` for a wrong one. Only the managers know a token's
+ * role, so they get `managerRefusal` and fail with it before they record the node.
  */
 export async function requestCertificate(
   address: string,
   token: string,
   availability: Availability,
   prepare: () => Promise<JoinRequest> = createSigningRequest,
+  managerRefusal?: AppError,
 ): Promise<Credentials> {
   const root = await rootsOfToken(address, token);
   const { key, signingRequest } = await prepare();
-  const request = { signingRequest, token, availability, formatVersion };
+  const request = {
+    signingRequest,
+    token,
+    availability,
+    formatVersion,
+    ...(managerRefusal && { managerRefusal: managerRefusal.message }),
+  };
   const certificate = await issue(address, root, request, joinTimeoutMs.issue);
+  // Older managers ignore the refusal.
+  if (managerRefusal !== undefined && isManagerCertificate(certificate)) throw managerRefusal;
   return { key, certificate, root };
 }
 

@@ -10,6 +10,7 @@ import type { Node } from '../../proto/model/index.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
 import { AppError, type Credentials } from '../../proto/rpc/index.ts';
 import type { Keyring } from '../encryption/keyring.ts';
+import { natsServerRefusal } from '../nats-server.ts';
 import { findAnsweringManager, firstThatAnswers } from './answering-manager.ts';
 import { readHostAddresses, trackAddresses, type TrackedAddresses } from './address-tracking.ts';
 import { defaultJoinAddress, formatHostPort, parseHostPort } from './address.ts';
@@ -181,6 +182,8 @@ export class Membership {
   init(options: InitOptions): Promise<string> {
     return this.#next(async () => {
       this.#refuseMember();
+      const refusal = natsServerRefusal();
+      if (refusal !== undefined) throw refusal;
       const nodeId = newId();
       const nowMs = Date.now();
       const { snapshotFile } = options;
@@ -236,7 +239,13 @@ export class Membership {
       const record = recordOf({ ...options, advertiseAddress }, managers);
       const settings = [options.token, options.availability, record.advertiseAddress];
       const credentials = await firstThatAnswers(managers, (address) =>
-        requestCertificate(address, options.token, options.availability, () => this.#pendingJoin.request(settings)),
+        requestCertificate(
+          address,
+          options.token,
+          options.availability,
+          () => this.#pendingJoin.request(settings),
+          natsServerRefusal(),
+        ),
       );
       await this.#adopt(record, credentials);
       if (this.#identity?.role === 'manager') await this.#startManagerOrForget({ mode: 'join', join: managers });

@@ -1,6 +1,7 @@
 import { isEqual, problemsOfCluster, problemsOfNode, type Cluster, type Node } from '../../proto/model/index.ts';
 import { problemsOfRootRotation } from '../../proto/model/root-rotation.ts';
 import { AppError } from '../../proto/rpc/index.ts';
+import { missingNatsServer, noNatsServerCapability } from '../../proto/rpc/nats-server.ts';
 import type { RaftMemberStatus, RaftStatus } from '../raft/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { updateEncryption } from './data-path-encryption.ts';
@@ -17,7 +18,13 @@ export function updateNode(
   const { spec } = object;
   refuse(problemsOfNode(spec));
   if (node.spec.role === 'MANAGER' && spec.role === 'WORKER') refuseLostQuorum(tx, node, raft, force);
-  if (node.spec.role === 'WORKER' && spec.role === 'MANAGER') refuseOutdatedManager(tx.view, node);
+  if (node.spec.role === 'WORKER' && spec.role === 'MANAGER') {
+    refuseOutdatedManager(tx.view, node);
+    const { capabilities, platform } = node.description;
+    // The agent looks for nats-server when it starts.
+    if (capabilities.includes(noNatsServerCapability))
+      throw missingNatsServer(nameOf(node), platform.architecture, 'sudo systemctl restart tsagent');
+  }
   // Also said of a node that was demoted before: it may still be waiting for the others.
   const demotedByForce = spec.role === 'WORKER' && (force || node.demotedByForce);
   if (isEqual(spec, node.spec) && demotedByForce === node.demotedByForce) return;

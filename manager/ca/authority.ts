@@ -101,6 +101,8 @@ async function admit(store: Store, request: IssueRequest): Promise<Node> {
       'autolock is on, but this node would store the cluster state unencrypted; upgrade it first, or join as a worker',
     );
   }
+  if (role === 'MANAGER' && request.managerRefusal !== undefined)
+    throw new AppError('failedPrecondition', request.managerRefusal);
   const id = idOf(request.signingRequest);
   await store.update((tx) => {
     if (tx.get('NODE', id) === undefined) tx.create('NODE', { id, spec: { role, availability: request.availability } });

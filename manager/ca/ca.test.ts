@@ -66,6 +66,18 @@ describe('certificate authority', () => {
     assert.equal(await join({ token: tokens.managerToken, formatVersion: 2 }), 'MANAGER');
   });
 
+  it('admits a node that cannot be a manager only as a worker, and records nothing otherwise', async () => {
+    const { signingRequest } = await createSigningRequest();
+    const request = { ...decode('IssueRequest', new Uint8Array()), signingRequest, managerRefusal: 'no nats-server' };
+    const count = store.view().count('NODE');
+    await assert.rejects(authority.Issue({ ...request, token: tokens.managerToken }, context), {
+      code: 'failedPrecondition',
+      message: 'no nats-server',
+    });
+    assert.equal(store.view().count('NODE'), count);
+    assert.equal((await authority.Issue({ ...request, token: tokens.workerToken }, context)).role, 'WORKER');
+  });
+
   it('refuses a wrong token and an empty one', async () => {
     const { signingRequest } = await createSigningRequest();
     const request = { ...decode('IssueRequest', new Uint8Array()), signingRequest };

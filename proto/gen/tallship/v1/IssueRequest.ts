@@ -29,6 +29,10 @@ export interface IssueRequestInput {
    * First join only: the node's storage format. Version 1 sends none.
    */
   'formatVersion'?: (number);
+  /**
+   * First join only: why the node cannot be a manager. A manager token is refused with this message.
+   */
+  'managerRefusal'?: (string);
 }
 
 export interface IssueRequest {
@@ -57,4 +61,8 @@ export interface IssueRequest {
    * First join only: the node's storage format. Version 1 sends none.
    */
   'formatVersion'?: (number);
+  /**
+   * First join only: why the node cannot be a manager. A manager token is refused with this message.
+   */
+  'managerRefusal'?: (string);
 }
