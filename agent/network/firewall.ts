@@ -2,6 +2,7 @@ import { networkInterfaces } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { ObservedPort } from '../../proto/model/index.ts';
+import { AppError } from '../../proto/rpc/error.ts';
 import { Netlink, NetlinkNotifications, deleteConntrackEntries, noticeGroup, run, runOrThrow } from '../host/index.ts';
 import { DebounceTimer, reconcileDelayMs } from './debounce-timer.ts';
 import { canonical, families } from './ip.ts';
@@ -146,7 +147,17 @@ export class Firewall implements Disposable {
 
   /** The operator's chain must exist before a rule jumps to it; it is made empty, once, and never touched again. */
   async #prepare(family: Family) {
-    await run(programs[family], ['--wait', '-N', userChain]);
+    const { code, stderr } = await run(programs[family], ['--wait', '-N', userChain]);
+    // It also fails if the chain exists. Otherwise this first change shows that the kernel cannot serve iptables at all.
+    if (code !== 0 && (await run(programs[family], ['--wait', '-S', userChain])).code !== 0) {
+      const option = stderr.includes('(legacy)')
+        ? `${programs[family]}-legacy`
+        : `nf_tables and CONFIG_NF_TABLES_${family.toUpperCase()}`;
+      throw new AppError(
+        'unsupported',
+        `${programs[family]} cannot create a chain; check that the kernel supports ${option}, and reboot if it was upgraded: ${stderr.trim()}`,
+      );
+    }
     return (await this.#read(family)).missingHooks;
   }
 

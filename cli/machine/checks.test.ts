@@ -39,6 +39,10 @@ const cases: Record<string, [Partial<Subject>, RegExp]> = {
   'no systemd': [facts({ hasSystemd: false }), /^error system/],
   'an old kernel': [facts({ kernel: '5.4.0-200-generic' }), /^error kernel .*too old/],
   'a missing module': [{ facts: factsWith('missing-module vxlan') }, /^error kernel .*vxlan/],
+  'a missing option': [
+    { facts: factsWith('missing-option CONFIG_NF_TABLES_IPV4') },
+    /^error kernel .*built without CONFIG_NF/,
+  ],
   'a full disk': [facts({ freeBytes: 1e6 }), /^error disk/],
   'a taken manager port': [{ facts: factsWith(nats) }, /^error ports 4222\/tcp is in use by nats-server$/],
   'a manager port on a worker': [{ facts: factsWith(nats), isManager: false }, /^$/],

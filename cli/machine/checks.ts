@@ -81,9 +81,11 @@ function checkSystem({ facts }: Subject): Verdict {
   return (facts.agent === undefined ? error : warning)('systemd is not running');
 }
 
-function checkKernel({ facts: { kernel, missingModules, hasModuleList, hasMemoryCgroup } }: Subject): Verdict {
+function checkKernel({ facts }: Subject): Verdict {
+  const { kernel, missingModules, missingOptions, hasModuleList, hasMemoryCgroup } = facts;
   const modules = missingModules.join(', ');
   if (isOlder(kernel, '5.10')) return error(`Linux ${kernel} is too old; use 6.1 or later`);
+  if (missingOptions.length > 0) return error(`Linux ${kernel} was built without ${missingOptions.join(', ')}`);
   if (modules !== '' && hasModuleList) return error(`Linux ${kernel} lacks these modules: ${modules}`);
   if (modules !== '') return warning(`cannot find the modules ${modules}; reboot if the kernel was upgraded`);
   if (!hasMemoryCgroup) return warning('memory limits will not work; boot with cgroup_enable=memory');

@@ -23,6 +23,8 @@ export interface Facts {
   readonly hasSystemd: boolean;
   readonly missingPrograms: readonly string[];
   readonly missingModules: readonly string[];
+  /** Build options that the kernel's configuration shows as off. They are not modules of their own. */
+  readonly missingOptions: readonly string[];
   /** Without the list, a module that is not loaded may still be built in. */
   readonly hasModuleList: boolean;
   readonly hasMemoryCgroup: boolean;
@@ -57,6 +59,8 @@ for name in overlay:OVERLAY_FS bridge:BRIDGE veth:VETH vxlan:VXLAN nf_tables:NF_
   [ -d /sys/module/$module ] || modprobe -qn $module || grep -qx CONFIG_$option=y <(gzip -dc /proc/config.gz) ||
     echo "missing-module $module"
 done
+{ gzip -dc /proc/config.gz || cat "/boot/config-$(uname -r)"; } |
+  sed -nE 's/^# (CONFIG_NF_TABLES_IPV[46]) is not set$/missing-option \1/p'
 { [ -d /sys/fs/cgroup/memory ] || grep -qw memory /sys/fs/cgroup/cgroup.controllers; } && echo memory-cgroup yes
 df -Pk /var/lib/tallship /var/lib | sed -n '2s/^/disk /p'
 ss -Hlntup | sed 's/^/listener /'
@@ -92,6 +96,7 @@ export function parseFacts(output: string): Omit<Facts, 'clockOffsetMs' | 'sshAd
     hasSystemd: lines.has('systemd'),
     missingPrograms: all('missing-program'),
     missingModules: all('missing-module'),
+    missingOptions: all('missing-option'),
     hasModuleList: lines.has('module-list'),
     hasMemoryCgroup: lines.has('memory-cgroup'),
     freeBytes: Number(rows('disk')[0]?.[3]) * 1024,

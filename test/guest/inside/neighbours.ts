@@ -1,16 +1,20 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { addKernelTables } from '../../../agent/metrics/network.ts';
-import { raiseNeighbourLimits } from '../../../agent/network/sysctl.ts';
 import { TestLab } from '../../../agent/network/testing/lab.ts';
+import { collectFacts } from '../../../cli/machine/facts.ts';
+import { Host } from '../../../cli/machine/host.ts';
 import { checkKernelTables, kernelTablesScript } from '../../../cli/machine/kernel-tables.ts';
+import { quietIo } from '../../../cli/machine/testing/quiet-io.ts';
 import { Scrape } from '../../../proto/base/scrape.ts';
 
 assert(existsSync('/run/work/script'), 'this file changes global sysctls, so it runs only in the guest');
 
+const agentNetwork = join(import.meta.dirname, '../../../agent/network/testing/host-process.ts');
 const count = 40;
 const shell = (script: string): string => execFileSync('sh', ['-ec', script], { encoding: 'utf8' });
 const limitFile = (family: string, level: number): string => `/proc/sys/net/${family}/neigh/default/gc_thresh${level}`;
@@ -52,7 +56,13 @@ test('40 namespaces overflow the default neighbour table, and lose nothing once 
   assert.match(checkKernelTables(shell(kernelTablesScript)).detail, /neighbour_ipv4 \d+ of 1024 \(\d+ overflows/);
 
   writeFileSync(limitFile('ipv6', 3), '100000');
-  raiseNeighbourLimits();
+  // The agent raises the limits first, so this works even if the rest of its network cannot start on this kernel.
+  const { stderr } = spawnSync(process.execPath, [agentNetwork, join(lab.directory, 'host0')], { encoding: 'utf8' });
+  if (shell('/run/modprobe configs; zcat /proc/config.gz').includes('CONFIG_NF_TABLES_IPV4 is not set')) {
+    assert.match(stderr, /tables cannot create a chain; check that the kernel supports .*CONFIG_NF_TABLES_IPV[46]/);
+    const { missingOptions } = await collectFacts(new Host(quietIo(process.env), undefined));
+    assert.ok(missingOptions.includes('CONFIG_NF_TABLES_IPV4'));
+  }
   shell('/run/modprobe nf_conntrack');
   assert.deepEqual(limits('ipv4'), [8192, 49_152, 65_536]);
   assert.deepEqual(limits('ipv6'), [8192, 49_152, 100_000]);
