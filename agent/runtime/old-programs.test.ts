@@ -3,6 +3,7 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { skipUnless } from '../../proto/testing/requirements.ts';
+import { mount, mountFlags, unmount } from '../host/index.ts';
 import { inOwnMounts } from './testing/own-mounts.ts';
 import { makeTestHost, runToEnd } from './testing/test-host.ts';
 
@@ -32,11 +33,28 @@ else if (inOwnMounts(import.meta.filename)) {
     assert.equal(runtime.get(container.id).exitCode, 3);
   });
 
-  test('a read-only bind mount cannot be written', async () => {
+  test("a monitoring container starts with the host's system directories read-only", async () => {
+    const mounts = Object.entries({ '/': '/rootfs', '/sys': '/sys', '/run': '/run' }).map(
+      ([source, target]) => ({ type: 'bind', source, target, readOnly: true }) as const,
+    );
+    const { output } = await runToEnd(runtime, { command: ['sh', '-c', 'grep " /rootfs/proc " /proc/mounts'], mounts });
+    assert.match(output, / proc ro,.*\n$/);
+  });
+
+  test('a read-only bind mount covers the file systems below it, but not a writable mount inside', async (t) => {
     const source = join(host.directory, 'source');
-    mkdirSync(source);
-    const mounts = [{ type: 'bind', source, target: '/data', readOnly: true }] as const;
-    const { output } = await runToEnd(runtime, { command: ['sh', '-c', 'echo >/data/file'], mounts });
-    assert.match(output, /Read-only file system/);
+    for (const name of ['disk', 'disk/inner', 'scratch', 'scratch/hidden']) {
+      mkdirSync(join(source, name), { recursive: true });
+      mount('tmpfs', join(source, name), 'tmpfs', mountFlags.noExec);
+    }
+    t.after(() => ['disk', 'scratch'].forEach((name) => unmount(join(source, name), { lazy: true })));
+    const mounts = [
+      { type: 'tmpfs', target: '/data/scratch' },
+      { type: 'bind', source, target: '/data', readOnly: true },
+    ] as const;
+    const script = `for name in . disk disk/inner scratch; do { echo >/data/$name/file && echo written; } 2>&1; done
+      ls /data/scratch; grep ' /data/disk ' /proc/mounts`;
+    const { output } = await runToEnd(runtime, { command: ['sh', '-c', script], mounts });
+    assert.match(output, /^(.*Read-only file system\n){3}written\nfile\n(.*\n)*.* ro,noexec.*\n$/);
   });
 }

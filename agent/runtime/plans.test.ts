@@ -10,7 +10,7 @@ import { resolveProfile } from './oci/seccomp.ts';
 import { resolveUser } from './oci/user.ts';
 import { restartDelay } from './restart-policy.ts';
 import type { EndedRun } from './restart-policy.ts';
-import { versionWarningFor } from './safe-versions.ts';
+import { hasRecursiveReadOnly, versionWarningFor } from './safe-versions.ts';
 import { signalNumber } from './stop.ts';
 import { Units } from './units.ts';
 
@@ -170,4 +170,12 @@ test('a name counts as taken from the claim on, so that two containers made at o
   assert.ok(units.isClaimed('sober_cog'));
   units.freeName('sober_cog', 'a');
   assert.ok(!units.isClaimed('sober_cog'));
+});
+
+test('recursive read-only mounts need crun 1.4 or runc 1.1, and Linux 5.12', () => {
+  assert.equal(hasRecursiveReadOnly('crun version 1.4', '5.14.0-427.el9.x86_64'), true);
+  assert.equal(hasRecursiveReadOnly('runc version 1.1.5+ds1', '6.1.0'), true);
+  assert.equal(hasRecursiveReadOnly('crun version 0.17', '6.1.0'), false);
+  assert.equal(hasRecursiveReadOnly('runc version 1.0.3', '6.1.0'), false);
+  assert.equal(hasRecursiveReadOnly('crun version 1.8.1', '5.10.0-28-amd64'), false);
 });

@@ -13,7 +13,7 @@ const safeFrom: Readonly<Record<string, readonly [string, ...string[]]>> = {
 
 /** Why this runtime should not be trusted with hostile containers; undefined when nothing speaks against it. */
 export function versionWarningFor(versionText: string): string | undefined {
-  const [, name = '', version = ''] = /^(\w+) version (\d+(?:\.\d+)*)/.exec(versionText) ?? [];
+  const { name, version } = parseVersion(versionText);
   const series = version.split('.').slice(0, 2).join('.');
   const repaired = safeFrom[name];
   const safe = repaired?.find((one) => one.startsWith(`${series}.`)) ?? repaired?.[0];
@@ -21,8 +21,21 @@ export function versionWarningFor(versionText: string): string | undefined {
   return `${name} ${version} has known container escape vulnerabilities: update it to ${safe} or later`;
 }
 
+const recursiveReadOnlyFrom: Readonly<Record<string, string>> = { crun: '1.4', runc: '1.1' };
+
+/** Whether the `rro` mount option works. Older runtimes ignore it, and older kernels lack mount_setattr(2). */
+export function hasRecursiveReadOnly(versionText: string, kernelRelease: string): boolean {
+  const { name, version } = parseVersion(versionText);
+  return !isOlder(version, recursiveReadOnlyFrom[name] ?? '0') && !isOlder(kernelRelease, '5.12');
+}
+
+function parseVersion(versionText: string): { name: string; version: string } {
+  const [, name = '', version = ''] = /^(\w+) version (\d+(?:\.\d+)*)/.exec(versionText) ?? [];
+  return { name, version };
+}
+
 function isOlder(version: string, than: string): boolean {
-  const [own, wanted] = [version, than].map((text) => text.split('.').map(Number));
+  const [own, wanted] = [version, than].map((text) => text.split('.').map((part) => Number.parseInt(part, 10)));
   for (const [index, part] of (wanted ?? []).entries()) {
     const difference = (own?.[index] ?? 0) - part;
     if (difference !== 0) return difference < 0;

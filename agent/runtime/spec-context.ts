@@ -13,6 +13,7 @@ import type { SpecContext } from './oci/build-spec.ts';
 import type { OciMount } from './oci/spec.ts';
 import { resolveUser } from './oci/user.ts';
 import type { ResolvedUser } from './oci/user.ts';
+import { adaptReadOnlyMounts } from './read-only-mounts.ts';
 import type { Unit } from './unit.ts';
 
 const goArchitectures: Readonly<Record<string, string>> = { x64: 'amd64', arm64: 'arm64' };
@@ -37,13 +38,14 @@ export async function gatherSpecContext(context: Context, unit: Unit, prepared: 
   );
   const secrets = secretMounts(join(bundle, 'files'), config.files);
   const shared = sharedMemoryMounts(context, unit);
+  const mounts = await adaptReadOnlyMounts(context, prepared.mounts);
   const access = deviceAccess(config);
   return {
     rootPath: prepared.rootPath,
     args: commandOf(config, context.initPath),
     user: userIn(prepared.rootPath, config.user ?? '', config.groups),
     hostname: name,
-    mounts: layered([...own, ...initMount(config, context.initPath), ...shared, ...prepared.mounts, ...secrets]),
+    mounts: layered([...own, ...initMount(config, context.initPath), ...shared, ...mounts, ...secrets]),
     devices: access.devices,
     deviceRules: access.rules,
     deviceNumbers,
