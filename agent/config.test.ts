@@ -33,6 +33,24 @@ describe('agent.yaml', () => {
     assert.throws(() => parseConfig('a: [', 'agent.yaml'), /agent\.yaml:1/);
   });
 
+  it('reads every kind of line break, and sections whose entries are commented out', () => {
+    for (const end of ['\n', '\r\n', '\r']) {
+      const lines = ['labels:', '#  disk: ssd', 'dns:', 'tls:', 'log:', '  options:', 'logLevel: warn'];
+      assert.deepEqual(parseConfig(lines.join(end), 'agent.yaml'), parseConfig('logLevel: warn', 'agent.yaml'));
+    }
+  });
+
+  it('names a missing value and the mistakes of pasted text', () => {
+    for (const [text, expected] of [
+      ['dns:\ndefaultRegistry:', /agent\.yaml:2: defaultRegistry: has no value/],
+      ['labels:\n  disk:', /agent\.yaml:2: labels\.disk: has no value/],
+      ['lables:', /lables/],
+      ['```yaml\nflows: false\n```', /agent\.yaml:1: .*Markdown code fence/],
+      ['logLevel:\u00A0warn\nflows: false', /agent\.yaml:1: .*no-break space/],
+    ] as const)
+      assert.throws(() => parseConfig(text, 'agent.yaml'), expected);
+  });
+
   it('ends the agent with one plain line for each problem', (t) => {
     const directory = mkdtempSync(join(tmpdir(), 'tallship-config-'));
     t.after(() => rmSync(directory, { recursive: true }));

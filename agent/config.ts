@@ -1,5 +1,5 @@
 import { readFileSync, statSync } from 'node:fs';
-import { isNode, LineCounter, parseDocument } from 'yaml';
+import { isNode, isScalar, LineCounter, parseDocument, type Document } from 'yaml';
 import * as z from 'zod';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
 import { AppError } from '../proto/rpc/error.ts';
@@ -178,14 +178,39 @@ function decode(bytes: Buffer): string {
   return new TextDecoder({ fffe: 'utf-16le', feff: 'utf-16be' }[mark] ?? 'utf-8').decode(bytes);
 }
 
+/** The parser's own messages do not name these causes. */
+const pasteMistakes = [
+  [/^\s*```/, 'this line is a Markdown code fence; remove it'],
+  [/\u00A0/, 'this line has a no-break space (U+00A0); replace it with a plain space'],
+] as const;
+
+/** A mapping or list whose entries are all commented out is null in YAML, and means the default. */
+function dropEmptySections(document: Document): void {
+  for (const issue of schema.safeParse(document.toJS()).error?.issues ?? []) {
+    const isSection = issue.code === 'invalid_type' && ['object', 'record', 'array'].includes(issue.expected);
+    const node = document.getIn(issue.path, true);
+    if (isSection && typeof issue.path.at(-1) === 'string' && isScalar(node) && node.value === null)
+      document.deleteIn(issue.path);
+  }
+}
+
 /** Throws `invalid` with the file, line and key of every problem. */
 export function parseConfig(text: string, path: string): AgentConfig {
   const lineCounter = new LineCounter();
-  const document = parseDocument(text, { lineCounter, merge: true });
+  // YAML allows a lone CR as a line break, but the parser does not.
+  const source = text.replaceAll(/\r\n?/g, '\n');
+  const document = parseDocument(source, { lineCounter, merge: true, prettyErrors: false });
   const [syntax] = document.errors;
-  if (syntax !== undefined)
-    throw new AppError('invalid', `${path}:${syntax.linePos?.[0].line ?? 1}: ${syntax.message.split('\n')[0]}`);
-  const result = schema.safeParse(document.toJS() ?? {});
+  if (syntax !== undefined) {
+    const { line } = lineCounter.linePos(syntax.pos[0]);
+    const lineText = source.split('\n')[line - 1] ?? '';
+    const reason = pasteMistakes.find(([pattern]) => pattern.test(lineText))?.[1] ?? syntax.message;
+    throw new AppError('invalid', `${path}:${line}: ${reason}`);
+  }
+  dropEmptySections(document);
+  const result = schema.safeParse(document.toJS() ?? {}, {
+    error: ({ input }) => (input === null ? 'has no value; set one, or remove the line' : undefined),
+  });
   if (result.success) return result.data;
   const problems = result.error.issues.map((issue) => {
     const node = document.getIn(
