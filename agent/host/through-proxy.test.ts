@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { createServer, type RequestListener } from 'node:http';
+import { createServer, request as httpRequest, type RequestListener } from 'node:http';
 import { createServer as createSecureServer } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,6 +10,9 @@ import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
+import { openImageStore } from '../image/index.ts';
+import { tarOf } from '../image/testing/images.ts';
+import { startRegistry } from '../image/testing/registry.ts';
 import { eventually } from '../network/testing/lab.ts';
 import { inOwnMounts } from '../runtime/testing/own-mounts.ts';
 import { download } from './download.ts';
@@ -22,7 +25,7 @@ const [server, proxy] = ['10.66.0.1', '10.66.0.2'];
 
 if (skip) test('requests through a real proxy', { skip });
 else if (inOwnMounts(import.meta.filename)) {
-  test('downloads and uploads go through a real proxy unless no_proxy says otherwise', async (t) => {
+  test('downloads, uploads, pulls and pushes go through a real proxy unless no_proxy says otherwise', async (t) => {
     const cwd = mkdtempSync(join(tmpdir(), 'proxy-test-'));
     t.after(() => rmSync(cwd, { recursive: true }));
     const setup = `ip address add ${server} dev lo; ip address add ${proxy} dev lo
@@ -68,5 +71,36 @@ else if (inOwnMounts(import.meta.filename)) {
     setProxy('me:secret@127.0.0.1:3128', '10.66.0.0/24');
     assert.equal(await get(`http://${server}/`), server);
     assert.equal(await put(`https://${server}/`), `${server} layer`);
+
+    const registry = await startRegistry(join(cwd, 'registry'));
+    t.after(() => registry.stop());
+    const clients = new Set<string | undefined>();
+    const front = createServer((request, response) => {
+      clients.add(request.socket.remoteAddress);
+      const { method, headers, url } = request;
+      request.pipe(
+        httpRequest(`http://${registry.host}${url}`, { method, headers }, (reply) =>
+          reply.pipe(response.writeHead(reply.statusCode ?? 502, reply.headers)),
+        ),
+      );
+    });
+    await once(front.listen(5000, server), 'listening');
+    t.after(() => front.close());
+    const registries = { registries: { [`${server}:5000`]: { insecure: true } } };
+    for (const [exceptions, client] of [
+      [`${server}:5001`, proxy],
+      [`${server}:5000`, server],
+    ] as const) {
+      setProxy('me:secret@127.0.0.1:3128', exceptions);
+      clients.clear();
+      const reference = `${server}:5000/from-${client}`;
+      const source = await openImageStore({ root: join(cwd, `source-${client}`), registries });
+      const target = await openImageStore({ root: join(cwd, `target-${client}`), registries });
+      const image = await source.import(Readable.from([tarOf([{ path: 'file', content: client }])]), { reference });
+      await source.push(reference);
+      assert.equal((await target.pull(reference)).id, image.id);
+      await Promise.all([source.close(), target.close()]);
+      assert.deepEqual([...clients], [client]);
+    }
   });
 }

@@ -96,6 +96,23 @@ test('published ports answer from outside, from the host, and from the container
   await assert.rejects(ask(lab.client, host.address, 8080), /ECONNREFUSED/);
 });
 
+test('loopback-only ports stay closed to the outside, also beside a public port of the same number', async () => {
+  const range = [8180, 8181].map((number) => port(number, '127.0.0.1'));
+  const local = await host.call('setUp', request('local', [on('bridge')], { ports: range }));
+  const open = await host.call('setUp', request('open', [on('bridge')], { ports: [port(8180, host.address)] }));
+  await lab.serve(local.namespacePath, 80, 'local');
+  await lab.serve(open.namespacePath, 80, 'open');
+  for (const { hostPort } of range) {
+    assert.match(await ask(host.namespace, '127.0.0.1', hostPort), /^local /);
+    await assert.rejects(ask(lab.client, 'fd77:1::2', hostPort), /ECONNREFUSED/);
+  }
+  for (const from of [lab.client, host.namespace, open.namespacePath]) {
+    assert.match(await ask(from, host.address, 8180), /^open /);
+    await assert.rejects(ask(from, host.address, 8181), /ECONNREFUSED/);
+  }
+  for (const name of ['local', 'open']) await host.call('tearDown', `${name}-id`);
+});
+
 test('who goes on sending datagrams to a published port reaches the container that has it now', async () => {
   const ports = [{ protocol: 'udp', containerPort: 53, hostPort: 5300, hostIp: '' } as const];
   const client = await lab.datagrams(lab.client);

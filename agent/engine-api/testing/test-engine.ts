@@ -27,7 +27,7 @@ const applets =
   );
 
 /** A whole agent for clients of the API, with one image, `box`. Needs namespaces of its own. */
-export async function startEngine(): Promise<TestEngine> {
+export async function startEngine(cgroupVersion: '1' | '2' = '1'): Promise<TestEngine> {
   const directory = mkdtempSync(join(tmpdir(), 'ts-engine-'));
   const cgroupParent = `/${basename(directory)}`;
   const at = (name: string): string => join(directory, name);
@@ -69,7 +69,7 @@ export async function startEngine(): Promise<TestEngine> {
     volumes,
     networks: network,
     builder,
-    host: description(directory),
+    host: description(directory, cgroupVersion),
     socketPath,
     log,
   });
@@ -93,7 +93,7 @@ export async function startEngine(): Promise<TestEngine> {
   };
 }
 
-function description(directory: string) {
+function description(directory: string, cgroupVersion: '1' | '2') {
   return {
     version: '1.2.3',
     id: 'test',
@@ -103,7 +103,7 @@ function description(directory: string) {
     logDriver: 'local',
     labels: [],
     runtime: 'crun',
-    cgroupVersion: '1',
+    cgroupVersion,
     insecureRegistries: [],
     mirrors: [],
   } as const;

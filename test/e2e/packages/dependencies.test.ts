@@ -20,7 +20,7 @@ async function openHost(t: TestContext): Promise<OverlayHost> {
   const host = new OverlayHost();
   t.after(() => host.close());
   mkdirSync(host.files, { recursive: true });
-  for (const name of ['install-packages', 'check-host', 'configure-host', 'packages', 'agent.yaml'])
+  for (const name of ['install', 'install-packages', 'check-host', 'configure-host', 'packages', 'agent.yaml'])
     cpSync(join(projectDirectory, 'deploy', name), join(host.files, name));
   await host.start();
   await host.shell('cp /mnt/* /srv; rm -f /usr/sbin/nats-server /usr/bin/nats-server /usr/local/bin/nats-server');
@@ -109,6 +109,22 @@ test(
     assert.equal(await canRunNatsServer({ run: (script) => host.shell(script) }), true);
   },
 );
+
+test('the installer refuses an old glibc or another C library before it changes anything', needs(), async (t) => {
+  const host = await openHost(t);
+  // A bundle without programs stops the installer at its next check.
+  const install = (getconf: string): Promise<string> =>
+    host.shell(`mkdir -p /srv/bin; printf '#!/bin/sh\\n${getconf}\\n' >/usr/bin/getconf
+      bash /srv/install 2>&1 || echo "exit $?"; test ! -e /usr/lib/tallship`);
+  for (const version of ['2.9', '2.31'])
+    assert.match(
+      await install(`echo glibc ${version}`),
+      new RegExp(`^Tallship needs glibc 2.34 .* has glibc ${version}\\nexit 1$`),
+    );
+  assert.match(await install('exit 1'), /^Tallship needs glibc 2.34 .* has no glibc\nexit 1$/);
+  for (const version of ['2.34', '2.100'])
+    assert.match(await install(`echo glibc ${version}`), /^these programs do not run/);
+});
 
 const hasPolicy = existsSync(policy) && findProgram('setfiles') && findProgram('semodule_unpackage');
 test(
