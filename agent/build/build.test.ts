@@ -379,6 +379,22 @@ test('gives the directories that COPY creates the modes that BuildKit does', asy
   assert.equal(output().replaceAll('\n', ' '), '755:0 750:0 750:0 755:0 755:0 755:0 770:6 ');
 });
 
+test('COPY --parents copies the owners and modes of new parents, which are part of the cache key', async () => {
+  for (const mode of [750, 711]) {
+    await build(
+      [
+        'FROM base AS source',
+        `RUN mkdir -p /etc/a/b && touch /etc/a/b/f && busybox chown 5 /etc /etc/a && busybox chmod ${mode} /etc /etc/a`,
+        'FROM base',
+        'COPY --from=source --parents /etc/a/b/f /',
+        'COPY --from=source --parents --chmod=g=u /etc/./a/b/f /to/',
+        "RUN stat -c '%a:%u' /etc /etc/a /to /to/a",
+      ].join('\n'),
+    );
+    assert.equal(output().replaceAll('\n', ' '), `755:0 ${mode}:5 755:0 77${mode % 10}:5 `);
+  }
+});
+
 test('SSH_AUTH_SOCK names the first SSH mount, unless the Dockerfile sets it', async () => {
   const sshAgent = async (_: string, path: string): Promise<boolean> => {
     writeFileSync(path, '');

@@ -268,8 +268,8 @@ function buildTools(
       const scratch = blobs.incomingPath();
       await helpers.run('copyFiles', { ...job, target, scratch, limits, idMap: root.idMap }, { signal });
     },
-    digestFiles: ({ root, paths, ignore, owners }, signal) =>
-      helpers.run('digestFiles', { root, paths, ignore, owners }, { signal }),
+    digestFiles: ({ root, paths, ignore, owners, parents }, signal) =>
+      helpers.run('digestFiles', { root, paths, ignore, owners, parents }, { signal }),
     unpackArchive: (input, folder) =>
       withErrorContext('cannot unpack: the archive', async () => {
         const { path } = await receiveArchive(blobs, input);

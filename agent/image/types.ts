@@ -276,6 +276,8 @@ export interface FileSelection {
   readonly ignore: readonly string[];
   /** Whether a copy keeps the files' owners, so that they count for a digest. */
   readonly owners?: boolean;
+  /** Keeps the sources' own directories below the destination (`COPY --parents`). */
+  readonly parents?: boolean;
 }
 
 export interface CopyFilesRequest extends FileSelection {
@@ -287,8 +289,6 @@ export interface CopyFilesRequest extends FileSelection {
   readonly mode?: string;
   /** Archives among the sources are unpacked (ADD). */
   readonly unpack?: boolean;
-  /** Keeps the sources' own directories below the destination (`COPY --parents`). */
-  readonly parents?: boolean;
   readonly signal?: AbortSignal | undefined;
 }
 

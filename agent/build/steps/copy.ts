@@ -55,7 +55,10 @@ export async function copyStep(context: MountContext, instruction: Instruction, 
   const origins = await findOrigins(context, words.slice(0, -1), instruction, flags, rules);
   const digests = await Promise.all(
     origins.map(({ root, paths, ignore }) =>
-      session.images.digestFiles({ root, paths, ignore, owners: flags.from !== undefined }, session.signal),
+      session.images.digestFiles(
+        { root, paths, ignore, owners: flags.from !== undefined, parents: flags.parents },
+        session.signal,
+      ),
     ),
   );
   const to = destinationOf(state, destination);

@@ -14,7 +14,7 @@ import { chunkBytes } from '../work/compression.ts';
 import type { JobContext } from '../work/layer.ts';
 import { isOctalMode, parseModeChange } from './mode.ts';
 import type { ModeChange } from './mode.ts';
-import { checkWildcardDirectories, selectSources } from './select.ts';
+import { checkWildcardDirectories, selectParents, selectSources } from './select.ts';
 import type { SelectedFile, SelectedSource, Selection } from './select.ts';
 import { findArchive, unpackFile, type Owner } from './unpack.ts';
 
@@ -33,7 +33,6 @@ export interface CopyJob extends Selection {
   readonly unpack: boolean;
   /** Path for a temporary file. */
   readonly scratch: string;
-  /** COPY --parents: keeps the sources' own directories. */
   readonly parents: boolean;
   /** Of the container, where its ids are not the host's. */
   readonly idMap?: IdMap | undefined;
@@ -51,6 +50,10 @@ export async function copyFiles(job: CopyJob, context: JobContext): Promise<void
   try {
     // As in BuildKit, each source is copied on its own: an earlier one can make the destination a directory.
     for (const source of sources) {
+      for (const parent of selectParents(job, source)) {
+        const target = joinPath(to, parent.path);
+        if (!folders.isDirectory(target)) copier.copyFile(parent, target);
+      }
       const destination = destinationOf(job, source, to, job.toDirectory || isDirectory);
       const madeDirectory = await copier.copy(source, destination, isDirectory);
       isDirectory ||= madeDirectory;
@@ -104,7 +107,7 @@ class Copier {
     }
     for (const file of source.files) {
       const isDestination = file.path === '' && source.isDirectory && !this.#job.parents;
-      if (!isDestination) this.#copyFile(file, joinFile(destination, file.path));
+      if (!isDestination) this.copyFile(file, joinFile(destination, file.path));
       else if (!destinationExists) this.#createDestination(file, destination);
       if (performance.now() - this.#turnStartedMs < 50) continue;
       await nextTurn();
@@ -121,7 +124,7 @@ class Copier {
       this.#writer.entry({ ...found, uid: 0, gid: 0, ...this.#job.owner, mode: this.#directoryMode });
   }
 
-  #copyFile({ place, stat }: SelectedFile, target: ByteString): void {
+  copyFile({ place, stat }: SelectedFile, target: ByteString): void {
     const found = describeFile(target, place, stat);
     if (found === undefined) return;
     const isLink = found.type === 'symlink';

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describeFile, readContent } from '../tree/pack.ts';
 import { chunkBytes } from '../work/compression.ts';
 import type { JobContext } from '../work/layer.ts';
-import { selectSources } from './select.ts';
+import { selectParents, selectSources } from './select.ts';
 import type { Selection } from './select.ts';
 
 /**
@@ -16,7 +16,7 @@ export async function digestFiles(selection: Selection, { signal }: JobContext):
   let turnStartedMs = performance.now();
   for (const source of selectSources(selection)) {
     hash.update(JSON.stringify([source.name, source.isDirectory]));
-    for (const { path, place, stat } of source.files) {
+    for (const { path, place, stat } of selectParents(selection, source).concat(source.files)) {
       const entry = describeFile(path, place, stat);
       if (entry === undefined) continue;
       const { type, mode, linkPath, size, deviceMajor, deviceMinor, attributes, uid, gid } = entry;

@@ -18,6 +18,8 @@ export interface Selection {
   readonly ignore: readonly string[];
   /** Whether a copy keeps the files' owners, so that they count. */
   readonly owners?: boolean | undefined;
+  /** COPY --parents: keeps the sources' own directories. */
+  readonly parents?: boolean | undefined;
 }
 
 export interface SelectedFile {
@@ -60,6 +62,18 @@ export function selectSources({ root, paths, ignore: rules }: Selection): Select
       `"/${clean}": not found: no such file in the build context, or excluded by .dockerignore`,
     );
   });
+}
+
+/** The directories above a source that `COPY --parents` preserves, outermost first, with paths relative to the destination. */
+export function selectParents({ root, parents }: Selection, { name, kept }: SelectedSource): SelectedFile[] {
+  if (parents !== true) return [];
+  const found: SelectedFile[] = [];
+  for (let path = parentOf(kept), full = parentOf(name); path !== ''; path = parentOf(path), full = parentOf(full)) {
+    const place = resolveInside(toByteString(root), full);
+    const stat = place === undefined ? undefined : lstat(place);
+    if (place !== undefined && stat !== undefined) found.unshift({ path, place, stat });
+  }
+  return found;
 }
 
 /** `..` cannot lead out: it stops at the root. */
