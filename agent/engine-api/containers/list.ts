@@ -77,10 +77,7 @@ function fits(context: ApiContext, container: Container, filters: Filters): bool
     filters.any('status', (value) => container.status === value) &&
     filters.any('exited', (value) => !isRunning(container) && container.exitCode === Number(value)) &&
     filters.any('health', (value) => (container.health?.status ?? 'none') === value) &&
-    filters.any(
-      'is-task',
-      (value) => ['1', 'true'].includes(value) === 'com.docker.swarm.task.id' in (config.labels ?? {}),
-    ) &&
+    filters.any('is-task', (value) => ['1', 'true'].includes(value) === Boolean(config.taskId)) &&
     filters.any('ancestor', (value) => isAncestor(context, container, value)) &&
     filters.any('volume', (value) =>
       container.mounts.some(({ name, source, destination }) => [name, source, destination].includes(value)),
