@@ -10,3 +10,11 @@ import 'core-js/es/promise/try.js';
 import 'core-js/es/promise/with-resolvers.js';
 import 'core-js/es/regexp/escape.js';
 import 'core-js/es/set/index.js';
+
+// Before Node 24, a timeout that only `AbortSignal.any` refers to is garbage-collected and never fires. A listener keeps it alive.
+const timeout = AbortSignal.timeout.bind(AbortSignal);
+AbortSignal.timeout = (delayMs) => {
+  const signal = timeout(delayMs);
+  signal.addEventListener('abort', () => undefined, { once: true });
+  return signal;
+};
