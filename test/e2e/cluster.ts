@@ -69,11 +69,17 @@ export async function tolerateStalls(cluster: Cluster): Promise<void> {
 
 /** A separate cluster, for a test that needs another size. The caller takes its lab down. */
 export async function openOwnCluster(suffix: string, size: Omit<Lab['spec'], 'name'>): Promise<Cluster> {
+  const cluster = await openOwnHosts(suffix, size);
+  await lab.formCluster(cluster.lab);
+  return cluster;
+}
+
+/** Like `openOwnCluster`, but the hosts have not formed a cluster yet. */
+export async function openOwnHosts(suffix: string, size: Omit<Lab['spec'], 'name'>): Promise<Cluster> {
   const name = `${process.env['TALLSHIP_TEST_LAB'] ?? 'e2e'}-${suffix}`;
   const own = lab.describeLab({ ...spec, ...size, name }, undefined);
   await lab.down(own);
   await lab.up(own, 'agent');
-  await lab.formCluster(own);
   return describeCluster(own);
 }
 

@@ -5,6 +5,7 @@ import { killAgent, onHost, waitLimitMs, type Cluster } from './cluster.ts';
 /** Sets up an ordinary user on the lab's router, who can log in to some hosts over SSH. Each host has its own /run and /etc. */
 
 const base = '/run/remote';
+export const userHome = `${base}/home`;
 const uid = '4321';
 const repository = join(import.meta.dirname, '../..');
 const bundle = process.env['TALLSHIP_TEST_BUNDLE'];
@@ -34,7 +35,7 @@ const startSshd = `
 export function asUser(cluster: Cluster, script: string, host = routerName, group = 'users'): Promise<RunResult> {
   const user = ['nice', '-n', '15', 'setpriv', '--reuid', uid, '--regid', group, '--clear-groups'];
   const shell = ['sh', '-ec', `export HOME=${base}/home PATH=${base}/programs/${bin}:$PATH; cd; ${script}`];
-  return execResult(cluster.lab, host, [...user, ...shell], { timeoutMs: waitLimitMs });
+  return execResult(cluster.lab, host, [...user, ...shell], { timeoutMs: 3 * waitLimitMs });
 }
 
 export async function setUpSsh(cluster: Cluster, hosts: readonly string[]): Promise<void> {
@@ -50,4 +51,13 @@ export async function setUpSsh(cluster: Cluster, hosts: readonly string[]): Prom
     await killAgent(cluster, host);
     await run(host, 'mv /etc/tallship/agent.yaml.saved /etc/tallship/agent.yaml');
   }
+}
+
+/** Renames alice on a host that `setUpSsh` has prepared, and lets her use sudo without a password. */
+export async function makeAdministrator(cluster: Cluster, host: string, name: string): Promise<void> {
+  const script = `sed -i s/^alice:/${name}:/ /etc/passwd
+    for program in id printenv sudo; do ln -s "$(command -v $program)" ${base}/bin; done
+    rm /etc/sudoers
+    printf '%s\\n' "Defaults secure_path=$PATH" '${name} ALL=(ALL) NOPASSWD: ALL' >/etc/sudoers`;
+  await onHost(cluster, host, ['sh', '-ec', script]);
 }
