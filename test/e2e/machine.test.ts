@@ -3,13 +3,13 @@ import { after, before, describe, it } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
 import { pushImage } from '../../deploy/stacks/push-image.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
-import { waitLimitMs } from './cluster.ts';
+import { eventually, waitLimitMs } from './cluster.ts';
 
 /** Lab hosts come with an agent and without systemd, so installation and upgrades are left to test/vm. */
 
 const programs = process.env['TALLSHIP_TEST_BUNDLE'];
 const name = `${process.env['TALLSHIP_TEST_LAB'] ?? 'e2e'}-mach`;
-const hosts = lab.describeLab({ name, hostCount: 2, managerCount: 1, ...(programs && { programs }) }, undefined);
+const hosts = lab.describeLab({ name, hostCount: 3, managerCount: 1, ...(programs && { programs }) }, undefined);
 
 /** /run and /etc are private to each host. */
 const privateHome = `mkdir -p /run/home/.ssh /run/sshd; cd /run/home/.ssh
@@ -20,6 +20,15 @@ const startSshd = `cat >authorized_keys
 
 const on = (host: string, script: string, input = ''): Promise<string> =>
   lab.exec(hosts, host, ['sh', '-ec', script], { input });
+
+/** Whiteouts in the host's own mount namespace hide the program, and the package managers that could offer it. */
+const hideNatsServer = `mkdir /run/hidden; for name in nats-server apt-get dnf; do mknod /run/hidden/$name c 0 0; done
+  for path in /usr/sbin /usr/bin; do mount -t overlay -o lowerdir=/run/hidden:$path overlay $path; done`;
+
+async function restartAgent(host: string): Promise<void> {
+  await on(host, 'pid=$(cat /run/lab/agent.pid); kill -9 $pid; while [ -e /proc/$pid ]; do sleep 0.1; done');
+  await lab.waitForAgent(hosts, host);
+}
 
 async function client(line: string, code = 0): Promise<string> {
   const command = ['env', '-u', 'XDG_CONFIG_HOME', 'HOME=/run/home', 'sh', '-c', `tsctl ${line} 2>&1`];
@@ -33,7 +42,7 @@ describe('tsctl machine over SSH', { skip: skipUnless(findProgram('sshd'), 'sshd
     await lab.down(hosts);
     await lab.up(hosts, 'agent');
     const key = await on(lab.routerName, privateHome);
-    for (const host of ['h1', 'h2']) {
+    for (const host of ['h1', 'h2', 'h3']) {
       const hostKey = await on(host, `${privateHome}\n${startSshd}`, key);
       await on(lab.routerName, 'cat >>/run/home/.ssh/known_hosts', `${host} ${hostKey.trim()}\n`);
       await lab.waitForAgent(hosts, host);
@@ -76,7 +85,9 @@ describe('tsctl machine over SSH', { skip: skipUnless(findProgram('sshd'), 'sshd
     assert.doesNotMatch(await client('machine add --role manager root@h2'), /already|reachability/);
     assert.match(await client('machine ls'), /^h2 +Ready +manager .* root@h2/m);
     assert.equal(await client("machine ssh h2 'uname -n; exit 7'", 7), 'h2\n');
-    assert.match(await client('doctor'), /^h2 +reachability +ok/m);
+    const report = await client('doctor');
+    assert.match(report, /^h2 +reachability +ok/m);
+    assert.match(report, /^h2 +tables +ok +.*conntrack \d+ of \d+/m);
   });
 
   it('removes a machine with volumes only when told to, and keeps their data', async () => {
@@ -93,5 +104,42 @@ describe('tsctl machine over SSH', { skip: skipUnless(findProgram('sshd'), 'sshd
 
   it('keeps the last manager', async () => {
     assert.match(await client('machine rm --force h2', 1), /last working manager/);
+  });
+
+  const needsDocker = { skip: skipUnless(findProgram('docker'), 'the docker CLI is not installed') };
+  const refusal =
+    /h3 cannot be a manager without nats-server, so nothing was changed.*\n +curl .*\n +tar .*\n +sudo install /;
+
+  it('refuses a first or joining manager without nats-server, and changes nothing', async () => {
+    await on('h3', hideNatsServer);
+    await restartAgent('h3');
+    const nodes = await client('node ls -q');
+    const token = (await client('cluster token -q manager')).trim();
+    for (const line of ['machine init --name other root@h3', 'machine add --role manager root@h3'])
+      assert.match(await client(line, 1), refusal, line);
+    for (const line of ['init', `join --token ${token} h2:2377`])
+      assert.match(await on('h3', `! tsctl cluster ${line} 2>&1`), refusal, line);
+    assert.equal(await client('node ls -q'), nodes);
+    await on('h3', 'test ! -e /var/lib/tallship/agent/node.crt; test ! -e /var/lib/tallship/manager');
+  });
+
+  it('advises three managers once the cluster has three nodes', async () => {
+    assert.doesNotMatch(await client('machine add root@h1'), /only one manager/);
+    assert.match(
+      await client('machine add root@h3'),
+      /3 nodes but only one manager.*`tsctl node promote (h1 h3|h3 h1)`/s,
+    );
+  });
+
+  it('promotes a worker only when it has nats-server, also through the Docker API', needsDocker, async () => {
+    for (const line of ['tsctl node promote h3', 'docker -H unix:///run/tallship/agent.sock node promote h3']) {
+      const output = await on('h2', `! ${line} 2>&1`);
+      assert.match(output, refusal, line);
+      assert.match(output, /sudo systemctl restart tsagent/);
+    }
+    assert.match(await client('machine ls'), /^h3 +Ready +worker/m);
+    await on('h3', 'umount -l /usr/sbin /usr/bin');
+    await restartAgent('h3');
+    await eventually('h3 can be promoted', async () => (await client('node promote h3')) !== '');
   });
 });

@@ -55,6 +55,25 @@ test('every host answers on a published port and the service sees who asks', asy
   }
 });
 
+test('loopback-only ports answer only their own host: in a range, in host mode and on a standalone container', async (t) => {
+  const { image } = cluster;
+  const ports = ['127.0.0.1:8570-8571:79-80', { target: 80, published: 8572, mode: 'host', host_ip: '127.0.0.1' }];
+  await deploy(cluster, 'loopback', {
+    services: { web: { image, init: true, ports: [...ports, '8574:80'], deploy: on('h1') } },
+  });
+  await tsctl(cluster, ['run', '--detach', '--name', 'loopback', '--publish', '127.0.0.1:8573:80', image]);
+  t.after(() => tsctl(cluster, ['container', 'rm', '--force', 'loopback']));
+  const fromOutside = (port: number): Promise<string> => fetchOn(cluster, 'h2', `http://${mainAddress('h1')}:${port}/`);
+  await eventually('the public port answers', async () => (await fromOutside(8574)) !== '');
+  for (const port of [8571, 8572, 8573]) {
+    await eventually(
+      `port ${port} answers`,
+      async () => (await fetchOn(cluster, 'h1', `http://127.0.0.1:${port}/`)) !== '',
+    );
+    assert.equal(await fromOutside(port), '', `port ${port}`);
+  }
+});
+
 test('two stacks with the same service names do not see each other', async () => {
   const { image } = cluster;
   const stack = (name: string): object => ({ services: { client: { image }, server: { image, hostname: name } } });
