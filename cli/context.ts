@@ -1,3 +1,4 @@
+import { ContextStore } from './client/context-store.ts';
 import type { Control } from './client/control.ts';
 import type { Dialer, Engine } from './client/engine.ts';
 import type { Link } from './client/remote/link.ts';
@@ -5,6 +6,7 @@ import type { Remote } from './client/remote/remote.ts';
 import { hasManager, isDenied, lockReasonOf, settingsOf } from './client/settings.ts';
 import { actorOf, dockerHostWarning, resolveTarget, type Target, type TargetFlags } from './client/target.ts';
 import { note, type Io } from './io.ts';
+import type { Failover } from './machine/failover.ts';
 
 /** Commands that choose between the cluster and the host by `hasManager`. */
 const dualScopeCommands = /^(network|volume|inspect|events|system events)\b/;
@@ -29,6 +31,7 @@ export class Context {
   #command = '';
   #target: Target | undefined;
   #remote: Remote | undefined;
+  #failover: Failover | undefined;
   #remoteHasManager = true;
   #control: Promise<Control> | undefined;
 
@@ -39,9 +42,20 @@ export class Context {
   /** Called before the action of `command`, such as `volume ls`. */
   async prepare(command: string): Promise<void> {
     this.#command = command;
+    if (command === 'cluster init' && this.target.name !== undefined)
+      new ContextStore(this.io.env).forgetCluster(this.target.name);
     // Several endpoints stand for a cluster, even if none of them is a working manager.
     if (!dualScopeCommands.test(command) || this.target.endpoints.length !== 1) return;
-    this.#remoteHasManager = (await this.#hostLink()).hasManager;
+    const failover = await this.#openFailover();
+    // So does one endpoint with other known managers, but a locked host's own data stays accessible.
+    if (failover?.hasOtherManagers && !lockedHostCommands.test(command)) return;
+    this.#remoteHasManager = await this.#hostLink().then(
+      ({ hasManager: isManager }) => isManager,
+      (error: unknown) => {
+        if (anyHostCommands.test(command) || (failover?.routes.length ?? 1) === 1) throw error;
+        return true;
+      },
+    );
     if (this.#remoteHasManager || this.node !== undefined || lockedHostCommands.test(command)) return;
     const { Swarm } = await (await this.engine()).json<{ Swarm?: { LocalNodeState: string } }>('GET', '/info');
     this.#remoteHasManager = Swarm?.LocalNodeState === 'locked';
@@ -105,17 +119,30 @@ export class Context {
     if (!this.isRemote && (manager !== undefined || !isDenied(managerSocket))) return new Control(this.io, actor);
     const { openRelay } = await import('./client/remote/relay.ts');
     const remote = await this.#openRemote();
-    return new Control(this.io, actor, await openRelay(() => remote.dialManager()));
+    const relay = await openRelay(() => remote.dialManager());
+    const failover = await this.#openFailover();
+    return new Control(
+      this.io,
+      actor,
+      relay,
+      failover && { wantsNodes: failover.wantsNodes, onNodes: (nodes) => failover.learn(remote.clusterId, nodes) },
+    );
+  }
+
+  /** Only contexts learn, and not those of a socket, which may be forwarded to another cluster each time. */
+  async #openFailover(): Promise<Failover | undefined> {
+    const { name, endpoints } = this.target;
+    if (name === undefined || !this.isRemote || endpoints.some(({ kind }) => kind === 'unix')) return undefined;
+    const { Failover } = await import('./machine/failover.ts');
+    return (this.#failover ??= new Failover(this.io, name, this.target));
   }
 
   async #openRemote(): Promise<Remote> {
     const { Remote } = await import('./client/remote/remote.ts');
     // Members of the socket group reach the local manager through the agent.
     const local: Target = { ...this.target, endpoints: [{ kind: 'unix', path: settingsOf(this.io).agentSocket }] };
-    const { withMachines } = await import('./machine/failover.ts');
-    const isSshContext = this.target.name !== undefined && this.target.endpoints[0]?.kind === 'ssh';
-    const remote = isSshContext ? withMachines(this.io, this.target) : this.target;
-    this.#remote ??= new Remote(this.isRemote ? remote : local, this.io);
+    const failover = await this.#openFailover();
+    this.#remote ??= new Remote(this.isRemote ? this.target : local, this.io, failover);
     return this.#remote;
   }
 

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Io } from '../io.ts';
 import { parseEndpoint } from './endpoint.ts';
+import { readKnownCluster, type KnownCluster } from './known-cluster.ts';
 
 export interface SavedContext {
   readonly name: string;
@@ -74,6 +75,22 @@ export class ContextStore {
     if (!this.has(name)) throw notFound(name);
     if (this.current() === name) this.use(defaultContext);
     rmSync(this.#path(fileOf(name)));
+    this.forgetCluster(name);
+  }
+
+  /** Kept apart from the context, so that a command that learns cannot undo a concurrent `context update`. */
+  knownCluster(name: string): KnownCluster | undefined {
+    return readKnownCluster(this.#path(fileOf(name, 'clusters')));
+  }
+
+  saveKnownCluster(name: string, known: KnownCluster): void {
+    this.#write(fileOf(name, 'clusters'), JSON.stringify(known));
+  }
+
+  /** Lets the context accept whichever cluster it reaches next. */
+  forgetCluster(name: string): void {
+    const file = fileOf(name, 'clusters');
+    if (this.#exists(file)) rmSync(this.#path(file), { force: true });
   }
 
   current(): string {
@@ -104,8 +121,8 @@ export class ContextStore {
   }
 }
 
-function fileOf(name: string): string {
-  if (/^[a-z\d][\w.+-]{0,127}$/i.test(name)) return join('contexts', `${name}.json`);
+function fileOf(name: string, directory = 'contexts'): string {
+  if (/^[a-z\d][\w.+-]{0,127}$/i.test(name)) return join(directory, `${name}.json`);
   throw new AppError(
     'invalid',
     `invalid context name ${JSON.stringify(name)}: use up to 128 letters, digits and _.+-, starting with a letter or digit`,

@@ -3,7 +3,13 @@ import { join } from 'node:path';
 import { newFeatures, upgradeRefusal } from '../../proto/model/feature-gate.ts';
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { ListRequestInput } from '../../proto/gen/tallship/v1/ListRequest.ts';
-import { fieldOfKind, type KnownKind, type ObjectOfKind, type StoredObject } from '../../proto/model/index.ts';
+import {
+  fieldOfKind,
+  type KnownKind,
+  type Node,
+  type ObjectOfKind,
+  type StoredObject,
+} from '../../proto/model/index.ts';
 import { AppError, connect, type Client, type ConnectOptions, type Credentials } from '../../proto/rpc/index.ts';
 import { listAll } from '../../proto/rpc/list.ts';
 import { note, type Io } from '../io.ts';
@@ -14,17 +20,30 @@ import { hasManager, lockReasonOf, settingsOf, type Settings } from './settings.
 /** A manager that knows no leader for longer than an election takes may be cut off from the others. */
 const leaderlessMsMax = 3000;
 
+const nodeListTimeoutMs = 2000;
+
+/** Receives the list of all nodes whenever a command has read it or has changed a node. */
+export interface NodeObserver {
+  /** Asks for the list even if the command has no use for it. */
+  readonly wantsNodes: boolean;
+  onNodes(nodes: readonly Node[]): void;
+}
+
 /** The cluster as commands see it: typed objects, and calls that outlive a change of leader. */
 export class Control {
   readonly api: Client<'Control'>;
   readonly #io: Io;
   readonly #relay: Relay | undefined;
   readonly #destination: ConnectOptions;
+  readonly #observer: NodeObserver | undefined;
+  #isNodeListDue: boolean;
   #telemetry: Client<'Telemetry'> | undefined;
   #leaderlessSinceMs: number | undefined;
 
   /** Without a relay, connects to the local manager or to TALLSHIP_MANAGER. */
-  constructor(io: Io, actor: string, relay?: Relay) {
+  constructor(io: Io, actor: string, relay?: Relay, observer?: NodeObserver) {
+    this.#observer = observer;
+    this.#isNodeListDue = observer?.wantsNodes === true;
     this.#relay = relay;
     this.#io = io;
     this.#destination = relay === undefined ? destinationOf(settingsOf(io)) : { address: relay.address };
@@ -55,7 +74,10 @@ export class Control {
   }
 
   async list<K extends KnownKind>(kind: K, narrow: Omit<ListRequestInput, 'kind'> = {}): Promise<ObjectOfKind[K][]> {
+    const isAllNodes = kind === 'NODE' && Object.keys(narrow).length === 0;
+    if (isAllNodes) this.#isNodeListDue = false;
     const objects = await this.call((api, options) => listAll((page) => api.list(page, options), { ...narrow, kind }));
+    if (isAllNodes) this.#observer?.onNodes(objects.flatMap(({ node }) => node ?? []));
     return objects.map((stored) => objectOfKind(kind, stored));
   }
 
@@ -77,6 +99,7 @@ export class Control {
       if (changes.length === 0) return [];
       await this.#requireUpgraded(changes);
       const { objects } = await this.api.change({ changes }, { signal: this.signal });
+      this.#isNodeListDue ||= changes.some(({ object }) => object?.node !== undefined);
       return objects;
     });
   }
@@ -101,10 +124,29 @@ export class Control {
     if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
   }
 
+  /** Never throws: the next command tries again. */
+  async #reportNodes(): Promise<void> {
+    if (!this.#isNodeListDue || this.#observer === undefined) return;
+    this.#isNodeListDue = false;
+    const options = { signal: this.signal, timeoutMs: nodeListTimeoutMs };
+    const objects = await listAll((page) => this.api.list(page, options), { kind: 'NODE' }).catch(() => undefined);
+    if (objects !== undefined) this.#observer.onNodes(objects.flatMap(({ node }) => node ?? []));
+  }
+
   async #withRetries<T>(call: (attempt: number) => Promise<T>): Promise<T> {
     const onWait = (reason: string): void => note(this.#io, `waiting for a manager: ${reason}`);
     try {
-      return await withRetries(call, { signal: this.signal, onWait, onRetry: (error) => this.reportFailure(error) });
+      // Sent together with the call, so that it adds no round trip.
+      const reported = this.#reportNodes();
+      const result = await withRetries(call, {
+        signal: this.signal,
+        onWait,
+        onRetry: (error) => this.reportFailure(error),
+      });
+      await reported;
+      // The call may have changed a node.
+      await this.#reportNodes();
+      return result;
     } catch (error) {
       // Said only now: an election looks the same for a moment.
       if (error instanceof AppError && error.message.includes('no leader')) note(this.#io, lostMajority);

@@ -74,6 +74,7 @@ function saveCommand({ io }: Context, action: 'create' | 'update'): Command {
         description: flags.description ?? before?.description,
         credential: credential && encodeCredential(credential),
       });
+      if (urls.length > 0 || flags.credential !== undefined) store.forgetCluster(name);
       print(io, name);
     });
 }

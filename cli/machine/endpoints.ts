@@ -8,13 +8,9 @@ export function sshContextOf({ io, target: { name, endpoints } }: Context): Save
   return name !== undefined && endpoints[0]?.kind === 'ssh' ? new ContextStore(io.env).get(name) : undefined;
 }
 
-/** The context with one more manager to fail over to. */
+/** The context with one more manager. Its own SSH options are those of the first one; each machine's are in its saved login. */
 export function withManager(saved: SavedContext, login: Login): SavedContext {
-  const { sshOptions = [] } = saved;
-  const hasOptions = login.sshOptions.every((word) => sshOptions.includes(word));
-  return {
-    ...saved,
-    endpoints: [...new Set([...saved.endpoints, formatEndpoint(login.endpoint)])],
-    sshOptions: hasOptions ? sshOptions : [...sshOptions, ...login.sshOptions],
-  };
+  const url = formatEndpoint(login.endpoint);
+  const endpoints = [...new Set([...saved.endpoints, url])];
+  return { ...saved, endpoints, sshOptions: endpoints[0] === url ? login.sshOptions : saved.sshOptions };
 }

@@ -1,19 +1,181 @@
-import { formatEndpoint } from '../client/endpoint.ts';
+import { isIP } from 'node:net';
+import { isDeepStrictEqual } from 'node:util';
+import type { Node } from '../../proto/model/index.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import { ContextStore } from '../client/context-store.ts';
+import { formatEndpoint, parseEndpoint, type Endpoint } from '../client/endpoint.ts';
+import type { KnownCluster, KnownManager } from '../client/known-cluster.ts';
+import type { Route, Routing } from '../client/remote/remote.ts';
 import type { Target } from '../client/target.ts';
-import type { Io } from '../io.ts';
-import { LoginStore } from './logins.ts';
+import { note, type Io } from '../io.ts';
+import { LoginStore, type SavedLogin } from './logins.ts';
 
-/** Appends the context's other machines to its endpoints, because any of them may have been promoted since it was added. */
-export function withMachines(io: Io, target: Target): Target {
-  const urls = new Set(target.endpoints.map(formatEndpoint));
-  const logins = new LoginStore(io).inContext(target.name);
-  const others = logins.filter(({ endpoint }) => !urls.has(formatEndpoint(endpoint)));
-  // None of the machines is an endpoint: the context's name now stands for another cluster.
-  if (others.length === logins.length) return target;
-  const options = [target.sshOptions ?? [], ...others.map(({ sshOptions }) => sshOptions)];
-  return {
-    ...target,
-    endpoints: [...target.endpoints, ...others.map(({ endpoint }) => endpoint)],
-    sshOptions: [...new Map(options.map((words) => [words.join(' '), words])).values()].flat(),
-  };
+/** Each one that does not answer costs a connection timeout. */
+const workersTriedMax = 5;
+/** Up to this size, every cluster command lists the nodes alongside its own first call. */
+const smallClusterNodesMax = 100;
+const largeClusterRefreshMs = 60_000;
+
+/** The hosts through which a context reaches its cluster: its own endpoints, and the managers that it has learned of. */
+export class Failover implements Routing {
+  readonly routes: readonly Route[];
+  readonly #io: Io;
+  readonly #name: string;
+  readonly #endpoints: readonly Endpoint[];
+  readonly #store: ContextStore;
+  readonly #logins: readonly SavedLogin[];
+  #known: KnownCluster | undefined;
+
+  constructor(io: Io, name: string, { endpoints, sshOptions = [] }: Target) {
+    this.#io = io;
+    this.#name = name;
+    this.#endpoints = endpoints;
+    this.#store = new ContextStore(io.env);
+    this.#known = this.#store.knownCluster(name);
+    this.#logins = endpoints[0]?.kind === 'ssh' ? readLogins(io, name) : [];
+    const own = endpoints.map((endpoint) => ({
+      endpoint,
+      sshOptions: this.#loginAt(endpoint)?.sshOptions ?? sshOptions,
+    }));
+    const isFormer = ({ endpoint }: Route): boolean =>
+      this.#known?.formerManagers.includes(formatEndpoint(endpoint)) === true;
+    const learned = this.#learnedRoutes(own).filter(({ endpoint }) => !endpoints.some((one) => isSame(one, endpoint)));
+    this.routes = [...own.filter((route) => !isFormer(route)), ...learned, ...own.filter(isFormer)];
+  }
+
+  /** Whether the cluster is known to have a manager other than the first endpoint. */
+  get hasOtherManagers(): boolean {
+    const [first] = this.#endpoints;
+    return first !== undefined && this.#known?.managers.some((manager) => !this.#leadsTo(first, manager)) === true;
+  }
+
+  get wantsNodes(): boolean {
+    const known = this.#known;
+    if (known === undefined || known.nodeIds.length <= smallClusterNodesMax) return true;
+    return Math.abs(Date.now() - known.listedAtMs) > largeClusterRefreshMs;
+  }
+
+  admit(endpoint: Endpoint, clusterId: string): void {
+    const known = this.#known;
+    if (known === undefined || known.id === '' || known.id === clusterId) return;
+    const isOwn = this.#endpoints.includes(endpoint);
+    // A host in no cluster runs no cluster command, and the user needs it for `cluster unlock` or `cluster join`.
+    if (clusterId === '' && isOwn) return;
+    if (clusterId === '') throw new AppError('failedPrecondition', 'this host is locked, or has left the cluster');
+    const context = `context "${this.#name}"`;
+    if (isOwn && known.nodeIds.length === 1) {
+      note(this.#io, `warning: the only host of ${context} is now in another cluster, which this command uses`);
+      this.#known = undefined;
+      return this.#write(() => this.#store.forgetCluster(this.#name));
+    }
+    throw new AppError(
+      'failedPrecondition',
+      `this host is now in another cluster; to use that one in ${context}, run \`tsctl context update ${this.#name} ${formatEndpoint(endpoint)}\``,
+    );
+  }
+
+  /** Records the managers among all nodes of a cluster, and forgets the logins of removed nodes. */
+  learn(id: string, nodes: readonly Node[]): void {
+    const before = this.#known?.id === id ? this.#known : undefined;
+    const nodeIds = nodes.map((node) => node.id).toSorted();
+    const managers = nodes
+      .filter(({ spec }) => spec.role === 'MANAGER')
+      .map(({ id: nodeId, description: { hostname }, status: { address }, manager }) => {
+        const apiAddress = manager?.address || (isIP(address) === 6 ? `[${address}]` : address);
+        return { nodeId, hostname, address, apiAddress };
+      })
+      .toSorted((a, b) => a.hostname.localeCompare(b.hostname));
+    // An SSH host that could not name its cluster must not erase the ID that guards the others.
+    if (managers.length === 0 || (id === '' && this.#endpoints[0]?.kind === 'ssh')) return;
+    const isAmong = (endpoint: Endpoint, list: readonly KnownManager[] = []): boolean =>
+      list.some((manager) => this.#leadsTo(endpoint, manager));
+    const formerManagers = this.#endpoints
+      .filter((one) => isAmong(one, before?.managers) || before?.formerManagers.includes(formatEndpoint(one)))
+      .filter((one) => !isAmong(one, managers))
+      .map(formatEndpoint);
+    const known = { id, nodeIds, managers, formerManagers, listedAtMs: Date.now() };
+    const isUnchanged = isDeepStrictEqual(before, { ...known, listedAtMs: before?.listedAtMs });
+    if (isUnchanged && nodes.length <= smallClusterNodesMax) return;
+    this.#known = known;
+    this.#write(() => {
+      this.#store.saveKnownCluster(this.#name, known);
+      // Only nodes that were listed before: another command may be adding a machine right now.
+      const removed = before?.nodeIds.filter((nodeId) => !nodeIds.includes(nodeId)) ?? [];
+      for (const nodeId of removed) new LoginStore(this.#io).remove(nodeId);
+    });
+  }
+
+  /** The known managers, and then a few workers, which may have been promoted since the last command. */
+  #learnedRoutes(own: readonly Route[]): Route[] {
+    if (this.#known === undefined) return [];
+    const { managers, nodeIds } = this.#known;
+    const others = managers.filter((manager) => !own.some(({ endpoint }) => this.#leadsTo(endpoint, manager)));
+    const workers = this.#logins.filter(
+      ({ nodeId }) => nodeIds.includes(nodeId) && !managers.some((manager) => manager.nodeId === nodeId),
+    );
+    return [...others.flatMap((manager) => this.#routesTo(manager, own)), ...workers.slice(0, workersTriedMax)];
+  }
+
+  /** Without a saved login, a manager is assumed to be reached like the context's first endpoint. */
+  #routesTo(manager: KnownManager, [first]: readonly Route[]): Route[] {
+    const login = this.#logins.find(({ nodeId }) => nodeId === manager.nodeId);
+    if (login !== undefined) return [login];
+    if (first?.endpoint.kind !== 'ssh') return routeAt(`tcp://${manager.apiAddress}`, []);
+    const { endpoint, sshOptions } = first;
+    const [label = '', ...domain] = endpoint.host.split('.');
+    // A user who reaches one host by its name may have no route to the cluster's own addresses.
+    const isNamed =
+      this.#loginAt(endpoint)?.hostname === label ||
+      this.#known?.formerManagers.includes(formatEndpoint(endpoint)) === true ||
+      this.#known?.managers.some(({ hostname }) => hostname.split('.')[0] === label) === true;
+    const name = [manager.hostname, ...(manager.hostname.includes('.') ? [] : domain)].join('.');
+    const hosts = isNamed && isIP(endpoint.host) === 0 ? [name, manager.address] : [manager.address];
+    return hosts.flatMap((host) =>
+      // Nodes choose their own names, and ssh substitutes them into ProxyCommand.
+      /^[\w.:-]+$/.test(host) ? routeAt(formatEndpoint({ ...endpoint, host }), sshOptions) : [],
+    );
+  }
+
+  #leadsTo(endpoint: Endpoint, { nodeId, hostname, address }: KnownManager): boolean {
+    const login = this.#loginAt(endpoint);
+    if (login !== undefined) return login.nodeId === nodeId;
+    if (endpoint.kind === 'unix') return false;
+    return endpoint.host === address || endpoint.host === hostname || endpoint.host.startsWith(`${hostname}.`);
+  }
+
+  #loginAt(endpoint: Endpoint): SavedLogin | undefined {
+    return this.#logins.find((login) => isSame(login.endpoint, endpoint));
+  }
+
+  /** A read-only configuration directory, as in a CI job, must not fail the command. */
+  #write(write: () => void): void {
+    try {
+      write();
+    } catch (error) {
+      const { message } = toAppError(error);
+      if (this.#io.env['TALLSHIP_DEBUG'] !== undefined) note(this.#io, `cannot save the list of managers: ${message}`);
+    }
+  }
+}
+
+function readLogins(io: Io, context: string): SavedLogin[] {
+  try {
+    return new LoginStore(io).inContext(context);
+  } catch (error) {
+    note(io, `warning: ${toAppError(error).message}`);
+    return [];
+  }
+}
+
+function isSame(a: Endpoint, b: Endpoint): boolean {
+  return formatEndpoint(a) === formatEndpoint(b);
+}
+
+/** None if the URL is invalid, as for a node that has not reported its address yet. */
+function routeAt(url: string, sshOptions: readonly string[]): Route[] {
+  try {
+    return [{ endpoint: parseEndpoint(url), sshOptions }];
+  } catch {
+    return [];
+  }
 }

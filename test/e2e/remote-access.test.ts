@@ -93,11 +93,16 @@ describe('an ordinary user on a machine that is not a node', needs('sshd'), () =
     await fails(`${admin} credential revoke viewer; ${viewer} node ls`, /revoked/);
   });
 
-  test('cluster commands fail over to the next manager, and host commands do not', async () => {
+  test('cluster commands fail over to the next manager or a learned one, and host commands do not', async () => {
+    await succeeds(`
+      tsctl context create over-ssh ssh://alice@h1; tsctl -c over-ssh service ls
+      tsctl context create --credential ci over-tcp tcp://h1; tsctl -c over-tcp service ls`);
     await powerOff(cluster.lab, 'h1');
     const [scale] = await Promise.all([
       asUser(cluster, 'tsctl service scale --detach far_app=2'),
       succeeds('TALLSHIP_CREDENTIAL=$(cat ci) tsctl -H tcp://h1,tcp://h3 service ls'),
+      succeeds('tsctl -c over-ssh service ls'),
+      succeeds('tsctl -c over-tcp service ls'),
       fails('tsctl volume prune -f', /does not fail over/),
     ]);
     assert.equal(scale.code, 0, scale.stderr);

@@ -34,7 +34,7 @@ it("says in Docker's words that too few managers answer", async (t) => {
     Get,
   };
   const server = await serve({ address: `unix:${managerSocket}`, services: { Control }, onError: () => undefined });
-  const member = { nodeId: 'a', role: 'manager', advertiseAddress: '10.0.0.1', managers: [] } as const;
+  const member = { nodeId: 'a', clusterId: 'c', role: 'manager', advertiseAddress: '10.0.0.1', managers: [] } as const;
   const cluster = new Cluster({ member: () => member, managerSocket });
   t.after(async () => {
     cluster.close();

@@ -10,6 +10,7 @@ import { currentActor } from '../actor.ts';
 /** This host's place in a cluster. */
 export interface SwarmMember {
   readonly nodeId: string;
+  readonly clusterId: string;
   readonly role: 'worker' | 'manager' | 'operator';
   readonly advertiseAddress: string;
   /** `host:port` of all managers known so far. */

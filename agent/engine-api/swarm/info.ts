@@ -13,6 +13,12 @@ export function infoRoutes(cluster: Cluster, context: ApiContext): Route<Handler
     { method: 'GET', pattern: '/_ping', handler: (exchange) => ping(exchange, stateOf(cluster)) },
     { method: 'HEAD', pattern: '/_ping', handler: (exchange) => ping(exchange, stateOf(cluster)) },
     {
+      // Unlike `/info`, this needs no leader, and workers answer it too.
+      method: 'GET',
+      pattern: '/tallship/cluster',
+      handler: (exchange) => exchange.send(200, { ID: cluster.member?.clusterId ?? '' }),
+    },
+    {
       method: 'GET',
       pattern: '/info',
       handler: async (exchange) => {

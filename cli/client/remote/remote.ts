@@ -3,25 +3,52 @@ import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { note, type Io } from '../../io.ts';
 import { formatEndpoint, type Endpoint } from '../endpoint.ts';
 import { saveRotatedRoot, type Target } from '../target.ts';
+import { clusterIdOf } from './host-cluster.ts';
 import type { Link } from './link.ts';
 import { openSocketLink } from './socket-link.ts';
 import { openSshLink } from './ssh-link.ts';
 import { openTlsLink } from './tls-link.ts';
 
+export interface Route {
+  readonly endpoint: Endpoint;
+  readonly sshOptions: readonly string[];
+}
+
+/** What a context adds to its target's endpoints. */
+export interface Routing {
+  /** In the order in which cluster commands try them. Includes the target's endpoints. */
+  readonly routes: readonly Route[];
+  /** Throws if commands must not use an SSH host that is in this cluster, or in none if the ID is empty. */
+  admit(endpoint: Endpoint, clusterId: string): void;
+}
+
 /** The links to a target's endpoints, opened on demand, and the choice between them. */
 export class Remote {
   readonly #target: Target;
   readonly #io: Io;
+  readonly #routing: Routing | undefined;
+  readonly #endpoints: readonly Endpoint[];
+  readonly #clusterIds = new Map<Endpoint, string>();
   readonly #closing = new AbortController();
   readonly #links = new Map<Endpoint, Promise<Link>>();
   /** Position of the endpoint that answered last. */
   #position = 0;
   #hasDialedManager = false;
   #host: Promise<Endpoint> | undefined;
+  /** Why the first endpoint has just failed; the next failover does not wait for it again. */
+  #primaryFailure: AppError | undefined;
 
-  constructor(target: Target, io: Io) {
+  constructor(target: Target, io: Io, routing?: Routing) {
     this.#target = target;
     this.#io = io;
+    this.#routing = routing;
+    this.#endpoints = routing?.routes.map(({ endpoint }) => endpoint) ?? target.endpoints;
+  }
+
+  /** The cluster of the context's SSH host that answered last; otherwise empty. */
+  get clusterId(): string {
+    const endpoint = this.#endpoints[this.#position];
+    return (endpoint && this.#clusterIds.get(endpoint)) ?? '';
   }
 
   /** Connects to a manager. A second call means that the first one failed, so it starts with the next endpoint. */
@@ -39,9 +66,10 @@ export class Remote {
 
   /** The link to the first endpoint. `volume prune` must not act on another host because this one is down. */
   async primaryHost(): Promise<Link> {
-    const [primary, ...others] = this.#target.endpoints;
-    if (primary === undefined || others.length === 0) return this.anyHost();
+    const [primary] = this.#target.endpoints;
+    if (primary === undefined || this.#endpoints.length === 1) return this.anyHost();
     return this.#link(primary).catch((error: unknown) => {
+      this.#primaryFailure = toAppError(error);
       const { code, message } = endpointError(primary, error);
       const hint = 'This command acts on one host and does not fail over; select another with --node or -H.';
       throw new AppError(code, `${message}\n${hint}`, error);
@@ -58,22 +86,25 @@ export class Remote {
     try {
       return await this.#firstWorking(this.#position, async (endpoint) => {
         if ((await this.#link(endpoint)).hasManager) return endpoint;
-        fallback ??= endpoint;
+        if (this.#target.endpoints.includes(endpoint)) fallback ??= endpoint;
         throw new AppError('failedPrecondition', 'this host is not a manager, or is locked');
       });
     } catch (error) {
       if (fallback === undefined || this.#io.signal.aborted) throw error;
-      if (this.#target.endpoints.length > 1)
+      if (this.#endpoints.length > 1)
         note(this.#io, `warning: no endpoint is a working manager; using ${formatEndpoint(fallback)}`);
       return fallback;
     }
   }
 
   async #firstWorking<T>(start: number, attempt: (endpoint: Endpoint) => Promise<T>): Promise<T> {
-    const { endpoints } = this.#target;
+    const endpoints = this.#endpoints;
     const failures: AppError[] = [];
+    const known = this.#primaryFailure;
+    this.#primaryFailure = undefined;
     for (const endpoint of [...endpoints.slice(start), ...endpoints.slice(0, start)]) {
       try {
+        if (known !== undefined && endpoint === this.#target.endpoints[0]) throw known;
         const result = await attempt(endpoint);
         this.#position = endpoints.indexOf(endpoint);
         for (const { message } of failures) note(this.#io, `warning: ${message}; using ${formatEndpoint(endpoint)}`);
@@ -107,11 +138,21 @@ export class Remote {
     const link = await this.#connect(endpoint, AbortSignal.any([this.#io.signal, signal]));
     if (signal.aborted) link.close();
     else signal.addEventListener('abort', () => link.close());
-    return link;
+    if (this.#routing === undefined || typeof link.agent !== 'function') return link;
+    try {
+      const clusterId = await clusterIdOf(link.agent, this.#io.signal);
+      this.#routing.admit(endpoint, clusterId);
+      this.#clusterIds.set(endpoint, clusterId);
+      return link;
+    } catch (error) {
+      link.close();
+      throw error;
+    }
   }
 
   #connect(endpoint: Endpoint, signal: AbortSignal): Promise<Link> {
-    const { credential, sshOptions = [] } = this.#target;
+    const { credential } = this.#target;
+    const { sshOptions = [] } = this.#routing?.routes.find((route) => route.endpoint === endpoint) ?? this.#target;
     if (endpoint.kind === 'unix') return openSocketLink(endpoint.path, signal);
     if (endpoint.kind === 'ssh') return openSshLink(endpoint, sshOptions, { env: this.#io.env, signal });
     if (credential === undefined) throw new AppError('invalid', 'a credential is required');

@@ -81,6 +81,7 @@ async function initialize(
     // With autolock, the unlock key follows.
     const [nodeId = ''] = output.split('\n');
     contexts.save(saved);
+    contexts.forgetCluster(name);
     new LoginStore(io).save({ ...login, nodeId, hostname: facts.hostname, context: name });
     report('connecting');
     using created = reopen(context, { context: name });
