@@ -77,3 +77,16 @@ test('--with-registry-auth sends the login of each registry, if there is one', a
   assert.equal(loginOf('token')['identitytoken'], 'refresh');
   assert.deepEqual(loginOf('open'), {});
 });
+
+test('a missing credential helper does not stop a deployment, but fails a login', async () => {
+  writeFileSync(join(manager.folder, 'config.json'), JSON.stringify({ credsStore: 'absent' }));
+  writeFileSync(join(manager.folder, 'compose.yaml'), 'services: { a: { image: "web:1" }, b: { image: "web:2" } }');
+  const env = { ...manager.env, TALLSHIP_AGENT_SOCKET: engine.socket, DOCKER_CONFIG: manager.folder };
+  const { code, err } = await runTsctl('stack deploy --detach -c compose.yaml shop', { env, cwd: manager.folder });
+  assert.equal(code, 0, err);
+  assert.equal(err.match(/warning: the credential helper docker-credential-absent cannot be run/g)?.length, 1, err);
+  assert.deepEqual([loginOf('shop_a'), loginOf('shop_b')], [{}, {}]);
+  const login = await runTsctl('login -u me --password-stdin registry.example.com', { env, stdin: 'secret' });
+  assert.match(login.err, /tsctl: the credential helper docker-credential-absent cannot be run/);
+  assert.equal(login.code, 1);
+});
