@@ -11,7 +11,13 @@ export interface Io {
   readonly takeSignals: (handler: (signal: NodeJS.Signals) => void) => () => void;
 }
 
+/** JSON and YAML keep their values: they have control characters only in quoted strings, where the escapes mean the same. */
 export function print(io: Io, line: string): void {
+  printVerbatim(io, printable(line));
+}
+
+/** For text whose data is escaped already, and whose other control characters are meant: colours, or a template's own text. */
+export function printVerbatim(io: Io, line: string): void {
   io.stdout.write(`${line}\n`);
 }
 

@@ -41,8 +41,8 @@ async function printEvent(
   if (output === 'json' || format === 'json') {
     print(io, JSON.stringify(event, withoutBytes));
   } else if (format !== undefined) {
-    const { renderTemplate } = await import('../output/format.ts');
-    print(io, renderTemplate(format, event));
+    const { printTemplate } = await import('../output/format.ts');
+    printTemplate(io, format, event);
   } else {
     print(io, line);
   }

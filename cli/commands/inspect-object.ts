@@ -38,8 +38,11 @@ export function inspectObjectCommand<Stored>(context: Context, inspector: Object
     } else if (format === undefined || format === 'json') {
       await printInspected(context, objects, flags);
     } else {
-      const { renderEitherForm } = await import('../output/format.ts');
-      for (const line of await renderEitherForm(format, objects, loadDocker)) print(io, line);
+      const { printEitherForm } = await import('../output/format.ts');
+      const { storedSchema } = await import('../output/stored-schema.ts');
+      // Each kind's command is named after it.
+      const schema = storedSchema(command.parent?.name() ?? '');
+      await printEitherForm(io, format, { stored: objects, schema, loadDocker });
     }
   });
 }

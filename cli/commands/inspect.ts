@@ -38,8 +38,8 @@ export function withInspectFlags(command: Command, outputs: readonly string[] = 
 
 export async function printInspected(context: Context, things: readonly unknown[], flags: InspectFlags): Promise<void> {
   if (flags.format !== undefined && flags.format !== 'json') {
-    const { renderTemplate } = await import('../output/format.ts');
-    for (const thing of things) print(context.io, renderTemplate(flags.format, thing));
+    const { printTemplate } = await import('../output/format.ts');
+    for (const thing of things) printTemplate(context.io, flags.format, thing);
   } else if (flags.output === 'yaml') {
     print(context.io, await yamlOf(things));
   } else {

@@ -1,37 +1,59 @@
-import { fieldName, fieldsOf, renderTable, type RowFields } from './table.ts';
+import { alignColumns, fieldName, fieldsOf, printableCell, type RowFields } from './table.ts';
 import { evaluate } from '../../proto/template/evaluate.ts';
 import { parseTemplate } from '../../proto/template/parse.ts';
 import { unescape } from '../../proto/template/tokens.ts';
 import { isRecord, keyOf, MissingFieldError } from '../../proto/template/fields.ts';
+import { isTerminal, printable, printVerbatim, type Io } from '../io.ts';
 import { withOmittedFields } from './omitted-fields.ts';
+import type { Schema } from './stored-schema.ts';
+
+type Escape = (text: string) => string;
+
+/** A script that reads a value through a template gets it unchanged. */
+function escapeFor({ stdout }: Io): Escape | undefined {
+  return isTerminal(stdout) ? printable : undefined;
+}
+
+export function printTemplate(io: Io, template: string, value: unknown): void {
+  printVerbatim(io, renderTemplate(template, value, escapeFor(io)));
+}
 
 /** One value through a template of `--format`. */
-export function renderTemplate(template: string, value: unknown): string {
-  return evaluate(parseTemplate(unescapeOutside(template)), withOmittedFields(value));
+export function renderTemplate(template: string, value: unknown, escape?: Escape): string {
+  return evaluate(parseTemplate(unescapeOutside(template)), withOmittedFields(value), { escape });
+}
+
+interface BothForms {
+  readonly stored: readonly unknown[];
+  readonly schema: Schema | undefined;
+  readonly loadDocker: () => Promise<readonly unknown[]>;
 }
 
 /**
- * Renders cluster objects, whose fields have two sets of names. The stored form answers when it has every field that the template reads;
+ * Prints cluster objects, whose fields have two sets of names. The stored form answers when it has every field that the template reads;
  * otherwise Docker's form does, and a template that mixes both sets sees the two merged.
  */
-export async function renderEitherForm(
+export async function printEitherForm(
+  io: Io,
   template: string,
-  stored: readonly unknown[],
-  loadDocker: () => Promise<readonly unknown[]>,
-): Promise<string[]> {
+  { stored, schema, loadDocker }: BothForms,
+): Promise<void> {
+  const escape = escapeFor(io);
   const parts = parseTemplate(unescapeOutside(template));
-  const attempt = (values: readonly unknown[], root: string): string[] | undefined => {
+  const attempt = (values: readonly unknown[], root: string, known?: Schema): string[] | undefined => {
     try {
-      return values.map((value) => evaluate(parts, withOmittedFields(value, root), { strict: true }));
+      return values.map((value) => evaluate(parts, withOmittedFields(value, root, known), { strict: true, escape }));
     } catch (error) {
       if (error instanceof MissingFieldError) return undefined;
       throw error;
     }
   };
-  const lines = attempt(stored, 'stored');
-  if (lines !== undefined) return lines;
-  const docker = await loadDocker();
-  return attempt(docker, '') ?? stored.map((value, index) => renderTemplate(template, merge(docker[index], value)));
+  const withDocker = (docker: readonly unknown[]): string[] =>
+    attempt(docker, '') ??
+    stored.map((value, index) =>
+      evaluate(parts, withOmittedFields(merge(docker[index], value), '', schema), { escape }),
+    );
+  for (const line of attempt(stored, 'stored', schema) ?? withDocker(await loadDocker())) printVerbatim(io, line);
 }
 
 function merge(docker: unknown, stored: unknown): unknown {
@@ -58,7 +80,7 @@ export function renderRows<Row>(
   template: string,
   listing: RowFields<Row>,
   rows: readonly Row[],
-  full: boolean,
+  { full, isTerminal: isShown }: { readonly full: boolean; readonly isTerminal: boolean },
 ): string[] {
   const isTable = tablePrefix.test(template);
   const parts = parseTemplate(unescapeOutside(template.replace(tablePrefix, '')));
@@ -66,6 +88,7 @@ export function renderRows<Row>(
   const render = (values: object, label: (key: string) => string): string =>
     evaluate(parts, labels === undefined ? values : Object.defineProperty(values, 'Label', { value: label }), {
       strict: true,
+      escape: isShown && !isTable ? printable : undefined,
     });
   const titles = Object.fromEntries([
     ...Object.keys(fields).map((name) => [name, name.replace(/([a-z])([A-Z])/g, '$1 $2').toUpperCase()] as const),
@@ -73,9 +96,17 @@ export function renderRows<Row>(
   ]);
   // Always rendered, so that an unknown field is an error even when the list is empty.
   const header = render(titles, (key) => String(key).toUpperCase());
-  const lines = rows.map((row) => render(fieldsOf(listing, row, full), (key) => labels?.(row)[key] ?? ''));
+  // A table's values are escaped beforehand, because an action such as `printf` may produce the tabs between columns.
+  const cell = (text: string): string => (isTable ? printableCell(text) : text);
+  const lines = rows.map((row) => {
+    const values = Object.entries(fieldsOf(listing, row, full)).map(([name, value]) => [
+      name,
+      typeof value === 'string' ? cell(value) : value,
+    ]);
+    return render(Object.fromEntries(values), (key) => cell(labels?.(row)[key] ?? ''));
+  });
   if (!isTable) return lines;
-  return renderTable(
+  return alignColumns(
     header.split('\t'),
     lines.map((line) => line.split('\t')),
   );

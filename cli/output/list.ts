@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import { columnsOf, print, printable, type Io } from '../io.ts';
+import { columnsOf, printable, printVerbatim, type Io } from '../io.ts';
 import { withoutBytes } from '../../proto/template/bytes.ts';
 import { fieldsOf, fittingColumns, renderTable, type RowFields } from './table.ts';
 
@@ -35,10 +35,10 @@ export async function printList<Row>(
   rows: readonly Row[],
   flags: ListFlags,
 ): Promise<void> {
-  for (const line of await listLines(listing, rows, flags, columnsOf(io.stdout))) print(io, line);
+  for (const line of await listLines(listing, rows, flags, columnsOf(io.stdout))) printVerbatim(io, line);
 }
 
-/** `width`: that of the terminal, into which a table is fitted. */
+/** `width`: that of the terminal, into which a table is fitted; infinite for a file or pipe. The data in the lines is escaped. */
 export async function listLines<Row>(
   listing: Listing<Row>,
   rows: readonly Row[],
@@ -47,25 +47,23 @@ export async function listLines<Row>(
 ): Promise<string[]> {
   const full = !trunc;
   const { columns, id, raw } = listing;
-  if (quiet && format === undefined) return rows.map((row) => id(row, full));
+  if (quiet && format === undefined) return rows.map((row) => printable(id(row, full)));
   if (format !== undefined && !['table', 'json'].includes(format)) {
     const { renderRows } = await import('./format.ts');
-    return renderRows(format, listing, rows, full);
+    return renderRows(format, listing, rows, { full, isTerminal: Number.isFinite(width) });
   }
-  if (format === 'json') return rows.map((row) => JSON.stringify(fieldsOf(listing, row, full)));
+  if (format === 'json') return rows.map((row) => printable(JSON.stringify(fieldsOf(listing, row, full))));
   const values = raw === undefined ? rows : rows.map(raw);
   switch (output) {
     case 'json':
-      return [JSON.stringify(values, withoutBytes, 2)];
+      return [printable(JSON.stringify(values, withoutBytes, 2))];
     case 'yaml':
-      return [await yamlOf(values)];
+      return [printable(await yamlOf(values))];
     case 'table':
     case 'wide': {
       const usual = columns.filter((column) => column.wide === undefined);
       const shown = output === 'wide' ? columns : full ? usual : fittingColumns(usual, rows, width);
-      const lines = rows.map((row) =>
-        shown.map((column) => printable(column.value(row, full)).replaceAll(/[\n\t]+/g, ' ')),
-      );
+      const lines = rows.map((row) => shown.map((column) => column.value(row, full)));
       return renderTable(
         shown.map(({ title }) => title),
         lines,

@@ -1,6 +1,7 @@
-import { anyKey, isRecord, keyOf, userMaps } from '../../proto/template/fields.ts';
+import { anyKey, blankOf, isRecord, keyOf, userMaps } from '../../proto/template/fields.ts';
+import type { Schema } from './stored-schema.ts';
 
-const zeroValues = { unset: undefined, nil: null, list: [], map: {}, text: '', number: 0, flag: false } as const;
+const zeroValues = { nil: null, list: [], map: {}, text: '', number: 0, flag: false } as const;
 type Omitted = Partial<Record<keyof typeof zeroValues, string>>;
 
 const serviceSpec = 'UpdateConfig RollbackConfig EndpointSpec';
@@ -9,14 +10,15 @@ const updateConfig: Omitted = { number: 'Delay Monitor', text: 'FailureAction' }
 const resources: Omitted = { number: 'NanoCPUs MemoryBytes Pids', list: 'GenericResources' };
 
 /**
- * Valid fields that JSON omits when they are empty, by the name of the field that holds them ('' is the top level) and by the value that
- * a template sees instead. Capitalized names are Docker's; the others are optional fields of the Control API.
+ * Valid fields that Docker's JSON omits when they are empty, by the name of the field that holds them ('' is the top level) and by the value that
+ * a template sees instead.
  */
 const omitted: Readonly<Record<string, Omitted>> = {
   '': {
-    nil: 'PreviousSpec UpdateStatus ServiceStatus JobStatus JobIteration ManagerStatus SizeRw SizeRootFs UsageData',
+    nil: 'PreviousSpec UpdateStatus ServiceStatus JobStatus JobIteration ManagerStatus SizeRw SizeRootFs UsageData ClusterVolume Descriptor ImageManifestDescriptor',
     list: 'NetworksAttachments GenericResources Peers',
-    text: 'NodeID Variant',
+    map: 'Services',
+    text: 'NodeID Variant OsVersion',
     number: 'Slot',
   },
   Spec: { nil: `${serviceSpec} ${taskSpec} Templating Driver`, list: 'Networks Ports', text: 'Name' },
@@ -55,34 +57,62 @@ const omitted: Readonly<Record<string, Omitted>> = {
   State: { nil: 'Health' },
   Config: {
     nil: 'Healthcheck StopTimeout ExposedPorts Volumes Labels Env Cmd Entrypoint OnBuild Shell AuxiliaryAddresses',
-    text: 'User WorkingDir StopSignal MacAddress Gateway IPRange',
+    text: 'User WorkingDir StopSignal MacAddress Gateway IPRange Subnet',
+    flag: 'ArgsEscaped NetworkDisabled',
   },
-  HostConfig: { nil: 'Init Mounts Tmpfs Sysctls Annotations StorageOpt' },
-  stored: { unset: 'manager', nil: 'previousSpec' },
-  spec: { unset: 'rollback heartbeatPeriodMs taskHistory certificateLifetimeMs' },
-  previousSpec: { unset: 'rollback' },
-  task: { unset: 'logDriver' },
-  container: { unset: 'stopGraceMs init healthCheck oomScoreAdj' },
-  update: { unset: 'monitorMs' },
-  rollback: { unset: 'monitorMs' },
-  restart: { unset: 'delayMs' },
-  status: { unset: 'exitCode' },
+  HostConfig: { nil: 'Init Mounts Tmpfs Sysctls Annotations StorageOpt KernelMemoryTCP' },
 };
 
-/** A copy in which omitted fields can be looked up. They are not enumerable, so `json` and `range` do not see them. */
-export function withOmittedFields(value: unknown, name = ''): unknown {
-  if (Array.isArray(value)) return value.map((item) => withOmittedFields(item, name));
+/** Omitted top-level fields of one kind, by a field that only this kind has: a volume's `.Status` is a mistake for a container. */
+const omittedBeside: Readonly<Record<string, Omitted>> = {
+  Mountpoint: { map: 'Status' },
+  RepoTags: { nil: 'ContainerConfig', list: 'Manifests', text: 'Container', number: 'VirtualSize' },
+};
+
+const anyMap: Schema = { isMap: true, fields: () => ({}) };
+
+/** Docker's maps with keys other than labels and options. Lists of the same name are not affected. */
+const dockerMaps =
+  /^(Networks|Ports|PortBindings|ExposedPorts|Volumes|Tmpfs|StorageOpt|Containers|Services|AuxiliaryAddresses)$/;
+
+/**
+ * A copy in which omitted fields can be looked up. They are not enumerable, so `json` and `range` do not see them. `name` is that of the
+ * field that holds the value, and `schema` describes its stored form.
+ */
+export function withOmittedFields(value: unknown, name = '', schema?: Schema): unknown {
+  if (Array.isArray(value)) return value.map((item) => (isRecord(item) ? complete(item, name, schema) : item));
   if (!isRecord(value)) return value;
   // The `object` of a cluster event can be of any kind, so no field below it is known to be wrong.
-  const isOpen = name === 'object';
+  const isOpen = name === 'object' || schema?.isMap === true || userMaps.test(name) || dockerMaps.test(name);
+  const copy = complete(value, name, schema);
+  return isOpen ? Object.defineProperty(copy, anyKey, { value: true }) : copy;
+}
+
+function complete(value: Record<string, unknown>, name: string, schema: Schema | undefined): object {
+  const fields = schema?.fields() ?? {};
+  const schemaOf = (key: string): Schema | undefined => fields[keyOf(fields, key) ?? ''];
   const copy = Object.fromEntries(
-    Object.entries(value).map(([key, item]) => [key, withOmittedFields(item, isOpen ? name : key)]),
+    Object.entries(value).map(([key, item]) => [
+      key,
+      withOmittedFields(item, name === 'object' ? name : key, schemaOf(key)),
+    ]),
   );
-  if (isOpen || userMaps.test(name)) return Object.defineProperty(copy, anyKey, { value: true });
-  for (const [kind, fields] of Object.entries(omitted[name] ?? {})) {
-    for (const field of fields.split(' ').filter((one) => keyOf(copy, one) === undefined)) {
-      Object.defineProperty(copy, field, { value: withOmittedFields(Reflect.get(zeroValues, kind), field) });
+  if (name === 'object') return Object.defineProperty(copy, anyKey, { value: true });
+  const isMissing = (field: string): boolean => keyOf(copy, field) === undefined;
+  const ofKind = Object.entries(omittedBeside).find(([field]) => name === '' && field in value)?.[1];
+  for (const [kind, names] of [omitted[name], ofKind].flatMap((table) => Object.entries(table ?? {}))) {
+    for (const field of names.split(' ').filter(isMissing)) {
+      Object.defineProperty(copy, field, {
+        value: withOmittedFields(Reflect.get(zeroValues, kind), field, kind === 'map' ? anyMap : undefined),
+      });
     }
   }
-  return copy;
+  const unset = Object.keys(fields).filter(isMissing);
+  // `previousSpec` prints as in Docker.
+  for (const field of unset) Object.defineProperty(copy, field, { value: field === 'previousSpec' ? null : undefined });
+  const blank = (key: string): unknown => {
+    if (/^previousSpec$/i.test(key)) return copy[keyOf(copy, 'Spec') ?? ''];
+    return unset.includes(key) ? withOmittedFields({}, key, schemaOf(key)) : undefined;
+  };
+  return Object.defineProperty(copy, blankOf, { value: blank });
 }

@@ -1,12 +1,25 @@
-import { isTerminal, type Io } from '../io.ts';
+import { isRecord } from '../../proto/template/fields.ts';
+import { isTerminal, printable, printVerbatim, type Io } from '../io.ts';
 
 const codes = { red: 31, green: 32, yellow: 33, cyan: 36 } as const;
 
 export type Paint = (color: keyof typeof codes, text: string) => string;
 
 /** Colours for a terminal, unless the user wants none (https://no-color.org). */
-export function painterOf({ stdout, env }: Io): Paint {
+function painterOf({ stdout, env }: Io): Paint {
   const wantsNone = env['NO_COLOR'] !== undefined && env['NO_COLOR'] !== '';
   if (!isTerminal(stdout) || wantsNone) return (_color, text) => text;
   return (color, text) => `\u001B[${codes[color]}m${text}\u001B[39m`;
+}
+
+/** Prints a drawing of JSON data. The data is escaped first, so that the drawing keeps its colours and its layout. */
+export function printDrawing<Data>(io: Io, data: Data, draw: (data: Data, paint: Paint) => readonly string[]): void {
+  for (const line of draw(escaped(data) as Data, painterOf(io))) printVerbatim(io, line);
+}
+
+function escaped(value: unknown): unknown {
+  if (typeof value === 'string') return printable(value);
+  if (Array.isArray(value)) return value.map(escaped);
+  if (!isRecord(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [printable(key), escaped(item)]));
 }

@@ -1,3 +1,5 @@
+import { printable } from '../io.ts';
+
 /** One column of a list. */
 export interface Column<Row> {
   /** As printed: `CURRENT STATE`. Templates call the same column `.CurrentState`. */
@@ -33,8 +35,21 @@ export function fittingColumns<Row>(
   );
 }
 
+/** A cell stays on its line and in its column. */
+export function printableCell(text: string): string {
+  return printable(text).replaceAll(/[\n\t]+/g, ' ');
+}
+
 /** Lines of a table whose columns are as wide as their longest cell. The last column is not padded. */
 export function renderTable(header: readonly string[], rows: readonly (readonly string[])[]): string[] {
+  return alignColumns(
+    header.map(printableCell),
+    rows.map((row) => row.map(printableCell)),
+  );
+}
+
+/** Like `renderTable`, for cells that are escaped already and may have colours. */
+export function alignColumns(header: readonly string[], rows: readonly (readonly string[])[]): string[] {
   const all = [header, ...rows];
   const widths = header.map((_, index) => Math.max(...all.map((row) => visibleLength(row[index] ?? ''))));
   return all.map((row) =>

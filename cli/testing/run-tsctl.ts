@@ -13,6 +13,8 @@ export interface TsctlOptions {
   readonly env?: Readonly<Record<string, string>>;
   readonly stdin?: string;
   readonly cwd?: string;
+  /** Makes standard output a terminal. */
+  readonly terminal?: boolean;
   readonly signal?: AbortSignal;
 }
 
@@ -28,7 +30,7 @@ export async function runTsctl(line: string, options: TsctlOptions = {}): Promis
     });
   const io: Io = {
     stdin: Readable.from(options.stdin === undefined ? [] : [Buffer.from(options.stdin)]),
-    stdout: collect('out'),
+    stdout: Object.assign(collect('out'), options.terminal ? { isTTY: true, columns: 200, rows: 50 } : {}),
     stderr: collect('err'),
     env: options.env ?? {},
     cwd: options.cwd ?? '/',

@@ -1,6 +1,6 @@
 import type { PathQuality } from '../../proto/model/index.ts';
 import type { Paint } from '../output/paint.ts';
-import { renderTable } from '../output/table.ts';
+import { alignColumns } from '../output/table.ts';
 import type { Diagnosis } from './causes.ts';
 import { shortName } from './model.ts';
 import { meshHop, type Hop } from './hops.ts';
@@ -64,7 +64,7 @@ function drawOne({ way, tookMs, stations, reason, quality }: Trace, port: number
   ]);
   return [
     `${shortName(way.from.container)} to ${target}${port === 0 ? '' : ` port ${port}`}: ${result}`,
-    ...renderTable(['HOST', 'HOP', 'REQUEST', 'REPLY'], rows).map((line) => `  ${line}`),
+    ...alignColumns(['HOST', 'HOP', 'REQUEST', 'REPLY'], rows).map((line) => `  ${line}`),
     ...(reason === undefined ? [`  ${describeQuality(quality, paint)}`] : []),
   ];
 }

@@ -9,6 +9,8 @@ export interface TemplateOptions {
   readonly functions?: typeof functions;
   /** A missing field is always an error, except that `if` and `with` may test for one. This makes it an error there too. */
   readonly strict?: boolean;
+  /** Applied to what actions print, but not to the template's own text and constants. */
+  readonly escape?: ((text: string) => string) | undefined;
 }
 
 interface Scope extends TemplateOptions {
@@ -39,7 +41,7 @@ function textOfPart(part: Part, scope: Scope): string {
       const value = valueOf(part.value, scope);
       const text = textOf(value);
       if (text !== value) scope.budget.step(text.length);
-      return text;
+      return scope.escape === undefined || part.value.kind === 'value' ? text : scope.escape(text);
     }
     case 'set':
       scope.variables.set(part.name, valueOf(part.value, scope));

@@ -12,6 +12,9 @@ export const userMaps = /(labels|options|opts|sysctls|annotations|attributes)$/i
 /** Marks an object in which any key may be looked up. */
 export const anyKey = Symbol('any key');
 
+/** A method that returns an empty instance of an unset field, against which the names below that field are checked. */
+export const blankOf = Symbol('blank of');
+
 export function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array);
 }
@@ -22,9 +25,10 @@ export function keyOf(value: object, name: string): string | undefined {
   return Object.getOwnPropertyNames(value).find((key) => key.toLowerCase() === name.toLowerCase());
 }
 
-/** Follows `.A.B.C` from a value. Throws `MissingFieldError`; below an unset field, only if `strict`. */
+/** Follows `.A.B.C` from a value. Throws `MissingFieldError`; below an unset field of unknown type, only if `strict`. */
 export function fieldAt(start: unknown, path: readonly string[], strict = true): unknown {
-  return path.reduce((value, name, index) => {
+  let isUnset = false;
+  const found = path.reduce((value, name, index) => {
     if (value === undefined) return undefined;
     const field = `.${path.slice(0, index + 1).join('.')}`;
     if (value === null) {
@@ -33,9 +37,15 @@ export function fieldAt(start: unknown, path: readonly string[], strict = true):
     }
     if (typeof value !== 'object') throw new MissingFieldError(`unknown field ${field}`);
     const key = keyOf(value, name);
-    if (key !== undefined) return Reflect.get(value, key);
+    if (key !== undefined) {
+      const item: unknown = Reflect.get(value, key);
+      if ((item ?? undefined) !== undefined || index === path.length - 1 || !(blankOf in value)) return item;
+      isUnset = true;
+      return (value[blankOf] as (key: string) => unknown)(key) ?? item;
+    }
     if (anyKey in value) return undefined;
     const available = isRecord(value) ? Object.keys(value).join(', ') : '';
     throw new MissingFieldError(`unknown field ${field}${available === '' ? '' : ` (available: ${available})`}`);
   }, start);
+  return isUnset ? undefined : found;
 }

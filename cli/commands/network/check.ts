@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../io.ts';
-import { painterOf } from '../../output/paint.ts';
+import { printDrawing } from '../../output/paint.ts';
 import { drawCheck, drawFindings } from '../../topology/check/draw-check.ts';
 import { runCheck } from '../../topology/check/run-check.ts';
 import { parseTarget } from '../../topology/trace-path.ts';
@@ -23,7 +23,7 @@ export function checkCommand(context: Context): Command {
       // Rejects a malformed destination before any test runs.
       if (outbound !== undefined) parseTarget(outbound);
       const report = await runCheck(context, outbound);
-      if (output === 'table') for (const line of drawCheck(report, painterOf(io))) print(io, line);
+      if (output === 'table') printDrawing(io, report, drawCheck);
       else print(io, JSON.stringify(output === 'json' ? report.pairs : report, undefined, 2));
       if (output === 'json') for (const line of drawFindings(report, (_color, text) => text)) note(io, line);
       context.exitCode = report.passed ? 0 : 1;

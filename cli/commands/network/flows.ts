@@ -2,7 +2,7 @@ import { Command, Option } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { note, print, type Io } from '../../io.ts';
-import { listLines, printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
+import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { findNode } from '../find-node.ts';
 import { repeated } from '../repeated.ts';
 import { FlowGaps } from './flow-gaps.ts';
@@ -92,7 +92,7 @@ function streamPrinter(io: Io, listing: Listing<FlowRow>, flags: ListFlags): (ro
   if (isPlain && output === 'json') return async (rows) => rows.forEach((row) => print(io, JSON.stringify(row)));
   if (!isPlain || output === 'yaml') {
     return async (rows) => {
-      if (rows.length > 0) for (const line of await listLines(listing, rows, flags)) print(io, line);
+      if (rows.length > 0) await printList(io, listing, rows, flags);
     };
   }
   const columns = listing.columns.filter(({ wide }) => output === 'wide' || wide === undefined);

@@ -2,7 +2,7 @@ import { Command, Option } from 'commander';
 import type { Context } from '../../context.ts';
 import { columnsOf, print } from '../../io.ts';
 import { yamlOf } from '../../output/list.ts';
-import { painterOf } from '../../output/paint.ts';
+import { printDrawing } from '../../output/paint.ts';
 import { dotOf } from '../../topology/dot.ts';
 import { problemsOf } from '../../topology/problems.ts';
 import { drawTopology } from '../../topology/picture.ts';
@@ -24,7 +24,7 @@ export function topologyCommand(context: Context): Command {
       if (output === 'json') print(io, JSON.stringify(topology, undefined, 2));
       else if (output === 'yaml') print(io, await yamlOf(topology));
       else if (output === 'dot') print(io, dotOf(topology));
-      else for (const line of drawTopology(topology, columnsOf(io.stdout), painterOf(io))) print(io, line);
+      else printDrawing(io, topology, (shown, paint) => drawTopology(shown, columnsOf(io.stdout), paint));
       // Scripts learn from the exit code that something is not as it should be.
       context.exitCode = problemsOf(topology).length === 0 ? 0 : 1;
     });

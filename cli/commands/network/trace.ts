@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 import type { Context } from '../../context.ts';
 import { print } from '../../io.ts';
-import { painterOf } from '../../output/paint.ts';
+import { printDrawing } from '../../output/paint.ts';
 import { drawTrace, hasFailed } from '../../topology/draw-trace.ts';
 import { runTrace } from '../../topology/run-trace.ts';
 
@@ -15,7 +15,7 @@ export function traceCommand(context: Context): Command {
       const report = await runTrace(context, from, to);
       const { io } = context;
       if (output === 'json') print(io, JSON.stringify(report, undefined, 2));
-      else for (const line of drawTrace(report, painterOf(io))) print(io, line);
+      else printDrawing(io, report, drawTrace);
       context.exitCode = hasFailed(report) ? 1 : 0;
     });
 }

@@ -7,6 +7,7 @@ import type { Control } from '../../client/control.ts';
 import { parseTimestamp } from '../timestamp.ts';
 import { parseCount } from '../../compose/values/quantity.ts';
 import type { Context } from '../../context.ts';
+import { printable } from '../../io.ts';
 import { take } from '../flags.ts';
 import { hostnames } from './show.ts';
 import { pairsOf } from '../../compose/values/pairs.ts';
@@ -48,7 +49,7 @@ export function logsCommand(context: Context): Command {
         const front = prefixes === undefined ? '' : await prefixes.of(record);
         const time = flags.timestamps ? `${new Date(record.atMs).toISOString()} ` : '';
         const stream = record.stream === 2 ? context.io.stderr : context.io.stdout;
-        stream.write(Buffer.concat([Buffer.from(time + front), record.line, Buffer.from('\n')]));
+        stream.write(Buffer.concat([Buffer.from(time + printable(front)), record.line, Buffer.from('\n')]));
       }
     });
 }

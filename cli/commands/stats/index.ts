@@ -4,7 +4,7 @@ import type { Service } from '../../../proto/model/index.ts';
 import { reportPeriodMs } from '../../../proto/model/telemetry.ts';
 import { readReports } from '../../client/telemetry.ts';
 import type { Context } from '../../context.ts';
-import { columnsOf, isTerminal, note } from '../../io.ts';
+import { columnsOf, isTerminal, note, printable } from '../../io.ts';
 import { listLines, printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { Screen } from '../../output/screen.ts';
 import { findNode } from '../find-node.ts';
@@ -89,6 +89,6 @@ async function show<Row extends UsageRow>(context: Context, flags: StatsFlags, v
     // Above the table, which may be longer than the screen.
     const more = warnings.length > 1 ? [`… and ${warnings.length - 1} more; --no-stream lists all warnings`] : [];
     const table = await listLines(view.listing, rows, flags, columnsOf(io.stdout));
-    screen.show([...warnings.slice(0, 1), ...more, ...table], true);
+    screen.show([...warnings.slice(0, 1).map(printable), ...more, ...table], true);
   }
 }

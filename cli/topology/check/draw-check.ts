@@ -1,5 +1,5 @@
 import type { Paint } from '../../output/paint.ts';
-import { renderTable } from '../../output/table.ts';
+import { alignColumns } from '../../output/table.ts';
 import { shortName } from '../model.ts';
 import { percent, type HostPath } from '../paths.ts';
 import { symptomOf } from './containers.ts';
@@ -13,7 +13,7 @@ export function drawCheck(report: CheckReport, paint: Paint): string[] {
     drawPairs(report, paint),
     drawMatrix(report.paths, false, paint),
     drawMatrix(report.paths, true, paint),
-    renderTable(
+    alignColumns(
       ['TEST', 'RESULT'],
       report.sections.map(({ name, summary }) => [name, summary]),
     ),
@@ -50,7 +50,7 @@ function drawPairs({ pairs, passed }: CheckReport, paint: Paint): string[] {
     count === 0 ? [] : `${count} ${label}`,
   );
   return [
-    ...renderTable(['NETWORK', 'FROM', 'TO', 'ADDRESS', 'RESULT'], rows),
+    ...alignColumns(['NETWORK', 'FROM', 'TO', 'ADDRESS', 'RESULT'], rows),
     '',
     paint('red', `${counts.join(' and ')} out of ${total}`),
   ];
@@ -65,7 +65,7 @@ function drawMatrix(all: readonly HostPath[], encrypted: boolean, paint: Paint):
     if (path.state === 'up') return `${path.rttMs?.toFixed(1)} ms`;
     return paint('red', path.state === 'down' ? 'down' : `${percent(path.loss)} loss`);
   };
-  return renderTable(
+  return alignColumns(
     [encrypted ? 'WIREGUARD' : 'VXLAN', ...hosts.map((host) => `to ${host}`)],
     hosts.map((from) => [
       `from ${from}`,
