@@ -1,1 +1,0 @@
-export { hasNatsServer } from './membership/index.ts';
