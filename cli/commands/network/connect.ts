@@ -16,7 +16,7 @@ interface ConnectFlags {
   readonly driverOpt?: string[];
 }
 
-/** Joins a running container to a network, of its host or an attachable one of the cluster. */
+/** Connects a running container to a network of its host. */
 export function connectCommand(context: Context): Command {
   return withUnsupported(new Command('connect'), ['--link-local-ip <address>', 'use --ip or --ip6'])
     .description('Connect a container to a network')
