@@ -67,13 +67,19 @@ async function up(io: Io): Promise<number> {
 
 async function copyPrograms(signal: AbortSignal): Promise<void> {
   const { hostFiles } = await import('../distribution/host-files.ts');
-  const partial = `${programs}.new`;
-  await rm(partial, { recursive: true, force: true });
-  for await (const { path, mode, content } of hostFiles(process.arch === 'x64' ? 'amd64' : 'arm64', signal)) {
-    if (content === undefined) await mkdir(join(partial, path), { recursive: true, mode });
-    else await writeFile(join(partial, path), content, { mode });
+  const partial = `${programs}.${process.pid}`;
+  try {
+    for await (const { path, mode, content } of hostFiles(process.arch === 'x64' ? 'amd64' : 'arm64', signal)) {
+      if (content === undefined) await mkdir(join(partial, path), { recursive: true, mode });
+      else await writeFile(join(partial, path), content, { mode });
+    }
+    await rename(partial, programs).catch((error: unknown) => {
+      // A command in another terminal may have finished its own copy first.
+      if (!existsSync(programs)) throw error;
+    });
+  } finally {
+    await rm(partial, { recursive: true, force: true });
   }
-  await rename(partial, programs);
 }
 
 async function lab(io: Io, words: readonly string[]): Promise<number> {
