@@ -21,6 +21,7 @@ case $script in
   *'id -un'*) printf 'root\\nroot\\n' ;;
   *'date +%s'*) printf '%(%s)T' ;;
   *uname*) printf '%s\\n' 'uname Linux vm1 6.12 x86_64' 'systemd yes' 'certificate yes' 'info ${JSON.stringify({ Swarm })}' ;;
+  *gc_thresh3*) ;;
   *) : >${cwd}/changed ;;
 esac`;
 writeFileSync(join(cwd, 'ssh'), ssh, { mode: 0o755 });
