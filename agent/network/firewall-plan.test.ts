@@ -78,8 +78,8 @@ test('a published port leads to the container in both families, one with a host 
   const ports = (family: 'ipv4' | 'ipv6') => chain(family, 'nat', 'TS-PORTS').filter((rule) => !rule.includes('3000'));
   assert.deepEqual(ports('ipv4'), [
     '-i ts-ingress -j RETURN',
-    '-p tcp --dport 8080 -j DNAT --to-destination 172.17.0.2:80',
     '-d 127.0.0.1 -p udp --dport 53 -j DNAT --to-destination 172.17.0.2:53',
+    '-p tcp --dport 8080 -j DNAT --to-destination 172.17.0.2:80',
   ]);
   assert.deepEqual(ports('ipv6').slice(1), ['-p tcp --dport 8080 -j DNAT --to-destination [fd00::2]:80']);
 });
