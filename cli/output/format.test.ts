@@ -32,6 +32,7 @@ test('template output matches Go', () => {
     '{{$x := .Name}}{{$x}}{{$.Name}}': 'webweb',
     '{{.Name | upper | printf "<%s>"}}': '<WEB>',
     '{{printf "%-5s|%5s|%q|%.1f" .Name .Name .Name 1.25}}': 'web  |  web|"web"|1.3',
+    '{{printf "%.2s|%5.1v|%.9s|%.1q|%03d|%.3d|%04d" .Name .Name .Name .Name 7 7 -7}}': 'we|    w|web|"w"|007|007|-007',
     '{{join .Ports ", "}}{{/* no */}}': '80, 443',
     'a {{- .Name -}} b': 'awebb',
     '{{.Name}}\\t{{index .Labels "c"}}': 'web\t',

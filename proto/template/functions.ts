@@ -86,23 +86,30 @@ export function textOf(value: unknown): string {
   return String(value as string | number | boolean);
 }
 
-/** `%s`, `%d`, `%v`, `%q`, `%t`, `%.2f` with a width (`%-10s`). */
+/** `%s`, `%d`, `%v`, `%q`, `%t` and `%f`, with a width and a precision: `%-10s`, `%.12s`, `%05d`, `%.2f`. */
 function formatted(form: string, args: readonly unknown[]): string {
   let next = 0;
   let widths = 0;
   return form.replace(/%(-?)(\d*)(?:\.(\d+))?([%a-z])/g, (whole, left: string, width: string, digits, verb: string) => {
     if (verb === '%') return '%';
-    if (!'sdvqtf'.includes(verb) || (verb === 'f' && Number(digits) > 100))
+    if (!'sdvqtf'.includes(verb) || ('df'.includes(verb) && Number(digits) > 100))
       throw new AppError('invalid', `template: printf does not support ${whole}`);
     checkLength((widths += Number(width) + stepCost));
-    const value = args[next];
-    next += 1;
-    const text =
-      verb === 'q'
-        ? JSON.stringify(value ?? null)
-        : verb === 'f'
-          ? Number(value).toFixed(Number(digits ?? 6))
-          : textOf(value);
-    return left === '' ? text.padStart(Number(width)) : text.padEnd(Number(width));
+    const text = formatValue(args[next++], verb, digits === undefined ? undefined : Number(digits));
+    if (left !== '') return text.padEnd(Number(width));
+    return width.startsWith('0') ? padWithZeros(text, Number(width)) : text.padStart(Number(width));
   });
+}
+
+/** As in Go, the precision is a float's decimals, an integer's minimum digits, and a string's maximum length. */
+function formatValue(value: unknown, verb: string, precision: number | undefined): string {
+  if (verb === 'f') return Number(value).toFixed(precision ?? 6);
+  if (verb === 'd') return textOf(value).replace(/\d+/, (number) => number.padStart(precision ?? 0, '0'));
+  const isCut = typeof value === 'string' && precision !== undefined;
+  const shown = isCut ? Array.from(value).slice(0, precision).join('') : value;
+  return verb === 'q' ? JSON.stringify(shown ?? null) : textOf(shown);
+}
+
+function padWithZeros(text: string, width: number): string {
+  return text.startsWith('-') ? `-${text.slice(1).padStart(width - 1, '0')}` : text.padStart(width, '0');
 }
