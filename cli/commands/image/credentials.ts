@@ -59,8 +59,11 @@ function helperOf(config: ConfigFile, registry: string): string | undefined {
 
 function helper(name: string, action: 'get' | 'store' | 'erase', input: string): string | undefined {
   const { status, stdout, error } = spawnSync(`docker-credential-${name}`, [action], { input, encoding: 'utf8' });
-  if (error !== undefined)
-    throw new AppError('failedPrecondition', `the credential helper docker-credential-${name} cannot be run`, error);
+  if (error !== undefined) {
+    const remedy = 'install it, or remove it from "credsStore" or "credHelpers" in Docker\'s config.json';
+    const message = `the credential helper docker-credential-${name} cannot be run; ${remedy}`;
+    throw new AppError('failedPrecondition', message, error);
+  }
   return status === 0 ? stdout : undefined;
 }
 
