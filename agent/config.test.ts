@@ -82,3 +82,11 @@ function settingNames(): string[] {
   });
   return names;
 }
+
+it('tsagent prints its usage for --help and for an unknown flag, without a stack trace', () => {
+  const run = (flag: string) => spawnSync(join(import.meta.dirname, 'tsagent'), [flag], { encoding: 'utf8' });
+  assert.match(run('--help').stdout, /^usage: tsagent .*\n$/);
+  const { status, stderr } = run('--confg');
+  assert.equal(status, 1);
+  assert.match(stderr, /^tsagent: Unknown option '--confg'.*\nusage: tsagent .*\n$/);
+});

@@ -22,13 +22,28 @@ const returnMemoryPeriodMs = 60_000;
 
 setProcessName('tsagent');
 
-const { values } = parseArgs({
-  options: {
-    config: { type: 'string', default: '/etc/tallship/agent.yaml' },
-    version: { type: 'boolean' },
-    'stop-containers': { type: 'boolean' },
-  },
-});
+const usage = 'usage: tsagent [--config FILE] [--stop-containers] [--version] [--help]';
+const flags = {
+  config: { type: 'string', default: '/etc/tallship/agent.yaml' },
+  version: { type: 'boolean' },
+  help: { type: 'boolean', short: 'h' },
+  'stop-containers': { type: 'boolean' },
+} as const;
+
+function parseFlags(): ReturnType<typeof parseArgs<{ options: typeof flags }>> {
+  try {
+    return parseArgs({ options: flags });
+  } catch (error) {
+    console.error(`tsagent: ${error instanceof Error ? error.message : String(error)}\n${usage}`);
+    return process.exit(1);
+  }
+}
+
+const { values } = parseFlags();
+if (values.help === true) {
+  console.log(usage);
+  process.exit(0);
+}
 if (values.version === true) {
   console.log(`tsagent ${version}`);
   process.exit(0);
