@@ -79,6 +79,14 @@ if (inOwnMounts(import.meta.filename)) {
     });
   }
 
+  test('a session that is refused may have sent data ahead of the upgrade', async () => {
+    const head = 'POST /session HTTP/1.1\r\nHost: engine\r\nConnection: Upgrade\r\nUpgrade: h2c\r\n\r\n';
+    const socket = connect(engine.socketPath).on('error', () => undefined);
+    socket.resume().write(Buffer.concat([Buffer.from(head), garbage]));
+    await new Promise((resolve) => socket.once('close', resolve));
+    assert.equal(String(await docker.ping()), 'OK');
+  });
+
   test('an exec survives its client, and then the removal of its container', async () => {
     const container = docker.getContainer('talker');
     for (const manner of ['', 'Upgrade: tcp\r\n', 'Connection: Upgrade\r\nUpgrade: tcp\r\n']) {

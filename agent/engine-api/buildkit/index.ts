@@ -1,10 +1,12 @@
 import { once } from 'node:events';
+import { Duplex } from 'node:stream';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Route } from '../router.ts';
 import type { Handler } from '../server.ts';
+import { guarded } from '../streams.ts';
 import { PendingRegistry } from './pending-registry.ts';
 import { addBuildCalls, serveSession } from './control.ts';
 import type { BuildKit } from './control.ts';
@@ -68,7 +70,10 @@ function upgrade(exchange: Exchange): ReturnType<Exchange['hijack']> {
   const connection = exchange.hijack('application/grpc');
   // HTTP/2 has no half-closed connections, but our sockets allow them.
   connection.once('end', () => connection.destroy());
-  return connection;
+  if (connection.readableLength === 0) return connection;
+  // Node's HTTP/2 reads what a socket has buffered one tick later, and throws an uncaught error if the session has ended by then.
+  // It reads other streams in the ordinary way.
+  return guarded(Duplex.from({ readable: connection, writable: connection }));
 }
 
 const messageBytesMax = 16 << 20;
