@@ -5,6 +5,8 @@ import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { buildImage, buildPrefix } from './build.ts';
 import { unusedMsOf } from './cache-policy.ts';
 import { BuildCache } from './cache.ts';
+import { readRemoteFile } from './context.ts';
+import { scratchDirectory } from './session.ts';
 import type { Builder, BuilderOptions } from './types.ts';
 
 /** Opens the build cache, and deletes what interrupted builds left. */
@@ -21,6 +23,14 @@ export async function openBuilder(options: BuilderOptions): Promise<Builder> {
   return {
     cache,
     buildImage: (request) => cache.during(() => buildImage(builderContext, request)),
+    readRemoteFile: async (url, path, signal) => {
+      const scratch = scratchDirectory({ scratch: join(options.root, 'tmp') });
+      try {
+        return await readRemoteFile(options.images, url, path, { scratch, signal });
+      } finally {
+        await rm(scratch, { recursive: true, force: true });
+      }
+    },
     isBuilding: () => cache.isBuilding(),
     cacheEntries: () => cache.entries(),
     pruneCache: async (prune = {}) => {

@@ -3,7 +3,7 @@ import { createReadStream, createWriteStream, existsSync, readFileSync, statSync
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
-import { AppError } from '../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { download, readInside } from '../host/index.ts';
 import type { IdMap } from '../host/index.ts';
 import type { Image } from '../image/index.ts';
@@ -13,7 +13,7 @@ import { hostPlatform } from './platform.ts';
 import { scratchDirectory } from './session.ts';
 import type { Session } from './session.ts';
 import { cloneRepository, isRepository } from './steps/git.ts';
-import { isAddress, isUrl } from './steps/remote.ts';
+import { downloadFile, isAddress } from './steps/remote.ts';
 import { escapeGlob } from './steps/sources.ts';
 import type { BuildContext, BuildImages, BuildRequest, RemoteDirectory } from './types.ts';
 
@@ -69,12 +69,27 @@ export async function contextImage(session: Session, context: string | RemoteDir
   }
 }
 
+/** See `Builder.readRemoteFile`. */
+export async function readRemoteFile(
+  images: BuildImages,
+  url: string,
+  path: string | undefined,
+  place: FetchPlace,
+): Promise<string | undefined> {
+  if (path === undefined) {
+    const { root, name } = await downloadFile(place, url, undefined);
+    return readInside(root, name);
+  }
+  return readInside((await fetchRemote(images, url, place)).folder, path);
+}
+
 /** As in BuildKit, .dockerignore does not filter a repository or a downloaded archive. */
 function isRemote(context: BuildRequest['context']): boolean {
   return typeof context === 'string' && isAddress(context);
 }
 
-type Place = Pick<Session, 'scratch' | 'signal' | 'keptFiles'>;
+type FetchPlace = Pick<Session, 'scratch' | 'signal'>;
+type Place = FetchPlace & Pick<Session, 'keptFiles'>;
 
 interface Files {
   readonly folder: string;
@@ -94,10 +109,25 @@ async function findDirectory(
 ): Promise<FoundContext> {
   if (typeof context === 'object')
     return 'bring' in context ? openRemote(context, place) : complete(await unpack(images, context, place));
-  if (isRepository(context)) return complete(await cloneRepository(place, context, { keepGitDirectory }));
-  if (isUrl(context)) return await fetchContext(images, context, place);
+  if (isAddress(context)) return await fetchRemote(images, context, place, keepGitDirectory);
   if (existsSync(context)) return complete(context);
   throw new AppError('invalid', `unable to prepare context: path "${context}" not found`);
+}
+
+async function fetchRemote(
+  images: BuildImages,
+  url: string,
+  place: FetchPlace,
+  keepGitDirectory = false,
+): Promise<FoundContext> {
+  try {
+    if (isRepository(url)) return complete(await cloneRepository(place, url, { keepGitDirectory }));
+    return await fetchContext(images, url, place);
+  } catch (error) {
+    const { code, message } = toAppError(error);
+    // Clients are not told the message of an internal error.
+    throw code === 'internal' ? new AppError('invalid', `cannot fetch the build context: ${message}`, error) : error;
+  }
 }
 
 /** A directory that needs no transfer. */
@@ -128,14 +158,14 @@ function followedPath(path: string): string {
   return (several < 0 ? parts : parts.slice(0, several)).join('/');
 }
 
-async function unpack(images: BuildImages, archive: NodeJS.ReadableStream, place: Place): Promise<string> {
+async function unpack(images: BuildImages, archive: NodeJS.ReadableStream, place: FetchPlace): Promise<string> {
   const folder = scratchDirectory(place);
   await images.unpackArchive(archive, folder);
   return folder;
 }
 
 /** A download that starts with text is a Dockerfile; anything else must be an archive. */
-async function fetchContext(images: BuildImages, url: string, place: Place): Promise<FoundContext> {
+async function fetchContext(images: BuildImages, url: string, place: FetchPlace): Promise<FoundContext> {
   const path = join(scratchDirectory(place), 'context');
   const { body } = await download(url, place.signal);
   await pipeline(body, createWriteStream(path, { mode: 0o600 }), { signal: place.signal });

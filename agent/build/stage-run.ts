@@ -117,7 +117,7 @@ async function located<T>(source: Source, { position }: Instruction, work: () =>
     if (error instanceof AppError || (error instanceof Error && ('code' in error || error.name === 'AbortError'))) {
       throw source.locate(position, toAppError(error));
     }
-    throw source.error(position, error instanceof Error ? error.message : String(error), error);
+    throw source.locate(position, new AppError('invalid', toAppError(error).message, error));
   }
 }
 

@@ -199,6 +199,8 @@ export interface Builder {
   };
   /** Builds an image and gives its id. Errors are `AppError`s that name line and column of the Dockerfile. */
   buildImage(request: BuildRequest): Promise<string>;
+  /** The text of a file in a Git or archive context, or without `path` of the URL itself; undefined if there is no such file. */
+  readRemoteFile(url: string, path: string | undefined, signal: AbortSignal): Promise<string | undefined>;
   isBuilding(): boolean;
   cacheEntries(): readonly BuildCacheEntry[];
   pruneCache(

@@ -38,7 +38,7 @@ export function withPrefix(attributes: Attributes, prefix: string): Record<strin
 
 /** What would change the result, if it were passed over. */
 const unsupported: readonly (readonly [RegExp, string])[] = [
-  [/^requestid$/, 'unsupported request'],
+  [/^requestid$/, 'build checks and other frontend calls are not supported: remove --check or --call; got'],
   [/^build-arg:BUILDKIT_SYNTAX$/, 'custom frontend images are not supported: remove BUILDKIT_SYNTAX; got'],
   [/^attest:/, 'attestations are not supported: remove --attest, --sbom and --provenance; got'],
   [/^input-metadata:/, 'linked targets are not supported: build each target separately; got'],

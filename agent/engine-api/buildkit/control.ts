@@ -11,6 +11,7 @@ import type { Export } from './exports.ts';
 import type { Caller, GrpcService } from './grpc-service.ts';
 import { Job } from './job.ts';
 import type { Draft, Message } from './messages.ts';
+import { RemoteSources } from './remote-sources.ts';
 import { ClientSession } from './session.ts';
 import { solve } from './solver.ts';
 import { Trace } from './trace.ts';
@@ -46,10 +47,12 @@ async function run(
   outcome.promise.catch(() => undefined);
   const trace = new Trace(request.ref, (status) => job.tell(status), context.now);
   const job = new Job({
-    solve: (own) => {
+    solve: async (own) => {
+      await refusePolicies(kit, request, signal);
       const attributes = { ...cachesOf(request), ...own };
-      return solve(context, sessions, { attributes, session: request.session }, trace, signal);
+      return await solve(context, sessions, { attributes, session: request.session }, trace, signal);
     },
+    sources: new RemoteSources(context.builder, signal),
     finish: outcome.resolve,
     fail: outcome.reject,
   });
@@ -64,7 +67,7 @@ async function run(
     const session = (): Promise<ClientSession> => sessions.get(request.session, signal);
     // A client that only asks what this builder can do returns nothing.
     for (const [index, one] of image === '' ? [] : exports.entries()) {
-      const response = await exportImage(context, image, one, { index, session, signal });
+      const response = await exportImage(context, image, one, { index, session, trace, signal });
       // A manifest's digest is worth more than the image ID that a later exporter reports in its place.
       const digest = exporterResponse['containerimage.digest'] ?? image;
       Object.assign(exporterResponse, response, digest === image ? {} : { 'containerimage.digest': digest });
@@ -74,6 +77,21 @@ async function run(
     job.end();
     setTimeout(() => jobs.remove(request.ref), forgetMs).unref();
   }
+}
+
+/** A build that ran without its policy would seem to have passed it. */
+async function refusePolicies(
+  { sessions }: BuildKit,
+  { sourcePolicy, policySession }: Message<'SolveRequest'>,
+  signal: AbortSignal,
+): Promise<void> {
+  if (sourcePolicy !== null && sourcePolicy.rules.length > 0)
+    throw new AppError('unsupported', 'source policies are not supported: unset EXPERIMENTAL_BUILDKIT_SOURCE_POLICY');
+  if (policySession === '' || !(await (await sessions.get(policySession, signal)).hasPolicy(signal))) return;
+  throw new AppError(
+    'unsupported',
+    'build policies (Dockerfile.rego, --policy) are not supported: pass --policy disabled=true to build without them',
+  );
 }
 
 /** The caches that a client names: those that steer their build do so only here. */

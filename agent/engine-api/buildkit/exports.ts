@@ -10,6 +10,7 @@ import { isTrue } from './attributes.ts';
 import type { Attributes } from './attributes.ts';
 import { sendTree } from './send-tree.ts';
 import type { ClientSession } from './session.ts';
+import type { Trace } from './trace.ts';
 
 /** Where a result goes. */
 export interface Export {
@@ -22,6 +23,7 @@ export interface ExportTarget {
   readonly index: number;
   /** Throws when the client has none. */
   readonly session: () => Promise<ClientSession>;
+  readonly trace: Trace;
   readonly signal: AbortSignal;
 }
 
@@ -33,23 +35,28 @@ export async function exportImage(
   place: ExportTarget,
 ): Promise<Attributes> {
   const names = (attributes['name'] ?? '').split(',').filter(Boolean).map(familiarName);
+  const { trace } = place;
   let digest = id;
   switch (type) {
     case '':
       break;
     case 'moby':
     case 'image':
-      for (const name of names) await context.images.tag(id, name);
+      for (const name of names) await trace.during(`naming to ${name}`, () => context.images.tag(id, name));
       emitTags(context, id, names);
       if (isTrue(attributes['push'])) digest = (await push(context, names, place)) ?? id;
       break;
     case 'docker':
     case 'oci':
-      digest = await sendArchive(context, id, names, attributes, place);
+      digest = await trace.during(`exporting to ${type} image format`, () =>
+        sendArchive(context, id, names, attributes, place),
+      );
       break;
     case 'tar':
     case 'local':
-      await sendFiles(context, id, type, place);
+      await trace.during(`exporting to client ${type === 'tar' ? 'tarball' : 'directory'}`, () =>
+        sendFiles(context, id, type, place),
+      );
       return {};
     default:
       throw new AppError('unsupported', `exporter "${type}" could not be found: use image, docker, oci, tar or local`);
@@ -65,12 +72,12 @@ export async function exportImage(
 async function push(
   { images }: ApiContext,
   names: readonly string[],
-  { session, signal }: ExportTarget,
+  { session, trace, signal }: ExportTarget,
 ): Promise<string | undefined> {
   let digest: string | undefined;
   for (const name of names) {
     const auth = await (await session()).login(registryOf(name), signal);
-    ({ digest } = await images.push(name, defined({ auth, signal })));
+    ({ digest } = await trace.during(`pushing ${name}`, () => images.push(name, defined({ auth, signal }))));
   }
   return digest;
 }

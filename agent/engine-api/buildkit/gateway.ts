@@ -5,10 +5,22 @@ import type { BuildKit } from './control.ts';
 import type { Caller, GrpcService } from './grpc-service.ts';
 import type { GatewayControls } from './job.ts';
 import type { Draft, Message } from './messages.ts';
+import { sourceCapabilities } from './remote-sources.ts';
 import { describeWorker } from './worker.ts';
 
 /** What a client may ask while it steers its build (moby/buildkit, frontend/gateway/pb/caps.go). */
-const capabilities = ['solve.base', 'return', 'proto.refarray', 'gateway.solve.metadata', 'gateway.solve.evaluate'];
+const capabilities = [
+  'solve.base',
+  'return',
+  'proto.refarray',
+  'gateway.solve.metadata',
+  'gateway.solve.evaluate',
+  'readfile',
+  'statfile',
+];
+
+/** buildx refuses --max-used-space and --min-free-space without the first. */
+const builderCapabilities = ['gc.freespacefilter', ...sourceCapabilities];
 
 /**
  * Clients such as buildx steer the build: the solve that they start waits until they have solved its parts here and returned one of the
@@ -22,13 +34,20 @@ export function addGatewayCalls(service: GrpcService, kit: BuildKit): void {
   service
     .answer('Ping', ['Empty', 'Pong'], () => ({
       frontendCapabilities: capabilities.map((id) => ({ id, enabled: true })),
-      // buildx refuses --max-used-space and --min-free-space without this.
-      builderCapabilities: [{ id: 'gc.freespacefilter', enabled: true }],
+      builderCapabilities: builderCapabilities.map((id) => ({ id, enabled: true })),
       workers: [describeWorker(kit.context)],
     }))
     .answer('Solve', ['FrontendRequest', 'FrontendResponse'], async (request, caller) =>
       solvePart(kit, await steering(caller), request),
     )
+    .answer('StatFile', ['StatRequest', 'StatResponse'], async ({ reference, path }, caller) => {
+      const { length } = await (await steering(caller)).sources.read(reference, path);
+      return { stat: { path, mode: 0o644, size: length } };
+    })
+    .answer('ReadFile', ['FileRequest', 'Bytes'], async ({ reference, path, range }, caller) => {
+      if (range !== null) throw new AppError('unsupported', 'reading a range of a file is not supported');
+      return { data: await (await steering(caller)).sources.read(reference, path) };
+    })
     .answer('Return', ['ReturnRequest', 'Empty'], async ({ result, error }, caller) => {
       const { finish, fail } = await steering(caller);
       if (error === null || error.code === 0) finish(result?.reference?.id ?? result?.oldReference ?? '');
@@ -39,9 +58,10 @@ export function addGatewayCalls(service: GrpcService, kit: BuildKit): void {
 
 async function solvePart(
   { context }: BuildKit,
-  { solve }: GatewayControls,
+  { solve, sources }: GatewayControls,
   { definition, frontend, options, inputs, allowResult, allowReference }: Message<'FrontendRequest'>,
 ): Promise<Draft<'FrontendResponse'>> {
+  if (frontend === '' && definition !== null) return { result: { reference: { id: sources.add(definition) } } };
   for (const one of [definition, ...Object.values(inputs)]) refuseOperations(one);
   refuseFrontend(frontend);
   const id = await solve(options);

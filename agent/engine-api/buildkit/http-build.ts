@@ -71,7 +71,7 @@ export class HttpBuilds {
       };
       const trace = new Trace(randomUUID(), tell, context.now);
       const id = await solve(context, sessions, request, trace, signal);
-      const place = { index: 0, session: () => sessions.get(session, signal), signal };
+      const place = { index: 0, session: () => sessions.get(session, signal), trace, signal };
       await exportImage(context, id, exportOf(exchange), place);
       write({ id: 'moby.image.id', aux: { ID: id } });
       if (quiet) write({ stream: `${id}\n` });

@@ -1,6 +1,7 @@
 import { untilAborted } from '../../../proto/base/index.ts';
 import type { Attributes } from './attributes.ts';
 import type { Draft } from './messages.ts';
+import type { RemoteSources } from './remote-sources.ts';
 
 /** How much of the commands' output is remembered for readers that are yet to come. */
 const logBytesMax = 64 << 20;
@@ -9,6 +10,7 @@ const logBytesMax = 64 << 20;
 export interface GatewayControls {
   /** Builds, and gives the image's id. */
   readonly solve: (attributes: Attributes) => Promise<string>;
+  readonly sources: RemoteSources;
   /** Ends the steering with the image to export; empty for none. */
   readonly finish: (image: string) => void;
   readonly fail: (error: Error) => void;

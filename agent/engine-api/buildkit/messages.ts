@@ -2,8 +2,8 @@ import { fromJSON } from '@grpc/proto-loader';
 
 /**
  * The part of BuildKit's messages that this agent speaks: number, type and, for several, their kind. Only numbers and types go over the
- * wire (moby/buildkit: control.proto, gateway.proto, worker.proto, caps.proto, secrets.proto, auth.proto; tonistiigi/fsutil: wire.proto,
- * stat.proto). Fields that are not here are skipped when read.
+ * wire (moby/buildkit: control.proto, gateway.proto, worker.proto, caps.proto, secrets.proto, auth.proto, ops.proto, policy.proto,
+ * policysession.proto; tonistiigi/fsutil: wire.proto, stat.proto). Fields that are not here are skipped when read.
  */
 const schema = {
   Empty: {},
@@ -29,9 +29,17 @@ const schema = {
   CredentialsRequest: { host: [1, 'string'] },
   Credentials: { username: [1, 'string'], secret: [2, 'string'] },
   SshRequest: { id: [1, 'string'] },
+  PolicyDecision: { action: [1, 'int32'] },
+  PolicyResponse: { decision: [1, 'PolicyDecision'] },
 
   // Builds.
   Definition: { operations: [1, 'bytes', 'list'] },
+  Operation: { source: [3, 'SourceOperation'], file: [4, 'FileOperation'] },
+  SourceOperation: { identifier: [1, 'string'], attributes: [2, 'string', 'map'] },
+  FileOperation: { actions: [2, 'FileAction', 'list'] },
+  FileAction: { copy: [4, 'FileCopy'] },
+  FileCopy: { destination: [2, 'string'], unpack: [7, 'bool'] },
+  SourcePolicy: { rules: [2, 'Empty', 'list'] },
   Exporter: { type: [1, 'string'], attributes: [2, 'string', 'map'] },
   CacheOptions: { exports: [4, 'Exporter', 'list'] },
   SolveRequest: {
@@ -45,7 +53,9 @@ const schema = {
     cache: [8, 'CacheOptions'],
     entitlements: [9, 'string', 'list'],
     frontendInputs: [10, 'Definition', 'map'],
+    sourcePolicy: [12, 'SourcePolicy'],
     exporters: [13, 'Exporter', 'list'],
+    policySession: [15, 'string'],
   },
   SolveResponse: { exporterResponse: [1, 'string', 'map'] },
   StatusRequest: { ref: [1, 'string'] },
@@ -130,6 +140,9 @@ const schema = {
   Reference: { id: [1, 'string'] },
   Result: { oldReference: [1, 'string'], reference: [3, 'Reference'], metadata: [10, 'bytes', 'map'] },
   FrontendResponse: { oldReference: [1, 'string'], result: [3, 'Result'] },
+  FileRequest: { reference: [1, 'string'], path: [2, 'string'], range: [3, 'Empty'] },
+  StatRequest: { reference: [1, 'string'], path: [2, 'string'] },
+  StatResponse: { stat: [1, 'Stat'] },
   Failure: { code: [1, 'int32'], message: [2, 'string'] },
   ReturnRequest: { result: [1, 'Result'], error: [2, 'Failure'] },
 } as const;

@@ -12,6 +12,8 @@ import { IncomingTree } from './incoming-tree.ts';
 /** Kinds of `Packet` (fsutil's wire.proto). */
 export const packetTypes = { stat: 0, request: 1, data: 2, end: 3, error: 4 } as const;
 
+const policyAllows = 0;
+
 const progressBytes = 1 << 20;
 
 /** The services that a client provides to its builds: files, secrets, the SSH agent, registry logins and export targets. */
@@ -84,6 +86,17 @@ export class ClientSession {
     // Without a name the secret is an identity token.
     const { username, secret } = answer;
     return { server: host, ...(username === '' ? { token: secret } : { username, password: secret }) };
+  }
+
+  /**
+   * buildx offers its policy service for every remote context, with or without a policy file. Only a client that has loaded no
+   * policy allows a request that names no source (docker/buildx, policy.MultiPolicyCallback).
+   */
+  async hasPolicy(signal: AbortSignal): Promise<boolean> {
+    const path = '/moby.buildkit.v1.sourcepolicy.policysession.PolicyVerifier/CheckPolicy';
+    const answer = await this.#connection.ask(path, ['Empty', 'PolicyResponse'], {}, signal).catch(() => undefined);
+    signal.throwIfAborted();
+    return answer?.decision?.action !== policyAllows;
   }
 
   async hasSshAgent(id: string, signal: AbortSignal): Promise<boolean> {

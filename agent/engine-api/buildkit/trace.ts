@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { toAppError } from '../../../proto/rpc/error.ts';
 import type { BuildProgress } from '../../build/types.ts';
 import { timestamp } from './messages.ts';
 import type { Draft } from './messages.ts';
@@ -53,6 +54,20 @@ export class Trace {
     this.#internal(name);
     this.#transfer(name, what, { current }, ended);
     if (ended) this.#change(name, { completed: this.#time() });
+  }
+
+  /** Shows work that follows the Dockerfile's steps, such as an export. */
+  async during<T>(name: string, work: () => Promise<T>): Promise<T> {
+    this.#vertexes.set(name, { digest: this.#digestOf(name), name });
+    this.#change(name, { started: this.#time() });
+    try {
+      const result = await work();
+      this.#change(name, { completed: this.#time() });
+      return result;
+    } catch (error) {
+      this.#change(name, { completed: this.#time(), error: toAppError(error).message });
+      throw error;
+    }
   }
 
   #start({ step, stage, text, place }: BuildProgress & { kind: 'step' }): void {
