@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawn } from 'node:child_process';
 import type { ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, watch, writeFileSync } from 'node:fs';
-import { request } from 'node:http';
+import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, watch, writeFileSync } from 'node:fs';
+import { createServer as createHttpServer, request } from 'node:http';
 import { createServer } from 'node:net';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -24,6 +25,8 @@ import { imageOf, tarOf } from '../../agent/image/testing/images.ts';
 import { startRegistry } from '../../agent/image/testing/registry.ts';
 import { startScriptedRegistry } from '../../agent/image/testing/scripted-registry.ts';
 import { inOwnMounts } from '../../agent/runtime/testing/own-mounts.ts';
+import { runTsctl } from '../../cli/testing/run-tsctl.ts';
+import type { Outcome } from '../../cli/testing/run-tsctl.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
 import { fetchPrograms } from '../bench/peer-programs.ts';
 
@@ -108,6 +111,10 @@ if (inOwnMounts(import.meta.filename)) {
     await expect(line, /why\n[^]*Dockerfile:2:1: .* returned a non-zero code: 3\n2 \| RUN echo why; exit 3/, 3);
     write({ Dockerfile: 'FROM box\nCOPY nothing /' });
     await expect(line, /Dockerfile:2:1: "\/nothing": not found/, 1);
+    write({ Dockerfile: 'FROM box\nRUN --mount=type=secret,id=t,required=true true' });
+    await expect(line, /Dockerfile:2:1: secret t: not found/, 1);
+    write({ Dockerfile: 'FROM box\nWALK' });
+    await expect(line, /Dockerfile:2:1: dockerfile parse error on line 2: unknown instruction/, 1);
   });
 
   test('the command line gets results as files, and gives a context as an archive', async () => {
@@ -180,7 +187,7 @@ if (inOwnMounts(import.meta.filename)) {
     const id = readFileSync(join(folder, 'id'), 'utf8');
     await expect("docker image inspect -f '{{.ID}} {{.Config.Labels.a}}' app:2", new RegExp(`^${id} b\n$`));
     await expect(`${build.replace('--progress plain', '-q')}`, new RegExp(`^${id}\n$`));
-    await expect(`${build} -t sent:1 -o type=oci,dest=../sent.tar`, /CACHED/);
+    await expect(`${build} -t sent:1 -o type=oci,dest=../sent.tar`, /CACHED[^]*exporting to oci image format/);
     await expect('tar -xOf ../sent.tar index.json', new RegExp(reportedDigest()));
     await expect('docker image ls -q sent; docker load -i ../sent.tar', /^Loaded image: sent:1\n$/);
   });
@@ -202,6 +209,7 @@ if (inOwnMounts(import.meta.filename)) {
       await expect(push, /cannot push/, 1);
       logIn('secret');
       await expect(push, /^sha256:/);
+      await expect(push.replace('-q', '--progress plain'), /#\d+ naming to \S+a\/b[^]*#\d+ pushing \S+a\/b/);
       const pinned = `${name}@${reportedDigest()}`;
       await expect(`docker image inspect -f '{{.RepoDigests}}' ${name}`, new RegExp(pinned));
       await expect(`docker rmi ${name}`, /Untagged/);
@@ -212,9 +220,117 @@ if (inOwnMounts(import.meta.filename)) {
     }
   });
 
+  /** Serves the context over HTTP, as plain files, as the repository `app.git` and as the archive `app.tgz` of `svc`. */
+  async function serveContext(): Promise<{ readonly url: string } & Disposable> {
+    const commit = 'git init -qb main && git add . && git -c user.name=t -c user.email=t@example commit -qm x';
+    await expect(`${commit} && git update-server-info && mv .git app.git && tar -czf app.tgz -C svc .`, /^$/);
+    const server = createHttpServer(({ url = '' }, response) => {
+      const path = join(context, url.replace(/\?.*/, ''));
+      response.writeHead(existsSync(path) ? 200 : 404).end(existsSync(path) ? readFileSync(path) : '');
+    });
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    return {
+      url: `http://127.0.0.1:${(server.address() as AddressInfo).port}`,
+      [Symbol.dispose]: () => server.close(),
+    };
+  }
+
+  /** A Dockerfile that prints `name` and the context's file `f`. */
+  const printing = (name: string): string => `FROM box\nCOPY f /\nRUN echo ${name}-$(cat /f)`;
+  const freshBuild = 'buildx build --progress plain --no-cache';
+
+  test('buildx builds from repositories and URLs', withBuildx, async () => {
+    write({
+      Dockerfile: printing('top'),
+      f: 'root',
+      'svc/Dockerfile': printing('svc'),
+      'svc/other': printing('other'),
+      'svc/f': 'sub',
+      alone: 'FROM box\nRUN echo alone-$((6*7))',
+      named: 'FROM box\nCOPY --from=git f /a\nCOPY --from=tar f /b\nRUN cat /a /b',
+    });
+    using server = await serveContext();
+    const [git, tar] = [`${server.url}/app.git`, `${server.url}/app.tgz`];
+    for (const [args, output] of [
+      [git, / top-root\n/],
+      [`${git}#main:svc`, / svc-sub\n/],
+      [`'${git}?branch=main&subdir=svc'`, / svc-sub\n/],
+      [`-f svc/other ${git}`, / other-root\n/],
+      [`-f $PWD/Dockerfile ${git}#main:svc`, / top-sub\n/],
+      [`-f - ${git} <svc/other`, / other-root\n/],
+      [tar, / svc-sub\n/],
+      [`-f other ${tar}`, / other-sub\n/],
+      [`${server.url}/alone`, / alone-42\n/],
+      [`-f ${server.url}/svc/other .`, / other-root\n/],
+      [`-f named --build-context git=${git}#main --build-context tar=${tar} .`, / rootsub/],
+    ] as const)
+      await expect(`${freshBuild} ${args}`, output);
+    await expect(`${freshBuild} ${git}#absent`, /couldn't find remote ref absent/, 1);
+    await expect(`${freshBuild} ${server.url}/absent.tgz`, /HTTP 404/, 1);
+  });
+
+  test('buildx never builds without a policy that it has loaded', withBuildx, async () => {
+    const policy = 'package docker\ndefault allow := false\ndecision := {"allow": allow}\n';
+    write({ 'svc/Dockerfile': printing('svc'), 'svc/f': 'sub', 'svc/Dockerfile.rego': policy });
+    using server = await serveContext();
+    const git = `${server.url}/app.git#main:svc`;
+    for (const source of [git, `${server.url}/app.tgz`, 'svc'])
+      assert.doesNotMatch(await expect(`${freshBuild} ${source}`, /build policies .* are not supported/, 1), /svc-sub/);
+    await expect(`${freshBuild} --policy disabled=true ${git}`, / svc-sub\n/);
+    write({ Dockerfile: 'FROM box', rules: '{"rules":[{"action":"DENY","selector":{"identifier":"*"}}]}' });
+    await expect(`EXPERIMENTAL_BUILDKIT_SOURCE_POLICY=rules ${freshBuild} .`, /source policies are not supported/, 1);
+  });
+
+  const tsctlBuild = (args: string): Promise<Outcome> =>
+    runTsctl(`-H unix://${engine.socketPath} build ${args} .`, {
+      cwd: context,
+      env: { HOME: folder, TOKEN: 'variable' },
+    });
+
+  test('tsctl build takes secrets from files and variables', async () => {
+    const mounts = ['a', 'b', 'c', 'TOKEN', 'key'].map((id) => `--mount=type=secret,id=${id},required=true`);
+    write({ Dockerfile: `FROM box\nRUN ${mounts.join(' ')} cd /run/secrets; cat a b c TOKEN key`, key: 'file' });
+    const secrets = ['id=a,src=key', 'id=b,env=TOKEN', 'type=env,id=c,source=TOKEN', 'id=TOKEN', 'id=key'];
+    const { out, err } = await tsctlBuild(secrets.map((secret) => `--secret ${secret}`).join(' '));
+    assert.match(out, /filevariablevariablevariablefile/, err);
+    for (const [secret, error] of [
+      ['src=key', /id is required/],
+      ['id=a,value=hush', /use id=ID,src=FILE or id=ID,env=VARIABLE\n/],
+      ['id=a,type=ssh', /invalid type 'ssh'/],
+      ['id=a,src=absent', /absent: no such file/],
+      ['id=a,env=ABSENT', /ABSENT is not set/],
+    ] as const)
+      assert.match((await tsctlBuild(`--secret ${secret}`)).err, error);
+  });
+
+  test('tsctl build --push pushes the given tags and no others', async () => {
+    write({ Dockerfile: 'FROM box' });
+    assert.match((await tsctlBuild('--push')).err, /add --tag/);
+    const registry = await startRegistry(join(folder, 'open-registry'));
+    const name = `${registry.host}/pushed`;
+    try {
+      await tsctlBuild(`-t ${name}:local`);
+      const { code, out, err } = await tsctlBuild(`-q --push -t ${name} -t ${name}:2`);
+      assert.equal(code, 0, err);
+      assert.match(out, /^sha256:\w+\n$/);
+      const listed = await (await fetch(`http://${registry.host}/v2/pushed/tags/list`)).json();
+      assert.deepEqual(
+        z
+          .object({ tags: z.array(z.string()) })
+          .parse(listed)
+          .tags.toSorted(),
+        ['2', 'latest'],
+      );
+    } finally {
+      await registry.stop();
+    }
+    assert.notEqual((await tsctlBuild(`--push -t ${name}`)).code, 0);
+  });
+
   test('buildx learns what this builder is, and what it does not do', withBuildx, async () => {
     write({ Dockerfile: 'FROM box' });
     await expect('buildx inspect', /v1\.2\.3[^]*Platforms: +linux\//);
+    await expect('buildx build --check .', /checks .* are not supported: remove --check/, 1);
     await expect('buildx build --cache-to type=local,dest=../cache .', /remove --cache-to type=local/, 1);
     await expect('buildx build --platform linux/amd64,linux/arm64 .', /one platform at a time/, 1);
     await expect(

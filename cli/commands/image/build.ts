@@ -1,17 +1,23 @@
 import { writeFileSync } from 'node:fs';
 import { Command } from 'commander';
+import { AppError } from '../../../proto/rpc/error.ts';
 import { pairOf, pairsOf } from '../../compose/values/pairs.ts';
 import type { ImageBuild } from '../../compose/image-build.ts';
 import type { Context } from '../../context.ts';
 import type { Io } from '../../io.ts';
 import { repeated } from '../repeated.ts';
 import { buildImage } from './build-image.ts';
+import { readBuildSecret } from './build-secrets.ts';
+import { withTag } from './names.ts';
+import { pushImage } from './transfer.ts';
 
 interface BuildFlags {
   readonly file?: string;
   readonly tag?: string[];
   readonly buildArg?: string[];
   readonly label?: string[];
+  readonly secret?: string[];
+  readonly push?: boolean;
   readonly target?: string;
   readonly cache: boolean;
   readonly pull?: boolean;
@@ -36,9 +42,13 @@ export function buildCommand(context: Context): Command {
       repeated('--build-arg <NAME=value>', 'set a build argument; without a value, read it from the environment'),
     )
     .addOption(repeated('--label <key=value>', 'set an image label'))
+    .addOption(
+      repeated('--secret <secret>', 'secret for RUN --mount=type=secret: id=ID,src=FILE or id=ID,env=VARIABLE'),
+    )
     .option('--target <stage>', 'build up to this stage')
     .option('--no-cache', 'do not use the build cache')
     .option('--pull', 'always check for newer base images')
+    .option('--push', 'push every tag after the build')
     .option('--squash', 'squash the new layers into one')
     .option('--platform <platform>', 'target platform, such as linux/arm64')
     .option('--network <mode>', 'network mode for RUN instructions: default, host or none')
@@ -53,7 +63,9 @@ function argumentOf(text: string, { env }: Io): Readonly<Record<string, string |
 }
 
 async function build(context: Context, folder: string, flags: BuildFlags): Promise<void> {
-  const { file, buildArg = [], label = [], tag = [], cache, pull = false, iidfile, squash, quiet, ...rest } = flags;
+  const { file, buildArg = [], label = [], tag = [], cache, pull = false, iidfile, squash, quiet, ...others } = flags;
+  const { secret = [], push = false, ...rest } = others;
+  if (push && tag.length === 0) throw new AppError('invalid', '--push needs an image name: add --tag');
   const id = await buildImage(
     context,
     {
@@ -63,10 +75,12 @@ async function build(context: Context, folder: string, flags: BuildFlags): Promi
       tags: tag,
       args: Object.assign({}, ...buildArg.map((text) => argumentOf(text, context.io))) as ImageBuild['args'],
       labels: pairsOf(label),
+      secrets: Object.fromEntries(secret.map((text) => readBuildSecret(text, context.io))),
       pull,
       noCache: !cache,
     },
     { squash: squash ?? false, quiet: quiet ?? false },
   );
   if (iidfile !== undefined) writeFileSync(iidfile, id);
+  if (push) for (const name of tag) await pushImage(context, withTag(name), quiet);
 }

@@ -61,7 +61,7 @@ export function parseMount(text: string, resolve: ResolvePath): Parsed<MountInpu
 }
 
 /** Commas separate fields, except inside double quotes. */
-function splitFields(text: string): string[] {
+export function splitFields(text: string): string[] {
   return [...text.matchAll(/(?:"[^"]*"|[^,"])+/g)].map(([field]) => field.replaceAll('"', ''));
 }
 
