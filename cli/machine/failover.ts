@@ -61,7 +61,8 @@ export class Failover implements Routing {
     const isOwn = this.#endpoints.includes(endpoint);
     // A host in no cluster runs no cluster command, and the user needs it for `cluster unlock` or `cluster join`.
     if (clusterId === '' && isOwn) return;
-    if (clusterId === '') throw new AppError('failedPrecondition', 'this host is locked, or has left the cluster');
+    if (clusterId === '')
+      throw new AppError('failedPrecondition', 'this host is an older worker, is locked, or has left the cluster');
     const context = `context "${this.#name}"`;
     if (isOwn && known.nodeIds.length === 1) {
       note(this.#io, `warning: the only host of ${context} is now in another cluster, which this command uses`);
