@@ -39,7 +39,10 @@ export async function saveLab(lab: Lab): Promise<void> {
 export async function loadLab(name: string, root?: string): Promise<Lab> {
   const lab = describeLab({ name, hostCount: 0, managerCount: 0 }, root);
   const file = join(lab.root, 'lab.json');
-  if (!existsSync(file)) throw new Error(`there is no lab "${name}" in ${lab.root}: create it with "tsctl quickstart", or with "lab up" in a checkout`);
+  if (!existsSync(file))
+    throw new Error(
+      `there is no lab "${name}" in ${lab.root}: create it with "tsctl quickstart", or with "lab up" in a checkout`,
+    );
   return { ...lab, spec: parseSpec(await readFile(file, 'utf8'), file) };
 }
 
