@@ -17,7 +17,7 @@ const script = `mount --make-rprivate / && ip link set lo up && { umount /sys/fs
  */
 export function inOwnMounts(file: string): boolean {
   if (process.env[mark] !== undefined) return true;
-  test(`in namespaces of its own: ${file.split('/').at(-1)}`, async () => {
+  test(`in namespaces of its own: ${file.split('/').at(-1)}`, async (t) => {
     const { NODE_TEST_CONTEXT: _, ...env } = process.env;
     const child = spawn('unshare', ['--mount', '--net', 'sh', '-c', script, 'sh', process.execPath, '--test', file], {
       env: { ...env, [mark]: '1' },
@@ -27,7 +27,10 @@ export function inOwnMounts(file: string): boolean {
     child.stdout.on('data', (chunk: Buffer) => output.push(chunk));
     child.stderr.on('data', (chunk: Buffer) => output.push(chunk));
     await once(child, 'close');
-    assert.equal(child.exitCode, 0, Buffer.concat(output).toString());
+    const text = Buffer.concat(output).toString();
+    assert.equal(child.exitCode, 0, text);
+    // Otherwise the run's summary would not list what was skipped inside.
+    for (const [, name, skip] of text.matchAll(/﹣ (.*) \(.*\) # (SKIPPED: .*)/g)) await t.test(name, { skip });
   });
   return false;
 }
