@@ -1,3 +1,5 @@
+import { untilAborted } from './abort.ts';
+
 /** Time as a component sees it: handed in, so that tests and simulations can run it by hand. */
 export interface Clock {
   /** Milliseconds since 1970, UTC. */
@@ -16,6 +18,14 @@ export const systemClock: Clock = {
     return () => clearTimeout(timer);
   },
 };
+
+/** Rejects with the signal's reason if that comes first. */
+export async function sleep(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
+  signal?.throwIfAborted();
+  const { promise, resolve } = Promise.withResolvers<void>();
+  const cancel = clock.after(delayMs, resolve);
+  await (signal === undefined ? promise : untilAborted(promise, signal).finally(cancel));
+}
 
 /** Managers' clocks differ by less, unless one is wrong. */
 const skewMsMax = 10_000;

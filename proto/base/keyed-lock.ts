@@ -1,22 +1,20 @@
-/** Runs tasks one after the other per key, in the order of their calls; tasks of different keys run side by side. */
-export class KeyedLock {
-  readonly #tails = new Map<string, Promise<unknown>>();
+import { SerialQueue } from './serial-queue.ts';
 
-  /** Resolves when the tasks that are queued or running now have ended. */
+/** One `SerialQueue` per key; tasks of different keys run concurrently. */
+export class KeyedLock {
+  readonly #queues = new Map<string, SerialQueue>();
+
   async settled(): Promise<void> {
-    await Promise.all(this.#tails.values());
+    await Promise.all([...this.#queues.values()].map((queue) => queue.settled()));
   }
 
-  /** Resolves or rejects as the task does. A failed task does not stop those that wait behind it. */
   async run<T>(key: string, task: () => Promise<T>): Promise<T> {
-    const before = this.#tails.get(key) ?? Promise.resolve();
-    const result = before.then(task);
-    const tail = result.catch(() => undefined);
-    this.#tails.set(key, tail);
+    const queue = this.#queues.get(key) ?? new SerialQueue();
+    this.#queues.set(key, queue);
     try {
-      return await result;
+      return await queue.run(task);
     } finally {
-      if (this.#tails.get(key) === tail) this.#tails.delete(key);
+      if (queue.size === 0 && this.#queues.get(key) === queue) this.#queues.delete(key);
     }
   }
 }

@@ -1,0 +1,126 @@
+import { Backoff, type BackoffOptions } from './backoff.ts';
+import type { Clock } from './clock.ts';
+
+/** Something that changes. `subscribe` returns the function that unsubscribes. */
+export interface Input {
+  subscribe(onChange: () => void): () => void;
+}
+
+/** An `Input` whose owner announces the changes. */
+export class Notifier implements Input {
+  readonly #listeners = new Set<() => void>();
+
+  subscribe(onChange: () => void): () => void {
+    this.#listeners.add(onChange);
+    return () => this.#listeners.delete(onChange);
+  }
+
+  notify(): void {
+    for (const listener of this.#listeners) listener();
+  }
+}
+
+export interface ReconcilerOptions {
+  /** Makes the actual state match the desired one. It may return the delay after which to run again without a change. */
+  readonly reconcile: (signal: AbortSignal) => Promise<number | undefined | void> | number | undefined | void;
+  readonly clock: Clock;
+  /** Called for the first failure of a series, and when the error changes. */
+  readonly onError: (error: unknown) => void;
+  /** Each change of one of these marks the reconciler dirty. */
+  readonly inputs?: readonly Input[];
+  readonly backoff?: BackoffOptions;
+  /** After a success, runs again this much later, to repair changes that no input reports. */
+  readonly periodMs?: number;
+  /** Changes do not shorten the backoff. For work whose failure is expensive or does not depend on its inputs. */
+  readonly strictBackoff?: boolean;
+}
+
+const defaultBackoff: BackoffOptions = { firstMs: 200, maxMs: 5000 };
+
+/** Runs `reconcile` when marked dirty, never twice at once. Changes during a run cause one more; a failed run is retried. */
+export class Reconciler {
+  readonly #options: ReconcilerOptions;
+  readonly #backoff: Backoff;
+  readonly #stop = new AbortController();
+  readonly #unsubscribe: (() => void)[];
+  /** The outcome of the next run; set while dirty. */
+  #next: PromiseWithResolvers<void> | undefined;
+  #running: Promise<void> | undefined;
+  #last: Promise<void> = Promise.resolve();
+  #cancelTimer: (() => void) | undefined;
+  #lastError: string | undefined;
+
+  /** The first run follows the first change or `markDirty`. */
+  constructor(options: ReconcilerOptions) {
+    this.#options = options;
+    this.#backoff = new Backoff(options.backoff ?? defaultBackoff);
+    this.#unsubscribe = (options.inputs ?? []).map((input) => input.subscribe(() => this.markDirty()));
+  }
+
+  markDirty(): void {
+    if (this.#stop.signal.aborted) return;
+    this.#next ??= outcome();
+    if (this.#options.strictBackoff !== true || this.#backoff.failures === 0) this.#start();
+  }
+
+  /** Resolves when all changes so far are applied; rejects with the error of the run that should have applied them. */
+  applied(): Promise<void> {
+    return this.#next?.promise ?? this.#last;
+  }
+
+  /** Marks the reconciler dirty and waits for that run. */
+  run(): Promise<void> {
+    this.markDirty();
+    return this.applied();
+  }
+
+  /** Aborts the signal of the current run and waits for it. Waiters for a later run are released. */
+  async stop(): Promise<void> {
+    this.#stop.abort();
+    for (const unsubscribe of this.#unsubscribe) unsubscribe();
+    this.#cancelTimer?.();
+    await this.#running;
+    this.#next?.resolve();
+  }
+
+  #start(): void {
+    // The first run waits for the current turn, so that changes made together are applied together.
+    this.#running ??= Promise.resolve().then(() => this.#drain());
+  }
+
+  async #drain(): Promise<void> {
+    const { signal } = this.#stop;
+    let delayMs: number | undefined;
+    this.#cancelTimer?.();
+    while (this.#next !== undefined && !signal.aborted) {
+      const current = this.#next;
+      this.#next = undefined;
+      this.#last = current.promise;
+      try {
+        delayMs = (await this.#options.reconcile(signal)) ?? this.#options.periodMs;
+        this.#backoff.reset();
+        this.#lastError = undefined;
+        current.resolve();
+      } catch (error) {
+        delayMs = this.#backoff.next();
+        if (!signal.aborted && String(error) !== this.#lastError) this.#options.onError(error);
+        this.#lastError = String(error);
+        current.reject(error);
+        if (this.#options.strictBackoff === true) break;
+      }
+    }
+    this.#running = undefined;
+    if (delayMs === undefined || signal.aborted) return;
+    this.#cancelTimer = this.#options.clock.after(delayMs, () => {
+      this.#next ??= outcome();
+      this.#start();
+    });
+  }
+}
+
+/** Nobody has to wait for a run, so its rejection counts as handled. */
+function outcome(): PromiseWithResolvers<void> {
+  const resolvers = Promise.withResolvers<void>();
+  resolvers.promise.catch(() => undefined);
+  return resolvers;
+}
