@@ -20,6 +20,8 @@ function generateInto(folder: string): void {
   const names = ['--inputTemplate=%sInput', '--outputTemplate=%s', '--importFileExtension=.ts'];
   const command = [generator, ...options, ...names, `--includeDirs=${here}`, `--outDir=${folder}`, ...protos];
   execFileSync(process.execPath, command, { stdio: ['ignore', 'ignore', 'inherit'] });
+  // Only the option declarations use these.
+  for (const name of ['google', 'since.ts']) rmSync(join(folder, name), { recursive: true });
   for (const file of sourcesIn(folder))
     writeFileSync(join(folder, file), exact(readFileSync(join(folder, file), 'utf8')));
 }
@@ -28,6 +30,7 @@ function generateInto(folder: string): void {
 function exact(source: string): string {
   const exact = source
     .replace(/^\/\/ Original file: (.*\/)?/, '// Original file: ')
+    .replace(/^import .*\/google\/.*\n|^ {2}google: \{\n(.*\n)*? {2}\}\n/gm, '')
     .replaceAll(' | null)', ')')
     .replace(/^ {2}'_\w+'\?: "\w+";\n/gm, '');
   // The generator leaves names that are not used.

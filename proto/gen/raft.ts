@@ -1,6 +1,6 @@
 // @ts-nocheck
 import type * as grpc from '@grpc/grpc-js';
-import type { MessageTypeDefinition } from '@grpc/proto-loader';
+import type { EnumTypeDefinition, MessageTypeDefinition } from '@grpc/proto-loader';
 
 import type { RaftBatchInput as _tallship_v1_RaftBatchInput, RaftBatch as _tallship_v1_RaftBatch } from './tallship/v1/RaftBatch.ts';
 import type { RaftJoinAnswerInput as _tallship_v1_RaftJoinAnswerInput, RaftJoinAnswer as _tallship_v1_RaftJoinAnswer } from './tallship/v1/RaftJoinAnswer.ts';

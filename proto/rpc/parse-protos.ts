@@ -7,7 +7,8 @@ const files = ['ca', 'control', 'dispatcher', 'raft', 'store', 'telemetry'].map(
 /** Every top-level message, enum and service of the .proto files under `directory`. */
 export function parseProtos(directory: string): protobuf.ReflectionObject[] {
   const root = new protobuf.Root();
-  root.resolvePath = (_, file) => join(directory, file);
+  // Options are parsed without their declarations.
+  root.resolvePath = (_, file) => (file.endsWith('/since.proto') ? null : join(directory, file));
   return root.loadSync(files).define(packageName).nestedArray;
 }
 

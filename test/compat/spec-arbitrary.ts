@@ -5,7 +5,8 @@ import * as z from 'zod';
 
 /** Random messages, generated from the proto's descriptors so that a new field is covered without an edit here. */
 
-const definitions = loadSync(fileURLToPath(new URL('../../proto/tallship/v1/specs.proto', import.meta.url)));
+const includeDirs = [fileURLToPath(new URL('../../proto', import.meta.url))];
+const definitions = loadSync('tallship/v1/specs.proto', { includeDirs });
 const field = z.object({ name: z.string(), type: z.string(), typeName: z.string(), label: z.string() });
 const message = z.object({
   field: z.array(field),
