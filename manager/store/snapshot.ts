@@ -1,13 +1,12 @@
 import { setImmediate } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
-import { formatVersion } from '../../proto/model/format.ts';
 import type { SnapshotRecordInput } from '../../proto/gen/tallship/v1/SnapshotRecord.ts';
 import { fieldOfKind, unwrap, type KnownKind } from '../../proto/model/index.ts';
 import { AppError, encode } from '../../proto/rpc/index.ts';
 import { readSnapshot, type SnapshotOptions } from '../../proto/rpc/snapshot.ts';
 import { asField, varint } from './frame.ts';
 import { put, type Table } from './table.ts';
-import { kinds, View, type Tables } from './view.ts';
+import { clusterVersion, kinds, View, type Tables } from './view.ts';
 
 /** Bounds of one record: it travels in one message, and other work has to wait while it is made. */
 const recordObjectsMax = 256;
@@ -17,14 +16,15 @@ const objectsField = 2;
 
 /** The state as bytes, piece by piece; other work runs between two pieces, and the view does not change. */
 export async function* encodeView(view: View): AsyncGenerator<Buffer> {
+  const header = { storeVersion: view.version, formatVersion: clusterVersion(view) };
   const end = { objects: 0, crc32: 0 };
   for await (const objects of piecesOf(view)) {
-    const bytes = frame({ storeVersion: view.version }, objects);
+    const bytes = frame(header, objects);
     end.objects += objects.length;
     end.crc32 = crc32(bytes, end.crc32);
     yield bytes;
   }
-  yield frame({ storeVersion: view.version, end });
+  yield frame({ ...header, end });
 }
 
 /** Encoded objects, as many as one record may hold. */
@@ -48,10 +48,7 @@ async function* piecesOf(view: View): AsyncGenerator<Buffer[]> {
 }
 
 function frame(record: SnapshotRecordInput, objects: readonly Buffer[] = []): Buffer {
-  const parts = [
-    encode('SnapshotRecord', { ...record, formatVersion }),
-    ...objects.flatMap((object) => asField(objectsField, object)),
-  ];
+  const parts = [encode('SnapshotRecord', record), ...objects.flatMap((object) => asField(objectsField, object))];
   const length = parts.reduce((sum, part) => sum + part.length, 0);
   return Buffer.concat([varint(length), ...parts]);
 }

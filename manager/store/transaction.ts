@@ -1,10 +1,9 @@
-import { formatVersion } from '../../proto/model/format.ts';
 import type { ObjectInput } from '../../proto/gen/tallship/v1/Object.ts';
 import type { StoreActionKind } from '../../proto/gen/tallship/v1/StoreActionKind.ts';
 import { fieldOfKind, type KnownKind, type ObjectOfKind } from '../../proto/model/index.ts';
 import { AppError, encode } from '../../proto/rpc/index.ts';
 import { decodeFrozen } from '../../proto/rpc/protocol.ts';
-import type { View } from './view.ts';
+import { clusterVersion, type View } from './view.ts';
 
 /** What may be given for a new object: fields left out take their defaults. */
 export type NewObject<K extends KnownKind> = NonNullable<ObjectInput[(typeof fieldOfKind)[K]]>;
@@ -113,6 +112,7 @@ export class Transaction {
   /** For the store: the log entry, with the changes in the order in which objects were first touched. */
   encode(id: string, actor?: string): Buffer {
     const actions = [...this.#planned.values()].map(bytesOf);
+    const formatVersion = clusterVersion(this.view);
     return Buffer.concat([encode('Transaction', { id, formatVersion, ...(actor && { actor }) }), ...actions]);
   }
 

@@ -14,6 +14,11 @@ import { emptyTable, type Table } from './table.ts';
 
 export type Tables = { readonly [K in KnownKind]: Table<K> };
 
+/** The newest format that the cluster may store. Version 1 managers read version 2 as well, but drop its fields. */
+export function clusterVersion(view: View): number {
+  return view.cluster()?.formatVersion ?? 2;
+}
+
 /** The kinds in the order of their numbers in the proto. */
 export const kinds = Object.keys(fieldOfKind) as readonly KnownKind[];
 

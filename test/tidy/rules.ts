@@ -17,9 +17,9 @@ const programs: Readonly<Record<string, readonly string[]>> = {
  */
 const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
   manager: [
-    ['raft/core'],
+    ['raft/core', 'legacy'],
     ['raft', 'store'],
-    ['orchestrator', 'allocator', 'scheduler', 'dispatcher', 'ca', 'bus'],
+    ['orchestrator', 'allocator', 'scheduler', 'volumes', 'dispatcher', 'ca', 'bus'],
     ['api'],
   ],
   agent: [

@@ -25,6 +25,10 @@ export interface ClusterInput {
    */
   'epoch'?: (number);
   /**
+   * The format version that every manager supports. It only rises. Absent while a manager may be older than version 3.
+   */
+  'formatVersion'?: (number);
+  /**
    * The `spec.force_rotate` of the last completed root rotation.
    */
   'completedForceRotate'?: (number | string | Long);
@@ -50,6 +54,10 @@ export interface Cluster {
    * Raised by `cluster recover`: members of an older epoch are refused.
    */
   'epoch': (number);
+  /**
+   * The format version that every manager supports. It only rises. Absent while a manager may be older than version 3.
+   */
+  'formatVersion'?: (number);
   /**
    * The `spec.force_rotate` of the last completed root rotation.
    */
