@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Log } from '../proto/base/index.ts';
+import type { Clock, Log } from '../proto/base/index.ts';
 import { noNatsServerCapability } from '../proto/rpc/nats-server.ts';
 import { connect } from '../proto/rpc/index.ts';
 import { openBuilder, type Builder } from './build/index.ts';
@@ -36,6 +36,7 @@ export interface AgentParts {
   readonly keyring: Keyring;
   readonly encryption: StateEncryption;
   readonly membership: Membership;
+  readonly clock: Clock;
 }
 
 export interface Agent extends AgentParts {
@@ -46,8 +47,9 @@ export interface Agent extends AgentParts {
 }
 
 /** Opens everything from the bottom up and takes over the containers of the agent before. */
-export async function openAgent(config: AgentConfig, socket: string, log: Log): Promise<Agent> {
+export async function openAgent(config: AgentConfig, socket: string, clock: Clock, log: Log): Promise<Agent> {
   const { stateDirectory, runDirectory } = config;
+  const context = { clock, log };
   await mkdir(join(stateDirectory, 'agent'), { recursive: true, mode: 0o700 });
   await mkdir(runDirectory, { recursive: true, mode: 0o755 });
   const images = await openImageStore({
@@ -55,7 +57,7 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
     registries: registrySettings(config),
     driver: config.storageDriver,
     limits: config.layers,
-    log,
+    ...context,
   });
   // Stopped containers protect their volumes too; only the runtime, which comes later, knows them.
   let containers: Pick<Runtime, 'list'> | undefined = undefined;
@@ -63,9 +65,9 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
     const users = containers?.list().filter(({ status }) => status !== 'removing') ?? [];
     return users.flatMap(({ id, mounts }) => (mounts.some(({ name }) => name === volume) ? [id] : []));
   };
-  const volumes = await openVolumeStore({ root: join(stateDirectory, 'volumes'), log, usersOf });
+  const volumes = await openVolumeStore({ root: join(stateDirectory, 'volumes'), ...context, usersOf });
   const lookups = new LookupCounter();
-  const network = await openHostNetwork(config, log, lookups);
+  const network = await openHostNetwork(config, clock, log, lookups);
   const userNamespace = config.remapUsers === undefined ? {} : { userNamespace: subordinateIds(config.remapUsers) };
   const runtime = await openRuntime({
     root: join(stateDirectory, 'containers'),
@@ -74,8 +76,8 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
     volumes,
     network,
     readArchive: (sink) => new TarReader(sink),
-    logs: openLogs({ defaults: config.log, log }),
-    log,
+    logs: openLogs({ defaults: config.log, ...context }),
+    ...context,
     runtimePath: config.runtime,
     bindSource: (source, isTask) => resolveBindSource(config, source, isTask),
     defaults: {
@@ -91,18 +93,18 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
     images,
     runStep: (request) => runtime.runStep(request),
     ...userNamespace,
-    log,
+    ...context,
   });
 
   const containerGid = userNamespace.userNamespace?.gids[0]?.hostId;
-  const content = await Content.open({ stateDirectory, images, containerGid, log });
+  const content = await Content.open({ stateDirectory, images, containerGid, ...context });
   const { node, ...place } = await openMembership(
     config,
     socket,
-    { builder, content, images, lookups, network, runtime, volumes },
+    { builder, clock, content, images, lookups, network, runtime, volumes },
     log,
   );
-  const metrics = await openMetrics(config, { ...place, node, runtime, network, lookups, log });
+  const metrics = await openMetrics(config, { ...place, node, runtime, network, lookups, ...context });
   return {
     images,
     volumes,
@@ -110,6 +112,7 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
     runtime,
     builder,
     content,
+    clock,
     hasDefaultRegistry: config.defaultRegistry !== undefined,
     ...place,
     resume: () => place.encryption.resume(),
@@ -128,7 +131,7 @@ export async function openAgent(config: AgentConfig, socket: string, log: Log): 
 async function openMembership(
   { stateDirectory, runDirectory, labels, flows, genericResources, disk }: AgentConfig,
   socket: string,
-  parts: Pick<AgentParts, 'builder' | 'content' | 'images' | 'network' | 'runtime' | 'volumes'> & {
+  parts: Pick<AgentParts, 'builder' | 'clock' | 'content' | 'images' | 'network' | 'runtime' | 'volumes'> & {
     lookups: LookupCounter;
   },
   log: Log,
@@ -208,13 +211,19 @@ function registrySettings(config: AgentConfig): RegistrySettings {
   };
 }
 
-export function openHostNetwork(config: AgentConfig, log: Log, lookups?: LookupCounter): Promise<HostNetwork> {
+export function openHostNetwork(
+  config: AgentConfig,
+  clock: Clock,
+  log: Log,
+  lookups?: LookupCounter,
+): Promise<HostNetwork> {
+  const context = { clock, log };
   return openNetwork({
     stateDirectory: join(config.stateDirectory, 'agent/network'),
     runDirectory: join(config.runDirectory, 'network'),
     nameServers: createNameServers(lookups),
     addressPools: config.addressPools,
     dns: { servers: config.dns, search: config.dnsSearch, options: config.dnsOptions },
-    log,
+    ...context,
   });
 }

@@ -1,7 +1,7 @@
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { Socket } from 'node:net';
-import type { Log } from '../proto/base/index.ts';
+import type { Clock, Log } from '../proto/base/index.ts';
 import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts';
 import { contentTunnelPrefix } from '../proto/model/content.ts';
 import { moveTunnelAddress } from '../proto/model/volume-move.ts';
@@ -42,6 +42,7 @@ export interface ClusterNodeOptions extends DiskOptions, TelemetryOptions {
   readonly volumes: VolumeStore;
   readonly content: Content;
   readonly network: HostNetwork;
+  readonly clock: Clock;
   readonly log: Log;
 }
 
@@ -64,7 +65,8 @@ export class ClusterNode {
   #client: DispatcherClient | undefined;
 
   constructor(member: Member, options: ClusterNodeOptions) {
-    const { log, network } = options;
+    const { clock, log, network } = options;
+    const context = { clock, log };
     const credentials = () => options.membership().credentials();
     const managers = () => options.membership().managerAddresses;
     this.#options = options;
@@ -73,7 +75,7 @@ export class ClusterNode {
       name: `agent ${member.nodeId}`,
       credentials,
       spreadMs: () => this.#session.reconnectSpreadMs,
-      log,
+      ...context,
     });
     this.#networks = new NetworkSync({
       network,
@@ -83,7 +85,7 @@ export class ClusterNode {
         return this.#client.getNetworkState({ networkId }, { timeoutMs: networkStateTimeoutMs });
       },
       onApplied: () => this.#session.acknowledge(),
-      log,
+      ...context,
     });
     this.#session = new Session({
       managers,
@@ -102,7 +104,8 @@ export class ClusterNode {
       },
       onRefused: (error) =>
         log.error({ err: error }, 'this node is no longer a member of the cluster; run `tsctl cluster leave`'),
-      log,
+      random: Math.random,
+      ...context,
     });
     const node = { nodeId: member.nodeId, hostname: hostname() };
     this.#storage = new NodeStorage({

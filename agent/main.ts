@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { flushCompileCache } from 'node:module';
 import { parseArgs } from 'node:util';
-import { createLog, version } from '../proto/base/index.ts';
+import { createLog, systemClock, version } from '../proto/base/index.ts';
 import { setProcessName } from '../proto/base/process-name.ts';
 import { openAgent } from './agent.ts';
 import { clusterRoutes } from './cluster-routes.ts';
@@ -51,6 +51,7 @@ if (values.version === true) {
 
 const config = loadConfig(values.config);
 const log = createLog({ component: 'agent', level: config.logLevel });
+const clock = systemClock;
 
 function fail(error: unknown): never {
   log.fatal({ err: error }, 'tsagent is exiting; containers keep running');
@@ -62,7 +63,7 @@ process.on('uncaughtException', fail);
 await claimStateDirectory(config.stateDirectory).catch(fail);
 
 if (values['stop-containers'] === true) {
-  await stopContainers(config, log).catch(fail);
+  await stopContainers(config, clock, log).catch(fail);
   process.exit(0);
 }
 
@@ -78,7 +79,7 @@ for (const [name, value] of Object.entries(config.proxies)) {
   process.env[`${name}_proxy`] = value;
 }
 const { agent: socketPath, tasks: taskSocketPath } = socketPaths(config);
-const agent = await openAgent(config, socketPath, log).catch(fail);
+const agent = await openAgent(config, socketPath, clock, log).catch(fail);
 const cluster = { member: () => agent.membership.member, managerSocket: agent.membership.managerSocket };
 const api = await openEngineApi({
   ...agent,

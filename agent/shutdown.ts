@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { Log } from '../proto/base/index.ts';
+import type { Clock, Log } from '../proto/base/index.ts';
 import { AppError } from '../proto/rpc/error.ts';
 import { openHostNetwork } from './agent.ts';
 import type { AgentConfig } from './config.ts';
@@ -8,21 +8,22 @@ import { dial } from './session/index.ts';
 import { socketPaths } from './socket-mounts.ts';
 
 /** `tsagent --stop-containers`, which systemd runs at shutdown after the agent has exited. */
-export async function stopContainers(config: AgentConfig, log: Log): Promise<void> {
+export async function stopContainers(config: AgentConfig, clock: Clock, log: Log): Promise<void> {
   const agent = await dial({ path: socketPaths(config).agent }).catch(() => undefined);
   if (agent !== undefined) {
     agent.destroy();
     throw new AppError('failedPrecondition', 'the agent is running and would restart the containers; stop it first');
   }
   // Containers may need DNS to finish their work, but a network failure must not keep them from being stopped.
-  const network = openHostNetwork(config, log).catch((error: unknown) =>
+  const network = openHostNetwork(config, clock, log).catch((error: unknown) =>
     log.warn({ err: error }, 'DNS is unavailable while containers stop'),
   );
+  const context = { clock, log };
   await stopContainersForShutdown({
     root: join(config.stateDirectory, 'containers'),
     runDirectory: join(config.runDirectory, 'runtime'),
     runtimePath: config.runtime,
-    log,
+    ...context,
   });
   (await network)?.stop();
 }

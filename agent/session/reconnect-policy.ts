@@ -1,6 +1,6 @@
+import { Backoff, type Random } from '../../proto/base/index.ts';
 import { AppError, NotLeaderError } from '../../proto/rpc/index.ts';
 
-const backoffMs = { first: 50, max: 1000 };
 /** A session that lasted this long resets the backoff. */
 const stableMs = 5000;
 /** Later attempts are spread over this part of the leader's window. */
@@ -17,12 +17,12 @@ export interface Failure {
 export class ReconnectPolicy {
   /** See `ManagerMessage.reconnect_spread_ms`. */
   spreadMs = 0;
-  readonly #random: () => number;
-  #backoffMs = backoffMs.first;
+  readonly #random: Random;
+  readonly #backoff = new Backoff({ firstMs: 50, maxMs: 1000 });
   #timeouts = 0;
   #stage: 'connected' | 'redialing' | 'searching' = 'searching';
 
-  constructor(random: () => number) {
+  constructor(random: Random) {
     this.#random = random;
   }
 
@@ -40,19 +40,18 @@ export class ReconnectPolicy {
 
   /** Without an address, any manager is next. */
   next({ address, error, lastedMs }: Failure): { address: string | undefined; delayMs: number } {
-    if (lastedMs > stableMs) this.#backoffMs = backoffMs.first;
-    const delayMs = this.#backoffMs * (0.5 + this.#random());
-    this.#backoffMs = Math.min(this.#backoffMs * 2, backoffMs.max);
-    const isSilence = error instanceof AppError && error.code === 'cancelled';
-    if (isSilence && this.#stage !== 'connected') this.#timeouts += 1;
-    if (this.#stage === 'connected' && this.spreadMs > 0 && !(error instanceof NotLeaderError) && !isSilence) {
+    if (lastedMs > stableMs) this.#backoff.reset();
+    const delayMs = this.#backoff.next() * (0.5 + this.#random());
+    const isTimeout = error instanceof AppError && error.code === 'cancelled';
+    if (isTimeout && this.#stage !== 'connected') this.#timeouts += 1;
+    if (this.#stage === 'connected' && this.spreadMs > 0 && !(error instanceof NotLeaderError) && !isTimeout) {
       // If only this connection broke, the leader will not wait for the whole window.
       this.#stage = 'redialing';
       return { address, delayMs };
     }
     const leader = error instanceof NotLeaderError && error.leader !== address ? error.leader : undefined;
     // A timeout may mean an overloaded leader, which quick retries would keep overloaded.
-    const share = this.#stage !== 'searching' || isSilence ? 1 : leader === undefined ? retrySpreadShare : 0;
+    const share = this.#stage !== 'searching' || isTimeout ? 1 : leader === undefined ? retrySpreadShare : 0;
     this.#stage = 'searching';
     return { address: leader, delayMs: (leader === undefined ? delayMs : 0) + share * this.spreadMs * this.#random() };
   }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { createLog } from '../../proto/base/index.ts';
+import { createLog, systemClock } from '../../proto/base/index.ts';
 import type { AgentMessage } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { ManagerMessage } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
 import {
@@ -87,6 +87,8 @@ describe('Session', () => {
       onMessage: (message) => messages.push(message),
       onConnected: () => setTimeout(() => session.report('t1', { state: 'RUNNING' }), 60),
       onRefused: () => assert.fail('nobody refused'),
+      clock: systemClock,
+      random: Math.random,
       log,
     });
     session.start();

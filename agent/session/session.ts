@@ -1,5 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import type { Log } from '../../proto/base/index.ts';
+import { sleep, type Clock, type Log, type Random } from '../../proto/base/index.ts';
 import type { AgentMessageInput } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { HelloInput } from '../../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
@@ -18,40 +17,43 @@ export interface SessionPorts {
   readonly hello: () => HelloInput;
   /** Network versions that are programmed in this host's kernel. */
   readonly acknowledged: () => readonly NetworkVersionInput[];
-  /** Called for every message in order, after the gap check; a throw ends the session and begins a new one. */
+  /** Called for every message in order, after the gap check; an exception ends the session, and a new one starts. */
   readonly onMessage: (message: ManagerMessage, client: DispatcherClient) => void;
-  /** The leader accepted this node: all statuses have to be told again. */
+  /** The leader accepted this node: all statuses must be reported again. */
   readonly onConnected: (client: DispatcherClient) => void;
   readonly onDisconnected?: () => void;
-  /** No manager wants this node any more: its certificate is not known or its node was removed. */
+  /** The leader rejected this node: its certificate is unknown or its node was removed. */
   readonly onRefused: (error: AppError) => void;
+  readonly clock: Clock;
+  readonly random: Random;
   readonly log: Log;
 }
 
-/** The leader is taken for gone after as many heartbeat periods without any message. */
-const silentPeriodsMax = 4;
+/** The session times out after this many heartbeat periods without a message. */
+const missedHeartbeatsMax = 4;
 /** Each reported state is a Raft write. These are sent only if the task is still in one of them after the delay. */
 const transientStates: ReadonlySet<unknown> = new Set(['ACCEPTED', 'PREPARING', 'TASK_READY']);
 const transientDelayMs = 50;
 
 /**
- * The agent's standing conversation with the leader. It looks for the leader by itself, through any manager, for as long as it runs;
- * containers do not depend on it.
+ * The agent's stream to the leader. It finds the leader through any manager and reconnects until stopped.
+ * Containers do not depend on it.
  */
 export class Session {
   readonly #ports: SessionPorts;
-  readonly #reconnect = new ReconnectPolicy(Math.random);
+  readonly #reconnectPolicy: ReconnectPolicy;
   readonly #stopped = new AbortController();
   /** Latest status per task that the leader has not been sent yet. */
   readonly #reports = new Map<string, TaskStatusInput>();
   #stream: ClientDuplex<AgentMessageInput, ManagerMessage> | undefined;
   #flushing = false;
-  #delayedFlush: NodeJS.Timeout | undefined;
+  #cancelDelayedFlush: (() => void) | undefined;
   #isDescriptionStale = false;
   #done: Promise<void> | undefined;
 
   constructor(ports: SessionPorts) {
     this.#ports = ports;
+    this.#reconnectPolicy = new ReconnectPolicy(ports.random);
   }
 
   get connected(): boolean {
@@ -60,7 +62,7 @@ export class Session {
 
   /** The window over which this cluster's agents reconnect; 0 in a small cluster. */
   get reconnectSpreadMs(): number {
-    return this.#reconnect.spreadMs;
+    return this.#reconnectPolicy.spreadMs;
   }
 
   start(): void {
@@ -76,7 +78,7 @@ export class Session {
   report(taskId: string, status: TaskStatusInput): void {
     this.#reports.set(taskId, status);
     if (!transientStates.has(status.state)) void this.#flush();
-    else this.#delayedFlush ??= setTimeout(() => void this.#flush(), transientDelayMs).unref();
+    else this.#cancelDelayedFlush ??= this.#ports.clock.after(transientDelayMs, () => void this.#flush());
   }
 
   /** Sends a message if connected. For state that `onConnected` reports in full. */
@@ -84,9 +86,9 @@ export class Session {
     this.#stream?.write(message).catch(() => undefined);
   }
 
-  /** Tells at once which network versions this host has: stopping a task elsewhere may wait for it. */
+  /** Reports this host's network versions immediately: stopping a task elsewhere may wait for it. */
   acknowledge(): void {
-    if (this.#stream !== undefined) void this.#beat(this.#stream);
+    if (this.#stream !== undefined) void this.#sendHeartbeat(this.#stream);
   }
 
   /** Sends the node's description again, ahead of every task status reported after this call. */
@@ -97,22 +99,23 @@ export class Session {
 
   async #run(): Promise<void> {
     const { signal } = this.#stopped;
+    const { clock } = this.#ports;
     let leader: string | undefined;
     for (let attempt = 0; !signal.aborted; attempt++) {
       const managers = this.#ports.managers();
       const address = leader ?? managers[attempt % Math.max(managers.length, 1)];
-      const began = Date.now();
-      const error = address && (await this.#converse(address).catch((reason: unknown) => reason));
+      const startedAtMs = clock.now();
+      const error = address && (await this.#connect(address).catch((reason: unknown) => reason));
       if (signal.aborted) return;
       if (error instanceof AppError && error.code === 'forbidden') this.#ports.onRefused(error);
       this.#ports.log.debug({ address, err: error }, 'session ended');
-      const next = this.#reconnect.next({ address, error, lastedMs: Date.now() - began });
+      const next = this.#reconnectPolicy.next({ address, error, lastedMs: clock.now() - startedAtMs });
       leader = next.address;
-      await sleep(next.delayMs, undefined, { signal }).catch(() => undefined);
+      await sleep(clock, next.delayMs, signal).catch(() => undefined);
     }
   }
 
-  async #converse(address: string): Promise<void> {
+  async #connect(address: string): Promise<void> {
     try {
       await this.#runSession(address, true);
     } catch (error) {
@@ -126,24 +129,33 @@ export class Session {
     const client = connect('Dispatcher', { address, credentials: this.#ports.credentials(), isDirect });
     const ended = new AbortController();
     const stream = client.session({ signal: AbortSignal.any([ended.signal, this.#stopped.signal]) });
-    const silence = new Deadline(this.#reconnect.welcomeTimeoutMs, () => ended.abort());
-    let heartbeat: NodeJS.Timeout | undefined;
+    const { clock } = this.#ports;
+    let timeoutMs = this.#reconnectPolicy.welcomeTimeoutMs;
+    let cancelTimeout = clock.after(timeoutMs, () => ended.abort());
+    let cancelHeartbeat: (() => void) | undefined;
+    const scheduleHeartbeat = (periodMs: number): void => {
+      cancelHeartbeat?.();
+      cancelHeartbeat = clock.after(periodMs, () => {
+        scheduleHeartbeat(periodMs);
+        void this.#sendHeartbeat(stream);
+      });
+    };
     let sequence = 0;
     try {
       await stream.write({ hello: this.#ports.hello() });
       for await (const message of stream) {
-        silence.restart();
         const periodMs = message.heartbeatPeriodMs ?? message.welcome?.heartbeatPeriodMs;
         if (periodMs !== undefined) {
-          silence.restart(periodMs * silentPeriodsMax);
+          timeoutMs = periodMs * missedHeartbeatsMax;
           // Restarting the interval must not skip a heartbeat.
           this.acknowledge();
-          clearInterval(heartbeat);
-          heartbeat = setInterval(() => void this.#beat(stream), periodMs);
+          scheduleHeartbeat(periodMs);
         }
+        cancelTimeout();
+        cancelTimeout = clock.after(timeoutMs, () => ended.abort());
         if (message.welcome !== undefined) {
           this.#stream = stream;
-          this.#reconnect.connected();
+          this.#reconnectPolicy.connected();
           this.#ports.onConnected(client);
           void this.#flush();
         }
@@ -156,34 +168,34 @@ export class Session {
           }
           sequence = message.assignments.sequence;
         }
-        this.#reconnect.spreadMs = message.reconnectSpreadMs ?? this.#reconnect.spreadMs;
+        this.#reconnectPolicy.spreadMs = message.reconnectSpreadMs ?? this.#reconnectPolicy.spreadMs;
         this.#ports.onMessage(message, client);
       }
       throw new AppError('unavailable', `manager ${address} ended the session`);
     } finally {
       this.#stream = undefined;
       this.#ports.onDisconnected?.();
-      clearInterval(heartbeat);
-      silence.cancel();
+      cancelHeartbeat?.();
+      cancelTimeout();
       stream.cancel();
       client.close();
     }
   }
 
-  async #beat(stream: ClientDuplex<AgentMessageInput, ManagerMessage>): Promise<void> {
+  async #sendHeartbeat(stream: ClientDuplex<AgentMessageInput, ManagerMessage>): Promise<void> {
     // A failed write shows as the end of the stream's messages.
     await stream.write({ heartbeat: { networks: [...this.#ports.acknowledged()] } }).catch(() => undefined);
   }
 
   /** One batch at a time: what changes while it is written goes with the next. */
   async #flush(): Promise<void> {
-    clearTimeout(this.#delayedFlush);
-    this.#delayedFlush = undefined;
+    this.#cancelDelayedFlush?.();
+    this.#cancelDelayedFlush = undefined;
     const stream = this.#stream;
     if (this.#flushing || stream === undefined) return;
     this.#flushing = true;
     try {
-      // Statuses of one burst travel together.
+      // Batches the statuses of one burst.
       await Promise.resolve();
       while ((this.#isDescriptionStale || this.#reports.size > 0) && this.#stream === stream) {
         if (this.#isDescriptionStale) {
@@ -200,31 +212,5 @@ export class Session {
     } finally {
       this.#flushing = false;
     }
-  }
-}
-
-class Deadline {
-  #periodMs: number;
-  readonly #expired: () => void;
-  #timer: NodeJS.Timeout;
-
-  constructor(periodMs: number, expired: () => void) {
-    this.#periodMs = periodMs;
-    this.#expired = expired;
-    this.#timer = setTimeout(expired, periodMs);
-  }
-
-  restart(periodMs = this.#periodMs): void {
-    if (periodMs === this.#periodMs) {
-      this.#timer.refresh();
-      return;
-    }
-    this.#periodMs = periodMs;
-    clearTimeout(this.#timer);
-    this.#timer = setTimeout(this.#expired, periodMs);
-  }
-
-  cancel(): void {
-    clearTimeout(this.#timer);
   }
 }

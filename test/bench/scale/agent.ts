@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { openBus, Session, type Bus, type DispatcherClient } from '../../../agent/session/index.ts';
-import { createLog } from '../../../proto/base/index.ts';
+import { createLog, systemClock } from '../../../proto/base/index.ts';
 import type { Assignments } from '../../../proto/gen/tallship/v1/Assignments.ts';
 import type { ManagerMessage } from '../../../proto/gen/tallship/v1/ManagerMessage.ts';
 import { formatCapability } from '../../../proto/model/format.ts';
@@ -53,6 +53,8 @@ export class SimulatedAgent {
       this.#schedule();
     });
     this.session = new Session({
+      clock: systemClock,
+      random: Math.random,
       managers,
       credentials: () => credentials,
       hello: () => ({ description, address, vtepAddress: address, feeds: { digests: this.networks.digests } }),
