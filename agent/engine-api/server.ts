@@ -4,7 +4,7 @@ import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import { Readable } from 'node:stream';
 import type { Duplex } from 'node:stream';
 import { createWebSocketStream, WebSocketServer } from 'ws';
-import { AppError, errorCodes, toAppError } from '../../proto/rpc/error.ts';
+import { AppError, errorCodes, reasonHeader, toAppError } from '../../proto/rpc/error.ts';
 import { withActor } from './actor.ts';
 import { Exchange, responseAnswer } from './exchange.ts';
 import type { Answer } from './exchange.ts';
@@ -67,10 +67,10 @@ async function serve(router: Router<Handler>, log: ServerLog, call: Call): Promi
     const url = new URL(request.url ?? '/', 'http://engine');
     const { version, path } = splitVersion(url.pathname);
     const match = router.match(request.method ?? 'GET', path);
-    const target = { version, query: url.searchParams, parameters: match?.parameters ?? {} };
+    if (match === undefined) throw new AppError('unknownRoute', 'page not found');
+    const target = { version, query: url.searchParams, parameters: match.parameters };
     const exchange = new Exchange({ headers: request.headers, body: call.body, signal: call.signal }, target, answer);
-    if (match === undefined) exchange.send(404, { message: 'page not found' });
-    else await withActor(request.headers, () => match.handler(exchange));
+    await withActor(request.headers, () => match.handler(exchange));
   } catch (error) {
     fail(toAppError(error), call, log);
   }
@@ -87,7 +87,8 @@ function fail(error: AppError, { request, answer, signal }: Call, log: ServerLog
 export function sendError(answer: Answer, error: AppError): void {
   const text = `${JSON.stringify({ message: error.message })}\n`;
   const headers = { 'Content-Type': 'application/json', 'Content-Length': String(Buffer.byteLength(text)) };
-  answer.begin(errorCodes[error.code].http, headers).end(text);
+  const reason = error.reason === undefined ? {} : { [reasonHeader]: error.reason };
+  answer.begin(errorCodes[error.code].http, { ...headers, ...reason }).end(text);
 }
 
 function plainCall(request: IncomingMessage, response: ServerResponse): Call {

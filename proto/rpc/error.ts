@@ -20,17 +20,40 @@ export const errorCodes = {
 
 export type ErrorCode = keyof typeof errorCodes;
 
+/** The cases that a caller must tell apart from others with the same code, each with that code. */
+const errorReasons = {
+  /** The request reached no leader, so it had no effect. */
+  noLeader: 'unavailable',
+  /** The node has no session with the leader, so nothing was sent to it. */
+  nodeDisconnected: 'unavailable',
+  nameTaken: 'alreadyExists',
+  portTaken: 'alreadyExists',
+  unknownRoute: 'notFound',
+} as const satisfies Record<string, ErrorCode>;
+
+export type ErrorReason = keyof typeof errorReasons;
+
+/** The gRPC metadata key and HTTP response header that carries the reason. Older peers send none. */
+export const reasonHeader = 'ts-reason';
+
+export function isErrorReason(name: unknown): name is ErrorReason {
+  return typeof name === 'string' && Object.hasOwn(errorReasons, name);
+}
+
 /**
- * The one error class that leaves a component. The message is one lower-case sentence that names the thing and the way out;
- * it is shown to users as it is. The cause stays on this machine, for the log.
+ * The one error class that leaves a component. The message is one lower-case sentence that names the object and what to do next;
+ * it is shown to users as it is. Programs decide on `code` and `reason` only. The cause stays on this machine, for the log.
  */
 export class AppError extends Error {
   readonly code: ErrorCode;
+  readonly reason: ErrorReason | undefined;
 
-  constructor(code: ErrorCode, message: string, cause?: unknown) {
+  /** A reason implies its code. */
+  constructor(kind: ErrorCode | ErrorReason, message: string, cause?: unknown) {
     super(message, cause === undefined ? undefined : { cause });
     this.name = 'AppError';
-    this.code = code;
+    this.code = isErrorReason(kind) ? errorReasons[kind] : kind;
+    this.reason = isErrorReason(kind) ? kind : undefined;
   }
 }
 

@@ -49,6 +49,7 @@ const dispatcher: Implementation<'Dispatcher'> = {
   async GetNetworkState({ networkId }, { peer }) {
     seen.push(peer);
     if (networkId === 'none') throw new AppError('notFound', 'no network none');
+    if (networkId === 'port') throw new AppError('portTaken', 'taken');
     if (networkId === 'bug') throw new TypeError('a secret detail');
     return { networkId, version: 7 };
   },
@@ -101,6 +102,13 @@ describe('rpc', () => {
     assert.equal(state.version, 7);
     assert.deepEqual(seen.at(-1), { nodeId: 'worker-1', role: 'worker', clusterId: 'c1' });
     client.close();
+  });
+
+  it("passes an error's reason to the caller", async (t) => {
+    const client = connect('Dispatcher', { address, credentials: await issue(root, 'worker') });
+    t.after(() => client.close());
+    await assert.rejects(client.getNetworkState({ networkId: 'port' }), { code: 'alreadyExists', reason: 'portTaken' });
+    await assert.rejects(client.getNetworkState({ networkId: 'none' }), { code: 'notFound', reason: undefined });
   });
 
   it('rejects missing, invalid and wrong certificates', async () => {

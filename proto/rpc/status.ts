@@ -1,15 +1,16 @@
 import { Metadata, type ServiceError, type StatusObject } from '@grpc/grpc-js';
-import { AppError, errorCodes, toAppError, type ErrorCode } from './error.ts';
+import { AppError, errorCodes, isErrorReason, reasonHeader, toAppError, type ErrorCode } from './error.ts';
 
 const codeKey = 'ts-code';
 /** Metadata entry by which a manager that does not lead names the one that does (`host:port`). */
 export const leaderKey = 'ts-leader';
 
-/** What goes over the wire for a thrown error: its code and sentence. An internal error's text stays on this side. */
+/** What goes over the wire for a thrown error: its code, reason and message. An internal error's text stays on this side. */
 export function toStatus(error: unknown): StatusObject {
   const known = toAppError(error);
   const metadata = new Metadata();
   metadata.set(codeKey, known.code);
+  if (known.reason !== undefined) metadata.set(reasonHeader, known.reason);
   if (known instanceof NotLeaderError && known.leader !== undefined) metadata.set(leaderKey, known.leader);
   const details =
     known.code === 'internal' ? 'internal error; see the log of the node that handled the request' : known.message;
@@ -22,6 +23,9 @@ export function fromServiceError(error: ServiceError): AppError {
   const leader = error.metadata?.get(leaderKey)[0]?.toString();
   const code = isErrorCode(sent) ? sent : (codeOfStatus(error.code) ?? 'internal');
   if (leader !== undefined) return new NotLeaderError(error.details, leader);
+  const reason = error.metadata?.get(reasonHeader)[0];
+  if (isErrorReason(reason)) return new AppError(reason, error.details, error);
+  // grpc-js reports why it could not connect only in this text.
   const unconnected = /Last error: (?:Error: )?(.*?)\.? Resolution note:/s.exec(error.details)?.[1];
   if (unconnected?.includes('certificate')) return new UntrustedError(unconnected);
   if (unconnected !== undefined) return new AppError(code, unconnected, error);
@@ -33,7 +37,7 @@ export class NotLeaderError extends AppError {
   readonly leader: string | undefined;
 
   constructor(message: string, leader?: string) {
-    super('unavailable', message);
+    super('noLeader', message);
     this.leader = leader;
   }
 }

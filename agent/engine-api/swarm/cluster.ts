@@ -97,7 +97,7 @@ export class Cluster {
       } catch (error) {
         if (this.member?.role !== 'manager' || !(error instanceof AppError) || error.code !== 'unavailable')
           throw error;
-        const refusal = error.message.includes('no leader') ? refusals.leaderless : refusals.starting;
+        const refusal = error.reason === 'noLeader' ? refusals.leaderless : refusals.starting;
         if (performance.now() > end) throw new AppError('unavailable', refusal, error);
       }
       await sleep(startPollMs);
@@ -164,9 +164,12 @@ function toDocker(error: unknown, kind: KnownKind, name: string): unknown {
     new AppError(code, `rpc error: code = ${grpc} desc = ${text}`, error);
   switch (error.code) {
     case 'alreadyExists':
-      return error.message.startsWith('port')
-        ? say('invalid', 'InvalidArgument', error.message)
-        : say('alreadyExists', 'AlreadyExists', describeTaken(kind, name));
+      if (error.reason === 'portTaken') return say('invalid', 'InvalidArgument', error.message);
+      return say(
+        'alreadyExists',
+        'AlreadyExists',
+        error.reason === 'nameTaken' ? describeTaken(kind, name) : error.message,
+      );
     case 'conflict':
       return say('internal', 'Unknown', 'update out of sequence');
     case 'failedPrecondition':
