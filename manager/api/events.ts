@@ -28,7 +28,7 @@ export function startEvents({ store, raft, clock, log, publish }: EventsOptions)
         waiting = [];
         const status = raft.status();
         for (const event of events) logChange(log, event);
-        for (const event of events.filter(isNotable)) {
+        for (const event of events.filter(isVisible).filter(isNotable)) {
           // It holds the join tokens, and managers of format version 1 store events unencrypted.
           if (event.kind === 'CLUSTER') continue;
           const subject = `ts.event.${event.kind.toLowerCase()}.${event.object.id}`;
@@ -43,10 +43,10 @@ export function startEvents({ store, raft, clock, log, publish }: EventsOptions)
 /** Endpoints and the steps of a starting task would push everything else out of the history. */
 function isNotable(event: ChangeEvent): boolean {
   if (event.kind === 'TASK') return compareTaskStates(event.object.status.state, 'RUNNING') >= 0;
-  return event.kind !== 'ENDPOINT' && isVisible(event);
+  return event.kind !== 'ENDPOINT';
 }
 
-/** The lasting record of what users changed, including credentials and other internal records. */
+/** The lasting record of what users changed, including credentials and other internal kinds. */
 function logChange(log: Log, { actor, action, kind, object }: ChangeEvent): void {
   if (actor === undefined) return;
   const objectName = 'spec' in object && 'name' in object.spec ? object.spec.name : undefined;

@@ -3,12 +3,12 @@ import type { KeySettings } from '../../proto/gen/tallship/v1/KeySettings.ts';
 import { needsUpgrade } from '../../proto/model/format.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { RecordTable, type Transaction, type View } from '../store/index.ts';
+import type { Transaction, View } from '../store/index.ts';
 
-const records = new RecordTable<KeySettings>('key-settings');
+const id = 'keys';
 
 export function keySettings(view: Pick<View, 'get'>): KeySettings {
-  return records.get(view, '') ?? { generation: 0, unlockKey: '' };
+  return view.get('KEY_SETTINGS', id)?.settings ?? { generation: 0, unlockKey: '' };
 }
 
 /** In Swarm's format, which scripts search the output for. */
@@ -17,7 +17,7 @@ function createUnlockKey(): string {
 }
 
 function advance(tx: Transaction, unlockKey: string): void {
-  records.put(tx, '', { generation: keySettings(tx).generation + 1, unlockKey });
+  tx.put('KEY_SETTINGS', { id, settings: { generation: keySettings(tx).generation + 1, unlockKey } });
 }
 
 export function setAutolock(tx: Transaction, isEnabled: boolean): void {

@@ -1,21 +1,12 @@
 import type { RecordStackRevisionRequest } from '../../proto/gen/tallship/v1/RecordStackRevisionRequest.ts';
+import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { StackHistory } from '../../proto/gen/tallship/v1/StackHistory.ts';
 import { isEqual, type Service } from '../../proto/model/index.ts';
 import { stackLabel, withNames } from '../../proto/model/stack.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { hasWorked, isScaledToZero } from '../orchestrator/index.ts';
-import {
-  encodeRevisionSpecs,
-  putRevision,
-  removeRevision,
-  revisionsOf,
-  specsOfRevision,
-  type RevisionRecord,
-  type RevisionSpecs,
-  type Transaction,
-  type View,
-} from '../store/index.ts';
+import type { Transaction, View } from '../store/index.ts';
 
 const revisionsMax = 10;
 /** However many deploys fail, the revision that runs and the one before it can be restored. */
@@ -26,10 +17,15 @@ export function servicesOfStack(view: View, stack: string): Service[] {
   return view.list('SERVICE').filter(({ spec, removing }) => !removing && spec.labels[stackLabel] === stack);
 }
 
+/** Oldest first. */
+export function revisionsOf(view: View, stack: string): Revision[] {
+  return view.lookup('REVISION', 'stack', stack);
+}
+
 export function listRevisions(view: View, stack: string): StackHistory {
   const live = liveSpecs(view, stack);
   const revisions = revisionsOf(view, stack).map((record) => {
-    const { services } = specsOfRevision(record);
+    const { services } = record;
     const namesOf = (kind: 'secrets' | 'configs'): string[] => [
       ...new Set(services.flatMap(({ task }) => task.container[kind].map(({ source }) => source))),
     ];
@@ -54,14 +50,13 @@ export function recordRevision(tx: Transaction, request: RecordStackRevisionRequ
   if (live.services.length === 0) return;
   if (last !== undefined && matches(last, live) && !isNewOutcome(summary, last.summary)) {
     if (last.summary.status === 'unverified' && summary.status === 'healthy')
-      putRevision(tx, { ...last, summary: { ...last.summary, status: 'healthy' } });
+      tx.patch('REVISION', last.id, { summary: { ...last.summary, status: 'healthy' } });
     return;
   }
-  const added = { stack, summary, specs: encodeRevisionSpecs(live) };
-  putRevision(tx, added);
+  const added = tx.create('REVISION', { id: `${stack}/${summary.revision}`, stack, summary, ...live });
   const healthy = [...records, added].filter((one) => one.summary.status === 'healthy').slice(-healthyRevisionsMin);
   const expendable = records.filter((one) => !healthy.includes(one) && one.summary.revision !== keep);
-  for (const old of expendable.slice(0, Math.max(0, records.length + 1 - revisionsMax))) removeRevision(tx, old);
+  for (const old of expendable.slice(0, Math.max(0, records.length + 1 - revisionsMax))) tx.remove('REVISION', old.id);
 }
 
 /** Deletes the history of each stack that loses its last service. `changed` are the transaction's services, as it leaves them. */
@@ -69,17 +64,18 @@ export function dropHistoryOfEmptyStacks(tx: Transaction, changed: readonly Serv
   for (const [stack, own] of Map.groupBy(changed, ({ spec }) => spec.labels[stackLabel])) {
     if (stack === undefined || own.some(({ removing }) => !removing)) continue;
     if (servicesOfStack(tx.view, stack).some(({ id }) => tx.get('SERVICE', id)?.removing === false)) continue;
-    for (const record of revisionsOf(tx.view, stack)) removeRevision(tx, record);
+    for (const record of revisionsOf(tx.view, stack)) tx.remove('REVISION', record.id);
   }
 }
 
-type Summary = RevisionRecord['summary'];
+type Summary = Omit<Revision['summary'], 'current' | 'images' | 'secrets' | 'configs'>;
+type RevisionSpecs = Pick<Revision, 'services' | 'networks'>;
 
 function summaryOf(
   { view, nowMs }: Transaction,
   request: RecordStackRevisionRequest,
   actor: string,
-  last: RevisionRecord | undefined,
+  last: Revision | undefined,
 ): Summary {
   const { stack, action, status, restored } = request;
   const common = {
@@ -134,10 +130,10 @@ function byName(a: { readonly name: string }, b: { readonly name: string }): num
 }
 
 /** Renewed registry credentials make no new revision. */
-function matches(record: RevisionRecord, live: RevisionSpecs): boolean {
+function matches(record: Revision, live: RevisionSpecs): boolean {
   const comparable = ({ task, ...spec }: ServiceSpec): ServiceSpec => ({
     ...spec,
     task: { ...task, container: { ...task.container, registryAuth: '' } },
   });
-  return isEqual(specsOfRevision(record).services.map(comparable), live.services.map(comparable));
+  return isEqual(record.services.map(comparable), live.services.map(comparable));
 }

@@ -2,16 +2,17 @@ import { basename } from 'node:path/posix';
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import type { RestoreStackRevisionRequest } from '../../proto/gen/tallship/v1/RestoreStackRevisionRequest.ts';
+import type { Revision } from '../../proto/gen/tallship/v1/Revision.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isGlobal, type Service } from '../../proto/model/index.ts';
 import { registryOf } from '../../proto/model/registry.ts';
 import { AppError, decode, encode } from '../../proto/rpc/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import { announceServices, hasAnonymousVolumes } from '../scheduler/index.ts';
-import { revisionsOf, specsOfRevision, type RevisionSpecs, type Transaction, type View } from '../store/index.ts';
+import type { Transaction, View } from '../store/index.ts';
 import { planChanges } from './change.ts';
 import { rollbackStatus } from './change-service.ts';
-import { servicesOfStack } from './stack-history.ts';
+import { revisionsOf, servicesOfStack } from './stack-history.ts';
 import { parseChange } from './object-change.ts';
 
 /** Gives a stack the specs of a revision, with the checks of any other change. Idempotent. Returns warnings. */
@@ -21,9 +22,8 @@ export function restoreRevision(
   raft: RaftStatus,
 ): string[] {
   const { view } = tx;
-  const record = revisionsOf(view, stack).find(({ summary }) => summary.revision === revision);
-  if (record === undefined) throw new AppError('notFound', `stack ${stack} has no revision ${revision}`);
-  const wanted = specsOfRevision(record);
+  const wanted = revisionsOf(view, stack).find(({ summary }) => summary.revision === revision);
+  if (wanted === undefined) throw new AppError('notFound', `stack ${stack} has no revision ${revision}`);
   const live = servicesOfStack(view, stack);
   const names = new Set(wanted.services.map(({ name }) => name));
   const added = live.filter(({ spec }) => !names.has(spec.name));
@@ -53,7 +53,7 @@ export function restoreRevision(
   );
 }
 
-function restoringChanges(view: View, { networks, services }: RevisionSpecs, live: readonly Service[]): ChangeInput[] {
+function restoringChanges(view: View, { networks, services }: Revision, live: readonly Service[]): ChangeInput[] {
   const byName = new Map(live.map((service) => [service.spec.name, service]));
   const dataMounts = new Map(
     live

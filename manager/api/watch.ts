@@ -36,7 +36,7 @@ export async function* watchObjects(
     for await (const batch of watch) {
       if (batch.overflow) throw new AppError('unavailable', 'the watch fell too far behind; restart it');
       for (const event of batch.events) {
-        if (kinds.includes(event.kind) && isVisible(event) && isInScope(event.kind, event.object))
+        if (isVisible(event) && kinds.includes(event.kind) && isInScope(event.kind, event.object))
           yield toWatchEvent(event, raft());
       }
     }
@@ -45,8 +45,11 @@ export async function* watchObjects(
   }
 }
 
-/** Internal records are hidden, and so are node updates that only concern storage. */
-export function isVisible(event: ChangeEvent): boolean {
+type VisibleEvent = Extract<ChangeEvent, { kind: KnownKind }>;
+
+/** Internal kinds are hidden, and so are node updates that only concern storage. */
+export function isVisible(event: ChangeEvent): event is VisibleEvent {
+  if (!Object.hasOwn(fieldOfKind, event.kind)) return false;
   if (event.kind !== 'NODE' || event.action !== 'updated' || event.previous === undefined)
     return !isRecord(event.object);
   const { version, updatedAtMs } = event.object;
@@ -54,7 +57,10 @@ export function isVisible(event: ChangeEvent): boolean {
 }
 
 /** A change as it may leave the managers. */
-export function toWatchEvent({ action, kind, object, version, actor = '' }: ChangeEvent, raft: RaftStatus): WatchEvent {
+export function toWatchEvent(
+  { action, kind, object, version, actor = '' }: VisibleEvent,
+  raft: RaftStatus,
+): WatchEvent {
   return { action: actions[action], object: present(kind, object, raft), version, actor };
 }
 

@@ -2,29 +2,26 @@ import { createHash, X509Certificate } from 'node:crypto';
 import type { ClientCredential } from '../../proto/gen/tallship/v1/ClientCredential.ts';
 import type { CreateCredentialRequest } from '../../proto/gen/tallship/v1/CreateCredentialRequest.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { RecordTable, type Store, type View } from '../store/index.ts';
+import type { Store, View } from '../store/index.ts';
 
-/**
- * A client's certificate is self-signed, and valid only while its fingerprint is recorded here. The root never signs it,
- * so everything that trusts the root rejects it: Raft, the dispatcher, certificate renewal, NATS and older managers.
- */
-const credentials = new RecordTable<ClientCredential>('credential');
+// A client's certificate is self-signed, and valid only while its fingerprint is stored. The root never signs it,
+// so everything that trusts the root rejects it: Raft, the dispatcher, certificate renewal, NATS and older managers.
 
 const lifetimeDaysMax = 3650;
 
 export function listCredentials(view: View): ClientCredential[] {
-  return credentials.list(view);
+  return view.list('CREDENTIAL').map(({ details }) => details);
 }
 
 /** The unexpired credential with this DER certificate. */
 export function findCredential(view: View, certificate: Uint8Array, nowMs: number): ClientCredential | undefined {
-  const fingerprint = fingerprintOf(certificate);
-  return listCredentials(view).find((one) => one.fingerprint === fingerprint && nowMs < one.expiresAtMs);
+  const found = view.lookup('CREDENTIAL', 'fingerprint', fingerprintOf(certificate));
+  return found.find(({ details }) => nowMs < details.expiresAtMs)?.details;
 }
 
 /** False once the credential has expired, or has been revoked or replaced. */
 export function isCredentialValid(view: View, credential: ClientCredential, nowMs: number): boolean {
-  const stored = credentials.get(view, credential.name);
+  const stored = view.get('CREDENTIAL', credential.name)?.details;
   return (
     stored?.fingerprint === credential.fingerprint && stored.role === credential.role && nowMs < stored.expiresAtMs
   );
@@ -47,19 +44,19 @@ export async function createCredential(
       throw new AppError('alreadyExists', `credential ${other.name} already exists; revoke it or choose another name`);
     }
     const times = { createdAtMs: nowMs, expiresAtMs: nowMs + lifetimeMs };
-    credentials.put(tx, name, { name, role, fingerprint, createdBy: actor, ...times });
+    tx.put('CREDENTIAL', { id: name, details: { name, role, fingerprint, createdBy: actor, ...times } });
   }, actor);
   return requireCredential(store.view(), name);
 }
 
 export async function revokeCredential(store: Store, name: string, actor: string): Promise<ClientCredential> {
   const credential = requireCredential(store.view(), name);
-  await store.update((tx) => credentials.remove(tx, name), actor);
+  await store.update((tx) => tx.remove('CREDENTIAL', name), actor);
   return credential;
 }
 
 function requireCredential(view: View, name: string): ClientCredential {
-  const credential = credentials.get(view, name);
+  const credential = view.get('CREDENTIAL', name)?.details;
   if (credential === undefined) throw new AppError('notFound', `credential ${name} does not exist`);
   return credential;
 }

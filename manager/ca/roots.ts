@@ -1,40 +1,28 @@
-import type { TrustUpdate } from '../../proto/gen/tallship/v1/TrustUpdate.ts';
+import type { RootHistory } from '../../proto/gen/tallship/v1/RootHistory.ts';
 import type { Cluster } from '../../proto/model/index.ts';
 import type { KeyAndCertificate } from '../../proto/rpc/certificates.ts';
-import { RecordTable, type Transaction, type View } from '../store/index.ts';
+import type { Transaction, View } from '../store/index.ts';
 
-export interface Rotation {
-  /** The `ClusterSpec.forceRotate` that requested it. */
-  readonly request: number;
-  readonly next: KeyAndCertificate;
-  /** The bundles that are still to be published, in order. */
-  readonly remaining: readonly string[];
-}
+type History = Pick<RootHistory, 'updates' | 'rotation'>;
 
-interface RootHistory {
-  readonly updates: readonly TrustUpdate[];
-  readonly rotation?: Rotation;
-}
-
-export interface Roots extends RootHistory {
+export interface Roots extends History {
   /** The bundle that nodes should trust. */
   readonly trusted: string;
   readonly signer: KeyAndCertificate;
 }
 
-const table = new RecordTable<RootHistory>('roots.v1');
-const key = 'history';
+const id = 'history';
 /** Three per rotation. */
 const updatesMax = 300;
 
 export function readRoots(view: View, { rootCertificate, rootKey }: Cluster): Roots {
-  const history = table.get(view, key) ?? { updates: [] };
+  const history: History = view.get('ROOT_HISTORY', id) ?? { updates: [] };
   const trusted = history.updates.at(-1)?.roots ?? rootCertificate;
   const next = history.rotation?.next;
   const signsWithNext = next !== undefined && trusted.startsWith(next.certificate);
   return { ...history, trusted, signer: signsWithNext ? next : { certificate: rootCertificate, key: rootKey } };
 }
 
-export function saveRoots(tx: Transaction, history: RootHistory): void {
-  table.put(tx, key, { ...history, updates: history.updates.slice(-updatesMax) });
+export function saveRoots(tx: Transaction, history: History): void {
+  tx.put('ROOT_HISTORY', { ...history, id, updates: history.updates.slice(-updatesMax) });
 }

@@ -1,10 +1,11 @@
+import type { RootRotation } from '../../proto/gen/tallship/v1/RootRotation.ts';
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import type { Cluster, Node } from '../../proto/model/index.ts';
 import { isRootRotating } from '../../proto/model/root-rotation.ts';
 import { createRoot } from '../../proto/rpc/certificates.ts';
 import { signTrustUpdate, trustDigest } from '../../proto/rpc/trust.ts';
 import type { Batch, Store, Transaction } from '../store/index.ts';
-import { readRoots, saveRoots, type Rotation } from './roots.ts';
+import { readRoots, saveRoots } from './roots.ts';
 import { createToken } from './token.ts';
 
 export interface RootRotationOptions {
@@ -56,7 +57,7 @@ export async function advanceRotation(store: Store, nowMs: number): Promise<bool
   return true;
 }
 
-async function planRotation({ id, spec, version, rootCertificate }: Cluster, nowMs: number): Promise<Rotation> {
+async function planRotation({ id, spec, version, rootCertificate }: Cluster, nowMs: number): Promise<RootRotation> {
   // TLS finds an issuer by name, so two trusted roots must not share one.
   const next = await createRoot(id, nowMs, `tallship-root-${version}`);
   const both = [rootCertificate, next.certificate];
@@ -79,7 +80,7 @@ function areReady(nodes: readonly Node[], digests: readonly string[], nowMs: num
   return nodes.every((node) => isCurrent(node) || isAway(node)) && voters.filter(isCurrent).length > voters.length / 2;
 }
 
-function takeStep(tx: Transaction, cluster: Cluster, rotation: Rotation): void {
+function takeStep(tx: Transaction, cluster: Cluster, rotation: RootRotation): void {
   const { updates, trusted, signer } = readRoots(tx.view, cluster);
   const [roots, ...remaining] = rotation.remaining;
   if (roots === undefined) {

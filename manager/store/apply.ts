@@ -1,13 +1,14 @@
 import type { StoreAction } from '../../proto/gen/tallship/v1/StoreAction.ts';
-import { unwrap, type KnownKind, type ObjectOfKind } from '../../proto/model/index.ts';
+import type { ObjectOfKind, StoredKind } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
+import { fromStored } from './encoding.ts';
 import type { Edit } from './sorted-map.ts';
 import { put, take, takenKey, type Table } from './table.ts';
 import { View, type Tables } from './view.ts';
 
 /** One change of one object as a watcher sees it. `object` of a removal is its last state. */
 export type ChangeEvent = {
-  [K in KnownKind]: {
+  [K in StoredKind]: {
     readonly version: number;
     readonly action: 'created' | 'updated' | 'removed';
     /** Who requested the change; absent when the cluster made it by itself. */
@@ -17,7 +18,7 @@ export type ChangeEvent = {
     /** The state before; undefined for `created`. */
     readonly previous: ObjectOfKind[K] | undefined;
   };
-}[KnownKind];
+}[StoredKind];
 
 export interface Applied {
   readonly view: View;
@@ -30,13 +31,13 @@ export interface Applied {
  */
 export function applyActions(view: View, actions: readonly StoreAction[]): Applied {
   const version = view.version + 1;
-  const tables: Record<KnownKind, unknown> = { ...view.tables };
+  const tables: Record<StoredKind, unknown> = { ...view.tables };
   const edit = Symbol('transaction');
   const events: ChangeEvent[] = [];
   for (const action of actions) {
-    const content = unwrap(action.object);
+    const content = fromStored(action.object);
     if (content === undefined) throw new AppError('invalid', 'a transaction action has no object');
-    const table = tables[content.kind] as Table<KnownKind>;
+    const table = tables[content.kind] as Table<StoredKind>;
     if (action.kind === 'STORE_EXPECT') {
       expectPresent(table, content.object.id);
       continue;
@@ -50,7 +51,7 @@ export function applyActions(view: View, actions: readonly StoreAction[]): Appli
   return { view: after, events };
 }
 
-function expectPresent(table: Table<KnownKind>, id: string): void {
+function expectPresent(table: Table<StoredKind>, id: string): void {
   const object = table.byId.get(id);
   if (object === undefined || ('removing' in object && object.removing)) {
     throw new AppError('conflict', `${table.kind.toLowerCase()} ${id} was removed concurrently`);
@@ -70,11 +71,11 @@ function refuseWhenUsed(view: View, { action, kind, object }: ChangeEvent): void
 }
 
 function applyOne(
-  table: Table<KnownKind>,
+  table: Table<StoredKind>,
   action: StoreAction['kind'],
-  wanted: ObjectOfKind[KnownKind],
+  wanted: ObjectOfKind[StoredKind],
   { version, edit }: { readonly version: number; readonly edit: Edit },
-): { table: Table<KnownKind>; event: ChangeEvent } {
+): { table: Table<StoredKind>; event: ChangeEvent } {
   const previous = table.byId.get(wanted.id);
   expectVersion(table.kind, action, wanted, previous);
   if (action === 'STORE_REMOVE') {
@@ -92,10 +93,10 @@ function applyOne(
 }
 
 function expectVersion(
-  kind: KnownKind,
+  kind: StoredKind,
   action: StoreAction['kind'],
-  wanted: ObjectOfKind[KnownKind],
-  previous: ObjectOfKind[KnownKind] | undefined,
+  wanted: ObjectOfKind[StoredKind],
+  previous: ObjectOfKind[StoredKind] | undefined,
 ): void {
   const name = `${kind.toLowerCase()} ${wanted.id}`;
   if (action === 'STORE_CREATE') {
@@ -108,12 +109,12 @@ function expectVersion(
 }
 
 /** A service whose `specVersion` is 0 has a new spec: it gets the number of this very transaction. */
-function stamp(wanted: ObjectOfKind[KnownKind], version: number): ObjectOfKind[KnownKind] {
+function stamp(wanted: ObjectOfKind[StoredKind], version: number): ObjectOfKind[StoredKind] {
   const specVersion = 'specVersion' in wanted && wanted.specVersion === 0 ? { specVersion: version } : {};
   return Object.freeze({ ...wanted, version, ...specVersion });
 }
 
-function describeTaken(table: Table<KnownKind>, { key, owner }: { key: string; owner: string }): string {
+function describeTaken(table: Table<StoredKind>, { key, owner }: { key: string; owner: string }): string {
   const [what, ...rest] = key.split('\0').filter((part) => part !== '');
   const holder = table.byId.get(owner);
   const spec = holder !== undefined && 'spec' in holder ? holder.spec : undefined;

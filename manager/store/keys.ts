@@ -1,4 +1,4 @@
-import { isGlobal, type KnownKind, type ObjectOfKind, type Service, type Task } from '../../proto/model/index.ts';
+import { isGlobal, type StoredKind, type ObjectOfKind, type Service, type Task } from '../../proto/model/index.ts';
 import { countersOf } from '../../proto/model/task-counts.ts';
 
 /**
@@ -16,7 +16,7 @@ export function slotKey(task: Pick<Task, 'slot' | 'nodeId'>): string {
   return task.slot === 0 ? `@${task.nodeId}` : String(task.slot).padStart(6, '0');
 }
 
-type KeysOfKind = { readonly [K in KnownKind]?: (object: ObjectOfKind[K]) => string[] };
+type KeysOfKind = { readonly [K in StoredKind]?: (object: ObjectOfKind[K]) => string[] };
 
 const lookupKeys: KeysOfKind = {
   TASK: (task) => [joinKey('slot', task.serviceId, slotKey(task)), joinKey('node', task.nodeId)],
@@ -25,6 +25,8 @@ const lookupKeys: KeysOfKind = {
     ...(service.removing ? [] : referencesOf(service).map((id) => joinKey('uses', id))),
     ...(isGlobal(service.spec.mode) ? [joinKey('global')] : []),
   ],
+  CREDENTIAL: ({ details }) => [joinKey('fingerprint', details.fingerprint)],
+  REVISION: ({ stack, summary }) => [joinKey('stack', stack, String(summary.revision).padStart(10, '0'))],
   NODE: (node) => [
     joinKey('hostname', node.description.hostname),
     ...(node.manager === undefined ? [] : [joinKey('manager')]),
@@ -32,7 +34,7 @@ const lookupKeys: KeysOfKind = {
 };
 
 /** Spares most writes of the most frequently written kinds from computing their lookup keys. */
-const sameLookupKeys: { readonly [K in KnownKind]?: (a: ObjectOfKind[K], b: ObjectOfKind[K]) => boolean } = {
+const sameLookupKeys: { readonly [K in StoredKind]?: (a: ObjectOfKind[K], b: ObjectOfKind[K]) => boolean } = {
   TASK: (a, b) => a.nodeId === b.nodeId && a.slot === b.slot && a.serviceId === b.serviceId,
   ENDPOINT: (a, b) => a.networkId === b.networkId && a.taskId === b.taskId,
 };
@@ -64,19 +66,19 @@ function portKeys(service: Service): string[] {
   return [...new Set(ports.map((port) => joinKey('port', port.protocol, String(port.publishedPort))))];
 }
 
-export function lookupKeysOf<K extends KnownKind>(kind: K, object: ObjectOfKind[K]): string[] {
+export function lookupKeysOf<K extends StoredKind>(kind: K, object: ObjectOfKind[K]): string[] {
   return lookupKeys[kind]?.(object) ?? [];
 }
 
 /** May be false for equal keys. */
-export function hasSameLookupKeys<K extends KnownKind>(kind: K, a: ObjectOfKind[K], b: ObjectOfKind[K]): boolean {
+export function hasSameLookupKeys<K extends StoredKind>(kind: K, a: ObjectOfKind[K], b: ObjectOfKind[K]): boolean {
   return sameLookupKeys[kind]?.(a, b) ?? false;
 }
 
-export function counterKeysOf<K extends KnownKind>(kind: K, object: ObjectOfKind[K]): string[] {
+export function counterKeysOf<K extends StoredKind>(kind: K, object: ObjectOfKind[K]): string[] {
   return counterKeys[kind]?.(object) ?? [];
 }
 
-export function uniqueKeysOf<K extends KnownKind>(kind: K, object: ObjectOfKind[K]): string[] {
+export function uniqueKeysOf<K extends StoredKind>(kind: K, object: ObjectOfKind[K]): string[] {
   return uniqueKeys[kind]?.(object) ?? [];
 }

@@ -1,12 +1,13 @@
 import { setImmediate } from 'node:timers/promises';
 import { crc32 } from 'node:zlib';
 import type { SnapshotRecordInput } from '../../proto/gen/tallship/v1/SnapshotRecord.ts';
-import { fieldOfKind, unwrap, type KnownKind } from '../../proto/model/index.ts';
+import type { StoredKind } from '../../proto/model/index.ts';
 import { AppError, encode } from '../../proto/rpc/index.ts';
 import { readSnapshot, type SnapshotOptions } from '../../proto/rpc/snapshot.ts';
+import { clusterVersion, fromStored, toStored } from './encoding.ts';
 import { asField, varint } from './frame.ts';
 import { put, type Table } from './table.ts';
-import { clusterVersion, kinds, View, type Tables } from './view.ts';
+import { kinds, View, type Tables } from './view.ts';
 
 /** Bounds of one record: it travels in one message, and other work has to wait while it is made. */
 const recordObjectsMax = 256;
@@ -29,11 +30,12 @@ export async function* encodeView(view: View): AsyncGenerator<Buffer> {
 
 /** Encoded objects, as many as one record may hold. */
 async function* piecesOf(view: View): AsyncGenerator<Buffer[]> {
+  const version = clusterVersion(view);
   let objects: Buffer[] = [];
   let bytes = 0;
   for (const kind of kinds) {
     for (const object of view.tables[kind].byId.values()) {
-      const encoded = encode('Object', { [fieldOfKind[kind]]: object });
+      const encoded = encode('Object', toStored(kind, object, version));
       objects.push(encoded);
       bytes += encoded.length;
       if (objects.length < recordObjectsMax && bytes < recordBytesMax) continue;
@@ -55,15 +57,15 @@ function frame(record: SnapshotRecordInput, objects: readonly Buffer[] = []): Bu
 
 /** Reads what `encodeView` wrote. Throws `invalid` when the bytes are cut off or damaged. */
 export async function decodeView(chunks: AsyncIterable<Uint8Array>, options?: SnapshotOptions): Promise<View> {
-  const tables: Record<KnownKind, unknown> = { ...View.empty().tables };
+  const tables: Record<StoredKind, unknown> = { ...View.empty().tables };
   const edit = Symbol('restore');
   let version = 0;
   for await (const { storeVersion, objects } of readSnapshot(chunks, options)) {
     version = storeVersion;
     for (const stored of objects) {
-      const content = unwrap(stored);
+      const content = fromStored(stored);
       if (content === undefined) throw new AppError('invalid', 'the snapshot contains an object of an unknown kind');
-      tables[content.kind] = put(tables[content.kind] as Table<KnownKind>, content.object, edit);
+      tables[content.kind] = put(tables[content.kind] as Table<StoredKind>, content.object, edit);
     }
   }
   return new View(version, tables as Tables);

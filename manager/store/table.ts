@@ -1,9 +1,9 @@
-import type { KnownKind, ObjectOfKind } from '../../proto/model/index.ts';
+import type { StoredKind, ObjectOfKind } from '../../proto/model/index.ts';
 import { counterKeysOf, hasSameLookupKeys, lookupKeysOf, uniqueKeysOf } from './keys.ts';
 import { SortedMap, type Edit } from './sorted-map.ts';
 
 /** All objects of one kind with their indexes. A write returns a new table, and leaves those of earlier edits unchanged. */
-export interface Table<K extends KnownKind> {
+export interface Table<K extends StoredKind> {
   readonly kind: K;
   readonly byId: SortedMap<ObjectOfKind[K]>;
   /** `key + id` -> id. */
@@ -14,12 +14,12 @@ export interface Table<K extends KnownKind> {
   readonly counters: SortedMap<number>;
 }
 
-export function emptyTable<K extends KnownKind>(kind: K): Table<K> {
+export function emptyTable<K extends StoredKind>(kind: K): Table<K> {
   return { kind, byId: new SortedMap(), lookup: new SortedMap(), unique: new SortedMap(), counters: new SortedMap() };
 }
 
 /** A unique key that the object would take from another; undefined when there is none. */
-export function takenKey<K extends KnownKind>(
+export function takenKey<K extends StoredKind>(
   table: Table<K>,
   object: ObjectOfKind[K],
 ): { key: string; owner: string } | undefined {
@@ -30,15 +30,15 @@ export function takenKey<K extends KnownKind>(
   return undefined;
 }
 
-export function put<K extends KnownKind>(table: Table<K>, object: ObjectOfKind[K], edit: Edit): Table<K> {
+export function put<K extends StoredKind>(table: Table<K>, object: ObjectOfKind[K], edit: Edit): Table<K> {
   return replace(table, object.id, object, edit);
 }
 
-export function take<K extends KnownKind>(table: Table<K>, id: string, edit: Edit): Table<K> {
+export function take<K extends StoredKind>(table: Table<K>, id: string, edit: Edit): Table<K> {
   return replace(table, id, undefined, edit);
 }
 
-function replace<K extends KnownKind>(
+function replace<K extends StoredKind>(
   table: Table<K>,
   id: string,
   object: ObjectOfKind[K] | undefined,

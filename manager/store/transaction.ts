@@ -1,17 +1,18 @@
 import type { ObjectInput } from '../../proto/gen/tallship/v1/Object.ts';
 import type { StoreActionKind } from '../../proto/gen/tallship/v1/StoreActionKind.ts';
-import { fieldOfKind, type KnownKind, type ObjectOfKind } from '../../proto/model/index.ts';
+import { fieldOfStoredKind, type StoredKind, type ObjectOfKind } from '../../proto/model/index.ts';
 import { AppError, encode } from '../../proto/rpc/index.ts';
 import { decodeFrozen } from '../../proto/rpc/protocol.ts';
-import { clusterVersion, type View } from './view.ts';
+import { clusterVersion, toStored } from './encoding.ts';
+import type { View } from './view.ts';
 
 /** What may be given for a new object: fields left out take their defaults. */
-export type NewObject<K extends KnownKind> = NonNullable<ObjectInput[(typeof fieldOfKind)[K]]>;
+export type NewObject<K extends StoredKind> = NonNullable<ObjectInput[(typeof fieldOfStoredKind)[K]]>;
 
 interface PlannedAction {
-  readonly kind: KnownKind;
+  readonly kind: StoredKind;
   readonly action: StoreActionKind;
-  readonly object: ObjectOfKind[KnownKind];
+  readonly object: ObjectOfKind[StoredKind];
   bytes?: Buffer;
 }
 
@@ -39,14 +40,14 @@ export class Transaction {
   }
 
   /** The object as this transaction leaves it so far. */
-  get<K extends KnownKind>(kind: K, id: string): ObjectOfKind[K] | undefined {
+  get<K extends StoredKind>(kind: K, id: string): ObjectOfKind[K] | undefined {
     const planned = this.#planned.get(kind + id);
     if (planned === undefined) return this.view.get(kind, id);
     return planned.action === 'STORE_REMOVE' ? undefined : (planned.object as ObjectOfKind[K]);
   }
 
   /** Gives the new object, with an id (unless it brings one) and times. */
-  create<K extends KnownKind>(kind: K, content: NewObject<K>): ObjectOfKind[K] {
+  create<K extends StoredKind>(kind: K, content: NewObject<K>): ObjectOfKind[K] {
     const nowMs = this.#context.now();
     const object = { ...complete(kind, content), version: 0, createdAtMs: nowMs, updatedAtMs: nowMs };
     if (object.id === '') object.id = this.#context.newId();
@@ -58,7 +59,7 @@ export class Transaction {
   }
 
   /** Stores a whole object. It must be made from the newest one: throws `conflict` when somebody has changed or removed it since. */
-  update<K extends KnownKind>(kind: K, object: ObjectOfKind[K]): void {
+  update<K extends StoredKind>(kind: K, object: ObjectOfKind[K]): void {
     const present = this.get(kind, object.id);
     if (present === undefined || present.version !== object.version) {
       throw new AppError('conflict', `${kind.toLowerCase()} ${object.id} was modified concurrently`);
@@ -69,15 +70,28 @@ export class Transaction {
   /**
    * Writes some fields over the newest state of an object, which suits writers that own these fields. False when the object is gone.
    */
-  patch<K extends KnownKind>(kind: K, id: string, fields: Partial<ObjectOfKind[K]>): boolean {
+  patch<K extends StoredKind>(kind: K, id: string, fields: Partial<ObjectOfKind[K]>): boolean {
     const present = this.get(kind, id);
     if (present === undefined) return false;
     this.#replace(kind, { ...present, ...fields, id, version: present.version });
     return true;
   }
 
+  /** Creates the object, or replaces all its fields. */
+  put<K extends StoredKind>(kind: K, content: NewObject<K> & { readonly id: string }): void {
+    const present = this.get(kind, content.id);
+    if (present === undefined) this.create(kind, content);
+    else
+      this.#replace(kind, { ...complete(kind, content), version: present.version, createdAtMs: present.createdAtMs });
+  }
+
+  /** Rewrites an object unchanged, so that this transaction conflicts with any other that writes it. */
+  touch(kind: StoredKind, id: string): void {
+    if (this.get(kind, id) === this.view.get(kind, id)) this.patch(kind, id, {});
+  }
+
   /** False when there is no such object. */
-  remove(kind: KnownKind, id: string): boolean {
+  remove(kind: StoredKind, id: string): boolean {
     const present = this.get(kind, id);
     if (present === undefined) return false;
     const stored = this.view.get(kind, id);
@@ -87,7 +101,7 @@ export class Transaction {
   }
 
   /** Stores all this only if the object still exists by then, as what refers to it needs. */
-  expect<K extends KnownKind>(kind: K, id: string): void {
+  expect<K extends StoredKind>(kind: K, id: string): void {
     const object = this.get(kind, id);
     if (object === undefined) throw new AppError('conflict', `${kind.toLowerCase()} ${id} was removed concurrently`);
     const isPlanned = this.#planned.has(kind + id);
@@ -111,7 +125,7 @@ export class Transaction {
 
   /** For the store: the log entry, with the changes in the order in which objects were first touched. */
   encode(id: string, actor?: string): Buffer {
-    const actions = [...this.#planned.values()].map(bytesOf);
+    const actions = [...this.#planned.values()].map((action) => bytesOf(action, this.view));
     const formatVersion = clusterVersion(this.view);
     return Buffer.concat([encode('Transaction', { id, formatVersion, ...(actor && { actor }) }), ...actions]);
   }
@@ -120,10 +134,10 @@ export class Transaction {
   bytesOfAttempt(): number {
     const keys = new Set(this.#undo.map(({ key }) => key));
     const planned = [...keys].flatMap((key) => this.#planned.get(key) ?? []);
-    return planned.reduce((sum, action) => sum + bytesOf(action).length, 0);
+    return planned.reduce((sum, action) => sum + bytesOf(action, this.view).length, 0);
   }
 
-  #replace<K extends KnownKind>(kind: K, object: ObjectOfKind[K]): void {
+  #replace<K extends StoredKind>(kind: K, object: ObjectOfKind[K]): void {
     const planned = this.#planned.get(kind + object.id)?.action;
     const action = planned === 'STORE_CREATE' ? planned : 'STORE_UPDATE';
     this.#plan({ kind, action, object: { ...object, updatedAtMs: this.#context.now() } });
@@ -141,18 +155,21 @@ export class Transaction {
 }
 
 /** A transaction of this one action, encoded once. Concatenating protobuf messages merges them. */
-function bytesOf(planned: PlannedAction): Buffer {
+function bytesOf(planned: PlannedAction, view: View): Buffer {
   if (planned.bytes !== undefined) return planned.bytes;
-  const { kind, action, object } = planned;
-  // Of these only the id and the version matter.
-  const isNamed = action === 'STORE_REMOVE' || action === 'STORE_EXPECT';
-  const content = isNamed ? { id: object.id, version: object.version } : object;
-  planned.bytes = encode('Transaction', { actions: [{ kind: action, object: { [fieldOfKind[kind]]: content } }] });
+  const { kind, action } = planned;
+  const object = toStored(
+    kind,
+    planned.object,
+    clusterVersion(view),
+    action === 'STORE_REMOVE' || action === 'STORE_EXPECT',
+  );
+  planned.bytes = encode('Transaction', { actions: [{ kind: action, object }] });
   return planned.bytes;
 }
 
-function complete<K extends KnownKind>(kind: K, content: NewObject<K>): ObjectOfKind[K] {
-  const field = fieldOfKind[kind];
+function complete<K extends StoredKind>(kind: K, content: NewObject<K>): ObjectOfKind[K] {
+  const field = fieldOfStoredKind[kind];
   const filled = decodeFrozen('Object', encode('Object', { [field]: content } as ObjectInput))[field];
   if (filled === undefined) throw new AppError('internal', `a ${field} was not encoded`);
   return filled as ObjectOfKind[K];

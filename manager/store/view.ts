@@ -1,9 +1,9 @@
 import type { TaskCounts } from '../../proto/gen/tallship/v1/TaskCounts.ts';
 import {
-  fieldOfKind,
+  fieldOfStoredKind,
   type Cluster,
   type Endpoint,
-  type KnownKind,
+  type StoredKind,
   type ObjectOfKind,
   type Service,
   type Task,
@@ -12,15 +12,10 @@ import { taskCountsOf } from '../../proto/model/task-counts.ts';
 import { joinKey, slotKey } from './keys.ts';
 import { emptyTable, type Table } from './table.ts';
 
-export type Tables = { readonly [K in KnownKind]: Table<K> };
-
-/** The newest format that the cluster may store. Version 1 managers read version 2 as well, but drop its fields. */
-export function clusterVersion(view: View): number {
-  return view.cluster()?.formatVersion ?? 2;
-}
+export type Tables = { readonly [K in StoredKind]: Table<K> };
 
 /** The kinds in the order of their numbers in the proto. */
-export const kinds = Object.keys(fieldOfKind) as readonly KnownKind[];
+export const kinds = Object.keys(fieldOfStoredKind) as readonly StoredKind[];
 
 /**
  * The whole state at one version. It never changes, so planners may take their time with it; taking it costs nothing. All objects are
@@ -40,20 +35,20 @@ export class View {
     return new View(0, Object.fromEntries(kinds.map((kind) => [kind, emptyTable(kind)])) as unknown as Tables);
   }
 
-  get<K extends KnownKind>(kind: K, id: string): ObjectOfKind[K] | undefined {
+  get<K extends StoredKind>(kind: K, id: string): ObjectOfKind[K] | undefined {
     return this.#table(kind).byId.get(id);
   }
 
-  list<K extends KnownKind>(kind: K): ObjectOfKind[K][] {
+  list<K extends StoredKind>(kind: K): ObjectOfKind[K][] {
     return [...this.#table(kind).byId.values()];
   }
 
-  count(kind: KnownKind): number {
+  count(kind: StoredKind): number {
     return this.tables[kind].byId.size;
   }
 
   /** Objects whose ids begin so: users write the first characters only. */
-  withIdPrefix<K extends KnownKind>(kind: K, prefix: string): ObjectOfKind[K][] {
+  withIdPrefix<K extends StoredKind>(kind: K, prefix: string): ObjectOfKind[K][] {
     return [...this.#table(kind).byId.startingWith(prefix)];
   }
 
@@ -71,25 +66,25 @@ export class View {
 
   /** All tasks of a service, also finished ones, ordered by slot. */
   tasksOfService(serviceId: string): Task[] {
-    return this.#lookup('TASK', joinKey('slot', serviceId));
+    return this.lookup('TASK', 'slot', serviceId);
   }
 
   /** All attempts of one slot: `{ slot: 3, nodeId: '' }`, or `{ slot: 0, nodeId }` for global services. A task serves as well. */
   tasksOfSlot(serviceId: string, slot: Pick<Task, 'slot' | 'nodeId'>): Task[] {
-    return this.#lookup('TASK', joinKey('slot', serviceId, slotKey(slot)));
+    return this.lookup('TASK', 'slot', serviceId, slotKey(slot));
   }
 
   /** Tasks bound to a node; `''` gives those that have none yet. */
   tasksOfNode(nodeId: string): Task[] {
-    return this.#lookup('TASK', joinKey('node', nodeId));
+    return this.lookup('TASK', 'node', nodeId);
   }
 
   endpointsOfNetwork(networkId: string): Endpoint[] {
-    return this.#lookup('ENDPOINT', joinKey('network', networkId));
+    return this.lookup('ENDPOINT', 'network', networkId);
   }
 
   endpointsOfTask(taskId: string): Endpoint[] {
-    return this.#lookup('ENDPOINT', joinKey('task', taskId));
+    return this.lookup('ENDPOINT', 'task', taskId);
   }
 
   taskCounts(service: Service): TaskCounts {
@@ -97,33 +92,34 @@ export class View {
   }
 
   globalServices(): Service[] {
-    return this.#lookup('SERVICE', joinKey('global'));
+    return this.lookup('SERVICE', 'global');
   }
 
   /** Services whose present spec names this network, secret or config by id; not those that are being removed. */
   servicesUsing(id: string): Service[] {
-    return this.#lookup('SERVICE', joinKey('uses', id));
+    return this.lookup('SERVICE', 'uses', id);
   }
 
   nodesWithHostname(hostname: string): ObjectOfKind['NODE'][] {
-    return this.#lookup('NODE', joinKey('hostname', hostname));
+    return this.lookup('NODE', 'hostname', hostname);
   }
 
   /** The nodes that are Raft members. */
   managers(): ObjectOfKind['NODE'][] {
-    return this.#lookup('NODE', joinKey('manager'));
+    return this.lookup('NODE', 'manager');
   }
 
-  #lookup<K extends KnownKind>(kind: K, prefix: string): ObjectOfKind[K][] {
+  /** By a lookup key of `keys.ts`, or its first parts. */
+  lookup<K extends StoredKind>(kind: K, ...key: readonly string[]): ObjectOfKind[K][] {
     const found: ObjectOfKind[K][] = [];
-    for (const id of this.tables[kind].lookup.startingWith(prefix)) {
+    for (const id of this.tables[kind].lookup.startingWith(joinKey(...key))) {
       const object = this.get(kind, id);
       if (object !== undefined) found.push(object);
     }
     return found;
   }
 
-  #table<K extends KnownKind>(kind: K): Table<K> {
+  #table<K extends StoredKind>(kind: K): Table<K> {
     // TypeScript does not see that a mapped type keeps its promise for a generic key.
     return this.tables[kind] as unknown as Table<K>;
   }

@@ -5,8 +5,10 @@ import type { EnumTypeDefinition, MessageTypeDefinition } from '@grpc/proto-load
 import type { AddressPoolInput as _tallship_v1_AddressPoolInput, AddressPool as _tallship_v1_AddressPool } from './tallship/v1/AddressPool.ts';
 import type { CertificateAuthorityClient as _tallship_v1_CertificateAuthorityClient, CertificateAuthorityDefinition as _tallship_v1_CertificateAuthorityDefinition } from './tallship/v1/CertificateAuthority.ts';
 import type { CgroupLimitsInput as _tallship_v1_CgroupLimitsInput, CgroupLimits as _tallship_v1_CgroupLimits } from './tallship/v1/CgroupLimits.ts';
+import type { ClientCredentialInput as _tallship_v1_ClientCredentialInput, ClientCredential as _tallship_v1_ClientCredential } from './tallship/v1/ClientCredential.ts';
 import type { ClusterSpecInput as _tallship_v1_ClusterSpecInput, ClusterSpec as _tallship_v1_ClusterSpec } from './tallship/v1/ClusterSpec.ts';
 import type { ContainerSpecInput as _tallship_v1_ContainerSpecInput, ContainerSpec as _tallship_v1_ContainerSpec } from './tallship/v1/ContainerSpec.ts';
+import type { CredentialInput as _tallship_v1_CredentialInput, Credential as _tallship_v1_Credential } from './tallship/v1/Credential.ts';
 import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from './tallship/v1/DataSpec.ts';
 import type { DeviceRateInput as _tallship_v1_DeviceRateInput, DeviceRate as _tallship_v1_DeviceRate } from './tallship/v1/DeviceRate.ts';
 import type { DeviceWeightInput as _tallship_v1_DeviceWeightInput, DeviceWeight as _tallship_v1_DeviceWeight } from './tallship/v1/DeviceWeight.ts';
@@ -18,6 +20,7 @@ import type { HealthCheckInput as _tallship_v1_HealthCheckInput, HealthCheck as 
 import type { HookInput as _tallship_v1_HookInput, Hook as _tallship_v1_Hook } from './tallship/v1/Hook.ts';
 import type { IssueRequestInput as _tallship_v1_IssueRequestInput, IssueRequest as _tallship_v1_IssueRequest } from './tallship/v1/IssueRequest.ts';
 import type { IssuedCertificateInput as _tallship_v1_IssuedCertificateInput, IssuedCertificate as _tallship_v1_IssuedCertificate } from './tallship/v1/IssuedCertificate.ts';
+import type { KeyAndCertificateInput as _tallship_v1_KeyAndCertificateInput, KeyAndCertificate as _tallship_v1_KeyAndCertificate } from './tallship/v1/KeyAndCertificate.ts';
 import type { LogDriverInput as _tallship_v1_LogDriverInput, LogDriver as _tallship_v1_LogDriver } from './tallship/v1/LogDriver.ts';
 import type { MountInput as _tallship_v1_MountInput, Mount as _tallship_v1_Mount } from './tallship/v1/Mount.ts';
 import type { NetworkSpecInput as _tallship_v1_NetworkSpecInput, NetworkSpec as _tallship_v1_NetworkSpec } from './tallship/v1/NetworkSpec.ts';
@@ -30,6 +33,8 @@ import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPo
 import type { ResourcesInput as _tallship_v1_ResourcesInput, Resources as _tallship_v1_Resources } from './tallship/v1/Resources.ts';
 import type { RestartPolicyInput as _tallship_v1_RestartPolicyInput, RestartPolicy as _tallship_v1_RestartPolicy } from './tallship/v1/RestartPolicy.ts';
 import type { RootCertificateInput as _tallship_v1_RootCertificateInput, RootCertificate as _tallship_v1_RootCertificate } from './tallship/v1/RootCertificate.ts';
+import type { RootHistoryInput as _tallship_v1_RootHistoryInput, RootHistory as _tallship_v1_RootHistory } from './tallship/v1/RootHistory.ts';
+import type { RootRotationInput as _tallship_v1_RootRotationInput, RootRotation as _tallship_v1_RootRotation } from './tallship/v1/RootRotation.ts';
 import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as _tallship_v1_ServiceSpec } from './tallship/v1/ServiceSpec.ts';
 import type { SubnetInput as _tallship_v1_SubnetInput, Subnet as _tallship_v1_Subnet } from './tallship/v1/Subnet.ts';
 import type { TaskSpecInput as _tallship_v1_TaskSpecInput, TaskSpec as _tallship_v1_TaskSpec } from './tallship/v1/TaskSpec.ts';
@@ -51,8 +56,10 @@ export interface ProtoGrpcType {
        */
       CertificateAuthority: SubtypeConstructor<typeof grpc.Client, _tallship_v1_CertificateAuthorityClient> & { service: _tallship_v1_CertificateAuthorityDefinition }
       CgroupLimits: MessageTypeDefinition<_tallship_v1_CgroupLimitsInput, _tallship_v1_CgroupLimits>
+      ClientCredential: MessageTypeDefinition<_tallship_v1_ClientCredentialInput, _tallship_v1_ClientCredential>
       ClusterSpec: MessageTypeDefinition<_tallship_v1_ClusterSpecInput, _tallship_v1_ClusterSpec>
       ContainerSpec: MessageTypeDefinition<_tallship_v1_ContainerSpecInput, _tallship_v1_ContainerSpec>
+      Credential: MessageTypeDefinition<_tallship_v1_CredentialInput, _tallship_v1_Credential>
       DataSpec: MessageTypeDefinition<_tallship_v1_DataSpecInput, _tallship_v1_DataSpec>
       DeviceRate: MessageTypeDefinition<_tallship_v1_DeviceRateInput, _tallship_v1_DeviceRate>
       DeviceWeight: MessageTypeDefinition<_tallship_v1_DeviceWeightInput, _tallship_v1_DeviceWeight>
@@ -66,6 +73,7 @@ export interface ProtoGrpcType {
       Hook: MessageTypeDefinition<_tallship_v1_HookInput, _tallship_v1_Hook>
       IssueRequest: MessageTypeDefinition<_tallship_v1_IssueRequestInput, _tallship_v1_IssueRequest>
       IssuedCertificate: MessageTypeDefinition<_tallship_v1_IssuedCertificateInput, _tallship_v1_IssuedCertificate>
+      KeyAndCertificate: MessageTypeDefinition<_tallship_v1_KeyAndCertificateInput, _tallship_v1_KeyAndCertificate>
       LogDriver: MessageTypeDefinition<_tallship_v1_LogDriverInput, _tallship_v1_LogDriver>
       Mount: MessageTypeDefinition<_tallship_v1_MountInput, _tallship_v1_Mount>
       MountType: EnumTypeDefinition
@@ -83,6 +91,8 @@ export interface ProtoGrpcType {
       RestartCondition: EnumTypeDefinition
       RestartPolicy: MessageTypeDefinition<_tallship_v1_RestartPolicyInput, _tallship_v1_RestartPolicy>
       RootCertificate: MessageTypeDefinition<_tallship_v1_RootCertificateInput, _tallship_v1_RootCertificate>
+      RootHistory: MessageTypeDefinition<_tallship_v1_RootHistoryInput, _tallship_v1_RootHistory>
+      RootRotation: MessageTypeDefinition<_tallship_v1_RootRotationInput, _tallship_v1_RootRotation>
       ServiceMode: EnumTypeDefinition
       ServiceSpec: MessageTypeDefinition<_tallship_v1_ServiceSpecInput, _tallship_v1_ServiceSpec>
       Subnet: MessageTypeDefinition<_tallship_v1_SubnetInput, _tallship_v1_Subnet>

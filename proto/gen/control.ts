@@ -5,6 +5,7 @@ import type { EnumTypeDefinition, MessageTypeDefinition } from '@grpc/proto-load
 import type { AddressPoolInput as _tallship_v1_AddressPoolInput, AddressPool as _tallship_v1_AddressPool } from './tallship/v1/AddressPool.ts';
 import type { AppendLogsRequestInput as _tallship_v1_AppendLogsRequestInput, AppendLogsRequest as _tallship_v1_AppendLogsRequest } from './tallship/v1/AppendLogsRequest.ts';
 import type { AppendLogsResponseInput as _tallship_v1_AppendLogsResponseInput, AppendLogsResponse as _tallship_v1_AppendLogsResponse } from './tallship/v1/AppendLogsResponse.ts';
+import type { CertificateAuthorityClient as _tallship_v1_CertificateAuthorityClient, CertificateAuthorityDefinition as _tallship_v1_CertificateAuthorityDefinition } from './tallship/v1/CertificateAuthority.ts';
 import type { CgroupLimitsInput as _tallship_v1_CgroupLimitsInput, CgroupLimits as _tallship_v1_CgroupLimits } from './tallship/v1/CgroupLimits.ts';
 import type { ChangeInput as _tallship_v1_ChangeInput, Change as _tallship_v1_Change } from './tallship/v1/Change.ts';
 import type { ChangeRequestInput as _tallship_v1_ChangeRequestInput, ChangeRequest as _tallship_v1_ChangeRequest } from './tallship/v1/ChangeRequest.ts';
@@ -15,6 +16,7 @@ import type { ConfigInput as _tallship_v1_ConfigInput, Config as _tallship_v1_Co
 import type { ContainerSpecInput as _tallship_v1_ContainerSpecInput, ContainerSpec as _tallship_v1_ContainerSpec } from './tallship/v1/ContainerSpec.ts';
 import type { ControlClient as _tallship_v1_ControlClient, ControlDefinition as _tallship_v1_ControlDefinition } from './tallship/v1/Control.ts';
 import type { CreateCredentialRequestInput as _tallship_v1_CreateCredentialRequestInput, CreateCredentialRequest as _tallship_v1_CreateCredentialRequest } from './tallship/v1/CreateCredentialRequest.ts';
+import type { CredentialInput as _tallship_v1_CredentialInput, Credential as _tallship_v1_Credential } from './tallship/v1/Credential.ts';
 import type { CredentialListInput as _tallship_v1_CredentialListInput, CredentialList as _tallship_v1_CredentialList } from './tallship/v1/CredentialList.ts';
 import type { DataRotationInput as _tallship_v1_DataRotationInput, DataRotation as _tallship_v1_DataRotation } from './tallship/v1/DataRotation.ts';
 import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from './tallship/v1/DataSpec.ts';
@@ -26,8 +28,12 @@ import type { FileReferenceInput as _tallship_v1_FileReferenceInput, FileReferen
 import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from './tallship/v1/GenericResource.ts';
 import type { GetKeySettingsRequestInput as _tallship_v1_GetKeySettingsRequestInput, GetKeySettingsRequest as _tallship_v1_GetKeySettingsRequest } from './tallship/v1/GetKeySettingsRequest.ts';
 import type { GetRequestInput as _tallship_v1_GetRequestInput, GetRequest as _tallship_v1_GetRequest } from './tallship/v1/GetRequest.ts';
+import type { GetRootRequestInput as _tallship_v1_GetRootRequestInput, GetRootRequest as _tallship_v1_GetRootRequest } from './tallship/v1/GetRootRequest.ts';
 import type { HealthCheckInput as _tallship_v1_HealthCheckInput, HealthCheck as _tallship_v1_HealthCheck } from './tallship/v1/HealthCheck.ts';
 import type { HookInput as _tallship_v1_HookInput, Hook as _tallship_v1_Hook } from './tallship/v1/Hook.ts';
+import type { IssueRequestInput as _tallship_v1_IssueRequestInput, IssueRequest as _tallship_v1_IssueRequest } from './tallship/v1/IssueRequest.ts';
+import type { IssuedCertificateInput as _tallship_v1_IssuedCertificateInput, IssuedCertificate as _tallship_v1_IssuedCertificate } from './tallship/v1/IssuedCertificate.ts';
+import type { KeyAndCertificateInput as _tallship_v1_KeyAndCertificateInput, KeyAndCertificate as _tallship_v1_KeyAndCertificate } from './tallship/v1/KeyAndCertificate.ts';
 import type { KeySettingsInput as _tallship_v1_KeySettingsInput, KeySettings as _tallship_v1_KeySettings } from './tallship/v1/KeySettings.ts';
 import type { ListCredentialsRequestInput as _tallship_v1_ListCredentialsRequestInput, ListCredentialsRequest as _tallship_v1_ListCredentialsRequest } from './tallship/v1/ListCredentialsRequest.ts';
 import type { ListFilterInput as _tallship_v1_ListFilterInput, ListFilter as _tallship_v1_ListFilter } from './tallship/v1/ListFilter.ts';
@@ -70,7 +76,11 @@ import type { ResourcesInput as _tallship_v1_ResourcesInput, Resources as _talls
 import type { RestartPolicyInput as _tallship_v1_RestartPolicyInput, RestartPolicy as _tallship_v1_RestartPolicy } from './tallship/v1/RestartPolicy.ts';
 import type { RestoreStackRevisionRequestInput as _tallship_v1_RestoreStackRevisionRequestInput, RestoreStackRevisionRequest as _tallship_v1_RestoreStackRevisionRequest } from './tallship/v1/RestoreStackRevisionRequest.ts';
 import type { RestoreStackRevisionResponseInput as _tallship_v1_RestoreStackRevisionResponseInput, RestoreStackRevisionResponse as _tallship_v1_RestoreStackRevisionResponse } from './tallship/v1/RestoreStackRevisionResponse.ts';
+import type { RevisionInput as _tallship_v1_RevisionInput, Revision as _tallship_v1_Revision } from './tallship/v1/Revision.ts';
 import type { RevokeCredentialRequestInput as _tallship_v1_RevokeCredentialRequestInput, RevokeCredentialRequest as _tallship_v1_RevokeCredentialRequest } from './tallship/v1/RevokeCredentialRequest.ts';
+import type { RootCertificateInput as _tallship_v1_RootCertificateInput, RootCertificate as _tallship_v1_RootCertificate } from './tallship/v1/RootCertificate.ts';
+import type { RootHistoryInput as _tallship_v1_RootHistoryInput, RootHistory as _tallship_v1_RootHistory } from './tallship/v1/RootHistory.ts';
+import type { RootRotationInput as _tallship_v1_RootRotationInput, RootRotation as _tallship_v1_RootRotation } from './tallship/v1/RootRotation.ts';
 import type { RotateKeysRequestInput as _tallship_v1_RotateKeysRequestInput, RotateKeysRequest as _tallship_v1_RotateKeysRequest } from './tallship/v1/RotateKeysRequest.ts';
 import type { RotateKeysResponseInput as _tallship_v1_RotateKeysResponseInput, RotateKeysResponse as _tallship_v1_RotateKeysResponse } from './tallship/v1/RotateKeysResponse.ts';
 import type { RotateTokenRequestInput as _tallship_v1_RotateTokenRequestInput, RotateTokenRequest as _tallship_v1_RotateTokenRequest } from './tallship/v1/RotateTokenRequest.ts';
@@ -85,6 +95,7 @@ import type { StateEncryptionClient as _tallship_v1_StateEncryptionClient, State
 import type { StorageEntryInput as _tallship_v1_StorageEntryInput, StorageEntry as _tallship_v1_StorageEntry } from './tallship/v1/StorageEntry.ts';
 import type { StorageInventoryInput as _tallship_v1_StorageInventoryInput, StorageInventory as _tallship_v1_StorageInventory } from './tallship/v1/StorageInventory.ts';
 import type { StorageRequestInput as _tallship_v1_StorageRequestInput, StorageRequest as _tallship_v1_StorageRequest } from './tallship/v1/StorageRequest.ts';
+import type { StoredKeySettingsInput as _tallship_v1_StoredKeySettingsInput, StoredKeySettings as _tallship_v1_StoredKeySettings } from './tallship/v1/StoredKeySettings.ts';
 import type { SubnetInput as _tallship_v1_SubnetInput, Subnet as _tallship_v1_Subnet } from './tallship/v1/Subnet.ts';
 import type { TaskInput as _tallship_v1_TaskInput, Task as _tallship_v1_Task } from './tallship/v1/Task.ts';
 import type { TaskCountsInput as _tallship_v1_TaskCountsInput, TaskCounts as _tallship_v1_TaskCounts } from './tallship/v1/TaskCounts.ts';
@@ -93,6 +104,7 @@ import type { TaskReloadInput as _tallship_v1_TaskReloadInput, TaskReload as _ta
 import type { TaskSpecInput as _tallship_v1_TaskSpecInput, TaskSpec as _tallship_v1_TaskSpec } from './tallship/v1/TaskSpec.ts';
 import type { TaskStatusInput as _tallship_v1_TaskStatusInput, TaskStatus as _tallship_v1_TaskStatus } from './tallship/v1/TaskStatus.ts';
 import type { TaskStorageInput as _tallship_v1_TaskStorageInput, TaskStorage as _tallship_v1_TaskStorage } from './tallship/v1/TaskStorage.ts';
+import type { TrustUpdateInput as _tallship_v1_TrustUpdateInput, TrustUpdate as _tallship_v1_TrustUpdate } from './tallship/v1/TrustUpdate.ts';
 import type { TunnelFrameInput as _tallship_v1_TunnelFrameInput, TunnelFrame as _tallship_v1_TunnelFrame } from './tallship/v1/TunnelFrame.ts';
 import type { TunnelTargetInput as _tallship_v1_TunnelTargetInput, TunnelTarget as _tallship_v1_TunnelTarget } from './tallship/v1/TunnelTarget.ts';
 import type { UlimitInput as _tallship_v1_UlimitInput, Ulimit as _tallship_v1_Ulimit } from './tallship/v1/Ulimit.ts';
@@ -120,6 +132,10 @@ export interface ProtoGrpcType {
       AppendLogsRequest: MessageTypeDefinition<_tallship_v1_AppendLogsRequestInput, _tallship_v1_AppendLogsRequest>
       AppendLogsResponse: MessageTypeDefinition<_tallship_v1_AppendLogsResponseInput, _tallship_v1_AppendLogsResponse>
       Availability: EnumTypeDefinition
+      /**
+       * Node identity. These calls need no client certificate: a join token or an earlier certificate authenticates them.
+       */
+      CertificateAuthority: SubtypeConstructor<typeof grpc.Client, _tallship_v1_CertificateAuthorityClient> & { service: _tallship_v1_CertificateAuthorityDefinition }
       CgroupLimits: MessageTypeDefinition<_tallship_v1_CgroupLimitsInput, _tallship_v1_CgroupLimits>
       Change: MessageTypeDefinition<_tallship_v1_ChangeInput, _tallship_v1_Change>
       ChangeAction: EnumTypeDefinition
@@ -135,6 +151,7 @@ export interface ProtoGrpcType {
        */
       Control: SubtypeConstructor<typeof grpc.Client, _tallship_v1_ControlClient> & { service: _tallship_v1_ControlDefinition }
       CreateCredentialRequest: MessageTypeDefinition<_tallship_v1_CreateCredentialRequestInput, _tallship_v1_CreateCredentialRequest>
+      Credential: MessageTypeDefinition<_tallship_v1_CredentialInput, _tallship_v1_Credential>
       CredentialList: MessageTypeDefinition<_tallship_v1_CredentialListInput, _tallship_v1_CredentialList>
       DataRotation: MessageTypeDefinition<_tallship_v1_DataRotationInput, _tallship_v1_DataRotation>
       DataSpec: MessageTypeDefinition<_tallship_v1_DataSpecInput, _tallship_v1_DataSpec>
@@ -148,8 +165,12 @@ export interface ProtoGrpcType {
       GenericResource: MessageTypeDefinition<_tallship_v1_GenericResourceInput, _tallship_v1_GenericResource>
       GetKeySettingsRequest: MessageTypeDefinition<_tallship_v1_GetKeySettingsRequestInput, _tallship_v1_GetKeySettingsRequest>
       GetRequest: MessageTypeDefinition<_tallship_v1_GetRequestInput, _tallship_v1_GetRequest>
+      GetRootRequest: MessageTypeDefinition<_tallship_v1_GetRootRequestInput, _tallship_v1_GetRootRequest>
       HealthCheck: MessageTypeDefinition<_tallship_v1_HealthCheckInput, _tallship_v1_HealthCheck>
       Hook: MessageTypeDefinition<_tallship_v1_HookInput, _tallship_v1_Hook>
+      IssueRequest: MessageTypeDefinition<_tallship_v1_IssueRequestInput, _tallship_v1_IssueRequest>
+      IssuedCertificate: MessageTypeDefinition<_tallship_v1_IssuedCertificateInput, _tallship_v1_IssuedCertificate>
+      KeyAndCertificate: MessageTypeDefinition<_tallship_v1_KeyAndCertificateInput, _tallship_v1_KeyAndCertificate>
       KeySettings: MessageTypeDefinition<_tallship_v1_KeySettingsInput, _tallship_v1_KeySettings>
       Kind: EnumTypeDefinition
       ListCredentialsRequest: MessageTypeDefinition<_tallship_v1_ListCredentialsRequestInput, _tallship_v1_ListCredentialsRequest>
@@ -203,7 +224,11 @@ export interface ProtoGrpcType {
       RestartPolicy: MessageTypeDefinition<_tallship_v1_RestartPolicyInput, _tallship_v1_RestartPolicy>
       RestoreStackRevisionRequest: MessageTypeDefinition<_tallship_v1_RestoreStackRevisionRequestInput, _tallship_v1_RestoreStackRevisionRequest>
       RestoreStackRevisionResponse: MessageTypeDefinition<_tallship_v1_RestoreStackRevisionResponseInput, _tallship_v1_RestoreStackRevisionResponse>
+      Revision: MessageTypeDefinition<_tallship_v1_RevisionInput, _tallship_v1_Revision>
       RevokeCredentialRequest: MessageTypeDefinition<_tallship_v1_RevokeCredentialRequestInput, _tallship_v1_RevokeCredentialRequest>
+      RootCertificate: MessageTypeDefinition<_tallship_v1_RootCertificateInput, _tallship_v1_RootCertificate>
+      RootHistory: MessageTypeDefinition<_tallship_v1_RootHistoryInput, _tallship_v1_RootHistory>
+      RootRotation: MessageTypeDefinition<_tallship_v1_RootRotationInput, _tallship_v1_RootRotation>
       RotateKeysRequest: MessageTypeDefinition<_tallship_v1_RotateKeysRequestInput, _tallship_v1_RotateKeysRequest>
       RotateKeysResponse: MessageTypeDefinition<_tallship_v1_RotateKeysResponseInput, _tallship_v1_RotateKeysResponse>
       RotateTokenRequest: MessageTypeDefinition<_tallship_v1_RotateTokenRequestInput, _tallship_v1_RotateTokenRequest>
@@ -223,6 +248,7 @@ export interface ProtoGrpcType {
       StorageInventory: MessageTypeDefinition<_tallship_v1_StorageInventoryInput, _tallship_v1_StorageInventory>
       StorageRequest: MessageTypeDefinition<_tallship_v1_StorageRequestInput, _tallship_v1_StorageRequest>
       StorageState: EnumTypeDefinition
+      StoredKeySettings: MessageTypeDefinition<_tallship_v1_StoredKeySettingsInput, _tallship_v1_StoredKeySettings>
       Subnet: MessageTypeDefinition<_tallship_v1_SubnetInput, _tallship_v1_Subnet>
       Task: MessageTypeDefinition<_tallship_v1_TaskInput, _tallship_v1_Task>
       TaskCounts: MessageTypeDefinition<_tallship_v1_TaskCountsInput, _tallship_v1_TaskCounts>
@@ -232,6 +258,7 @@ export interface ProtoGrpcType {
       TaskState: EnumTypeDefinition
       TaskStatus: MessageTypeDefinition<_tallship_v1_TaskStatusInput, _tallship_v1_TaskStatus>
       TaskStorage: MessageTypeDefinition<_tallship_v1_TaskStorageInput, _tallship_v1_TaskStorage>
+      TrustUpdate: MessageTypeDefinition<_tallship_v1_TrustUpdateInput, _tallship_v1_TrustUpdate>
       TunnelFrame: MessageTypeDefinition<_tallship_v1_TunnelFrameInput, _tallship_v1_TunnelFrame>
       TunnelTarget: MessageTypeDefinition<_tallship_v1_TunnelTargetInput, _tallship_v1_TunnelTarget>
       Ulimit: MessageTypeDefinition<_tallship_v1_UlimitInput, _tallship_v1_Ulimit>

@@ -5,13 +5,16 @@ import type { EnumTypeDefinition, MessageTypeDefinition } from '@grpc/proto-load
 import type { AddressPoolInput as _tallship_v1_AddressPoolInput, AddressPool as _tallship_v1_AddressPool } from './tallship/v1/AddressPool.ts';
 import type { AgentMessageInput as _tallship_v1_AgentMessageInput, AgentMessage as _tallship_v1_AgentMessage } from './tallship/v1/AgentMessage.ts';
 import type { AssignmentsInput as _tallship_v1_AssignmentsInput, Assignments as _tallship_v1_Assignments } from './tallship/v1/Assignments.ts';
+import type { CertificateAuthorityClient as _tallship_v1_CertificateAuthorityClient, CertificateAuthorityDefinition as _tallship_v1_CertificateAuthorityDefinition } from './tallship/v1/CertificateAuthority.ts';
 import type { CgroupLimitsInput as _tallship_v1_CgroupLimitsInput, CgroupLimits as _tallship_v1_CgroupLimits } from './tallship/v1/CgroupLimits.ts';
+import type { ClientCredentialInput as _tallship_v1_ClientCredentialInput, ClientCredential as _tallship_v1_ClientCredential } from './tallship/v1/ClientCredential.ts';
 import type { ClusterInput as _tallship_v1_ClusterInput, Cluster as _tallship_v1_Cluster } from './tallship/v1/Cluster.ts';
 import type { ClusterSpecInput as _tallship_v1_ClusterSpecInput, ClusterSpec as _tallship_v1_ClusterSpec } from './tallship/v1/ClusterSpec.ts';
 import type { ConfigInput as _tallship_v1_ConfigInput, Config as _tallship_v1_Config } from './tallship/v1/Config.ts';
 import type { ContainerSpecInput as _tallship_v1_ContainerSpecInput, ContainerSpec as _tallship_v1_ContainerSpec } from './tallship/v1/ContainerSpec.ts';
 import type { ContentCommandInput as _tallship_v1_ContentCommandInput, ContentCommand as _tallship_v1_ContentCommand } from './tallship/v1/ContentCommand.ts';
 import type { ContentReportInput as _tallship_v1_ContentReportInput, ContentReport as _tallship_v1_ContentReport } from './tallship/v1/ContentReport.ts';
+import type { CredentialInput as _tallship_v1_CredentialInput, Credential as _tallship_v1_Credential } from './tallship/v1/Credential.ts';
 import type { DataRotationInput as _tallship_v1_DataRotationInput, DataRotation as _tallship_v1_DataRotation } from './tallship/v1/DataRotation.ts';
 import type { DataSpecInput as _tallship_v1_DataSpecInput, DataSpec as _tallship_v1_DataSpec } from './tallship/v1/DataSpec.ts';
 import type { DeviceRateInput as _tallship_v1_DeviceRateInput, DeviceRate as _tallship_v1_DeviceRate } from './tallship/v1/DeviceRate.ts';
@@ -25,16 +28,23 @@ import type { FeedUpdateInput as _tallship_v1_FeedUpdateInput, FeedUpdate as _ta
 import type { FetchContentRequestInput as _tallship_v1_FetchContentRequestInput, FetchContentRequest as _tallship_v1_FetchContentRequest } from './tallship/v1/FetchContentRequest.ts';
 import type { FileReferenceInput as _tallship_v1_FileReferenceInput, FileReference as _tallship_v1_FileReference } from './tallship/v1/FileReference.ts';
 import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from './tallship/v1/GenericResource.ts';
+import type { GetKeySettingsRequestInput as _tallship_v1_GetKeySettingsRequestInput, GetKeySettingsRequest as _tallship_v1_GetKeySettingsRequest } from './tallship/v1/GetKeySettingsRequest.ts';
+import type { GetRootRequestInput as _tallship_v1_GetRootRequestInput, GetRootRequest as _tallship_v1_GetRootRequest } from './tallship/v1/GetRootRequest.ts';
 import type { HealthCheckInput as _tallship_v1_HealthCheckInput, HealthCheck as _tallship_v1_HealthCheck } from './tallship/v1/HealthCheck.ts';
 import type { HeartbeatInput as _tallship_v1_HeartbeatInput, Heartbeat as _tallship_v1_Heartbeat } from './tallship/v1/Heartbeat.ts';
 import type { HeartbeatAnswerInput as _tallship_v1_HeartbeatAnswerInput, HeartbeatAnswer as _tallship_v1_HeartbeatAnswer } from './tallship/v1/HeartbeatAnswer.ts';
 import type { HelloInput as _tallship_v1_HelloInput, Hello as _tallship_v1_Hello } from './tallship/v1/Hello.ts';
 import type { HookInput as _tallship_v1_HookInput, Hook as _tallship_v1_Hook } from './tallship/v1/Hook.ts';
 import type { ImageRetentionClient as _tallship_v1_ImageRetentionClient, ImageRetentionDefinition as _tallship_v1_ImageRetentionDefinition } from './tallship/v1/ImageRetention.ts';
+import type { IssueRequestInput as _tallship_v1_IssueRequestInput, IssueRequest as _tallship_v1_IssueRequest } from './tallship/v1/IssueRequest.ts';
+import type { IssuedCertificateInput as _tallship_v1_IssuedCertificateInput, IssuedCertificate as _tallship_v1_IssuedCertificate } from './tallship/v1/IssuedCertificate.ts';
+import type { KeyAndCertificateInput as _tallship_v1_KeyAndCertificateInput, KeyAndCertificate as _tallship_v1_KeyAndCertificate } from './tallship/v1/KeyAndCertificate.ts';
+import type { KeySettingsInput as _tallship_v1_KeySettingsInput, KeySettings as _tallship_v1_KeySettings } from './tallship/v1/KeySettings.ts';
 import type { LeaseInput as _tallship_v1_LeaseInput, Lease as _tallship_v1_Lease } from './tallship/v1/Lease.ts';
 import type { LeaseRequestInput as _tallship_v1_LeaseRequestInput, LeaseRequest as _tallship_v1_LeaseRequest } from './tallship/v1/LeaseRequest.ts';
 import type { LeaveAnswerInput as _tallship_v1_LeaveAnswerInput, LeaveAnswer as _tallship_v1_LeaveAnswer } from './tallship/v1/LeaveAnswer.ts';
 import type { LeaveRequestInput as _tallship_v1_LeaveRequestInput, LeaveRequest as _tallship_v1_LeaveRequest } from './tallship/v1/LeaveRequest.ts';
+import type { ListStackRevisionsRequestInput as _tallship_v1_ListStackRevisionsRequestInput, ListStackRevisionsRequest as _tallship_v1_ListStackRevisionsRequest } from './tallship/v1/ListStackRevisionsRequest.ts';
 import type { ListVolumesRequestInput as _tallship_v1_ListVolumesRequestInput, ListVolumesRequest as _tallship_v1_ListVolumesRequest } from './tallship/v1/ListVolumesRequest.ts';
 import type { LogDriverInput as _tallship_v1_LogDriverInput, LogDriver as _tallship_v1_LogDriver } from './tallship/v1/LogDriver.ts';
 import type { ManagerMessageInput as _tallship_v1_ManagerMessageInput, ManagerMessage as _tallship_v1_ManagerMessage } from './tallship/v1/ManagerMessage.ts';
@@ -66,19 +76,32 @@ import type { ProjectSourceInput as _tallship_v1_ProjectSourceInput, ProjectSour
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from './tallship/v1/PublishedPort.ts';
 import type { PublishedServiceInput as _tallship_v1_PublishedServiceInput, PublishedService as _tallship_v1_PublishedService } from './tallship/v1/PublishedService.ts';
 import type { PublishedServicesInput as _tallship_v1_PublishedServicesInput, PublishedServices as _tallship_v1_PublishedServices } from './tallship/v1/PublishedServices.ts';
+import type { RecordStackRevisionRequestInput as _tallship_v1_RecordStackRevisionRequestInput, RecordStackRevisionRequest as _tallship_v1_RecordStackRevisionRequest } from './tallship/v1/RecordStackRevisionRequest.ts';
 import type { ReloadStatusInput as _tallship_v1_ReloadStatusInput, ReloadStatus as _tallship_v1_ReloadStatus } from './tallship/v1/ReloadStatus.ts';
 import type { ReplicateContentRequestInput as _tallship_v1_ReplicateContentRequestInput, ReplicateContentRequest as _tallship_v1_ReplicateContentRequest } from './tallship/v1/ReplicateContentRequest.ts';
 import type { ReplicationStatusInput as _tallship_v1_ReplicationStatusInput, ReplicationStatus as _tallship_v1_ReplicationStatus } from './tallship/v1/ReplicationStatus.ts';
 import type { ResourcesInput as _tallship_v1_ResourcesInput, Resources as _tallship_v1_Resources } from './tallship/v1/Resources.ts';
 import type { RestartPolicyInput as _tallship_v1_RestartPolicyInput, RestartPolicy as _tallship_v1_RestartPolicy } from './tallship/v1/RestartPolicy.ts';
+import type { RestoreStackRevisionRequestInput as _tallship_v1_RestoreStackRevisionRequestInput, RestoreStackRevisionRequest as _tallship_v1_RestoreStackRevisionRequest } from './tallship/v1/RestoreStackRevisionRequest.ts';
+import type { RestoreStackRevisionResponseInput as _tallship_v1_RestoreStackRevisionResponseInput, RestoreStackRevisionResponse as _tallship_v1_RestoreStackRevisionResponse } from './tallship/v1/RestoreStackRevisionResponse.ts';
 import type { RetainedImagesInput as _tallship_v1_RetainedImagesInput, RetainedImages as _tallship_v1_RetainedImages } from './tallship/v1/RetainedImages.ts';
 import type { RetainedImagesRequestInput as _tallship_v1_RetainedImagesRequestInput, RetainedImagesRequest as _tallship_v1_RetainedImagesRequest } from './tallship/v1/RetainedImagesRequest.ts';
+import type { RevisionInput as _tallship_v1_RevisionInput, Revision as _tallship_v1_Revision } from './tallship/v1/Revision.ts';
+import type { RootCertificateInput as _tallship_v1_RootCertificateInput, RootCertificate as _tallship_v1_RootCertificate } from './tallship/v1/RootCertificate.ts';
+import type { RootHistoryInput as _tallship_v1_RootHistoryInput, RootHistory as _tallship_v1_RootHistory } from './tallship/v1/RootHistory.ts';
+import type { RootRotationInput as _tallship_v1_RootRotationInput, RootRotation as _tallship_v1_RootRotation } from './tallship/v1/RootRotation.ts';
+import type { RotateKeysRequestInput as _tallship_v1_RotateKeysRequestInput, RotateKeysRequest as _tallship_v1_RotateKeysRequest } from './tallship/v1/RotateKeysRequest.ts';
+import type { RotateKeysResponseInput as _tallship_v1_RotateKeysResponseInput, RotateKeysResponse as _tallship_v1_RotateKeysResponse } from './tallship/v1/RotateKeysResponse.ts';
 import type { SecretInput as _tallship_v1_SecretInput, Secret as _tallship_v1_Secret } from './tallship/v1/Secret.ts';
 import type { ServiceInput as _tallship_v1_ServiceInput, Service as _tallship_v1_Service } from './tallship/v1/Service.ts';
 import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as _tallship_v1_ServiceSpec } from './tallship/v1/ServiceSpec.ts';
+import type { StackHistoryInput as _tallship_v1_StackHistoryInput, StackHistory as _tallship_v1_StackHistory } from './tallship/v1/StackHistory.ts';
+import type { StackRevisionInput as _tallship_v1_StackRevisionInput, StackRevision as _tallship_v1_StackRevision } from './tallship/v1/StackRevision.ts';
+import type { StateEncryptionClient as _tallship_v1_StateEncryptionClient, StateEncryptionDefinition as _tallship_v1_StateEncryptionDefinition } from './tallship/v1/StateEncryption.ts';
 import type { StorageEntryInput as _tallship_v1_StorageEntryInput, StorageEntry as _tallship_v1_StorageEntry } from './tallship/v1/StorageEntry.ts';
 import type { StorageInventoryInput as _tallship_v1_StorageInventoryInput, StorageInventory as _tallship_v1_StorageInventory } from './tallship/v1/StorageInventory.ts';
 import type { StorageRequestInput as _tallship_v1_StorageRequestInput, StorageRequest as _tallship_v1_StorageRequest } from './tallship/v1/StorageRequest.ts';
+import type { StoredKeySettingsInput as _tallship_v1_StoredKeySettingsInput, StoredKeySettings as _tallship_v1_StoredKeySettings } from './tallship/v1/StoredKeySettings.ts';
 import type { SubnetInput as _tallship_v1_SubnetInput, Subnet as _tallship_v1_Subnet } from './tallship/v1/Subnet.ts';
 import type { TaskInput as _tallship_v1_TaskInput, Task as _tallship_v1_Task } from './tallship/v1/Task.ts';
 import type { TaskCountsInput as _tallship_v1_TaskCountsInput, TaskCounts as _tallship_v1_TaskCounts } from './tallship/v1/TaskCounts.ts';
@@ -87,12 +110,15 @@ import type { TaskReportInput as _tallship_v1_TaskReportInput, TaskReport as _ta
 import type { TaskSpecInput as _tallship_v1_TaskSpecInput, TaskSpec as _tallship_v1_TaskSpec } from './tallship/v1/TaskSpec.ts';
 import type { TaskStatusInput as _tallship_v1_TaskStatusInput, TaskStatus as _tallship_v1_TaskStatus } from './tallship/v1/TaskStatus.ts';
 import type { TaskStorageInput as _tallship_v1_TaskStorageInput, TaskStorage as _tallship_v1_TaskStorage } from './tallship/v1/TaskStorage.ts';
+import type { TrustUpdateInput as _tallship_v1_TrustUpdateInput, TrustUpdate as _tallship_v1_TrustUpdate } from './tallship/v1/TrustUpdate.ts';
 import type { TunnelFrameInput as _tallship_v1_TunnelFrameInput, TunnelFrame as _tallship_v1_TunnelFrame } from './tallship/v1/TunnelFrame.ts';
 import type { TunnelRequestInput as _tallship_v1_TunnelRequestInput, TunnelRequest as _tallship_v1_TunnelRequest } from './tallship/v1/TunnelRequest.ts';
 import type { TunnelTargetInput as _tallship_v1_TunnelTargetInput, TunnelTarget as _tallship_v1_TunnelTarget } from './tallship/v1/TunnelTarget.ts';
 import type { UlimitInput as _tallship_v1_UlimitInput, Ulimit as _tallship_v1_Ulimit } from './tallship/v1/Ulimit.ts';
 import type { UpdatePolicyInput as _tallship_v1_UpdatePolicyInput, UpdatePolicy as _tallship_v1_UpdatePolicy } from './tallship/v1/UpdatePolicy.ts';
 import type { UpdateStatusInput as _tallship_v1_UpdateStatusInput, UpdateStatus as _tallship_v1_UpdateStatus } from './tallship/v1/UpdateStatus.ts';
+import type { UseDataKeyRequestInput as _tallship_v1_UseDataKeyRequestInput, UseDataKeyRequest as _tallship_v1_UseDataKeyRequest } from './tallship/v1/UseDataKeyRequest.ts';
+import type { UseDataKeyResponseInput as _tallship_v1_UseDataKeyResponseInput, UseDataKeyResponse as _tallship_v1_UseDataKeyResponse } from './tallship/v1/UseDataKeyResponse.ts';
 import type { VirtualAddressInput as _tallship_v1_VirtualAddressInput, VirtualAddress as _tallship_v1_VirtualAddress } from './tallship/v1/VirtualAddress.ts';
 import type { VolumeCopyInput as _tallship_v1_VolumeCopyInput, VolumeCopy as _tallship_v1_VolumeCopy } from './tallship/v1/VolumeCopy.ts';
 import type { VolumeCopyRequestInput as _tallship_v1_VolumeCopyRequestInput, VolumeCopyRequest as _tallship_v1_VolumeCopyRequest } from './tallship/v1/VolumeCopyRequest.ts';
@@ -112,13 +138,19 @@ export interface ProtoGrpcType {
       AgentMessage: MessageTypeDefinition<_tallship_v1_AgentMessageInput, _tallship_v1_AgentMessage>
       Assignments: MessageTypeDefinition<_tallship_v1_AssignmentsInput, _tallship_v1_Assignments>
       Availability: EnumTypeDefinition
+      /**
+       * Node identity. These calls need no client certificate: a join token or an earlier certificate authenticates them.
+       */
+      CertificateAuthority: SubtypeConstructor<typeof grpc.Client, _tallship_v1_CertificateAuthorityClient> & { service: _tallship_v1_CertificateAuthorityDefinition }
       CgroupLimits: MessageTypeDefinition<_tallship_v1_CgroupLimitsInput, _tallship_v1_CgroupLimits>
+      ClientCredential: MessageTypeDefinition<_tallship_v1_ClientCredentialInput, _tallship_v1_ClientCredential>
       Cluster: MessageTypeDefinition<_tallship_v1_ClusterInput, _tallship_v1_Cluster>
       ClusterSpec: MessageTypeDefinition<_tallship_v1_ClusterSpecInput, _tallship_v1_ClusterSpec>
       Config: MessageTypeDefinition<_tallship_v1_ConfigInput, _tallship_v1_Config>
       ContainerSpec: MessageTypeDefinition<_tallship_v1_ContainerSpecInput, _tallship_v1_ContainerSpec>
       ContentCommand: MessageTypeDefinition<_tallship_v1_ContentCommandInput, _tallship_v1_ContentCommand>
       ContentReport: MessageTypeDefinition<_tallship_v1_ContentReportInput, _tallship_v1_ContentReport>
+      Credential: MessageTypeDefinition<_tallship_v1_CredentialInput, _tallship_v1_Credential>
       DataRotation: MessageTypeDefinition<_tallship_v1_DataRotationInput, _tallship_v1_DataRotation>
       DataSpec: MessageTypeDefinition<_tallship_v1_DataSpecInput, _tallship_v1_DataSpec>
       DeviceRate: MessageTypeDefinition<_tallship_v1_DeviceRateInput, _tallship_v1_DeviceRate>
@@ -138,6 +170,8 @@ export interface ProtoGrpcType {
       FetchContentRequest: MessageTypeDefinition<_tallship_v1_FetchContentRequestInput, _tallship_v1_FetchContentRequest>
       FileReference: MessageTypeDefinition<_tallship_v1_FileReferenceInput, _tallship_v1_FileReference>
       GenericResource: MessageTypeDefinition<_tallship_v1_GenericResourceInput, _tallship_v1_GenericResource>
+      GetKeySettingsRequest: MessageTypeDefinition<_tallship_v1_GetKeySettingsRequestInput, _tallship_v1_GetKeySettingsRequest>
+      GetRootRequest: MessageTypeDefinition<_tallship_v1_GetRootRequestInput, _tallship_v1_GetRootRequest>
       HealthCheck: MessageTypeDefinition<_tallship_v1_HealthCheckInput, _tallship_v1_HealthCheck>
       Heartbeat: MessageTypeDefinition<_tallship_v1_HeartbeatInput, _tallship_v1_Heartbeat>
       HeartbeatAnswer: MessageTypeDefinition<_tallship_v1_HeartbeatAnswerInput, _tallship_v1_HeartbeatAnswer>
@@ -147,11 +181,16 @@ export interface ProtoGrpcType {
        * Tells agents which images they must not collect. Any manager answers.
        */
       ImageRetention: SubtypeConstructor<typeof grpc.Client, _tallship_v1_ImageRetentionClient> & { service: _tallship_v1_ImageRetentionDefinition }
+      IssueRequest: MessageTypeDefinition<_tallship_v1_IssueRequestInput, _tallship_v1_IssueRequest>
+      IssuedCertificate: MessageTypeDefinition<_tallship_v1_IssuedCertificateInput, _tallship_v1_IssuedCertificate>
+      KeyAndCertificate: MessageTypeDefinition<_tallship_v1_KeyAndCertificateInput, _tallship_v1_KeyAndCertificate>
+      KeySettings: MessageTypeDefinition<_tallship_v1_KeySettingsInput, _tallship_v1_KeySettings>
       Kind: EnumTypeDefinition
       Lease: MessageTypeDefinition<_tallship_v1_LeaseInput, _tallship_v1_Lease>
       LeaseRequest: MessageTypeDefinition<_tallship_v1_LeaseRequestInput, _tallship_v1_LeaseRequest>
       LeaveAnswer: MessageTypeDefinition<_tallship_v1_LeaveAnswerInput, _tallship_v1_LeaveAnswer>
       LeaveRequest: MessageTypeDefinition<_tallship_v1_LeaveRequestInput, _tallship_v1_LeaveRequest>
+      ListStackRevisionsRequest: MessageTypeDefinition<_tallship_v1_ListStackRevisionsRequestInput, _tallship_v1_ListStackRevisionsRequest>
       ListVolumesRequest: MessageTypeDefinition<_tallship_v1_ListVolumesRequestInput, _tallship_v1_ListVolumesRequest>
       LogDriver: MessageTypeDefinition<_tallship_v1_LogDriverInput, _tallship_v1_LogDriver>
       ManagerMessage: MessageTypeDefinition<_tallship_v1_ManagerMessageInput, _tallship_v1_ManagerMessage>
@@ -189,22 +228,38 @@ export interface ProtoGrpcType {
       PublishedService: MessageTypeDefinition<_tallship_v1_PublishedServiceInput, _tallship_v1_PublishedService>
       PublishedServices: MessageTypeDefinition<_tallship_v1_PublishedServicesInput, _tallship_v1_PublishedServices>
       Reachability: EnumTypeDefinition
+      RecordStackRevisionRequest: MessageTypeDefinition<_tallship_v1_RecordStackRevisionRequestInput, _tallship_v1_RecordStackRevisionRequest>
       ReloadStatus: MessageTypeDefinition<_tallship_v1_ReloadStatusInput, _tallship_v1_ReloadStatus>
       ReplicateContentRequest: MessageTypeDefinition<_tallship_v1_ReplicateContentRequestInput, _tallship_v1_ReplicateContentRequest>
       ReplicationStatus: MessageTypeDefinition<_tallship_v1_ReplicationStatusInput, _tallship_v1_ReplicationStatus>
       Resources: MessageTypeDefinition<_tallship_v1_ResourcesInput, _tallship_v1_Resources>
       RestartCondition: EnumTypeDefinition
       RestartPolicy: MessageTypeDefinition<_tallship_v1_RestartPolicyInput, _tallship_v1_RestartPolicy>
+      RestoreStackRevisionRequest: MessageTypeDefinition<_tallship_v1_RestoreStackRevisionRequestInput, _tallship_v1_RestoreStackRevisionRequest>
+      RestoreStackRevisionResponse: MessageTypeDefinition<_tallship_v1_RestoreStackRevisionResponseInput, _tallship_v1_RestoreStackRevisionResponse>
       RetainedImages: MessageTypeDefinition<_tallship_v1_RetainedImagesInput, _tallship_v1_RetainedImages>
       RetainedImagesRequest: MessageTypeDefinition<_tallship_v1_RetainedImagesRequestInput, _tallship_v1_RetainedImagesRequest>
+      Revision: MessageTypeDefinition<_tallship_v1_RevisionInput, _tallship_v1_Revision>
+      RootCertificate: MessageTypeDefinition<_tallship_v1_RootCertificateInput, _tallship_v1_RootCertificate>
+      RootHistory: MessageTypeDefinition<_tallship_v1_RootHistoryInput, _tallship_v1_RootHistory>
+      RootRotation: MessageTypeDefinition<_tallship_v1_RootRotationInput, _tallship_v1_RootRotation>
+      RotateKeysRequest: MessageTypeDefinition<_tallship_v1_RotateKeysRequestInput, _tallship_v1_RotateKeysRequest>
+      RotateKeysResponse: MessageTypeDefinition<_tallship_v1_RotateKeysResponseInput, _tallship_v1_RotateKeysResponse>
       Secret: MessageTypeDefinition<_tallship_v1_SecretInput, _tallship_v1_Secret>
       Service: MessageTypeDefinition<_tallship_v1_ServiceInput, _tallship_v1_Service>
       ServiceMode: EnumTypeDefinition
       ServiceSpec: MessageTypeDefinition<_tallship_v1_ServiceSpecInput, _tallship_v1_ServiceSpec>
+      StackHistory: MessageTypeDefinition<_tallship_v1_StackHistoryInput, _tallship_v1_StackHistory>
+      StackRevision: MessageTypeDefinition<_tallship_v1_StackRevisionInput, _tallship_v1_StackRevision>
+      /**
+       * Encryption at rest. An agent holds its manager's data keys, and calls this service on the local socket.
+       */
+      StateEncryption: SubtypeConstructor<typeof grpc.Client, _tallship_v1_StateEncryptionClient> & { service: _tallship_v1_StateEncryptionDefinition }
       StorageEntry: MessageTypeDefinition<_tallship_v1_StorageEntryInput, _tallship_v1_StorageEntry>
       StorageInventory: MessageTypeDefinition<_tallship_v1_StorageInventoryInput, _tallship_v1_StorageInventory>
       StorageRequest: MessageTypeDefinition<_tallship_v1_StorageRequestInput, _tallship_v1_StorageRequest>
       StorageState: EnumTypeDefinition
+      StoredKeySettings: MessageTypeDefinition<_tallship_v1_StoredKeySettingsInput, _tallship_v1_StoredKeySettings>
       Subnet: MessageTypeDefinition<_tallship_v1_SubnetInput, _tallship_v1_Subnet>
       Task: MessageTypeDefinition<_tallship_v1_TaskInput, _tallship_v1_Task>
       TaskCounts: MessageTypeDefinition<_tallship_v1_TaskCountsInput, _tallship_v1_TaskCounts>
@@ -214,6 +269,7 @@ export interface ProtoGrpcType {
       TaskState: EnumTypeDefinition
       TaskStatus: MessageTypeDefinition<_tallship_v1_TaskStatusInput, _tallship_v1_TaskStatus>
       TaskStorage: MessageTypeDefinition<_tallship_v1_TaskStorageInput, _tallship_v1_TaskStorage>
+      TrustUpdate: MessageTypeDefinition<_tallship_v1_TrustUpdateInput, _tallship_v1_TrustUpdate>
       TunnelFrame: MessageTypeDefinition<_tallship_v1_TunnelFrameInput, _tallship_v1_TunnelFrame>
       TunnelRequest: MessageTypeDefinition<_tallship_v1_TunnelRequestInput, _tallship_v1_TunnelRequest>
       TunnelTarget: MessageTypeDefinition<_tallship_v1_TunnelTargetInput, _tallship_v1_TunnelTarget>
@@ -222,6 +278,8 @@ export interface ProtoGrpcType {
       UpdatePolicy: MessageTypeDefinition<_tallship_v1_UpdatePolicyInput, _tallship_v1_UpdatePolicy>
       UpdateState: EnumTypeDefinition
       UpdateStatus: MessageTypeDefinition<_tallship_v1_UpdateStatusInput, _tallship_v1_UpdateStatus>
+      UseDataKeyRequest: MessageTypeDefinition<_tallship_v1_UseDataKeyRequestInput, _tallship_v1_UseDataKeyRequest>
+      UseDataKeyResponse: MessageTypeDefinition<_tallship_v1_UseDataKeyResponseInput, _tallship_v1_UseDataKeyResponse>
       VirtualAddress: MessageTypeDefinition<_tallship_v1_VirtualAddressInput, _tallship_v1_VirtualAddress>
       VolumeCopy: MessageTypeDefinition<_tallship_v1_VolumeCopyInput, _tallship_v1_VolumeCopy>
       VolumeCopyRequest: MessageTypeDefinition<_tallship_v1_VolumeCopyRequestInput, _tallship_v1_VolumeCopyRequest>

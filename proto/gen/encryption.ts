@@ -7,6 +7,7 @@ import type { KeySettingsInput as _tallship_v1_KeySettingsInput, KeySettings as 
 import type { RotateKeysRequestInput as _tallship_v1_RotateKeysRequestInput, RotateKeysRequest as _tallship_v1_RotateKeysRequest } from './tallship/v1/RotateKeysRequest.ts';
 import type { RotateKeysResponseInput as _tallship_v1_RotateKeysResponseInput, RotateKeysResponse as _tallship_v1_RotateKeysResponse } from './tallship/v1/RotateKeysResponse.ts';
 import type { StateEncryptionClient as _tallship_v1_StateEncryptionClient, StateEncryptionDefinition as _tallship_v1_StateEncryptionDefinition } from './tallship/v1/StateEncryption.ts';
+import type { StoredKeySettingsInput as _tallship_v1_StoredKeySettingsInput, StoredKeySettings as _tallship_v1_StoredKeySettings } from './tallship/v1/StoredKeySettings.ts';
 import type { UseDataKeyRequestInput as _tallship_v1_UseDataKeyRequestInput, UseDataKeyRequest as _tallship_v1_UseDataKeyRequest } from './tallship/v1/UseDataKeyRequest.ts';
 import type { UseDataKeyResponseInput as _tallship_v1_UseDataKeyResponseInput, UseDataKeyResponse as _tallship_v1_UseDataKeyResponse } from './tallship/v1/UseDataKeyResponse.ts';
 
@@ -25,6 +26,7 @@ export interface ProtoGrpcType {
        * Encryption at rest. An agent holds its manager's data keys, and calls this service on the local socket.
        */
       StateEncryption: SubtypeConstructor<typeof grpc.Client, _tallship_v1_StateEncryptionClient> & { service: _tallship_v1_StateEncryptionDefinition }
+      StoredKeySettings: MessageTypeDefinition<_tallship_v1_StoredKeySettingsInput, _tallship_v1_StoredKeySettings>
       UseDataKeyRequest: MessageTypeDefinition<_tallship_v1_UseDataKeyRequestInput, _tallship_v1_UseDataKeyRequest>
       UseDataKeyResponse: MessageTypeDefinition<_tallship_v1_UseDataKeyResponseInput, _tallship_v1_UseDataKeyResponse>
     }

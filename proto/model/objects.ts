@@ -11,7 +11,7 @@ export type { Service } from '../gen/tallship/v1/Service.ts';
 export type { Task } from '../gen/tallship/v1/Task.ts';
 export type { Object as StoredObject } from '../gen/tallship/v1/Object.ts';
 
-/** The field of `Object` that holds an object of each kind. */
+/** The kinds that clients see, with the field of `Object` that holds each. */
 export const fieldOfKind = {
   CLUSTER: 'cluster',
   NODE: 'node',
@@ -23,10 +23,20 @@ export const fieldOfKind = {
   CONFIG: 'config',
 } as const satisfies Partial<Record<Kind, keyof StoredObject>>;
 
+/** All kinds in the store. The control API neither shows nor accepts the added ones. */
+export const fieldOfStoredKind = {
+  ...fieldOfKind,
+  CREDENTIAL: 'credential',
+  KEY_SETTINGS: 'keySettings',
+  ROOT_HISTORY: 'rootHistory',
+  REVISION: 'revision',
+} as const satisfies Record<string, keyof StoredObject>;
+
 export type KnownKind = keyof typeof fieldOfKind;
+export type StoredKind = keyof typeof fieldOfStoredKind;
 
 /** `{ CLUSTER: Cluster, NODE: Node, … }` */
-export type ObjectOfKind = { [K in KnownKind]: NonNullable<StoredObject[(typeof fieldOfKind)[K]]> };
+export type ObjectOfKind = { [K in StoredKind]: NonNullable<StoredObject[(typeof fieldOfStoredKind)[K]]> };
 
 /** The kind and the object itself; undefined when no field is set, as a hostile message may have it. */
 export function unwrap(

@@ -1,5 +1,5 @@
 // @ts-nocheck
-// Original file: control.proto
+// Original file: ca.proto
 
 import type { Long } from '@grpc/proto-loader';
 

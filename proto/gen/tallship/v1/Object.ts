@@ -9,6 +9,10 @@ import type { NetworkInput as _tallship_v1_NetworkInput, Network as _tallship_v1
 import type { EndpointInput as _tallship_v1_EndpointInput, Endpoint as _tallship_v1_Endpoint } from '../../tallship/v1/Endpoint.ts';
 import type { SecretInput as _tallship_v1_SecretInput, Secret as _tallship_v1_Secret } from '../../tallship/v1/Secret.ts';
 import type { ConfigInput as _tallship_v1_ConfigInput, Config as _tallship_v1_Config } from '../../tallship/v1/Config.ts';
+import type { CredentialInput as _tallship_v1_CredentialInput, Credential as _tallship_v1_Credential } from '../../tallship/v1/Credential.ts';
+import type { StoredKeySettingsInput as _tallship_v1_StoredKeySettingsInput, StoredKeySettings as _tallship_v1_StoredKeySettings } from '../../tallship/v1/StoredKeySettings.ts';
+import type { RootHistoryInput as _tallship_v1_RootHistoryInput, RootHistory as _tallship_v1_RootHistory } from '../../tallship/v1/RootHistory.ts';
+import type { RevisionInput as _tallship_v1_RevisionInput, Revision as _tallship_v1_Revision } from '../../tallship/v1/Revision.ts';
 
 /**
  * An object of any kind: exactly one field is set. The store, the watch and the control API carry objects in this form.
@@ -22,6 +26,13 @@ export interface ObjectInput {
   'endpoint'?: (_tallship_v1_EndpointInput);
   'secret'?: (_tallship_v1_SecretInput);
   'config'?: (_tallship_v1_ConfigInput);
+  /**
+   * The kinds below stay on the managers.
+   */
+  'credential'?: (_tallship_v1_CredentialInput);
+  'keySettings'?: (_tallship_v1_StoredKeySettingsInput);
+  'rootHistory'?: (_tallship_v1_RootHistoryInput);
+  'revision'?: (_tallship_v1_RevisionInput);
 }
 
 /**
@@ -36,4 +47,11 @@ export interface Object {
   'endpoint'?: (_tallship_v1_Endpoint);
   'secret'?: (_tallship_v1_Secret);
   'config'?: (_tallship_v1_Config);
+  /**
+   * The kinds below stay on the managers.
+   */
+  'credential'?: (_tallship_v1_Credential);
+  'keySettings'?: (_tallship_v1_StoredKeySettings);
+  'rootHistory'?: (_tallship_v1_RootHistory);
+  'revision'?: (_tallship_v1_Revision);
 }

@@ -1,0 +1,14 @@
+import type { ObjectInput } from '../../proto/gen/tallship/v1/Object.ts';
+import type { fieldOfStoredKind, ObjectOfKind, StoredKind } from '../../proto/model/objects.ts';
+
+/** Translates between a kind and the JSON that format version 2 keeps in a config with the ID `~TYPE:KEY`. */
+export interface RecordCodec<K extends StoredKind, Json> {
+  readonly type: string;
+  /** The only ID of a kind whose record has an empty key. Otherwise the ID is the key. */
+  readonly singletonId?: string;
+  /** The ID, version and times are taken from the config. */
+  fromJson(json: Json): NonNullable<ObjectInput[(typeof fieldOfStoredKind)[K]]>;
+  toJson(object: ObjectOfKind[K]): Json;
+}
+
+export type RecordCodecs = { readonly [K in StoredKind]?: RecordCodec<K, unknown> };

@@ -1,0 +1,29 @@
+import type { ObjectInput } from '../../proto/gen/tallship/v1/Object.ts';
+import { formatVersion } from '../../proto/model/format.ts';
+import { fieldOfStoredKind, type ObjectOfKind, type StoredKind, type StoredObject } from '../../proto/model/objects.ts';
+import { fromRecord, toRecord } from '../legacy/records.ts';
+import { kinds, type View } from './view.ts';
+
+type AnyObject = ObjectOfKind[StoredKind];
+
+/** The newest format that the cluster may store. Version 1 managers read version 2 as well, but drop its fields. */
+export function clusterVersion(view: View): number {
+  const cluster = view.cluster();
+  return cluster === undefined ? formatVersion : (cluster.formatVersion ?? 2);
+}
+
+/** An object as the log and snapshots of a cluster of this version hold it. Of a reference, only the ID and version matter. */
+export function toStored(kind: StoredKind, object: AnyObject, version: number, isReference = false): ObjectInput {
+  const record = version < 3 ? toRecord(kind, object, isReference) : undefined;
+  return record ?? { [fieldOfStoredKind[kind]]: isReference ? { id: object.id, version: object.version } : object };
+}
+
+/** Reads what any version wrote. Undefined for an unknown kind. */
+export function fromStored(written: StoredObject): { kind: StoredKind; object: AnyObject } | undefined {
+  const stored = fromRecord(written);
+  for (const kind of kinds) {
+    const object = stored[fieldOfStoredKind[kind]];
+    if (object !== undefined) return { kind, object };
+  }
+  return undefined;
+}

@@ -1,0 +1,27 @@
+// @ts-nocheck
+// Original file: ca.proto
+
+import type { ClientCredentialInput as _tallship_v1_ClientCredentialInput, ClientCredential as _tallship_v1_ClientCredential } from '../../tallship/v1/ClientCredential.ts';
+import type { Long } from '@grpc/proto-loader';
+
+/**
+ * Stored. Its ID is the credential's name.
+ */
+export interface CredentialInput {
+  'id'?: (string);
+  'version'?: (number | string | Long);
+  'createdAtMs'?: (number | string | Long);
+  'updatedAtMs'?: (number | string | Long);
+  'details'?: (_tallship_v1_ClientCredentialInput);
+}
+
+/**
+ * Stored. Its ID is the credential's name.
+ */
+export interface Credential {
+  'id': (string);
+  'version': (number);
+  'createdAtMs': (number);
+  'updatedAtMs': (number);
+  'details': (_tallship_v1_ClientCredential);
+}

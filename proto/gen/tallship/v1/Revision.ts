@@ -1,0 +1,53 @@
+// @ts-nocheck
+// Original file: stacks.proto
+
+import type { StackRevisionInput as _tallship_v1_StackRevisionInput, StackRevision as _tallship_v1_StackRevision } from '../../tallship/v1/StackRevision.ts';
+import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as _tallship_v1_ServiceSpec } from '../../tallship/v1/ServiceSpec.ts';
+import type { NetworkSpecInput as _tallship_v1_NetworkSpecInput, NetworkSpec as _tallship_v1_NetworkSpec } from '../../tallship/v1/NetworkSpec.ts';
+import type { Long } from '@grpc/proto-loader';
+
+/**
+ * Stored. Its ID is `STACK/NUMBER`.
+ */
+export interface RevisionInput {
+  'id'?: (string);
+  'version'?: (number | string | Long);
+  'createdAtMs'?: (number | string | Long);
+  'updatedAtMs'?: (number | string | Long);
+  'stack'?: (string);
+  /**
+   * Without the fields that are derived from the specs.
+   */
+  'summary'?: (_tallship_v1_StackRevisionInput);
+  /**
+   * Sorted by name. References are names too, so that they still resolve after an object was removed and created again.
+   */
+  'services'?: (_tallship_v1_ServiceSpecInput)[];
+  /**
+   * The stack's own networks that the services use.
+   */
+  'networks'?: (_tallship_v1_NetworkSpecInput)[];
+}
+
+/**
+ * Stored. Its ID is `STACK/NUMBER`.
+ */
+export interface Revision {
+  'id': (string);
+  'version': (number);
+  'createdAtMs': (number);
+  'updatedAtMs': (number);
+  'stack': (string);
+  /**
+   * Without the fields that are derived from the specs.
+   */
+  'summary': (_tallship_v1_StackRevision);
+  /**
+   * Sorted by name. References are names too, so that they still resolve after an object was removed and created again.
+   */
+  'services': (_tallship_v1_ServiceSpec)[];
+  /**
+   * The stack's own networks that the services use.
+   */
+  'networks': (_tallship_v1_NetworkSpec)[];
+}
