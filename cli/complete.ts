@@ -4,7 +4,7 @@ import { commandOf, findVerb, commandTable } from './commands/command-table.ts';
 import { stackLabel } from './compose/project.ts';
 import type { Context } from './context.ts';
 import { splitGlobalOptions } from './global-options.ts';
-import { print } from './io.ts';
+import { print } from './base/io.ts';
 
 interface Word {
   readonly text: string;

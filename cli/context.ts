@@ -5,7 +5,7 @@ import type { Link } from './client/remote/link.ts';
 import type { Remote } from './client/remote/remote.ts';
 import { hasManager, isDenied, lockReasonOf, settingsOf } from './client/settings.ts';
 import { actorOf, dockerHostWarning, resolveTarget, type Target, type TargetFlags } from './client/target.ts';
-import { note, type Io } from './io.ts';
+import { note, type Io } from './base/io.ts';
 import type { Failover } from './machine/failover.ts';
 
 /** Commands that choose between the cluster and the host by `hasManager`. */

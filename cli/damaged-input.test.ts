@@ -9,7 +9,7 @@ import fc from 'fast-check';
 import { bounded, checkDamaged, chunksOf, damage, edits } from '../proto/testing/damage.ts';
 import { show } from './client/console.ts';
 import { packFiles, unpackFiles } from './client/tar.ts';
-import { readEnvFile } from './commands/env-file.ts';
+import { readEnvFile } from './commands/shared/env-file.ts';
 import { LoadContext } from './compose/context.ts';
 import { readEnvFiles } from './compose/dotenv.ts';
 

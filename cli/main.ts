@@ -2,8 +2,8 @@ import process from 'node:process';
 import { setProcessName } from '../proto/base/process-name.ts';
 import { settingsOf } from './client/settings.ts';
 import { selectedContext } from './client/target.ts';
-import { terminationSignals } from './interruptible.ts';
-import type { Io } from './io.ts';
+import { terminationSignals } from './base/interruptible.ts';
+import type { Io } from './base/io.ts';
 
 setProcessName('tsctl');
 

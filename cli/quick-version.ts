@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { version } from '../proto/base/version.ts';
-import { print, type Io } from './io.ts';
+import { print, type Io } from './base/io.ts';
 
 /**
  * `tsctl version` without anything else: scripts ask for it all the time, so it loads neither the command parser nor an HTTP client. Gives

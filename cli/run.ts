@@ -2,11 +2,11 @@ import { Command, CommanderError } from 'commander';
 import { buildName, commit, version } from '../proto/base/version.ts';
 import { AppError, toAppError } from '../proto/rpc/error.ts';
 import type { TargetFlags } from './client/target.ts';
-import { repeated } from './commands/repeated.ts';
+import { repeated } from './commands/shared/repeated.ts';
 import { commandOf, findVerb, dockerAliases, commandTable } from './commands/command-table.ts';
 import { Context } from './context.ts';
-import { exitCodeOf, exitCodes } from './exit-codes.ts';
-import { isTerminal, note, type Io } from './io.ts';
+import { exitCodeOf, exitCodes } from './base/exit-codes.ts';
+import { isTerminal, note, type Io } from './base/io.ts';
 import { acceptFlagValues } from './flag-values.ts';
 import { splitGlobalOptions } from './global-options.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
-import type { Io } from '../io.ts';
+import type { Io } from '../base/io.ts';
 import { parseEndpoint } from './endpoint.ts';
 import { readKnownCluster, type KnownCluster } from './known-cluster.ts';
 

@@ -12,7 +12,7 @@ import {
 } from '../../proto/model/index.ts';
 import { AppError, connect, type Client, type ConnectOptions, type Credentials } from '../../proto/rpc/index.ts';
 import { listAll } from '../../proto/rpc/list.ts';
-import { note, type Io } from '../io.ts';
+import { note, type Io } from '../base/io.ts';
 import type { Relay } from './remote/relay.ts';
 import { isTransient, withRetries } from './retry.ts';
 import { hasManager, lockReasonOf, settingsOf, type Settings } from './settings.ts';

@@ -4,7 +4,7 @@ import { createInterface } from 'node:readline';
 import type { Duplex, Readable } from 'node:stream';
 import { actorHeader } from '../../proto/rpc/actor.ts';
 import { AppError, errorCodes, type ErrorCode } from '../../proto/rpc/error.ts';
-import type { Io } from '../io.ts';
+import type { Io } from '../base/io.ts';
 import { requireAccess, settingsOf } from './settings.ts';
 
 type QueryValue = string | number | boolean | readonly string[] | undefined;

@@ -2,7 +2,7 @@ import { accessSync, constants, existsSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { lockedFileName } from '../../proto/model/autolock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import type { Io } from '../io.ts';
+import type { Io } from '../base/io.ts';
 
 /** Where the programs of this host answer. The environment may name other places, for tests and for several hosts on one machine. */
 export interface Settings {

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import type { Io } from '../io.ts';
+import type { Io } from '../base/io.ts';
 import type { SshEndpoint } from './endpoint.ts';
 import { sshArguments } from './ssh-arguments.ts';
 

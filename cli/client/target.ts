@@ -1,8 +1,8 @@
 import { hostname, userInfo } from 'node:os';
 import { resolve } from 'node:path';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
-import { note, type Io } from '../io.ts';
-import { readNamed } from '../read-file.ts';
+import { note, type Io } from '../base/io.ts';
+import { readNamed } from '../base/read-file.ts';
 import { ContextStore, defaultContext } from './context-store.ts';
 import { decodeCredential, encodeCredential, type ClientCredential } from './credential.ts';
 import { formatEndpoint, parseEndpoint, type Endpoint } from './endpoint.ts';

@@ -30,7 +30,7 @@ const host = onHost('Host:');
 export const commandTable: Readonly<Record<string, CommandEntry>> = {
   cluster: inCluster(
     'Create, join and manage a cluster (alias: swarm)',
-    async () => (await import('./cluster.ts')).clusterCommand,
+    async () => (await import('./cluster/index.ts')).clusterCommand,
   ),
   context: inCluster(
     'Manage connections to remote clusters',
@@ -49,8 +49,8 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
   stack: inCluster('Deploy and manage Compose stacks', async () => (await import('./stack/index.ts')).stackCommand),
   service: inCluster('Manage services', async () => (await import('./service/index.ts')).serviceCommand),
   task: inCluster('Inspect and access service tasks', async () => (await import('./task.ts')).taskCommand),
-  secret: inCluster('Manage secrets', async () => (await import('./data.ts')).secretCommand),
-  config: inCluster('Manage configs', async () => (await import('./data.ts')).configCommand),
+  secret: inCluster('Manage secrets', async () => (await import('./data/index.ts')).secretCommand),
+  config: inCluster('Manage configs', async () => (await import('./data/index.ts')).configCommand),
   network: {
     ...inCluster('Manage and diagnose networks', async () => (await import('./network/index.ts')).networkCommand),
     onHost: true,
@@ -131,7 +131,7 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
   logout: images('Log out of a registry', async () => (await import('./image/transfer.ts')).logoutCommand),
   image: images('Manage images', async () => (await import('./image/index.ts')).imageCommand),
 
-  volume: host('Manage volumes', async () => (await import('./volume.ts')).volumeCommand),
+  volume: host('Manage volumes', async () => (await import('./volume/index.ts')).volumeCommand),
   system: host('Show disk usage and remove unused data', async () => (await import('./system.ts')).systemCommand),
   inspect: host('Show details of an object as JSON', async () => (await import('./inspect-any.ts')).inspectAnyCommand),
   info: host('Show host information', async () => (await import('./system.ts')).infoCommand),

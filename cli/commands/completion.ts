@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
-import { print } from '../io.ts';
+import { print } from '../base/io.ts';
 
 /** All shells ask us for words at the time when they need them, so completion knows the services and nodes of this moment. */
 const scripts: Readonly<Record<string, string>> = {

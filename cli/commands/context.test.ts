@@ -7,7 +7,7 @@ import { encodeCredential } from '../client/credential.ts';
 import { parseSshEndpoint } from '../client/endpoint.ts';
 import { quoteForShell, sshArguments } from '../client/ssh-arguments.ts';
 import { dockerHostWarning, resolveTarget, selectedContext, type TargetFlags } from '../client/target.ts';
-import type { Io } from '../io.ts';
+import type { Io } from '../base/io.ts';
 import { FakeEngine } from '../testing/fake-engine.ts';
 import { runTsctl, type Outcome } from '../testing/run-tsctl.ts';
 

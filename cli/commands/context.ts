@@ -8,12 +8,12 @@ import { formatEndpoint } from '../client/endpoint.ts';
 import { settingsOf } from '../client/settings.ts';
 import { parseEndpoints, selectedContext } from '../client/target.ts';
 import type { Context } from '../context.ts';
-import { note, print, type Io } from '../io.ts';
+import { note, print, type Io } from '../base/io.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../output/list.ts';
-import { readNamed } from '../read-file.ts';
-import { forEachArgument } from './for-each.ts';
-import { inspectCommand } from './inspect.ts';
-import { repeated } from './repeated.ts';
+import { readNamed } from '../base/read-file.ts';
+import { forEachArgument } from './shared/for-each.ts';
+import { inspectCommand } from './shared/inspect.ts';
+import { repeated } from './shared/repeated.ts';
 
 export function contextCommand(context: Context): Command {
   const selected = (): string => selectedContext(context.io, context.targetFlags) ?? defaultContext;

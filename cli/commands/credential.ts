@@ -6,10 +6,10 @@ import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { encodeCredential } from '../client/credential.ts';
 import { formatEndpoint, parseEndpoint } from '../client/endpoint.ts';
 import type { Context } from '../context.ts';
-import { note, print } from '../io.ts';
+import { note, print } from '../base/io.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../output/list.ts';
-import { forEachArgument } from './for-each.ts';
-import { repeated } from './repeated.ts';
+import { forEachArgument } from './shared/for-each.ts';
+import { repeated } from './shared/repeated.ts';
 
 export function credentialCommand(context: Context): Command {
   return new Command('credential')

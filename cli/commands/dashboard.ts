@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { Command, InvalidArgumentError } from 'commander';
 import type { Context } from '../context.ts';
-import { note, print } from '../io.ts';
+import { note, print } from '../base/io.ts';
 
 export function dashboardCommand(context: Context): Command {
   return new Command('dashboard')

@@ -1,11 +1,11 @@
 import { Command } from 'commander';
 import { unwrap, type ObjectOfKind, type KnownKind } from '../../proto/model/index.ts';
 import type { Context } from '../context.ts';
-import { print } from '../io.ts';
+import { print } from '../base/io.ts';
 import { withoutBytes } from '../../proto/template/bytes.ts';
 import type { Listing } from '../output/list.ts';
 import { matcherOf } from '../output/match.ts';
-import { filtersOf, withFilters, type FilterFlags } from './filters.ts';
+import { filtersOf, withFilters, type FilterFlags } from './shared/filters.ts';
 import { taskName } from './service/show.ts';
 
 interface EventsFlags extends FilterFlags {

@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
-import { printInspected, withInspectFlags, type InspectFlags } from './inspect.ts';
+import { printInspected, withInspectFlags, type InspectFlags } from './shared/inspect.ts';
 
 const paths = {
   container: (name: string) => `/containers/${name}/json`,

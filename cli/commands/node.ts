@@ -3,21 +3,21 @@ import { buildName } from '../../proto/base/version.ts';
 import type { NodeSpec } from '../../proto/gen/tallship/v1/NodeSpec.ts';
 import { isEqual, type Node } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { pairsOf } from '../compose/values/pairs.ts';
+import { pairsOf } from '../values/pairs.ts';
 import type { Context } from '../context.ts';
-import { print } from '../io.ts';
+import { print } from '../base/io.ts';
 import type { Listing } from '../output/list.ts';
 import { binarySize, labelText, shortId, timestamp } from '../output/units.ts';
-import { dockerObject, inspectObjectCommand } from './inspect-object.ts';
-import { repeated } from './repeated.ts';
+import { dockerObject, inspectObjectCommand } from './shared/inspect-object.ts';
+import { repeated } from './shared/repeated.ts';
 import { showTasks, withTaskFlags, type TaskFlags } from './service/show.ts';
-import { showList, withShowFlags, type ShowFlags } from './show-list.ts';
+import { showList, withShowFlags, type ShowFlags } from './shared/show-list.ts';
 import { nodeStatsCommand } from './stats/index.ts';
-import { forEachArgument } from './for-each.ts';
+import { forEachArgument } from './shared/for-each.ts';
 import { hasLabel } from '../output/match.ts';
 import { pairLines, renderOutline } from '../output/outline.ts';
-import { findNode, localNodeId } from './find-node.ts';
-import { moveVolumesOff, reportVolumesOn } from './volume-move.ts';
+import { findNode, localNodeId } from './shared/find-node.ts';
+import { moveVolumesOff, reportVolumesOn } from './volume/move.ts';
 
 const nodeListing: Listing<Node> = {
   id: (node, full) => shortId(node.id, full),

@@ -7,7 +7,7 @@ import { Command } from 'commander';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
 import { installRoot, isCheckout } from '../distribution/location.ts';
-import { print, type Io } from '../io.ts';
+import { print, type Io } from '../base/io.ts';
 
 const labName = process.env['TALLSHIP_QUICKSTART_LAB'] ?? 'lab';
 /** The sample cluster runs its own copy of the programs, so npm can upgrade or remove tsctl meanwhile. */

@@ -1,12 +1,12 @@
 import { Command } from 'commander';
 import type { Context } from '../context.ts';
-import { print } from '../io.ts';
+import { print } from '../base/io.ts';
 import { renderTable } from '../output/table.ts';
 import { binarySize, decimalSize, shortId } from '../output/units.ts';
 import { dialStdioCommand } from './dial-stdio.ts';
 import { eventsCommand } from './events.ts';
-import { printInspected, withInspectFlags, type InspectFlags } from './inspect.ts';
-import { pruneAllCommand } from './prune.ts';
+import { printInspected, withInspectFlags, type InspectFlags } from './shared/inspect.ts';
+import { pruneAllCommand } from './shared/prune.ts';
 
 export function systemCommand(context: Context): Command {
   return new Command('system')

@@ -5,14 +5,14 @@ import type { Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Control } from '../client/control.ts';
 import { openTunnel } from '../client/tunnel.ts';
-import { parseRange } from '../compose/values/port.ts';
+import { parseRange } from '../values/port.ts';
 import type { Context } from '../context.ts';
-import { note } from '../io.ts';
+import { note } from '../base/io.ts';
 import { withExecFlags, execIn, type ExecFlags } from './container/start.ts';
-import { take } from './flags.ts';
-import { dockerObject, inspectObjectCommand } from './inspect-object.ts';
+import { take } from './shared/flags.ts';
+import { dockerObject, inspectObjectCommand } from './shared/inspect-object.ts';
 import { showTasks, withTaskFlags, type TaskFlags } from './service/show.ts';
-import { findNode } from './find-node.ts';
+import { findNode } from './shared/find-node.ts';
 
 export function taskCommand(context: Context): Command {
   const inspect = inspectObjectCommand(context, {

@@ -1,8 +1,8 @@
 import { Command } from 'commander';
 import { commit, version } from '../../proto/base/version.ts';
 import type { Context } from '../context.ts';
-import { print } from '../io.ts';
-import { printInspected, withInspectFlags, type InspectFlags } from './inspect.ts';
+import { print } from '../base/io.ts';
+import { printInspected, withInspectFlags, type InspectFlags } from './shared/inspect.ts';
 
 /** With flags; `tsctl version` alone takes the short way of quick-version.ts. */
 export function versionCommand(context: Context): Command {

@@ -1,7 +1,7 @@
 import { decodeText } from '../../proto/base/text.ts';
 import { Budget, limits } from './limits.ts';
 import { FatalProblem, formatPosition, type SourcePosition, type Problem, type Report } from './tree.ts';
-import type { Parsed } from './values/parsed.ts';
+import type { Parsed } from '../values/parsed.ts';
 
 /** Reads a Compose or env file. It may stop reading once the content is longer than `limits.fileBytes`. */
 export type ReadFile = (path: string) => Parsed<Uint8Array>;

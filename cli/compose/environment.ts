@@ -15,7 +15,7 @@ import {
   type Table,
   type Tree,
 } from './tree.ts';
-import { parseFlag } from './values/quantity.ts';
+import { parseFlag } from '../values/quantity.ts';
 
 /** Gives the names without a value in a service's `environment` and `build.args` the value of the variable, if it is set. */
 export function inheritVariables(service: Table, lookup: Lookup, context: LoadContext): Table {

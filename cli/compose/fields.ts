@@ -1,6 +1,6 @@
 import type { Variables } from './interpolate.ts';
 import type { Entry, SourcePosition, Report, Table, Tree } from './tree.ts';
-import type { Parsed } from './values/parsed.ts';
+import type { Parsed } from '../values/parsed.ts';
 
 /** Why a valid key is refused, and what to do instead. */
 export type Refusals = Readonly<Record<string, string>>;

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import type { ServiceSpecInput } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { loadCompose, type ComposeRequest, type ComposeResult } from './load.ts';
 import { formatPosition } from './tree.ts';
-import { bad, good } from './values/parsed.ts';
+import { bad, good } from '../values/parsed.ts';
 
 /** Loads files from memory: the first is the Compose file, the others lie beside it. */
 function load(files: Readonly<Record<string, string>> | string, more: Partial<ComposeRequest> = {}): ComposeResult {

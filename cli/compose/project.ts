@@ -4,7 +4,7 @@ import type { ServiceSpecInput } from '../../proto/gen/tallship/v1/ServiceSpec.t
 import type { ImageBuild } from './image-build.ts';
 import type { Variables } from './interpolate.ts';
 import type { SourcePosition, Report } from './tree.ts';
-import type { Parsed } from './values/parsed.ts';
+import type { Parsed } from '../values/parsed.ts';
 
 export { stackLabel } from '../../proto/model/stack.ts';
 

@@ -3,7 +3,7 @@ import { isEqual, parseCidr, sizeOf } from '../../proto/model/index.ts';
 import { startOrder } from './convert/project.ts';
 import { planStack, type StackSpecs, type StoredStack } from './diff.ts';
 import type { Project } from './project.ts';
-import { freeRange } from './values/free-range.ts';
+import { freeRange } from '../values/free-range.ts';
 
 /** A smaller block could run out of addresses, which is worse than the conflict that it prevents. */
 const dynamicAddressesMin = 32n;

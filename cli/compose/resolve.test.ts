@@ -5,7 +5,7 @@ import { renderProject } from './render.ts';
 import { resolveProject, type ResolvedProject } from './resolve.ts';
 import { findProject, type Invocation } from './settings.ts';
 import { childOf, dataOf, formatPosition, type Tree } from './tree.ts';
-import { bad, good } from './values/parsed.ts';
+import { bad, good } from '../values/parsed.ts';
 
 type Files = string | Readonly<Record<string, string | Uint8Array>>;
 type Result = LoadResult<ResolvedProject>;

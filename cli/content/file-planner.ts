@@ -2,7 +2,7 @@ import { join, relative } from 'node:path/posix';
 import { isWithin, managedPathOf, type SyncPreview } from '../../proto/model/content.ts';
 import { isGlobal, unmetConstraints, type Node } from '../../proto/model/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
-import type { Parsed } from '../compose/values/parsed.ts';
+import type { Parsed } from '../values/parsed.ts';
 import { previousOf, type Delivery, type History, type Previous } from './history.ts';
 import { isBlank, isDatabase, takeSnapshot, type Snapshot } from './snapshot.ts';
 import { looksLikeFile, shadowedPaths, type Source } from './sources.ts';

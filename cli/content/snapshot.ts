@@ -9,7 +9,7 @@ import {
   type TreeManifest,
 } from '../../proto/model/content.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
-import { bad, good, type Parsed } from '../compose/values/parsed.ts';
+import { bad, good, type Parsed } from '../values/parsed.ts';
 
 /** A local file or directory as a content manifest. Modification times are left out, so a fresh checkout has the same digest. */
 export interface Snapshot {

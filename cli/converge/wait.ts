@@ -3,7 +3,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { Control } from '../client/control.ts';
 import { watchLive, type Live } from '../client/live.ts';
 import { stackLabel } from '../compose/project.ts';
-import { note, type Io } from '../io.ts';
+import { note, type Io } from '../base/io.ts';
 import { LiveLines } from '../output/live-lines.ts';
 import { judge, restartingAfterSuccess, type Goal, type Progress } from './judge.ts';
 

@@ -2,7 +2,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
 import { configDirectory } from '../client/context-store.ts';
-import type { Io } from '../io.ts';
+import type { Io } from '../base/io.ts';
 
 /** An absolute path in the user's client configuration directory. */
 export function clientPath({ env, cwd }: Io, ...parts: readonly string[]): string {

@@ -9,7 +9,7 @@ import { formatEndpoint, parseEndpoint, parseSshEndpoint } from '../client/endpo
 import { FakeEngine } from '../testing/fake-engine.ts';
 import { FakeManager } from '../testing/fake-manager.ts';
 import { runTsctl, type Outcome } from '../testing/run-tsctl.ts';
-import { withManager } from './endpoints.ts';
+import { withManager } from '../commands/machine/endpoints.ts';
 import { Failover } from './failover.ts';
 import { LoginStore } from './logins.ts';
 import { quietIo } from './testing/quiet-io.ts';

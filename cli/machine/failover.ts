@@ -7,7 +7,7 @@ import { formatEndpoint, parseEndpoint, type Endpoint } from '../client/endpoint
 import type { KnownCluster, KnownManager } from '../client/known-cluster.ts';
 import type { Route, Routing } from '../client/remote/remote.ts';
 import type { Target } from '../client/target.ts';
-import { note, type Io } from '../io.ts';
+import { note, type Io } from '../base/io.ts';
 import { LoginStore, type SavedLogin } from './logins.ts';
 
 /** Each one that does not answer costs a connection timeout. */

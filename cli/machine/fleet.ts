@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
-import { isTerminal, note, rowsOf, type Io } from '../io.ts';
+import { isTerminal, note, rowsOf, type Io } from '../base/io.ts';
 import { LiveLines } from '../output/live-lines.ts';
 import { Host, type Login } from './host.ts';
 

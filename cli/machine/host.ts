@@ -4,7 +4,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { formatEndpoint, type SshEndpoint } from '../client/endpoint.ts';
 import { sshArguments } from '../client/ssh-arguments.ts';
 import { withDefaultTimeouts } from '../client/ssh-timeouts.ts';
-import { isTerminal, type Io } from '../io.ts';
+import { isTerminal, type Io } from '../base/io.ts';
 import { failureOf, tryProgram, type Input, type ProgramResult } from './program.ts';
 
 /** How to log in to a host. */

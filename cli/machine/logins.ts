@@ -4,7 +4,7 @@ import type { Node } from '../../proto/model/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { configDirectory } from '../client/context-store.ts';
 import { formatEndpoint, parseSshEndpoint } from '../client/endpoint.ts';
-import type { Io } from '../io.ts';
+import type { Io } from '../base/io.ts';
 import { clientPath, listClientDirectory } from './client-path.ts';
 import type { Login } from './host.ts';
 import { listVms } from './vm.ts';

@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { AppError } from '../../proto/rpc/error.ts';
-import type { Io } from '../io.ts';
+import type { Io } from '../base/io.ts';
 
 export interface ProgramResult {
   readonly code: number;

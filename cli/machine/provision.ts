@@ -2,7 +2,7 @@ import type { Node } from '../../proto/model/index.ts';
 import { missingNatsServer } from '../../proto/rpc/nats-server.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { quoteForShell } from '../client/ssh-arguments.ts';
-import { note, type Io } from '../io.ts';
+import { note, type Io } from '../base/io.ts';
 import { examine, type Examination, type Intent, type Layout } from './examine.ts';
 import { architectureOf, collectFacts, nodeIdOf, requireUnlocked, type Facts } from './facts.ts';
 import { throwFailures, withProgress, type Fleet, type Report } from './fleet.ts';

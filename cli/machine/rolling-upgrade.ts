@@ -1,6 +1,6 @@
 import type { Node, Task } from '../../proto/model/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
-import type { Io } from '../io.ts';
+import type { Io } from '../base/io.ts';
 import { waitUntilClear, withProgress, type Report } from './fleet.ts';
 import { nodeProblem, taskProblem } from './health.ts';
 

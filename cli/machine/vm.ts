@@ -6,7 +6,7 @@ import { crc32 } from 'node:zlib';
 import { AppError } from '../../proto/rpc/error.ts';
 import { sshArguments } from '../client/ssh-arguments.ts';
 import { withDefaultTimeouts } from '../client/ssh-timeouts.ts';
-import type { Io } from '../io.ts';
+import type { Io } from '../base/io.ts';
 import { clientPath, listClientDirectory } from './client-path.ts';
 import { waitUntilClear } from './fleet.ts';
 import type { Login } from './host.ts';

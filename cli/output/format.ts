@@ -3,7 +3,7 @@ import { evaluate } from '../../proto/template/evaluate.ts';
 import { parseTemplate } from '../../proto/template/parse.ts';
 import { unescape } from '../../proto/template/tokens.ts';
 import { isRecord, keyOf, MissingFieldError } from '../../proto/template/fields.ts';
-import { isTerminal, printable, printVerbatim, type Io } from '../io.ts';
+import { isTerminal, printable, printVerbatim, type Io } from '../base/io.ts';
 import { withOmittedFields } from './omitted-fields.ts';
 import type { Schema } from './stored-schema.ts';
 

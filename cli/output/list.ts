@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import { columnsOf, printable, printVerbatim, type Io } from '../io.ts';
+import { columnsOf, printable, printVerbatim, type Io } from '../base/io.ts';
 import { withoutBytes } from '../../proto/template/bytes.ts';
 import { fieldsOf, fittingColumns, renderTable, type RowFields } from './table.ts';
 

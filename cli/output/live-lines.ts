@@ -1,4 +1,4 @@
-import { columnsOf, isTerminal, printable, type Io } from '../io.ts';
+import { columnsOf, isTerminal, printable, type Io } from '../base/io.ts';
 import { shorten } from './units.ts';
 
 /** Lines that are drawn again in place while something goes on; elsewhere than on a terminal each new line is printed once. */

@@ -1,4 +1,4 @@
-import { printable } from '../io.ts';
+import { printable } from '../base/io.ts';
 
 /** Labelled values for `--pretty`. Nested objects become indented sections; empty values and empty sections are left out. */
 export interface Outline {

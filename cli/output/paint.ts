@@ -1,5 +1,5 @@
 import { isRecord } from '../../proto/template/fields.ts';
-import { isTerminal, printable, printVerbatim, type Io } from '../io.ts';
+import { isTerminal, printable, printVerbatim, type Io } from '../base/io.ts';
 
 const codes = { red: 31, green: 32, yellow: 33, cyan: 36 } as const;
 

@@ -1,4 +1,4 @@
-import { columnsOf, rowsOf, type Io } from '../io.ts';
+import { columnsOf, rowsOf, type Io } from '../base/io.ts';
 import { shorten } from './units.ts';
 
 /** A page that is drawn again and again; drawn once it is plain output. */

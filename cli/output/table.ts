@@ -1,4 +1,4 @@
-import { printable } from '../io.ts';
+import { printable } from '../base/io.ts';
 
 /** One column of a list. */
 export interface Column<Row> {

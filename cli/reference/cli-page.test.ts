@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { examples } from '../commands/examples.ts';
-import { splitWords } from '../compose/values/words.ts';
+import { splitWords } from '../values/words.ts';
 import { runTsctl } from '../testing/run-tsctl.ts';
 import { allCommands } from './all-commands.ts';
 import { cliPagePath, renderCliPage } from './cli-page.ts';

@@ -1,6 +1,6 @@
 import { Readable, Writable } from 'node:stream';
-import { splitWords } from '../compose/values/words.ts';
-import type { Io } from '../io.ts';
+import { splitWords } from '../values/words.ts';
+import type { Io } from '../base/io.ts';
 import { run } from '../run.ts';
 
 export interface Outcome {

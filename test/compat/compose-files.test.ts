@@ -10,7 +10,7 @@ import { runTsctl } from '../../cli/testing/run-tsctl.ts';
 import { skipUnless } from '../../proto/testing/requirements.ts';
 import { Command } from 'commander';
 import { PassThrough } from 'node:stream';
-import type { Io } from '../../cli/io.ts';
+import type { Io } from '../../cli/base/io.ts';
 import { dockerCompose, peerConfig, type PeerProject } from './compose-peer.ts';
 import { Dice, generators, type GeneratedProject } from './compose-projects.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stringify } from 'yaml';
 import { parseConfig } from '../../agent/config.ts';
-import { convertDaemon } from '../../cli/commands/import-docker.ts';
+import { convertDaemon } from '../../cli/commands/data/import-docker.ts';
 
 test("the agent takes Docker's settings as they were converted, and is told of all others", () => {
   const { agent, left } = convertDaemon({

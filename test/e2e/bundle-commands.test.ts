@@ -6,7 +6,7 @@ import { after, before, describe, it } from 'node:test';
 import type { Command } from 'commander';
 import { parse } from 'yaml';
 import { commandTable } from '../../cli/commands/command-table.ts';
-import { splitWords } from '../../cli/compose/values/words.ts';
+import { splitWords } from '../../cli/values/words.ts';
 import { allCommands } from '../../cli/reference/all-commands.ts';
 import { registryAddress } from '../../deploy/lab/index.ts';
 import { skipUnless } from '../../proto/testing/requirements.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkImports, checkPurity, findCycles, findFileCycles } from './rules.ts';
+import { checkImports, checkPurity, findCycles, findFileCycles, unknownComponents } from './rules.ts';
 import { findImports } from './sources.ts';
 import type { SourceFile } from './sources.ts';
 
@@ -34,6 +34,23 @@ test('programs, layers and siblings keep apart', () => {
   assert.equal(breaches('manager/scheduler/x.ts', "import type { A } from '../allocator/index.ts';"), 1);
   assert.equal(breaches('manager/raft/core/x.ts', "import { a } from '../log.ts';"), 1);
   assert.equal(breaches('manager/main.ts', "import { a } from './api/index.ts';"), 0);
+});
+
+test('command directories have layers too, and type imports count', () => {
+  const breaches = (path: string, target: string): number =>
+    checkImports(file(path, `import type { A } from '${target}';`)).length;
+  assert.equal(breaches('cli/commands/stack/x.ts', '../service/a.ts'), 0);
+  assert.equal(breaches('cli/commands/service/x.ts', '../stack/a.ts'), 1);
+  assert.equal(breaches('cli/commands/service/x.ts', '../container/a.ts'), 1);
+  assert.equal(breaches('cli/commands/service/x.ts', '../node.ts'), 1);
+  assert.equal(breaches('cli/content/x.ts', '../context.ts'), 0);
+  assert.equal(breaches('cli/client/x.ts', '../context.ts'), 1);
+});
+
+test('a directory without a layer is reported', () => {
+  const known = ['cli/main.ts', 'cli/commands/node.ts', 'cli/client/remote/x.ts', 'manager/raft/core/x.ts'];
+  const unknown = ['cli/new/x.ts', 'cli/commands/new/x.ts', 'agent/new/x.ts'];
+  assert.deepEqual(unknownComponents([...known, ...unknown]), ['cli/new', 'cli/commands/new', 'agent/new']);
 });
 
 test('pure files name no clock, chance or system, except in words', () => {

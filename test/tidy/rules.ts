@@ -13,7 +13,7 @@ const programs: Readonly<Record<string, readonly string[]>> = {
 
 /**
  * Components of a program from the lowest layer up. A component imports only lower layers; those of one layer are siblings
- * and never import each other. What is not named (`main.ts` and its helpers) is on top.
+ * and never import each other. A component is a directory or a file. Unnamed files (`main.ts` and its helpers) are on top.
  */
 const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
   manager: [
@@ -27,7 +27,26 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['runtime', 'image', 'build', 'network', 'dns', 'volume', 'logs', 'content'],
     ['worker', 'engine-api', 'session', 'telemetry', 'metrics', 'membership', 'encryption'],
   ],
+  cli: [
+    ['values', 'schema', 'distribution'],
+    ['base', 'compose'],
+    ['output', 'legacy'],
+    ['client'],
+    ['machine', 'converge'],
+    ['context.ts'],
+    ['content', 'topology'],
+    ['dashboard'],
+    ['commands/shared'],
+    ['commands/cluster', 'commands/image', 'commands/stats', 'commands/volume'],
+    ['commands/container', 'commands/machine', 'commands/service'],
+    ['commands/data', 'commands/network', 'commands/stack'],
+    ['commands'],
+    ['reference'],
+  ],
 };
+
+/** Directories whose subdirectories are components, each with a layer of its own. */
+const groups = ['cli/commands', ...Object.keys(layers)];
 
 /** Types of a sibling may be named where the rule book says so: ports are handed in, and their shape must be known. */
 const typesOfSiblingsAllowed: readonly string[] = ['agent'];
@@ -69,27 +88,29 @@ function placeOf(path: string): { readonly component: string; readonly layer: nu
   if (known === undefined) return undefined;
   const inner = path.slice(program.length + 1);
   for (const [layer, components] of known.entries()) {
-    const component = components.find((name) => inner.startsWith(`${name}/`));
+    const component = components.find((name) => inner === name || inner.startsWith(`${name}/`));
     if (component !== undefined) return { component: `${program}/${component}`, layer };
   }
   return { component: `${program} itself`, layer: known.length };
 }
 
-/** Directories of the two programs that no layer names: a new component needs a place in the design first. */
+/** Directories that no layer names: a new component needs a place in the design first. */
 export function unknownComponents(paths: readonly string[]): string[] {
   const found = new Set<string>();
   for (const path of paths) {
-    const [program = '', component = '', ...rest] = path.split('/');
-    const known = layers[program];
-    if (known !== undefined && rest.length > 0 && !known.flat().includes(component))
-      found.add(`${program}/${component}`);
+    const group = groups.find((name) => path.startsWith(`${name}/`));
+    if (group === undefined) continue;
+    const [directory, ...rest] = path.slice(group.length + 1).split('/');
+    const component = `${group}/${directory}`;
+    if (rest.length > 0 && placeOf(path)?.component.concat('/').startsWith(`${component}/`) !== true)
+      found.add(component);
   }
   return [...found];
 }
 
 export function isPure(path: string): boolean {
   if (isTest(path)) return false;
-  return /^(proto\/model|manager\/raft\/core|cli\/compose)\//.test(path) || /(^|\/)plan\.ts$/.test(path);
+  return /^(proto\/model|manager\/raft\/core|cli\/compose|cli\/values)\//.test(path) || /(^|\/)plan\.ts$/.test(path);
 }
 
 const impureWords =

@@ -25,7 +25,7 @@ test('programs and components import only lower layers', () => {
   expectNone(sources.flatMap(checkImports));
 });
 
-test('every manager and agent component belongs to a layer', () => {
+test('every manager, agent and CLI component belongs to a layer', () => {
   expectNone(unknownComponents(sources.map((file) => file.path).filter((path) => !isTest(path))));
 });
 

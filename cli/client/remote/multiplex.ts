@@ -7,7 +7,7 @@ import type { Duplex, Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { joinStreams } from '../../../proto/base/join-streams.ts';
 import { AppError, errorCodes, toAppError, type ErrorCode } from '../../../proto/rpc/error.ts';
-import { readNamed } from '../../read-file.ts';
+import { readNamed } from '../../base/read-file.ts';
 import type { Link } from './link.ts';
 
 /**

@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
-import { note, type Io } from '../../io.ts';
+import { note, type Io } from '../../base/io.ts';
 import { formatEndpoint, type Endpoint } from '../endpoint.ts';
 import { saveRotatedRoot, type Target } from '../target.ts';
 import { clusterIdOf } from './host-cluster.ts';

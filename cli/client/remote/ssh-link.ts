@@ -2,7 +2,7 @@ import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
 import { Duplex } from 'node:stream';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
-import type { Io } from '../../io.ts';
+import type { Io } from '../../base/io.ts';
 import type { SshEndpoint } from '../endpoint.ts';
 import { sshArguments } from '../ssh-arguments.ts';
 import { withDefaultTimeouts } from '../ssh-timeouts.ts';

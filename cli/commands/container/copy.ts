@@ -1,5 +1,4 @@
-import { once } from 'node:events';
-import { createWriteStream, existsSync, statSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { basename, dirname, isAbsolute, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { Command } from 'commander';
@@ -7,9 +6,10 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import type { Engine } from '../../client/engine.ts';
 import { packFiles, unpackFiles } from '../../client/tar.ts';
 import type { Context } from '../../context.ts';
-import { isTerminal, print } from '../../io.ts';
+import { print } from '../../base/io.ts';
 import { splitTag } from '../image/names.ts';
-import { repeated } from '../repeated.ts';
+import { repeated } from '../shared/repeated.ts';
+import { writeArchive } from '../shared/write-archive.ts';
 
 export function copyCommand(context: Context): Command {
   return new Command('cp')
@@ -127,32 +127,14 @@ async function statInContainer(engine: Engine, { container, path }: ContainerPat
   }
 }
 
-/** Writes a stream to `--output`, or to standard output when that is no terminal. */
-export async function writeArchive(
-  { io }: Context,
-  archive: NodeJS.ReadableStream,
-  output: string | undefined,
-): Promise<void> {
-  if (output !== undefined) {
-    await pipeline(archive, createWriteStream(resolve(io.cwd, output)));
-    return;
-  }
-  if (isTerminal(io.stdout))
-    throw new AppError('invalid', 'refusing to write an archive to a terminal: use -o or redirect the output');
-  for await (const chunk of archive) if (!io.stdout.write(chunk)) await once(io.stdout, 'drain');
-}
-
 export function exportCommand(context: Context): Command {
   return new Command('export')
     .description('Export the file system of a container as a tar archive')
     .argument('<container>')
     .option('-o, --output <file>', 'output file (default: stdout)')
     .action(async (container: string, { output }: { output?: string }) => {
-      await writeArchive(
-        context,
-        await (await context.engine()).stream('GET', `/containers/${container}/export`),
-        output,
-      );
+      const archive = await (await context.engine()).stream('GET', `/containers/${container}/export`);
+      await writeArchive(context.io, archive, output);
     });
 }
 

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
-import { inspectCommand } from '../inspect.ts';
-import { pruneCommand } from '../prune.ts';
+import { inspectCommand } from '../shared/inspect.ts';
+import { pruneCommand } from '../shared/prune.ts';
 import { commitCommand, copyCommand, exportCommand } from './copy.ts';
 import * as lifecycle from './lifecycle.ts';
 import { listCommand } from './list.ts';

@@ -2,8 +2,8 @@ import { Command } from 'commander';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Engine } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
-import { note, print } from '../../io.ts';
-import { applyFlags, addFlags } from '../flags.ts';
+import { note, print } from '../../base/io.ts';
+import { applyFlags, addFlags } from '../shared/flags.ts';
 import { emptyBody } from './body.ts';
 import { updatableFlags } from './resource-flags.ts';
 

@@ -3,8 +3,8 @@ import type { Context } from '../../context.ts';
 import type { Listing } from '../../output/list.ts';
 import { ago, decimalSize, labelText, shortId, shorten, timestamp } from '../../output/units.ts';
 import { withoutDigest } from '../image/names.ts';
-import { filtersOf } from '../filters.ts';
-import { showList, withShowFlags, type ShowFlags } from '../show-list.ts';
+import { filtersOf } from '../shared/filters.ts';
+import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts';
 
 interface ContainerRow {
   readonly Id: string;

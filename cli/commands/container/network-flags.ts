@@ -1,6 +1,6 @@
 import { AppError } from '../../../proto/rpc/error.ts';
-import { pairOf } from '../../compose/values/pairs.ts';
-import type { Flag } from '../flags.ts';
+import { pairOf } from '../../values/pairs.ts';
+import type { Flag } from '../shared/flags.ts';
 import type { CreateBody, EndpointBody } from './body.ts';
 
 type ContainerFlag = Flag<CreateBody>;

@@ -1,7 +1,7 @@
 import { AppError } from '../../../proto/rpc/error.ts';
-import { bad, good, type Parsed } from '../../compose/values/parsed.ts';
-import { parseCount, parseCpus, parseSize } from '../../compose/values/quantity.ts';
-import { longName, take, type Flag } from '../flags.ts';
+import { bad, good, type Parsed } from '../../values/parsed.ts';
+import { parseCount, parseCpus, parseSize } from '../../values/quantity.ts';
+import { longName, take, type Flag } from '../shared/flags.ts';
 import type { CreateBody, DeviceRate, HostBody } from './body.ts';
 
 type ContainerFlag = Flag<CreateBody>;

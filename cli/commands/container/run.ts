@@ -4,10 +4,10 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { joinConsole } from '../../client/console.ts';
 import type { Engine, HijackedStream } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
-import { isTerminal, note, print } from '../../io.ts';
-import { addFlags, applyFlags } from '../flags.ts';
+import { isTerminal, note, print } from '../../base/io.ts';
+import { addFlags, applyFlags } from '../shared/flags.ts';
 import { pullImage } from '../image/pull.ts';
-import { repeated } from '../repeated.ts';
+import { repeated } from '../shared/repeated.ts';
 import { emptyBody, type CreateBody } from './body.ts';
 import { containerFlags } from './flags.ts';
 

@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { show } from '../../client/console.ts';
 import type { Context } from '../../context.ts';
-import { print } from '../../io.ts';
+import { print } from '../../base/io.ts';
 import { renderTable } from '../../output/table.ts';
 
 interface LogsFlags {

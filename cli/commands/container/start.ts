@@ -2,8 +2,8 @@ import { Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { joinConsole } from '../../client/console.ts';
 import type { Context } from '../../context.ts';
-import { isTerminal, print } from '../../io.ts';
-import { repeated } from '../repeated.ts';
+import { isTerminal, print } from '../../base/io.ts';
+import { repeated } from '../shared/repeated.ts';
 import { joinContainer, forwardSignals } from './run.ts';
 
 interface ContainerState {

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import type { Engine } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
-import { columnsOf, isTerminal } from '../../io.ts';
+import { columnsOf, isTerminal } from '../../base/io.ts';
 import { listLines, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { Screen } from '../../output/screen.ts';
 import { binarySize, decimalSize, shortId } from '../../output/units.ts';

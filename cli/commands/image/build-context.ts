@@ -5,8 +5,8 @@ import { Readable } from 'node:stream';
 import dockerignore from '@balena/dockerignore';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { packFiles } from '../../client/tar.ts';
-import type { Io } from '../../io.ts';
-import { readNamed } from '../../read-file.ts';
+import type { Io } from '../../base/io.ts';
+import { readNamed } from '../../base/read-file.ts';
 
 export interface BuildContext {
   readonly archive: Readable;

@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { splitFields } from '../../compose/values/mount.ts';
-import type { Io } from '../../io.ts';
-import { readNamed } from '../../read-file.ts';
+import { splitFields } from '../../values/mount.ts';
+import type { Io } from '../../base/io.ts';
+import { readNamed } from '../../base/read-file.ts';
 
 /** Reads the secret that one `--secret` names. As in buildx, a bare id means the variable of that name if it is set, else the file. */
 export function readBuildSecret(text: string, { env, cwd }: Io): [id: string, data: Uint8Array] {

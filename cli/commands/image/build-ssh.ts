@@ -8,7 +8,7 @@ import { pipeline } from 'node:stream/promises';
 import { promisify } from 'node:util';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Engine } from '../../client/engine.ts';
-import type { Io } from '../../io.ts';
+import type { Io } from '../../base/io.ts';
 
 /** The agent socket for each id of `RUN --mount=type=ssh`. A private key gets an agent of its own, so it never leaves this machine. */
 export async function openSshAgents(

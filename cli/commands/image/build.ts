@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { pairOf, pairsOf } from '../../compose/values/pairs.ts';
+import { pairOf, pairsOf } from '../../values/pairs.ts';
 import type { ImageBuild } from '../../compose/image-build.ts';
 import type { Context } from '../../context.ts';
-import type { Io } from '../../io.ts';
-import { repeated } from '../repeated.ts';
+import type { Io } from '../../base/io.ts';
+import { repeated } from '../shared/repeated.ts';
 import { buildImage } from './build-image.ts';
 import { readBuildSecret } from './build-secrets.ts';
 import { withTag } from './names.ts';

@@ -11,7 +11,7 @@ import {
   registryOf,
 } from '../../../proto/model/registry.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
-import { note, type Io } from '../../io.ts';
+import { note, type Io } from '../../base/io.ts';
 
 /** Docker's own file, so that a login counts for both. */
 interface ConfigFile {

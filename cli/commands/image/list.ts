@@ -1,9 +1,9 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
-import { print } from '../../io.ts';
+import { print } from '../../base/io.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { ago, decimalSize, shortId, shorten, timestamp } from '../../output/units.ts';
-import { filtersOf, withFilters, type FilterFlags } from '../filters.ts';
+import { filtersOf, withFilters, type FilterFlags } from '../shared/filters.ts';
 
 interface ImageSummary {
   readonly Id: string;

@@ -1,7 +1,7 @@
 import { Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
-import { note, print } from '../../io.ts';
+import { note, print } from '../../base/io.ts';
 import { LiveLines } from '../../output/live-lines.ts';
 import { authHeader } from './credentials.ts';
 import { withTag } from './names.ts';

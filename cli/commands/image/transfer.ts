@@ -7,10 +7,10 @@ import { canonicalRegistry, defaultRegistryKey, dockerHub } from '../../../proto
 import { AppError } from '../../../proto/rpc/error.ts';
 import { textOf } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
-import { isTerminal, print, type Io } from '../../io.ts';
-import { readSecret } from '../../read-secret.ts';
-import { writeArchive } from '../container/copy.ts';
-import { repeated } from '../repeated.ts';
+import { isTerminal, print, type Io } from '../../base/io.ts';
+import { readSecret } from '../../base/read-secret.ts';
+import { repeated } from '../shared/repeated.ts';
+import { writeArchive } from '../shared/write-archive.ts';
 import { authHeader, encodeAuth, eraseCredentials, storeCredentials } from './credentials.ts';
 import { splitTag, withTag } from './names.ts';
 import { showProgress, type ProgressLine } from './pull.ts';
@@ -82,7 +82,7 @@ export function saveCommand(context: Context): Command {
     .option('-o, --output <file>', 'write to a file (default: standard output)')
     .action(async (images: string[], { output }: { output?: string }) => {
       const archive = await (await context.engine()).stream('GET', '/images/get', { query: { names: images } });
-      await writeArchive(context, archive, output);
+      await writeArchive(context.io, archive, output);
     });
 }
 

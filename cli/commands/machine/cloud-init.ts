@@ -4,7 +4,7 @@ import { Command, Option } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import type { Architecture } from '../../distribution/runtime.ts';
-import { note, print, type Io } from '../../io.ts';
+import { note, print, type Io } from '../../base/io.ts';
 import { Installer } from '../../machine/installer.ts';
 import { addressArguments, joinScript } from '../../machine/provision.ts';
 import { renderUserData, type Download } from '../../machine/user-data.ts';

@@ -3,10 +3,10 @@ import { parseCidr } from '../../../proto/model/cidr.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { ContextStore, defaultContext, type SavedContext } from '../../client/context-store.ts';
 import { formatEndpoint } from '../../client/endpoint.ts';
-import { parseCount } from '../../compose/values/quantity.ts';
+import { parseCount } from '../../values/quantity.ts';
 import { reopen, type Context } from '../../context.ts';
-import { note, print } from '../../io.ts';
-import { withManager } from '../../machine/endpoints.ts';
+import { note, print } from '../../base/io.ts';
+import { withManager } from './endpoints.ts';
 import { emptyLayout, type Layout } from '../../machine/examine.ts';
 import { nodeIdOf } from '../../machine/facts.ts';
 import { Fleet, waitUntilClear, withProgress } from '../../machine/fleet.ts';
@@ -15,10 +15,10 @@ import type { Login } from '../../machine/host.ts';
 import { Installer } from '../../machine/installer.ts';
 import { LoginStore, parseLogin } from '../../machine/logins.ts';
 import { addressArguments, preflight, prepareHost, tsctlLine, type Candidate } from '../../machine/provision.ts';
-import { fetchUnlockKey, unlockInstructions } from '../cluster-lock.ts';
-import { applySettings, withSettingFlags } from '../cluster-settings.ts';
-import { take } from '../flags.ts';
-import { repeated } from '../repeated.ts';
+import { fetchUnlockKey, unlockInstructions } from '../cluster/lock.ts';
+import { applySettings, withSettingFlags } from '../cluster/settings.ts';
+import { take } from '../shared/flags.ts';
+import { repeated } from '../shared/repeated.ts';
 import { givenArguments, withSetupFlags, type SetupFlags } from './options.ts';
 
 interface InitFlags extends SetupFlags {

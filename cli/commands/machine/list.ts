@@ -2,7 +2,7 @@ import { Command } from 'commander';
 import type { Node } from '../../../proto/model/index.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
-import { note } from '../../io.ts';
+import { note } from '../../base/io.ts';
 import { destinationOf } from '../../machine/host.ts';
 import { LoginStore } from '../../machine/logins.ts';
 import { vmAddress } from '../../machine/vm-config.ts';

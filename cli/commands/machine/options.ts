@@ -1,8 +1,8 @@
 import { Option, type Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { parseDuration } from '../../compose/values/quantity.ts';
+import { parseDuration } from '../../values/quantity.ts';
 import { checkNames } from '../../machine/checks.ts';
-import { take } from '../flags.ts';
+import { take } from '../shared/flags.ts';
 
 /** An option whose value is in milliseconds. */
 export function durationOption(name: string, description: string, fallback: string): Option {

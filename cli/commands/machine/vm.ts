@@ -2,14 +2,14 @@ import { accessSync, constants, existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { Command, Option } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { parseCount, parseSize } from '../../compose/values/quantity.ts';
+import { parseCount, parseSize } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
-import { print, type Io } from '../../io.ts';
+import { print, type Io } from '../../base/io.ts';
 import { withProgress } from '../../machine/fleet.ts';
 import { Vm, type VmOptions } from '../../machine/vm.ts';
-import { readNamed } from '../../read-file.ts';
-import { take } from '../flags.ts';
-import { repeated } from '../repeated.ts';
+import { readNamed } from '../../base/read-file.ts';
+import { take } from '../shared/flags.ts';
+import { repeated } from '../shared/repeated.ts';
 import { durationOption } from './options.ts';
 
 interface CreateFlags {

@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
 import type { Context } from '../../context.ts';
-import { note, print } from '../../io.ts';
+import { note, print } from '../../base/io.ts';
 import { printDrawing } from '../../output/paint.ts';
 import { drawCheck, drawFindings } from '../../topology/check/draw-check.ts';
 import { runCheck } from '../../topology/check/run-check.ts';

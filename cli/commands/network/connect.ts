@@ -1,11 +1,11 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
-import { pairsOf } from '../../compose/values/pairs.ts';
+import { pairsOf } from '../../values/pairs.ts';
 import type { EndpointBody } from '../container/body.ts';
-import { repeated } from '../repeated.ts';
-import { parseCount } from '../../compose/values/quantity.ts';
-import { take } from '../flags.ts';
-import { withUnsupported } from '../unsupported.ts';
+import { repeated } from '../shared/repeated.ts';
+import { parseCount } from '../../values/quantity.ts';
+import { take } from '../shared/flags.ts';
+import { withUnsupported } from '../shared/unsupported.ts';
 
 interface ConnectFlags {
   readonly alias?: string[];

@@ -2,11 +2,11 @@ import { Command, Option } from 'commander';
 import type { NetworkSpecInput } from '../../../proto/gen/tallship/v1/NetworkSpec.ts';
 import { containsAddress, parseAddress, parseCidr } from '../../../proto/model/cidr.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { pairsOf } from '../../compose/values/pairs.ts';
+import { pairsOf } from '../../values/pairs.ts';
 import type { Context } from '../../context.ts';
-import { print } from '../../io.ts';
-import { repeated } from '../repeated.ts';
-import { notSupported, withUnsupported } from '../unsupported.ts';
+import { print } from '../../base/io.ts';
+import { repeated } from '../shared/repeated.ts';
+import { notSupported, withUnsupported } from '../shared/unsupported.ts';
 import { isCluster, withScope, type ScopeFlags } from './scope.ts';
 
 interface CreateFlags extends ScopeFlags {

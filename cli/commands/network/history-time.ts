@@ -1,5 +1,5 @@
 import { AppError } from '../../../proto/rpc/error.ts';
-import { parseTimestamp } from '../timestamp.ts';
+import { parseTimestamp } from '../shared/timestamp.ts';
 
 /** Like other time flags, and also `03:12[:30]`: the last time that the local clock showed this. */
 export function parseHistoryTime(flag: string, text: string, nowMs: number): number {

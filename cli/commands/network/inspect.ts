@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
 import type { Context } from '../../context.ts';
-import { dockerObject, inspectObjectCommand } from '../inspect-object.ts';
+import { dockerObject, inspectObjectCommand } from '../shared/inspect-object.ts';
 import { findNetwork, withScope, type ScopeFlags } from './scope.ts';
 
 export function inspectCommand(context: Context): Command {

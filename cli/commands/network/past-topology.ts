@@ -2,7 +2,7 @@ import type { Endpoint, Node, Observation, Task } from '../../../proto/model/ind
 import type { NetworkOutage, TopologySnapshot } from '../../../proto/model/telemetry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
-import { note } from '../../io.ts';
+import { note } from '../../base/io.ts';
 import type { Host, Topology } from '../../topology/model.ts';
 import { localTime, parseHistoryTime } from './history-time.ts';
 

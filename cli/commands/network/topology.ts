@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
 import type { Context } from '../../context.ts';
-import { columnsOf, print } from '../../io.ts';
+import { columnsOf, print } from '../../base/io.ts';
 import { yamlOf } from '../../output/list.ts';
 import { printDrawing } from '../../output/paint.ts';
 import { dotOf } from '../../topology/dot.ts';

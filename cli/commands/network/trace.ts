@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
 import type { Context } from '../../context.ts';
-import { print } from '../../io.ts';
+import { print } from '../../base/io.ts';
 import { printDrawing } from '../../output/paint.ts';
 import { drawTrace, hasFailed } from '../../topology/draw-trace.ts';
 import { runTrace } from '../../topology/run-trace.ts';

@@ -3,15 +3,15 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import { isEqual, isGlobal, serviceModes, type Service } from '../../../proto/model/index.ts';
 import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
 import { objectOfKind, type Control } from '../../client/control.ts';
-import { parseDuration } from '../../compose/values/quantity.ts';
+import { parseDuration } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { defaultWait, waitForServices } from '../../converge/wait.ts';
-import { print } from '../../io.ts';
-import { addFlags, applyFlags, take } from '../flags.ts';
+import { print } from '../../base/io.ts';
+import { addFlags, applyFlags, take } from '../shared/flags.ts';
 import { registryAuthOf } from '../image/credentials.ts';
 import { emptyPolicy, flagsOn, windowsFlags } from './flags.ts';
 import { pinTask, withPinFlag, type PinFlags } from './pin-image.ts';
-import { withUnsupported } from '../unsupported.ts';
+import { withUnsupported } from '../shared/unsupported.ts';
 
 export interface WaitFlags {
   readonly detach?: boolean;

@@ -5,13 +5,13 @@ import type { UpdatePolicy } from '../../../proto/gen/tallship/v1/UpdatePolicy.t
 import { isGlobal, scheduleLabel } from '../../../proto/model/index.ts';
 import { outagePolicyLabel } from '../../../proto/model/outage.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import type { Parsed } from '../../compose/values/parsed.ts';
-import { pairOf } from '../../compose/values/pairs.ts';
-import { parseCount, parseCpus, parseDuration, parseRatio, parseSize } from '../../compose/values/quantity.ts';
-import { splitWords } from '../../compose/values/words.ts';
-import { longName, take } from '../flags.ts';
+import type { Parsed } from '../../values/parsed.ts';
+import { pairOf } from '../../values/pairs.ts';
+import { parseCount, parseCpus, parseDuration, parseRatio, parseSize } from '../../values/quantity.ts';
+import { splitWords } from '../../values/words.ts';
+import { longName, take } from '../shared/flags.ts';
 import { listFlags, type ServiceFlag } from './list-flags.ts';
-import type { UnsupportedFlag } from '../unsupported.ts';
+import type { UnsupportedFlag } from '../shared/unsupported.ts';
 
 type Setter<T> = (spec: ServiceSpec, value: T) => void;
 

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
-import { dockerObject, inspectObjectCommand } from '../inspect-object.ts';
+import { dockerObject, inspectObjectCommand } from '../shared/inspect-object.ts';
 import { serviceStatsCommand } from '../stats/index.ts';
 import { createCommand } from './create.ts';
 import { logsCommand } from './logs.ts';

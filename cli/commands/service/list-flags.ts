@@ -4,13 +4,13 @@ import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { parseMount } from '../../compose/values/mount.ts';
-import { pairOf } from '../../compose/values/pairs.ts';
-import { parsePublish } from '../../compose/values/publish.ts';
-import { parseFileReference } from '../../compose/values/file-reference.ts';
-import { parseUlimit } from '../../compose/values/ulimit.ts';
-import { take, type Flag } from '../flags.ts';
-import { readEnvFile } from '../env-file.ts';
+import { parseMount } from '../../values/mount.ts';
+import { pairOf } from '../../values/pairs.ts';
+import { parsePublish } from '../../values/publish.ts';
+import { parseFileReference } from '../../values/file-reference.ts';
+import { parseUlimit } from '../../values/ulimit.ts';
+import { take, type Flag } from '../shared/flags.ts';
+import { readEnvFile } from '../shared/env-file.ts';
 import { isEqual } from '../../../proto/model/index.ts';
 
 /** A flag of `service create`, of `service update`, or of both. */

@@ -4,13 +4,13 @@ import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { resumeLogs } from '../../../proto/rpc/resume-logs.ts';
 import type { Control } from '../../client/control.ts';
-import { parseTimestamp } from '../timestamp.ts';
-import { parseCount } from '../../compose/values/quantity.ts';
+import { parseTimestamp } from '../shared/timestamp.ts';
+import { parseCount } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
-import { printable } from '../../io.ts';
-import { take } from '../flags.ts';
+import { printable } from '../../base/io.ts';
+import { take } from '../shared/flags.ts';
 import { hostnames } from './show.ts';
-import { pairsOf } from '../../compose/values/pairs.ts';
+import { pairsOf } from '../../values/pairs.ts';
 import { shortId } from '../../output/units.ts';
 
 interface LogsFlags {

@@ -4,7 +4,7 @@ import type { TaskSpec } from '../../../proto/gen/tallship/v1/TaskSpec.ts';
 import { dockerHub, isLocallyNamed, registryOf } from '../../../proto/model/registry.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
-import { note } from '../../io.ts';
+import { note } from '../../base/io.ts';
 import { authHeader } from '../image/credentials.ts';
 
 export interface PinFlags {

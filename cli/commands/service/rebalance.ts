@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
-import { note, print } from '../../io.ts';
+import { note, print } from '../../base/io.ts';
 import { renderTable } from '../../output/table.ts';
 import { follow, withWaitFlags, type WaitFlags } from './create.ts';
 

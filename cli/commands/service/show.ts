@@ -15,13 +15,13 @@ import { nodesByAnyId } from '../../../proto/model/node-ids.ts';
 import { isAdoptable } from '../../../proto/model/outage.ts';
 import { listCountedServices, narrowByFilters, type CountedService } from '../../../proto/rpc/list.ts';
 import type { Context } from '../../context.ts';
-import { print } from '../../io.ts';
+import { print } from '../../base/io.ts';
 import type { Listing } from '../../output/list.ts';
 import { withoutDigest } from '../image/names.ts';
-import { showList, withShowFlags, type ShowFlags } from '../show-list.ts';
+import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts';
 import { ago, shortId, shorten } from '../../output/units.ts';
-import { forEachArgument } from '../for-each.ts';
-import { findNode } from '../find-node.ts';
+import { forEachArgument } from '../shared/for-each.ts';
+import { findNode } from '../shared/find-node.ts';
 
 /** Tables of services and of their tasks. */
 

@@ -4,15 +4,15 @@ import { isEqual, isGlobal, type Service } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { objectOfKind, type Control } from '../../client/control.ts';
 import { withNames } from '../../../proto/model/stack.ts';
-import { parseCount } from '../../compose/values/quantity.ts';
+import { parseCount } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { defaultWait } from '../../converge/wait.ts';
-import { print } from '../../io.ts';
+import { print } from '../../base/io.ts';
 import { addRegistryAuth, follow, withAuthFlag, withWaitFlags, type AuthFlags, type WaitFlags } from './create.ts';
-import { addFlags, applyFlags, take } from '../flags.ts';
+import { addFlags, applyFlags, take } from '../shared/flags.ts';
 import { flagsOn, windowsFlags } from './flags.ts';
 import { applyResolvedImage, resolveImage, withPinFlag, type PinFlags } from './pin-image.ts';
-import { withUnsupported } from '../unsupported.ts';
+import { withUnsupported } from '../shared/unsupported.ts';
 
 interface UpdateFlags extends WaitFlags, AuthFlags, PinFlags {
   readonly rollback?: boolean;

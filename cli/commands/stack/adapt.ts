@@ -4,7 +4,7 @@ import type { StackSpecs } from '../../compose/diff.ts';
 import type { Project } from '../../compose/project.ts';
 import { adaptNetworks, forceRestarts } from '../../compose/redeploy.ts';
 import { hasStoppedByFailure } from '../../converge/judge.ts';
-import { note, type Io } from '../../io.ts';
+import { note, type Io } from '../../base/io.ts';
 import { loadStack } from './changes.ts';
 
 /** Changes `specs` where their meaning depends on what the cluster already runs. Call it last before planning. */

@@ -3,11 +3,11 @@ import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { startOrder } from '../../compose/convert/project.ts';
 import { planStack, type StackPlan, type StackSpecs } from '../../compose/diff.ts';
 import type { Project, ProjectService } from '../../compose/project.ts';
-import { parseDuration } from '../../compose/values/quantity.ts';
+import { parseDuration } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { defaultWait, waitForServices, type WaitOptions } from '../../converge/wait.ts';
-import { note } from '../../io.ts';
-import { take } from '../flags.ts';
+import { note } from '../../base/io.ts';
+import { take } from '../shared/flags.ts';
 import type { WaitFlags } from '../service/create.ts';
 import { changesOf, loadStack } from './changes.ts';
 

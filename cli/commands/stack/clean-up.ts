@@ -1,7 +1,7 @@
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { StackPlan, Step } from '../../compose/diff.ts';
 import type { Context } from '../../context.ts';
-import { note } from '../../io.ts';
+import { note } from '../../base/io.ts';
 import { removeObjects, waitUntilGone } from './remove.ts';
 import { listRevisions } from './revisions.ts';
 

@@ -5,8 +5,8 @@ import { mergeProject } from '../../compose/resolve.ts';
 import { loadCompose } from '../../compose/load.ts';
 import { tableOf, textScalar, withChild, type Table } from '../../compose/tree.ts';
 import type { Context } from '../../context.ts';
-import { interruptible } from '../../interruptible.ts';
-import type { Io } from '../../io.ts';
+import { interruptible } from '../../base/interruptible.ts';
+import type { Io } from '../../base/io.ts';
 import { composeRequest, reported, withComposeFlags, type ComposeFlags, type FileRequest } from './read.ts';
 
 interface ConfigFlags extends ComposeFlags {

@@ -10,8 +10,8 @@ import type { History } from '../../content/history.ts';
 import type { Snapshot } from '../../content/snapshot.ts';
 import { findSources, type Source } from '../../content/sources.ts';
 import type { Context } from '../../context.ts';
-import { note } from '../../io.ts';
-import { listVolumeCopies } from '../volume-cluster.ts';
+import { note } from '../../base/io.ts';
+import { listVolumeCopies } from '../volume/cluster.ts';
 import { prepareImages, type ImageFlags } from './images.ts';
 
 /**

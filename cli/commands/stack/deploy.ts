@@ -1,8 +1,8 @@
 import { Command } from 'commander';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
-import { exitCodes } from '../../exit-codes.ts';
-import { note } from '../../io.ts';
+import { exitCodes } from '../../base/exit-codes.ts';
+import { note } from '../../base/io.ts';
 import { addRegistryAuth, withAuthFlag, type AuthFlags } from '../service/create.ts';
 import { optionalServicesOf, StackApplier } from './apply.ts';
 import { prune, removeUnusedData } from './clean-up.ts';

@@ -1,6 +1,6 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
-import { exitCodes } from '../../exit-codes.ts';
+import { exitCodes } from '../../base/exit-codes.ts';
 import { prepareStack, type PlanFlags } from './prepare.ts';
 import { withComposeFlags } from './read.ts';
 import { reporting, withReportFlag, type Report, type ReportFlags } from './report.ts';

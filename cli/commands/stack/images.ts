@@ -8,7 +8,7 @@ import { buildOrder, type ServiceBuild } from '../../compose/build-order.ts';
 import { imageLabel, type Project } from '../../compose/project.ts';
 import type { ContentClient } from '../../content/client.ts';
 import type { Context } from '../../context.ts';
-import { note, print } from '../../io.ts';
+import { note, print } from '../../base/io.ts';
 import { buildImage } from '../image/build-image.ts';
 import { withTag } from '../image/names.ts';
 import { pushImage } from '../image/transfer.ts';

@@ -10,14 +10,14 @@ import {
   type ServiceRow,
   type TaskFlags,
 } from '../service/show.ts';
-import { showList, withShowFlags, type ShowFlags } from '../show-list.ts';
+import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts';
 import { configCommand } from './config.ts';
 import { deployCommand } from './deploy.ts';
 import { diffCommand } from './diff.ts';
 import { historyCommand } from './history.ts';
 import { rollbackCommand } from './rollback.ts';
 import { noStack, removeCommand } from './remove.ts';
-import { withUnsupported } from '../unsupported.ts';
+import { withUnsupported } from '../shared/unsupported.ts';
 
 interface StackRow {
   readonly name: string;

@@ -2,7 +2,7 @@ import { buildOrder } from '../../compose/build-order.ts';
 import { planStack, type StackPlan, type StackSpecs } from '../../compose/diff.ts';
 import type { Project } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
-import { note, print } from '../../io.ts';
+import { note, print } from '../../base/io.ts';
 import type { WaitFlags } from '../service/create.ts';
 import { adaptToCluster } from './adapt.ts';
 import { waitOptionsOf } from './apply.ts';

@@ -8,11 +8,11 @@ import { LoadContext, type LoadResult, type ReadFile } from '../../compose/conte
 import { loadCompose, type ComposeRequest, type LoadedCompose } from '../../compose/load.ts';
 import { findProject, type Invocation } from '../../compose/settings.ts';
 import { formatPosition, type Problem } from '../../compose/tree.ts';
-import { interruptible } from '../../interruptible.ts';
-import { note, type Io } from '../../io.ts';
-import { posixPath } from '../../posix-path.ts';
-import { readBytes } from '../../read-file.ts';
-import { repeated } from '../repeated.ts';
+import { interruptible } from '../../base/interruptible.ts';
+import { note, type Io } from '../../base/io.ts';
+import { posixPath } from '../../base/posix-path.ts';
+import { readBytes } from '../../base/read-file.ts';
+import { repeated } from '../shared/repeated.ts';
 import { readInput, sourceReader } from './sources.ts';
 
 export interface ComposeFlags {

@@ -6,9 +6,9 @@ import type { Control } from '../../client/control.ts';
 import { watchLive } from '../../client/live.ts';
 import { stackLabel } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
-import { print } from '../../io.ts';
+import { print } from '../../base/io.ts';
 import { loadStack } from './changes.ts';
-import { forEachArgument } from '../for-each.ts';
+import { forEachArgument } from '../shared/for-each.ts';
 
 /** Removes objects in one transaction; those that are gone already are no error. */
 export async function removeObjects(control: Control, kind: KnownKind, ids: readonly string[]): Promise<void> {

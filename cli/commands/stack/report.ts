@@ -1,8 +1,8 @@
 import { Option, type Command } from 'commander';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
-import { exitCodeOf, exitCodes } from '../../exit-codes.ts';
-import { print } from '../../io.ts';
+import { exitCodeOf, exitCodes } from '../../base/exit-codes.ts';
+import { print } from '../../base/io.ts';
 import type { PlannedChange } from './changes.ts';
 
 /** What `--output json` prints. A command fills it in as it goes; deploy/docs/continuous-deployment.md describes the fields. */

@@ -2,8 +2,8 @@ import type { RecordStackRevisionRequestInput } from '../../../proto/gen/tallshi
 import type { StackRevision } from '../../../proto/gen/tallship/v1/StackRevision.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
-import { note } from '../../io.ts';
-import { ifSupported } from '../volume-cluster.ts';
+import { note } from '../../base/io.ts';
+import { ifSupported } from '../volume/cluster.ts';
 
 /** Oldest first. */
 export type Revisions = readonly StackRevision[];

@@ -4,8 +4,8 @@ import { addAbortSignal, PassThrough } from 'node:stream';
 import { fileNotFound, type ReadFile } from '../../compose/context.ts';
 import { limits } from '../../compose/limits.ts';
 import { isRemote, remoteUnsupported } from '../../compose/paths.ts';
-import { bad, good } from '../../compose/values/parsed.ts';
-import type { Io } from '../../io.ts';
+import { bad, good } from '../../values/parsed.ts';
+import type { Io } from '../../base/io.ts';
 
 const reasons: Readonly<Record<string, string>> = {
   ENOENT: fileNotFound,

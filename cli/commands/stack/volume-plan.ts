@@ -3,8 +3,8 @@ import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts'
 import { describeSource, joinedServicesOf } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
-import { note, print } from '../../io.ts';
-import { ifSupported, upgradeManagers } from '../volume-cluster.ts';
+import { note, print } from '../../base/io.ts';
+import { ifSupported, upgradeManagers } from '../volume/cluster.ts';
 
 /**
  * Prints where a stack's data lives, and throws if the deploy would separate a service from it. Unless `dryRun`, it also

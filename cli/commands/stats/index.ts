@@ -4,10 +4,10 @@ import type { Service } from '../../../proto/model/index.ts';
 import { reportPeriodMs } from '../../../proto/model/telemetry.ts';
 import { readReports } from '../../client/telemetry.ts';
 import type { Context } from '../../context.ts';
-import { columnsOf, isTerminal, note, printable } from '../../io.ts';
+import { columnsOf, isTerminal, note, printable } from '../../base/io.ts';
 import { listLines, printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { Screen } from '../../output/screen.ts';
-import { findNode } from '../find-node.ts';
+import { findNode } from '../shared/find-node.ts';
 import { nodeListing, serviceListing, taskListing } from './listings.ts';
 import { nodeRows, serviceRows, taskRows, usageOf, warningsOf, type NodeUsage, type UsageRow } from './rows.ts';
 

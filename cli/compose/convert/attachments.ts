@@ -2,7 +2,7 @@ import type { NetworkWishInput } from '../../../proto/gen/tallship/v1/NetworkWis
 import type { Fields } from '../fields.ts';
 import type { Conversion } from '../project.ts';
 import { tableOf } from '../tree.ts';
-import { parseCount } from '../values/quantity.ts';
+import { parseCount } from '../../values/quantity.ts';
 import { bridgeModeNetwork, defaultNetwork, type NetworkDefinition, type NetworkDefinitions } from './networks.ts';
 
 interface Member {

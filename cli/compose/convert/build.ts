@@ -3,7 +3,7 @@ import { isRemoteContext, type ImageBuild, type NamedContext } from '../image-bu
 import { resolvePath } from '../paths.ts';
 import type { Conversion } from '../project.ts';
 import type { SourcePosition } from '../tree.ts';
-import { parseFlag, parseSize } from '../values/quantity.ts';
+import { parseFlag, parseSize } from '../../values/quantity.ts';
 import { convertUlimits, extraHostsOf } from './container.ts';
 import type { DataDefinitions } from './files.ts';
 import type { ServiceNames } from './relations.ts';

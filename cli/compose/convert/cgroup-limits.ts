@@ -2,8 +2,8 @@ import { parseDuration } from '../../../proto/base/duration.ts';
 import type { CgroupLimitsInput } from '../../../proto/gen/tallship/v1/CgroupLimits.ts';
 import type { DeviceRate } from '../../../proto/gen/tallship/v1/DeviceRate.ts';
 import type { Fields } from '../fields.ts';
-import { good, type Parsed } from '../values/parsed.ts';
-import { parseCount, parseFlag, parseSize } from '../values/quantity.ts';
+import { good, type Parsed } from '../../values/parsed.ts';
+import { parseCount, parseFlag, parseSize } from '../../values/quantity.ts';
 
 /** The limits outside `deploy.resources`, or undefined when the service sets none. */
 export function convertCgroupLimits(service: Fields): CgroupLimitsInput | undefined {

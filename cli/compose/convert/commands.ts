@@ -2,9 +2,9 @@ import type { ContainerSpecInput } from '../../../proto/gen/tallship/v1/Containe
 import type { HookInput } from '../../../proto/gen/tallship/v1/Hook.ts';
 import type { Fields } from '../fields.ts';
 import type { Conversion } from '../project.ts';
-import { parseCommandLine } from '../values/command-line.ts';
-import { pairsOf } from '../values/pairs.ts';
-import { parseFlag } from '../values/quantity.ts';
+import { parseCommandLine } from '../../values/command-line.ts';
+import { pairsOf } from '../../values/pairs.ts';
+import { parseFlag } from '../../values/quantity.ts';
 
 /** The entrypoint, the command and the lifecycle hooks of a service. */
 export function convertCommands(service: Fields, hasManyTasks: boolean, conversion: Conversion): ContainerSpecInput {

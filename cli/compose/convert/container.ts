@@ -5,8 +5,8 @@ import type { Ulimit } from '../../../proto/gen/tallship/v1/Ulimit.ts';
 import type { Fields } from '../fields.ts';
 import { resolvePath } from '../paths.ts';
 import { stackLabel, type Conversion } from '../project.ts';
-import { good, type Parsed } from '../values/parsed.ts';
-import { parseCount, parseDuration, parseFlag, parseSize } from '../values/quantity.ts';
+import { good, type Parsed } from '../../values/parsed.ts';
+import { parseCount, parseDuration, parseFlag, parseSize } from '../../values/quantity.ts';
 import { convertCgroupLimits } from './cgroup-limits.ts';
 import { serviceName } from './names.ts';
 

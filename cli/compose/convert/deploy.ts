@@ -6,8 +6,8 @@ import type { UpdatePolicyInput } from '../../../proto/gen/tallship/v1/UpdatePol
 import { isGlobal, serviceModes } from '../../../proto/model/index.ts';
 import type { Fields } from '../fields.ts';
 import type { Conversion } from '../project.ts';
-import { bad, good, type Parsed } from '../values/parsed.ts';
-import { parseCount, parseCpus, parseDuration, parseRatio, parseSize } from '../values/quantity.ts';
+import { bad, good, type Parsed } from '../../values/parsed.ts';
+import { parseCount, parseCpus, parseDuration, parseRatio, parseSize } from '../../values/quantity.ts';
 import { requestedDevices } from './devices.ts';
 
 /** What `deploy` says, together with the older keys that stand beside it in a service. */

@@ -1,8 +1,8 @@
 import type { ContainerSpecInput } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
 import type { Fields } from '../fields.ts';
 import type { Conversion } from '../project.ts';
-import { good } from '../values/parsed.ts';
-import { parseCount } from '../values/quantity.ts';
+import { good } from '../../values/parsed.ts';
+import { parseCount } from '../../values/quantity.ts';
 
 const allGpus = 'nvidia.com/gpu=all';
 const gpusMax = 64;

@@ -1,6 +1,6 @@
 import type { Fields } from '../fields.ts';
 import type { Conversion } from '../project.ts';
-import { parseFlag } from '../values/quantity.ts';
+import { parseFlag } from '../../values/quantity.ts';
 
 /** The name of a thing that exists already: `external: true`, or the old `external: {name: x}`. Undefined: the stack makes it. */
 export function externalName(fields: Fields, name: string): string | undefined {

@@ -4,8 +4,8 @@ import { Fields } from '../fields.ts';
 import { resolvePath } from '../paths.ts';
 import { stackLabel, type Conversion } from '../project.ts';
 import type { Entry, Problem, Table } from '../tree.ts';
-import { defaultTarget } from '../values/file-reference.ts';
-import { parseCount, parseMode } from '../values/quantity.ts';
+import { defaultTarget } from '../../values/file-reference.ts';
+import { parseCount, parseMode } from '../../values/quantity.ts';
 import { externalName, ignoreCreationOptions } from './external.ts';
 import { fitName } from './names.ts';
 

@@ -3,8 +3,8 @@ import type { Platform } from '../../../proto/gen/tallship/v1/Platform.ts';
 import { architectureOf } from '../../../proto/model/index.ts';
 import type { Fields } from '../fields.ts';
 import type { Conversion } from '../project.ts';
-import { bad, good, type Parsed } from '../values/parsed.ts';
-import { parseDuration } from '../values/quantity.ts';
+import { bad, good, type Parsed } from '../../values/parsed.ts';
+import { parseDuration } from '../../values/quantity.ts';
 
 /** Which image a service runs and when it is pulled, and the node platforms that can run it. */
 export function convertImage(

@@ -4,9 +4,9 @@ import { Fields } from '../fields.ts';
 import { normalizePath, resolvePath } from '../paths.ts';
 import { stackLabel, type Conversion } from '../project.ts';
 import { childOf, tableOf, type SourcePosition, type Scalar, type Table, type Tree } from '../tree.ts';
-import { bad, good, type Parsed } from '../values/parsed.ts';
-import { parseVolume } from '../values/mount.ts';
-import { parseFlag, parseMode, parseSize } from '../values/quantity.ts';
+import { bad, good, type Parsed } from '../../values/parsed.ts';
+import { parseVolume } from '../../values/mount.ts';
+import { parseFlag, parseMode, parseSize } from '../../values/quantity.ts';
 import { externalName } from './external.ts';
 import { modeOf } from './files.ts';
 

@@ -4,8 +4,8 @@ import { Fields } from '../fields.ts';
 import { problemsOfEncryptedOption } from '../../../proto/model/encryption.ts';
 import { stackLabel, type Conversion } from '../project.ts';
 import { tableOf, type Entry, type Table } from '../tree.ts';
-import { freeRange } from '../values/free-range.ts';
-import { parseFlag } from '../values/quantity.ts';
+import { freeRange } from '../../values/free-range.ts';
+import { parseFlag } from '../../values/quantity.ts';
 import { externalName, ignoreCreationOptions } from './external.ts';
 import { fitName } from './names.ts';
 

@@ -2,9 +2,9 @@ import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort
 import type { Fields } from '../fields.ts';
 import type { Conversion } from '../project.ts';
 import type { SourcePosition } from '../tree.ts';
-import { good } from '../values/parsed.ts';
-import { parseRange } from '../values/port.ts';
-import { parsePublish } from '../values/publish.ts';
+import { good } from '../../values/parsed.ts';
+import { parseRange } from '../../values/port.ts';
+import { parsePublish } from '../../values/publish.ts';
 
 /** `ports` in short and long syntax. */
 export function convertPorts(service: Fields, canPublish: boolean, { report, warn }: Conversion): PublishedPort[] {

@@ -6,7 +6,7 @@ import { specsOf } from '../../commands/stack/changes.ts';
 import { planStack, type StackSpecs, type StoredStack } from '../diff.ts';
 import type { Project } from '../project.ts';
 import { adaptNetworks, forceRestarts } from '../redeploy.ts';
-import { good } from '../values/parsed.ts';
+import { good } from '../../values/parsed.ts';
 import { startOrder } from './project.ts';
 import { loadText } from './testing/load-text.ts';
 

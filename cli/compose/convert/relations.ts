@@ -1,7 +1,7 @@
 import type { Fields } from '../fields.ts';
 import type { Dependency } from '../project.ts';
-import { bad, good, type Parsed } from '../values/parsed.ts';
-import { parseFlag } from '../values/quantity.ts';
+import { bad, good, type Parsed } from '../../values/parsed.ts';
+import { parseFlag } from '../../values/quantity.ts';
 
 /** The cluster-wide names of the project's services, by the names that the file uses for them. */
 export interface ServiceNames {

@@ -1,5 +1,5 @@
 import { PassThrough } from 'node:stream';
-import type { Io } from '../../io.ts';
+import type { Io } from '../../base/io.ts';
 
 /** Has no terminal and discards all output. */
 export function quietIo(env: Io['env'] = {}): Io {

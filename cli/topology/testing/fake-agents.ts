@@ -1,6 +1,6 @@
 import type { HostAudit, ProbeResult, ProbeTarget } from '../../../proto/model/index.ts';
 import { Context } from '../../context.ts';
-import type { Io } from '../../io.ts';
+import type { Io } from '../../base/io.ts';
 import { Agents, type CaptureQuery, type Captures } from '../agents.ts';
 import type { Host } from '../model.ts';
 import type { TraceEndpoint } from '../trace-path.ts';

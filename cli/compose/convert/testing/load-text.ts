@@ -1,5 +1,5 @@
 import { loadCompose, type ComposeRequest, type ComposeResult } from '../../load.ts';
-import { bad, good } from '../../values/parsed.ts';
+import { bad, good } from '../../../values/parsed.ts';
 
 /** Loads one Compose file as stack `s`. Every other file contains `A=b`, except those named `missing`. */
 export function loadText(text: string, more: Partial<ComposeRequest> = {}): ComposeResult {

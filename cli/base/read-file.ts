@@ -1,0 +1,26 @@
+import { readFileSync } from 'node:fs';
+import { AppError } from '../../proto/rpc/error.ts';
+import { bad, good, type Parsed } from '../values/parsed.ts';
+
+const reasons: Readonly<Record<string, string>> = {
+  ENOENT: 'no such file',
+  EISDIR: 'it is a directory',
+  EACCES: 'permission denied',
+};
+
+/** A file's content, or in words why it cannot be read. */
+export function readBytes(path: string): Parsed<Buffer> {
+  try {
+    return good(readFileSync(path));
+  } catch (error) {
+    const code = error instanceof Error && 'code' in error ? String(error.code) : '';
+    return bad(reasons[code] ?? String(error));
+  }
+}
+
+/** A file that the command line names. Throws `invalid`. */
+export function readNamed(path: string): Buffer {
+  const file = readBytes(path);
+  if (file.ok) return file.value;
+  throw new AppError('invalid', `cannot read ${path}: ${file.reason}`);
+}

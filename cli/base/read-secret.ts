@@ -1,0 +1,22 @@
+import { createInterface } from 'node:readline/promises';
+import { buffer } from 'node:stream/consumers';
+import { decodeText } from '../../proto/base/text.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { isTerminal, note, type Io } from './io.ts';
+
+/** Prompts without echo on a terminal; otherwise reads standard input. */
+export async function readSecret(io: Io, prompt: string): Promise<string> {
+  if (!isTerminal(io.stdin)) return decodeText(await buffer(io.stdin)).replace(/\r?\n$/, '');
+  // Readline echoes through its output, so it gets none.
+  const reader = createInterface({ input: io.stdin, terminal: true });
+  io.stderr.write(prompt);
+  try {
+    return await new Promise<string>((resolve, reject) => {
+      reader.once('close', () => reject(new AppError('cancelled', 'cancelled')));
+      reader.question('', { signal: io.signal }).then(resolve, reject);
+    });
+  } finally {
+    reader.close();
+    note(io, '');
+  }
+}

@@ -1,0 +1,113 @@
+import { Command } from 'commander';
+import { nanosecondsPerMs } from '../../../proto/base/duration.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { parseCount, parseDuration } from '../../values/quantity.ts';
+import type { Context } from '../../context.ts';
+import { print } from '../../base/io.ts';
+import { confirmEncryption, encryptionFlag, keyRotationFlag, type DataPathSpec } from './encryption.ts';
+import { fetchUnlockKey, unlockInstructions } from './lock.ts';
+import { addFlags, applyFlags, longName, take, type Flag } from '../shared/flags.ts';
+import { withUnsupported } from '../shared/unsupported.ts';
+
+/** The sections of Docker's swarm spec that flags can set. */
+type SwarmSpec = DataPathSpec &
+  Partial<Record<'Orchestration' | 'Dispatcher' | 'CAConfig' | 'Raft', Record<string, number>>> & {
+    MeshSubnet?: string;
+    EncryptionConfig?: { AutoLockManagers: boolean };
+  };
+
+export const noExternalCa = 'the managers sign node certificates themselves';
+
+function setting(
+  flags: string,
+  description: string,
+  section: Exclude<keyof SwarmSpec, 'DataPath' | 'EncryptionConfig' | 'MeshSubnet'>,
+  key: string,
+  min = 1,
+): Flag<SwarmSpec> {
+  const name = longName(flags);
+  const apply = (spec: SwarmSpec, text: string): void => {
+    const value = flags.endsWith('<duration>')
+      ? take(name, parseDuration(text)) * nanosecondsPerMs
+      : take(name, parseCount(text));
+    // The API reads 0 as "unchanged".
+    if (value < min) throw new AppError('invalid', `${name} must be greater than 0`);
+    spec[section] = { ...spec[section], [key]: value };
+  };
+  return { flags, description, apply };
+}
+
+const settings: readonly Flag<SwarmSpec>[] = [
+  encryptionFlag,
+  setting(
+    '--task-history-limit <count>',
+    'finished tasks to keep per replica',
+    'Orchestration',
+    'TaskHistoryRetentionLimit',
+    0,
+  ),
+  setting('--dispatcher-heartbeat <duration>', 'interval between node heartbeats', 'Dispatcher', 'HeartbeatPeriod'),
+  setting(
+    '--eviction-delay <duration>',
+    'time that a node is down before its tasks are replaced (default: 0s)',
+    'Dispatcher',
+    'EvictionDelay',
+    0,
+  ),
+  setting(
+    '--mass-eviction-interval <duration>',
+    'time between evictions when many nodes go silent at once (default: 10s)',
+    'Dispatcher',
+    'MassEvictionInterval',
+    0,
+  ),
+  setting(
+    '--fence-lease <duration>',
+    'time that a fenced task runs without reaching the leader (default: 30s)',
+    'Dispatcher',
+    'FenceLease',
+  ),
+  setting('--cert-expiry <duration>', 'lifetime of node certificates', 'CAConfig', 'NodeCertExpiry'),
+  setting('--snapshot-interval <count>', 'Raft log entries between snapshots', 'Raft', 'SnapshotInterval'),
+  setting('--max-snapshots <count>', 'old Raft snapshots to keep', 'Raft', 'KeepOldSnapshots', 0),
+  {
+    flags: '--mesh-subnet <cidr>',
+    description: 'IPv4 /16 for the routing mesh (default: 10.255.0.0/16, unless a host network overlaps it)',
+    apply: (spec, text) => void (spec.MeshSubnet = text),
+  },
+];
+
+/** The flags that `cluster init` and `cluster update` share. */
+export function withSettingFlags(command: Command): Command {
+  return withUnsupported(
+    addFlags(command, settings).option(
+      '--autolock',
+      'require an unlock key after a manager reboots; --autolock=false turns it off',
+    ),
+    ['--external-ca <spec>', noExternalCa],
+  );
+}
+
+/** Applies the command's flags to a spec and returns it. */
+export function applySettings(command: Command, spec: SwarmSpec = {}): SwarmSpec {
+  applyFlags(spec, [...settings, keyRotationFlag], command);
+  const { autolock } = command.opts<{ autolock?: boolean }>();
+  if (autolock !== undefined) spec.EncryptionConfig = { AutoLockManagers: autolock };
+  return spec;
+}
+
+export function updateCommand(context: Context): Command {
+  const command = withSettingFlags(new Command('update').description('Change cluster settings'));
+  return addFlags(command, [keyRotationFlag]).action(async () => {
+    if (Object.keys(command.opts()).length === 0) command.error('error: specify at least one setting');
+    const engine = await context.managerEngine();
+    const swarm = await engine.json<{ Version: { Index: number }; Spec: SwarmSpec }>('GET', '/swarm');
+    const hadAutolock = swarm.Spec.EncryptionConfig?.AutoLockManagers;
+    const body = applySettings(command, swarm.Spec);
+    await engine.json('POST', '/swarm/update', { query: { version: swarm.Version.Index }, body });
+    if (body.EncryptionConfig?.AutoLockManagers && !hadAutolock)
+      print(context.io, unlockInstructions(await fetchUnlockKey(engine)));
+    await confirmEncryption(context, command);
+    print(context.io, 'Cluster updated.');
+  });
+}

@@ -1,0 +1,176 @@
+import { resolve } from 'node:path';
+import { Command } from 'commander';
+import { stringify } from 'yaml';
+import * as z from 'zod';
+import { parseSize } from '../../../proto/base/size.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import { pairsOf } from '../../values/pairs.ts';
+import type { Context } from '../../context.ts';
+import { note } from '../../base/io.ts';
+import { readNamed } from '../../base/read-file.ts';
+
+/** `tsctl config import-docker`: the settings of Docker's daemon as those of Tallship's agent. */
+
+const texts = z.array(z.string());
+const daemon = z.looseObject({
+  debug: z.boolean().optional(),
+  'default-address-pools': z.array(z.object({ base: z.string(), size: z.int() })).optional(),
+  'default-runtime': z.string().optional(),
+  'default-shm-size': z.union([z.string(), z.int()]).optional(),
+  'default-ulimits': z.record(z.string(), z.object({ Soft: z.int(), Hard: z.int() })).optional(),
+  dns: texts.optional(),
+  'dns-opts': texts.optional(),
+  'dns-search': texts.optional(),
+  group: z.string().optional(),
+  hosts: texts.optional(),
+  init: z.boolean().optional(),
+  'insecure-registries': texts.optional(),
+  labels: texts.optional(),
+  'log-driver': z.string().optional(),
+  'log-level': z.string().optional(),
+  'log-opts': z.record(z.string(), z.string()).optional(),
+  'node-generic-resources': texts.optional(),
+  proxies: z.record(z.string(), z.string()).optional(),
+  'registry-mirrors': texts.optional(),
+  'storage-driver': z.string().optional(),
+  tls: z.boolean().optional(),
+  tlscacert: z.string().optional(),
+  tlscert: z.string().optional(),
+  tlskey: z.string().optional(),
+  tlsverify: z.boolean().optional(),
+  'userns-remap': z.string().optional(),
+});
+type Daemon = z.infer<typeof daemon>;
+
+/** What needs no setting here, because it is always so. */
+const always = new Set([
+  'live-restore',
+  'containerd',
+  'features',
+  'userland-proxy',
+  'iptables',
+  'ip6tables',
+  'ip-forward',
+]);
+
+/** Settings that have another place here; for all others there is none. */
+const elsewhere: Readonly<Record<string, string>> = {
+  'data-root': 'set stateDirectory to a separate directory; it cannot be shared with Docker',
+  'exec-root': 'set runDirectory to a separate directory; it cannot be shared with Docker',
+  'metrics-addr': 'set metricsAddress; the port cannot be shared with Docker, and the metrics have other names',
+  'cgroup-parent': 'set --cgroup-parent per container',
+  'seccomp-profile': 'set --security-opt per container',
+  'no-new-privileges': 'set --security-opt per container',
+};
+
+/** `agent.yaml` as an object, and a sentence for each setting that is not in it. */
+export function convertDaemon(settings: Daemon): { readonly agent: object; readonly left: readonly string[] } {
+  const unknown = Object.keys(settings).filter((name) => !(name in daemon.shape) && !always.has(name));
+  const { hosts = [], labels = [], group, dns } = settings;
+  const ranges = (settings['insecure-registries'] ?? []).filter(isRange);
+  const own = hosts.filter((host) => host.startsWith('tcp://') || host.startsWith('unix:///'));
+  const agent = {
+    logLevel: settings['log-level'] ?? (settings.debug === true ? 'debug' : undefined),
+    socketGroup: group,
+    hosts: own.length === 0 ? undefined : own,
+    tls: tlsOf(settings),
+    storageDriver: settings['storage-driver']?.replace(/^overlay2$/, 'overlay'),
+    runtime: settings['default-runtime'],
+    ...registriesOf(settings),
+    remapUsers: usersOf(settings['userns-remap']),
+    proxies: proxiesOf(settings.proxies ?? {}),
+    log: logOf(settings),
+    containers: containersOf(settings),
+    labels: labels.length === 0 ? undefined : pairsOf(labels),
+    genericResources: settings['node-generic-resources'],
+    addressPools: settings['default-address-pools'],
+    dns,
+    dnsSearch: settings['dns-search'],
+    dnsOptions: settings['dns-opts'],
+  };
+  return {
+    agent: Object.fromEntries(Object.entries(agent).filter(([, value]) => value !== undefined)),
+    left: [
+      ...unknown.map((name) => `${name}: ${elsewhere[name] ?? 'no equivalent setting'}`),
+      ...ranges.map((range) => `insecure-registries: ${range}: list each registry by name`),
+      ...hosts
+        .filter((host) => !own.includes(host))
+        .map((host) => `hosts: ${host}: add unix:///run/docker.sock after removing Docker from this host`),
+    ],
+  };
+}
+
+function isRange(registry: string): boolean {
+  return registry.includes('/');
+}
+
+/** Docker made a user of its own for `default`, whose ids are still set aside. */
+function usersOf(name: string | undefined): string | undefined {
+  if (name === undefined || name === '') return undefined;
+  return name === 'default' ? 'dockremap' : name;
+}
+
+function tlsOf({ tlscacert, tlscert, tlskey }: Daemon): object | undefined {
+  if (tlscacert === undefined || tlscert === undefined || tlskey === undefined) return undefined;
+  return { caFile: tlscacert, certificateFile: tlscert, keyFile: tlskey };
+}
+
+function proxiesOf(proxies: Readonly<Record<string, string>>): object | undefined {
+  const entries = Object.entries(proxies).map(([name, value]) => [name.replace(/-proxy$/, ''), value]);
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
+}
+
+function containersOf({ init, 'default-shm-size': size, 'default-ulimits': limits }: Daemon): object | undefined {
+  const shmSizeBytes = size === undefined ? undefined : parseSize(String(size));
+  if (size !== undefined && !shmSizeBytes) throw new AppError('invalid', `default-shm-size: invalid size "${size}"`);
+  const ulimits = Object.entries(limits ?? {}).map(([name, { Soft: soft, Hard: hard }]) => [name, { soft, hard }]);
+  const all = {
+    ...(init === undefined ? {} : { init }),
+    ...(shmSizeBytes === undefined ? {} : { shmSizeBytes }),
+    ...(ulimits.length === 0 ? {} : { ulimits: Object.fromEntries(ulimits) }),
+  };
+  return Object.keys(all).length === 0 ? undefined : all;
+}
+
+function logOf(settings: Daemon): object | undefined {
+  const [driver, options] = [settings['log-driver'], settings['log-opts']];
+  if (driver === undefined && options === undefined) return undefined;
+  // Docker's options are for its own default.
+  return { driver: driver ?? 'json-file', ...(options === undefined ? {} : { options }) };
+}
+
+/** Mirrors stand in for Docker's default registry: the first becomes the default one here, which has none of its own. */
+function registriesOf(settings: Daemon): object {
+  const [first, ...mirrors] = settings['registry-mirrors'] ?? [];
+  const registries: Record<string, object> = Object.fromEntries(
+    (settings['insecure-registries'] ?? []).filter((name) => !isRange(name)).map((name) => [name, { insecure: true }]),
+  );
+  if (first === undefined) return Object.keys(registries).length === 0 ? {} : { registries };
+  const { host } = new URL(first);
+  registries[host] = { ...registries[host], url: first, ...(mirrors.length === 0 ? {} : { mirrors }) };
+  return { defaultRegistry: host, defaultNamespace: 'library', registries };
+}
+
+export function importDockerCommand({ io }: Context): Command {
+  return new Command('import-docker')
+    .description("Convert Docker's daemon.json to agent.yaml and print it")
+    .argument('<file>', 'usually /etc/docker/daemon.json')
+    .action((file: string) => {
+      const { agent, left } = convertDaemon(readDaemon(resolve(io.cwd, file)));
+      io.stdout.write(stringify(agent));
+      for (const line of left) note(io, `left out: ${line}`);
+    });
+}
+
+function readDaemon(path: string): Daemon {
+  const text = readNamed(path).toString();
+  try {
+    return daemon.parse(JSON.parse(text));
+  } catch (error) {
+    if (!(error instanceof z.ZodError)) {
+      throw new AppError('invalid', `cannot read ${path}: ${error instanceof Error ? error.message : 'broken'}`, error);
+    }
+    const [issue] = error.issues;
+    throw new AppError('invalid', `${path}: ${issue?.path.join('.') ?? ''}: ${issue?.message ?? 'wrong type'}`, error);
+  }
+}

@@ -1,0 +1,145 @@
+import { Command, Option } from 'commander';
+import type { Config, Secret } from '../../../proto/model/index.ts';
+import { pairsOf } from '../../values/pairs.ts';
+import type { Context } from '../../context.ts';
+import { print } from '../../base/io.ts';
+import type { Listing } from '../../output/list.ts';
+import { ago, labelText, shortId, timestamp } from '../../output/units.ts';
+import { readData } from './input.ts';
+import { rotateCommand } from './rotate.ts';
+import { importDockerCommand } from './import-docker.ts';
+import { dockerObject, inspectObjectCommand } from '../shared/inspect-object.ts';
+import { repeated } from '../shared/repeated.ts';
+import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts';
+import { forEachArgument } from '../shared/for-each.ts';
+import { pairLines, renderOutline } from '../../output/outline.ts';
+import { withUnsupported } from '../shared/unsupported.ts';
+
+/** `secret` and `config` are alike, but for what the managers give back. */
+
+const words = { SECRET: 'secret', CONFIG: 'config' } as const;
+type Kind = keyof typeof words;
+
+const listing: Listing<Secret | Config> = {
+  id: ({ id }, full) => shortId(id, full),
+  labels: ({ spec }) => spec.labels,
+  filters: { names: ({ spec }, name) => spec.name === name },
+  fields: {
+    CreatedAt: ({ createdAtMs }) => ago(createdAtMs, Date.now()),
+    UpdatedAt: ({ updatedAtMs }) => ago(updatedAtMs, Date.now()),
+    // Empty in Docker too, unless a plugin stores the secret.
+    Driver: () => '',
+  },
+  columns: [
+    { title: 'ID', value: ({ id }, full) => shortId(id, full) },
+    { title: 'NAME', value: ({ spec }) => spec.name },
+    { title: 'CREATED', value: ({ createdAtMs }) => ago(createdAtMs, Date.now()) },
+    {
+      title: 'LABELS',
+      wide: true,
+      value: ({ spec }) => labelText(spec.labels),
+    },
+  ],
+};
+
+function prettyData(kind: Kind, { id, spec, createdAtMs, updatedAtMs }: Secret | Config): string {
+  const summary = renderOutline({
+    ID: id,
+    Name: spec.name,
+    Labels: pairLines(spec.labels),
+    'Template driver': spec.templateDriver,
+    'Created at': timestamp(createdAtMs),
+    'Updated at': timestamp(updatedAtMs),
+  });
+  return kind === 'SECRET' ? summary : `${summary}\nData:\n${Buffer.from(spec.data).toString()}`;
+}
+
+function dataCommand(context: Context, kind: Kind): Command {
+  const word = words[kind];
+  const description =
+    kind === 'SECRET'
+      ? 'Manage secrets: passwords and keys mounted into containers'
+      : 'Manage configs: non-sensitive files mounted into containers';
+  const inspect = inspectObjectCommand(context, {
+    description: `Show details of ${word}s${kind === 'SECRET' ? ', without their content' : ''}`,
+    argument: `<${word}...>`,
+    load: async (reference) => (await context.control()).get(kind, reference),
+    docker: ({ id }) => dockerObject(context, `/${word}s/${id}`),
+    pretty: (object) => prettyData(kind, object),
+  });
+  return new Command(word)
+    .description(description)
+    .addCommand(createCommand(context, kind))
+    .addCommand(listCommand(context, kind))
+    .addCommand(inspect)
+    .addCommand(rotateCommand(context, kind))
+    .addCommand(removeCommand(context, kind));
+}
+
+export function secretCommand(context: Context): Command {
+  return dataCommand(context, 'SECRET');
+}
+
+export function configCommand(context: Context): Command {
+  return dataCommand(context, 'CONFIG').addCommand(importDockerCommand(context));
+}
+
+interface CreateFlags {
+  readonly label?: string[];
+  readonly templateDriver?: string;
+}
+
+function createCommand(context: Context, kind: Kind): Command {
+  const command = new Command('create');
+  if (kind === 'SECRET') withUnsupported(command, ['-d, --driver <driver>', 'secret plugins cannot be loaded']);
+  return command
+    .description(`Create a ${words[kind]} from a file or standard input`)
+    .argument('<name>')
+    .argument('[file]', 'file to read, or - for standard input', '-')
+    .addOption(repeated('-l, --label <key=value>', 'add a label'))
+    .addOption(
+      new Option('--template-driver <driver>', 'expand the content as a template for each task').choices(['golang']),
+    )
+    .action(async (name: string, file: string, { label = [], templateDriver = '' }: CreateFlags) => {
+      const data = await readData(context.io, file);
+      const labels = pairsOf(label);
+      const control = await context.control();
+      const startedAtMs = Date.now();
+      await control.change(async (again) => {
+        // Names are unique: what appeared since we began is what we sent.
+        const [present] = again ? await control.list(kind, { names: [name] }) : [];
+        if (present !== undefined && present.createdAtMs >= startedAtMs - clockSkewMs) return [];
+        return [{ action: 'CREATE', object: { [words[kind]]: { spec: { name, labels, data, templateDriver } } } }];
+      });
+      print(context.io, (await control.get(kind, name)).id);
+    });
+}
+
+/** The manager that stamped the object may be on another host. */
+const clockSkewMs = 5000;
+
+function listCommand(context: Context, kind: Kind): Command {
+  const command = new Command('ls').alias('list').description(`List ${words[kind]}s`);
+  const load = async (): Promise<(Secret | Config)[]> => {
+    const objects: (Secret | Config)[] = await (await context.control()).list(kind);
+    return objects.toSorted((a, b) => a.spec.name.localeCompare(b.spec.name));
+  };
+  return withShowFlags(command).action((flags: ShowFlags) =>
+    showList(context, { listing, load, from: 'cluster' }, flags),
+  );
+}
+
+function removeCommand(context: Context, kind: Kind): Command {
+  return new Command('rm')
+    .alias('remove')
+    .description(`Remove ${words[kind]}s that no service uses`)
+    .argument(`<${words[kind]}...>`)
+    .action(async (references: string[]) => {
+      const control = await context.control();
+      await forEachArgument(context.io, references, async (reference) => {
+        const { id, spec } = await control.get(kind, reference);
+        await control.remove(kind, id);
+        print(context.io, spec.name);
+      });
+    });
+}

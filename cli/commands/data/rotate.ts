@@ -1,0 +1,78 @@
+import { Command } from 'commander';
+import { fieldOfKind, isJob, type Config, type Secret, type Service } from '../../../proto/model/index.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import type { Control } from '../../client/control.ts';
+import { parseDuration } from '../../values/quantity.ts';
+import type { Context } from '../../context.ts';
+import { note, print } from '../../base/io.ts';
+import { readData } from './input.ts';
+import { take } from '../shared/flags.ts';
+import { follow, withWaitFlags, type WaitFlags } from '../service/create.ts';
+
+type Kind = 'SECRET' | 'CONFIG';
+type Data = Secret | Config;
+
+interface RotateFlags extends WaitFlags {
+  readonly signal?: string;
+  readonly rollback?: boolean;
+}
+
+export function rotateCommand(context: Context, kind: Kind): Command {
+  const word = fieldOfKind[kind];
+  const command = new Command('rotate')
+    .description(`Replace the content of a ${word} in every service that uses it`)
+    .argument(`<${word}>`)
+    .argument('[file]', 'file to read, or - for standard input (the default)')
+    .option('-s, --signal <signal>', 'rewrite the file in running containers and signal them instead of replacing them')
+    .option('--rollback', 'restore the content from before the last rotation');
+  return withWaitFlags(command).action(async (reference: string, file: string | undefined, flags: RotateFlags) => {
+    if (flags.rollback && file !== undefined) throw new AppError('invalid', '--rollback does not take a file');
+    take('--timeout', parseDuration(flags.timeout ?? ''));
+    const content = flags.rollback ? {} : { spec: { data: await readData(context.io, file ?? '-') } };
+    const rotation = flags.signal === undefined ? {} : { rotation: { signal: flags.signal } };
+    const control = await context.control();
+    const before = await findData(control, kind, reference);
+    const { name } = before.spec;
+    await control.change(async (again) => {
+      const { id } = again ? await control.get(kind, name) : before;
+      // Sending the same content twice is harmless, but a second rollback would undo the first.
+      if (flags.rollback && id !== before.id) return [];
+      return [{ action: flags.rollback ? 'ROLLBACK' : 'ROTATE', object: { [word]: { id, ...content, ...rotation } } }];
+    });
+    const current = await control.get(kind, name);
+    print(context.io, current.id);
+    if (current.id === before.id) note(context.io, `${word} ${name} already has this content`);
+    await followUsers(context, current, flags);
+  });
+}
+
+async function followUsers(context: Context, data: Data, flags: WaitFlags): Promise<void> {
+  const users = (await (await context.control()).list('SERVICE')).filter((service) => uses(service, data));
+  const jobs = users.filter(({ spec }) => isJob(spec.mode));
+  const services = users.filter(({ spec }) => !isJob(spec.mode));
+  for (const { spec } of flags.quiet ? [] : jobs) note(context.io, `${spec.name}: applies from the job's next task`);
+  await follow(context, services, flags);
+}
+
+/** The name of a stack's secret or config may be given without its digest. */
+async function findData(control: Control, kind: Kind, reference: string): Promise<Data> {
+  try {
+    return await control.get(kind, reference);
+  } catch (error) {
+    if (toAppError(error).code !== 'notFound') throw error;
+    const services = await control.list('SERVICE');
+    const used = (await control.list(kind, { labels: [stackLabel] }))
+      .filter((data) => services.some((service) => uses(service, data)))
+      .map(({ rotation, spec }) => rotation?.name ?? spec.name);
+    const [name, ...others] = new Set(used.filter((one) => one.replace(/-[\da-f]{10}t?$/, '') === reference));
+    if (name === undefined) throw error;
+    if (others.length === 0) return control.get(kind, name);
+    throw new AppError('invalid', `${reference} is ambiguous: use one of ${[name, ...others].join(', ')}`);
+  }
+}
+
+function uses({ spec, removing }: Service, { id }: Data): boolean {
+  const { secrets, configs } = spec.task.container;
+  return !removing && [...secrets, ...configs].some(({ source }) => source === id);
+}

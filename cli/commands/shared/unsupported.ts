@@ -1,0 +1,31 @@
+import { Command, Option } from 'commander';
+import { AppError } from '../../../proto/rpc/error.ts';
+
+/** Docker flags that Tallship does not implement: commander's flag syntax, the reason, and a value that asks for nothing. */
+export type UnsupportedFlag = readonly [flags: string, reason: string, harmless?: string];
+
+/** Parses these flags without listing them in the help, and fails with the reason before the command changes anything. */
+export function withUnsupported(command: Command, ...unsupported: readonly UnsupportedFlag[]): Command {
+  for (const [flags, reason, harmless] of unsupported) {
+    const option = new Option(flags, `not supported: ${reason}`).hideHelp();
+    command.addOption(option).hook('preAction', () => {
+      const value: unknown = command.getOptionValue(option.attributeName());
+      if (value && value !== harmless) throw notSupported(option.long ?? flags, reason);
+    });
+  }
+  return command;
+}
+
+export function unsupportedCommand(name: string, reason: string): Command {
+  return new Command(name)
+    .description(`not supported: ${reason}`)
+    .allowUnknownOption()
+    .action(() => {
+      throw notSupported(name, reason);
+    })
+    .allowExcessArguments();
+}
+
+export function notSupported(what: string, reason: string): AppError {
+  return new AppError('invalid', `${what} is not supported: ${reason}`);
+}

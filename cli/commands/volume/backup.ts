@@ -1,0 +1,146 @@
+import { createReadStream, createWriteStream, statSync } from 'node:fs';
+import { realpath, rename, rm } from 'node:fs/promises';
+import type { IncomingMessage } from 'node:http';
+import { resolve } from 'node:path';
+import { Duplex, Readable } from 'node:stream';
+import { pipeline } from 'node:stream/promises';
+import { createGunzip, createGzip } from 'node:zlib';
+import { Command } from 'commander';
+import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
+import { normalizeSource } from '../../../proto/model/data-mounts.ts';
+import { decryptBackup, encryptBackup } from '../../../proto/rpc/encrypted-backup.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { EngineRequest } from '../../client/engine.ts';
+import type { Context } from '../../context.ts';
+import { isTerminal, note, print } from '../../base/io.ts';
+import { backupSecret, refuseOverwritingKey, withKeyFlags, type KeyFlags } from '../shared/backup-key.ts';
+import { listVolumeCopies } from './cluster.ts';
+
+const sourceHelp = 'volume name, or absolute path of a bind directory';
+
+export function backupCommand(context: Context): Command {
+  const { io } = context;
+  return withKeyFlags(new Command('backup'), 'encrypt')
+    .description("Write a volume's content as a tar archive")
+    .argument('<volume>', sourceHelp)
+    .option('-o, --output <file>', 'write to a file instead of standard output; *.gz and *.tgz are compressed')
+    .action(async (source: string, { output = '-', ...flags }: KeyFlags & { output?: string }) => {
+      if (output === '-' && isTerminal(io.stdout)) {
+        throw new AppError('invalid', 'refusing to write an archive to a terminal; use -o or redirect the output');
+      }
+      if (output !== '-') refuseOverwritingKey(io, flags, output);
+      const secret = await backupSecret(io, flags, 'encrypt');
+      const node = context.node ?? holderOf(await copiesOf(context, source));
+      const archive = await request(context, node, 'backup', { query: { source } });
+      if (archive.headers['tallship-in-use'] === 'true') {
+        note(io, `warning: ${source} is in use; files that change during the backup may be inconsistent`);
+      }
+      const writing =
+        output === '-'
+          ? pipeline(secret === undefined ? archive : encryptBackup(archive, secret), io.stdout, { end: false })
+          : save(archive, resolve(io.cwd, output), secret);
+      await writing.catch((error: Error) => {
+        throw new AppError('unavailable', `the backup of ${source} did not complete: ${error.message}`, error);
+      });
+    });
+}
+
+export function restoreCommand(context: Context): Command {
+  const { io } = context;
+  return withKeyFlags(new Command('restore'), 'decrypt')
+    .description('Create or fill a volume from a tar archive, plain or gzipped')
+    .argument('<volume>', sourceHelp)
+    .option('-i, --input <file>', 'read from a file instead of standard input')
+    .option('-f, --force', "replace the volume's existing content")
+    .action(
+      async (
+        source: string,
+        { input = '-', force = false, ...flags }: KeyFlags & { input?: string; force?: boolean },
+      ) => {
+        if (input === '-' && isTerminal(io.stdin))
+          throw new AppError('invalid', 'no archive given; use -i or redirect the input');
+        if (input === '-' && flags.passphrase)
+          throw new AppError('invalid', '--passphrase reads standard input; name the archive with -i');
+        const secret = await backupSecret(io, flags, 'decrypt');
+        const copies = await copiesOf(context, source);
+        const node = context.node ?? holderOf(copies);
+        if (copies.some(({ status }) => status === 'moving'))
+          throw new AppError('conflict', `${source} is being moved`);
+        const stream = Readable.from(
+          decompressed(() => (input === '-' ? io.stdin : createReadStream(resolve(io.cwd, input))), secret),
+        );
+        (
+          await request(context, node, 'restore', { query: { source, force }, stream }).finally(() => stream.destroy())
+        ).resume();
+        print(io, source);
+        const isCurrent = currentOf(copies).some(({ nodeId, hostname }) => node === nodeId || node === hostname);
+        if (copies.length > 0 && !isCurrent) {
+          note(io, `to make services use this copy, run \`tsctl volume adopt ${source} ${node ?? 'NODE'}\``);
+        }
+      },
+    );
+}
+
+async function copiesOf(context: Context, source: string): Promise<VolumeCopy[]> {
+  const copies = context.hasManager ? await listVolumeCopies(await context.control()) : [];
+  return copies.filter((copy) => copy.source === normalizeSource(source));
+}
+
+function currentOf(copies: readonly VolumeCopy[]): VolumeCopy[] {
+  const claimed = copies.filter(({ services }) => services.length > 0);
+  return claimed.length > 0 ? claimed : copies.filter(({ status }) => status !== 'stale');
+}
+
+/** The node of the copy that services use; undefined if the cluster knows of none. */
+function holderOf(copies: readonly VolumeCopy[]): string | undefined {
+  const [copy, other] = currentOf(copies);
+  if (copies.length === 0) return undefined;
+  if (copy !== undefined && other === undefined && copy.status !== 'unavailable') return copy.nodeId;
+  const places = copies.map(({ hostname, status }) => `${hostname} (${status})`).join(', ');
+  throw new AppError('failedPrecondition', `the volume is on ${places}; select a node with --node`);
+}
+
+async function request(
+  context: Context,
+  node: string | undefined,
+  action: string,
+  options: EngineRequest,
+): Promise<IncomingMessage> {
+  try {
+    return await (await context.engine(node)).stream('POST', `/volume-data/${action}`, options);
+  } catch (error) {
+    if (!(error instanceof AppError) || !error.message.includes('page not found')) throw error;
+    throw new AppError('unsupported', `the volume's node is too old for \`volume ${action}\`; upgrade it`);
+  }
+}
+
+/** A failed backup leaves the previous one in place. */
+async function save(archive: Readable, path: string, secret: Buffer | undefined): Promise<void> {
+  const filters: Duplex[] = /\.t?gz$/.test(path) ? [createGzip()] : [];
+  if (secret !== undefined) filters.push(Duplex.from((chunks: AsyncIterable<Buffer>) => encryptBackup(chunks, secret)));
+  if (statSync(path, { throwIfNoEntry: false })?.isFile() === false)
+    return pipeline([archive, ...filters, createWriteStream(path)]);
+  const target = await realpath(path).catch(() => path);
+  const partial = `${target}.${process.pid}.partial`;
+  try {
+    await pipeline([archive, ...filters, createWriteStream(partial, { flags: 'wx', mode: 0o600, flush: true })]);
+    await rename(partial, target);
+  } finally {
+    await rm(partial, { force: true });
+  }
+}
+
+async function* decompressed(
+  open: () => NodeJS.ReadableStream,
+  secret: Buffer | undefined,
+): AsyncGenerator<Uint8Array> {
+  const chunks = decryptBackup(Readable.from(open(), { objectMode: false }), secret === undefined ? [] : [secret]);
+  const first = await chunks.next();
+  if (first.done === true) return;
+  const head = first.value;
+  async function* whole(): AsyncGenerator<Uint8Array> {
+    yield head;
+    yield* chunks;
+  }
+  yield* head[0] === 0x1f && head[1] === 0x8b ? Readable.from(whole()).compose(createGunzip()) : whole();
+}

@@ -1,0 +1,104 @@
+import { Command } from 'commander';
+import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { Control } from '../../client/control.ts';
+import type { Context } from '../../context.ts';
+import { note, print } from '../../base/io.ts';
+import { printList, type ListFlags, type Listing } from '../../output/list.ts';
+import { matcherOf } from '../../output/match.ts';
+import type { FilterFlags } from '../shared/filters.ts';
+
+const listing: Listing<VolumeCopy> = {
+  id: ({ source }) => source,
+  columns: [
+    { title: 'NAME', value: ({ source }) => source },
+    { title: 'NODE', value: ({ hostname }) => hostname },
+    { title: 'STATUS', value: ({ status }) => status },
+    { title: 'SERVICES', value: ({ services }) => services.join(', ') },
+  ],
+  filters: {
+    name: ({ source }, value) => source.includes(value),
+    node: ({ hostname, nodeId }, value) => value === hostname || value === nodeId,
+    service: ({ services }, value) => services.includes(value),
+  },
+};
+
+export const upgradeManagers = 'the managers are too old to track where volumes are; upgrade all of them';
+
+/** Undefined when the manager predates the call. */
+export async function ifSupported<Answer>(call: Promise<Answer>): Promise<Answer | undefined> {
+  try {
+    return await call;
+  } catch (error) {
+    if (error instanceof AppError && error.code === 'unsupported') return undefined;
+    throw error;
+  }
+}
+
+async function requireSupport<Answer>(call: Promise<Answer>): Promise<Answer> {
+  const answer = await ifSupported(call);
+  if (answer === undefined) throw new AppError('unsupported', upgradeManagers);
+  return answer;
+}
+
+/** Empty when the managers do not track volumes yet. */
+export async function listVolumeCopies(control: Control): Promise<VolumeCopy[]> {
+  return (await ifSupported(control.call((api, options) => api.listVolumes({}, options))))?.copies ?? [];
+}
+
+export async function printClusterVolumes(context: Context, flags: ListFlags & FilterFlags): Promise<void> {
+  const node = context.node === undefined ? [] : [`node=${context.node}`];
+  const matches = matcherOf(listing, [...(flags.filter ?? []), ...node]);
+  const control = await context.control();
+  const { copies } = await requireSupport(control.call((api, options) => api.listVolumes({}, options)));
+  await printList(context.io, listing, copies.filter(matches), flags);
+}
+
+const hintTimeoutMs = 2000;
+
+/** Runs a request for a volume of one node. If the volume is not there, the error says which nodes have it. */
+export async function withLocationHint<Answer>(
+  context: Context,
+  name: string,
+  request: Promise<Answer>,
+): Promise<Answer> {
+  try {
+    return await request;
+  } catch (error) {
+    if (!(error instanceof AppError) || error.code !== 'notFound' || !context.hasManager) throw error;
+    // The hint must not hide the error, nor wait for a quorum.
+    const { copies } = await context
+      .control()
+      .then(({ api }) => api.listVolumes({}, { timeoutMs: hintTimeoutMs }))
+      .catch(() => ({ copies: [] }));
+    const hostnames = copies.flatMap(({ source, status, hostname }) =>
+      source === name && status !== 'missing' ? hostname : [],
+    );
+    if (hostnames.length === 0) throw error;
+    throw new AppError('notFound', `${error.message}; it is on ${hostnames.join(', ')}: select the node with --node`);
+  }
+}
+
+export function forgetCommand(context: Context): Command {
+  return copyCommand(context, 'forget').description("Give up a node's copy of a volume, so that its tasks start empty");
+}
+
+export function adoptCommand(context: Context): Command {
+  return copyCommand(context, 'adopt').description("Make a node's copy of a volume the one that services use");
+}
+
+function copyCommand(context: Context, name: 'forget' | 'adopt'): Command {
+  return new Command(name)
+    .argument('<volume>', 'volume name, or absolute path of a bind directory')
+    .argument('<node>', 'hostname or ID of the node that holds the copy')
+    .action(async (source: string, node: string) => {
+      const control = await context.control();
+      const { copies } = await requireSupport(
+        control.call((api, options) => api[`${name}Volume`]({ source, node }, options)),
+      );
+      print(context.io, source);
+      for (const { hostname } of copies.filter(({ status }) => status === 'stale')) {
+        note(context.io, `any data on ${hostname} was left in place, but no task will use it`);
+      }
+    });
+}

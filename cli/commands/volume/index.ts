@@ -1,0 +1,116 @@
+import { Command } from 'commander';
+import type { Context } from '../../context.ts';
+import { print } from '../../base/io.ts';
+import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
+import { labelText } from '../../output/units.ts';
+import { pairsOf } from '../../values/pairs.ts';
+import { filtersOf, withFilters, type FilterFlags } from '../shared/filters.ts';
+import { inspectCommand } from '../shared/inspect.ts';
+import { pruneCommand } from '../shared/prune.ts';
+import { repeated } from '../shared/repeated.ts';
+import { backupCommand, restoreCommand } from './backup.ts';
+import { adoptCommand, forgetCommand, printClusterVolumes, withLocationHint } from './cluster.ts';
+import { moveCommand } from './move.ts';
+
+interface Volume {
+  readonly Name: string;
+  readonly Driver: string;
+  readonly Mountpoint: string;
+  readonly Labels: Readonly<Record<string, string>> | null;
+}
+
+const listing: Listing<Volume> = {
+  id: ({ Name: name }) => name,
+  fields: { Scope: () => 'local' },
+  labels: ({ Labels: labels }) => labels ?? {},
+  columns: [
+    { title: 'DRIVER', value: ({ Driver: driver }) => driver },
+    { title: 'NAME', value: ({ Name: name }) => name },
+    { title: 'MOUNTPOINT', wide: true, value: ({ Mountpoint: path }) => path },
+    {
+      title: 'LABELS',
+      wide: true,
+      value: ({ Labels: labels }) => labelText(labels ?? {}),
+    },
+  ],
+};
+
+export function volumeCommand(context: Context): Command {
+  const inspect = inspectCommand(context, {
+    name: 'inspect',
+    description: 'Show details of volumes as JSON',
+    argument: '<volume...>',
+    load: async (references) => {
+      const engine = await context.engine();
+      return Promise.all(
+        references.map((name) => withLocationHint(context, name, engine.json('GET', `/volumes/${name}`))),
+      );
+    },
+  });
+  return new Command('volume')
+    .description('Manage volumes')
+    .addCommand(createCommand(context))
+    .addCommand(listCommand(context))
+    .addCommand(inspect)
+    .addCommand(removeCommand(context))
+    .addCommand(pruneCommand(context, 'volumes'))
+    .addCommand(moveCommand(context))
+    .addCommand(backupCommand(context))
+    .addCommand(restoreCommand(context))
+    .addCommand(forgetCommand(context))
+    .addCommand(adoptCommand(context));
+}
+
+interface CreateFlags {
+  readonly driver: string;
+  readonly opt?: string[];
+  readonly label?: string[];
+}
+
+function createCommand(context: Context): Command {
+  return new Command('create')
+    .description('Create a volume')
+    .argument('[name]', 'volume name (default: random)')
+    .option('-d, --driver <driver>', 'volume driver', 'local')
+    .addOption(repeated('-o, --opt <key=value>', 'set a driver option'))
+    .addOption(repeated('--label <key=value>', 'set a label'))
+    .action(async (name: string | undefined, { driver, opt = [], label = [] }: CreateFlags) => {
+      const body = {
+        Name: name ?? '',
+        Driver: driver,
+        DriverOpts: pairsOf(opt),
+        Labels: pairsOf(label),
+      };
+      const volume = await (await context.engine()).json<Volume>('POST', '/volumes/create', { body });
+      print(context.io, volume.Name);
+    });
+}
+
+function listCommand(context: Context): Command {
+  const command = new Command('ls')
+    .alias('list')
+    .description('List volumes')
+    .option('--cluster', 'list the volumes and bind directories of all nodes');
+  return withFilters(withListFlags(command)).action(async (flags: ListFlags & FilterFlags & { cluster?: boolean }) => {
+    if (flags.cluster) return printClusterVolumes(context, flags);
+    const engine = await context.engine();
+    const { Volumes: volumes } = await engine.json<{ Volumes: Volume[] | null }>('GET', '/volumes', {
+      query: filtersOf(flags),
+    });
+    await printList(context.io, listing, volumes ?? [], flags);
+  });
+}
+
+function removeCommand(context: Context): Command {
+  return new Command('rm')
+    .description('Remove volumes and their data')
+    .argument('<volume...>')
+    .option('-f, --force', 'ignore volumes that do not exist')
+    .action(async (names: string[], { force = false }: { force?: boolean }) => {
+      const engine = await context.engine();
+      for (const name of names) {
+        await withLocationHint(context, name, engine.json('DELETE', `/volumes/${name}`, { query: { force } }));
+        print(context.io, name);
+      }
+    });
+}

@@ -1,0 +1,129 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Command, Option } from 'commander';
+import { newId } from '../../../proto/base/id.ts';
+import type { MoveVolumeRequestInput } from '../../../proto/gen/tallship/v1/MoveVolumeRequest.ts';
+import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
+import type { VolumeMoveStatus } from '../../../proto/gen/tallship/v1/VolumeMoveStatus.ts';
+import type { Node } from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { Context } from '../../context.ts';
+import { note, print } from '../../base/io.ts';
+import { ifSupported, listVolumeCopies } from './cluster.ts';
+
+interface MoveFlags {
+  readonly from?: string;
+  readonly force?: boolean;
+  readonly detach?: boolean;
+  readonly cancel?: boolean;
+}
+
+const pollPeriodMs = 200;
+/** The leader goes on cleaning up after the command has returned. */
+const cleanUpPollsMax = 100;
+const tooOld = 'the managers are too old to move volumes; upgrade all of them';
+
+export function moveCommand(context: Context): Command {
+  return new Command('move')
+    .description('Move a volume to another node, with its services and their other data')
+    .argument('<volume>', 'volume name, or absolute path of a bind source')
+    .argument('[node]', 'hostname or ID of the target node; required except with --cancel')
+    .option('--from <node>', 'the copy to move, if several nodes have one')
+    .option('-f, --force', 'move even if the services cannot run on the target yet')
+    .option('-d, --detach', 'return once the move has started')
+    .addOption(new Option('--cancel', 'cancel a move that is in progress').conflicts(['force', 'detach']))
+    .action(async (source: string, node: string | undefined, { detach, ...flags }: MoveFlags) => {
+      if (source === '' || (!node && !flags.cancel))
+        throw new AppError('invalid', 'usage: tsctl volume move VOLUME NODE');
+      const move = await ask(context, { from: context.node ?? '', ...flags, id: newId(), source, node: node ?? '' });
+      if (move.phase === 'done' && move.from === move.to) note(context.io, `${source} is already on ${move.to}`);
+      else if (!detach && !flags.cancel) await follow(context, move, flags);
+      print(context.io, source);
+    });
+}
+
+async function ask(context: Context, request: MoveVolumeRequestInput): Promise<VolumeMoveStatus> {
+  const control = await context.control();
+  const move = await ifSupported(control.call((api, options) => api.moveVolume(request, options)));
+  if (move === undefined) throw new AppError('unsupported', tooOld);
+  return move;
+}
+
+async function follow(context: Context, started: VolumeMoveStatus, { force }: MoveFlags): Promise<void> {
+  const { io } = context;
+  const { from, to, sources } = started;
+  const names = sources.join(', ');
+  note(io, `copying ${names} from ${from} to ${to}`);
+  const { phase, error, services } = await outcomeOf(context, started).catch((cause: unknown) => {
+    note(io, 'the move continues in the cluster; follow or cancel it with `tsctl volume move`');
+    throw cause;
+  });
+  if (phase !== 'done')
+    throw new AppError('failedPrecondition', `cannot move ${names}: ${error}; the data stays on ${from}`);
+  note(io, `verified and moved to ${to}; ${from} keeps a stale copy until you remove it`);
+  if (force) return;
+  const control = await context.control();
+  const moved = (await control.list('SERVICE')).filter(
+    ({ spec }) => services.includes(spec.name) && spec.mode === 'REPLICATED',
+  );
+  // Failures from before the move say nothing about the new node.
+  const tasks = await control.list('TASK', { serviceIds: moved.map(({ id }) => id) });
+  const latest = tasks.reduce((highest, { version }) => Math.max(highest, version), 0);
+  const { waitForServices } = await import('../../converge/wait.ts');
+  await waitForServices(
+    io,
+    control,
+    moved.map((service) => ({ ...service, version: Math.max(service.version, latest) })),
+  );
+}
+
+async function outcomeOf(context: Context, started: VolumeMoveStatus): Promise<VolumeMoveStatus> {
+  let move = started;
+  for (let cleanUpPolls = 0; !move.settled && cleanUpPolls < cleanUpPollsMax;) {
+    await sleep(pollPeriodMs, undefined, { signal: context.io.signal });
+    const { id, phase: before } = move;
+    move = await ask(context, { id });
+    if (move.phase === 'done' || move.phase === 'failed') cleanUpPolls += 1;
+    else if (move.phase !== before && move.services.length > 0) {
+      note(context.io, `stopping ${move.services.join(', ')} to copy the last changes`);
+    }
+  }
+  return move;
+}
+
+async function copiesOn(context: Context, { id }: Node): Promise<VolumeCopy[]> {
+  const copies = await listVolumeCopies(await context.control());
+  return copies.filter(({ nodeId, status }) => nodeId === id && !['stale', 'unpinned', 'missing'].includes(status));
+}
+
+/** Runs before the drain, so that the services stay up during the copy, and can come back if a move fails. */
+export async function moveVolumesOff(context: Context, node: Node): Promise<void> {
+  const control = await context.control();
+  if ((await ifSupported(control.call((api, options) => api.listVolumes({}, options)))) === undefined) {
+    throw new AppError('unsupported', tooOld);
+  }
+  const moved = new Set<string>();
+  try {
+    for (const { source, services } of await copiesOn(context, node)) {
+      if (services.length === 0 || moved.has(source)) continue;
+      const move = await ask(context, { id: newId(), source, from: node.id });
+      await follow(context, move, {});
+      for (const one of move.sources) moved.add(one);
+    }
+  } catch (error) {
+    note(context.io, `the availability of ${node.description.hostname} was not changed`);
+    throw error;
+  }
+}
+
+export async function reportVolumesOn(context: Context, node: Node): Promise<void> {
+  const copies = await copiesOn(context, node);
+  if (copies.length === 0) return;
+  note(context.io, `this data stays on ${node.description.hostname}:`);
+  for (const { source, services } of copies)
+    note(context.io, `  ${source} (${services.join(', ') || 'pins no service'})`);
+  if (copies.every(({ services }) => services.length === 0)) return;
+  note(
+    context.io,
+    'its services wait for the node; to move them, add --move-volumes or run `tsctl volume move NAME NODE`',
+  );
+}

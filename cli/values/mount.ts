@@ -1,0 +1,125 @@
+import type { MountInput } from '../../proto/gen/tallship/v1/Mount.ts';
+import { pairOf } from './pairs.ts';
+import { bad, good, type Parsed } from './parsed.ts';
+import { parseMode, parseSize } from './quantity.ts';
+
+const propagations = new Set(['private', 'rprivate', 'shared', 'rshared', 'slave', 'rslave']);
+
+/** What the short form says of a path that starts with `.` or `~`. */
+export type ResolvePath = (path: string) => string;
+
+/** Receives each option that does not apply. Without it such an option is an error. */
+type IgnoreOption = (option: string) => void;
+
+/** Docker's short form `[source:]target[:options]`: a path makes a bind, a name a volume, nothing an anonymous volume. */
+export function parseVolume(text: string, resolve: ResolvePath, ignore?: IgnoreOption): Parsed<MountInput> {
+  const parts = text.split(':');
+  if (parts.length > 3 || parts.includes('')) {
+    return bad(`invalid volume '${text}': use name:/path, ./directory:/path or /path, with :ro for read-only`);
+  }
+  const [source, target, options = ''] = parts.length === 1 ? ['', parts[0] ?? ''] : parts;
+  if (target?.startsWith('/') !== true) return bad(`'${text}': the container path must be absolute`);
+  const isPath = source !== undefined && /^[./~]/.test(source);
+  const mount: MountInput = isPath
+    ? { type: 'BIND', source: resolve(source), target, createHostPath: true }
+    : { type: 'VOLUME', source: source ?? '', target };
+  return withOptions(mount, options, text, ignore);
+}
+
+function withOptions(mount: MountInput, options: string, text: string, ignore?: IgnoreOption): Parsed<MountInput> {
+  const result = { ...mount };
+  for (const option of options.split(',').filter((part) => part !== '')) {
+    if (option === 'ro') result.readOnly = true;
+    else if (option === 'nocopy' && mount.type === 'VOLUME') result.noCopy = true;
+    else if (propagations.has(option) && mount.type === 'BIND') result.propagation = option;
+    else if (ignore !== undefined && option !== 'rw') ignore(option);
+    else if (option === 'z' || option === 'Z')
+      return bad(`'${text}': SELinux labels (${option}) are not supported; remove the option`);
+    // `rw` is the default; the others only say how Docker Desktop keeps a copy on a Mac.
+    else if (!['rw', 'cached', 'delegated', 'consistent'].includes(option)) {
+      return bad(
+        `'${text}': invalid option '${option}' for a ${mount.type === 'BIND' ? 'bind' : 'volume'}; use ro or rw`,
+      );
+    }
+  }
+  return good(result);
+}
+
+/** Docker's `--mount type=volume,source=data,target=/data,readonly`. */
+export function parseMount(text: string, resolve: ResolvePath): Parsed<MountInput> {
+  const mount: MountInput = { type: 'VOLUME' };
+  for (const field of splitFields(text)) {
+    const equals = field.indexOf('=');
+    const key = (equals < 0 ? field : field.slice(0, equals)).toLowerCase();
+    const problem = setField(mount, key, equals < 0 ? 'true' : field.slice(equals + 1));
+    if (problem !== undefined) return bad(`'${text}': ${problem}`);
+  }
+  if (mount.target === undefined) return bad(`'${text}': target=/path is required`);
+  if (mount.type !== 'BIND') return good(mount);
+  if (mount.source === undefined) return bad(`'${text}': a bind needs source=/path`);
+  return good({ ...mount, source: resolve(mount.source) });
+}
+
+/** Commas separate fields, except inside double quotes. */
+export function splitFields(text: string): string[] {
+  return [...text.matchAll(/(?:"[^"]*"|[^,"])+/g)].map(([field]) => field.replaceAll('"', ''));
+}
+
+const mountTypes = { volume: 'VOLUME', bind: 'BIND', tmpfs: 'TMPFS', image: 'IMAGE' } as const;
+
+function setField(mount: MountInput, key: string, value: string): string | undefined {
+  switch (key) {
+    case 'type': {
+      const type = Object.entries(mountTypes).find(([name]) => name === value)?.[1];
+      if (type === undefined) return `invalid type ${value}: use volume, bind, tmpfs or image`;
+      mount.type = type;
+      return undefined;
+    }
+    case 'source':
+    case 'src':
+      mount.source = value;
+      return undefined;
+    case 'target':
+    case 'dst':
+    case 'destination':
+      mount.target = value;
+      return undefined;
+    case 'readonly':
+    case 'ro':
+      mount.readOnly = value !== 'false' && value !== '0';
+      return undefined;
+    case 'bind-propagation':
+      mount.propagation = value;
+      return undefined;
+    case 'volume-nocopy':
+      mount.noCopy = value !== 'false' && value !== '0';
+      return undefined;
+    case 'volume-subpath':
+    case 'image-subpath':
+      mount.subpath = value;
+      return undefined;
+    case 'volume-driver':
+      mount.volumeDriver = value;
+      return undefined;
+    case 'volume-opt':
+      mount.volumeOptions = { ...mount.volumeOptions, ...pairOf(value) };
+      return undefined;
+    case 'volume-label':
+      mount.volumeLabels = { ...mount.volumeLabels, ...pairOf(value) };
+      return undefined;
+    case 'tmpfs-size': {
+      const size = parseSize(value);
+      if (!size.ok) return size.reason;
+      mount.tmpfsSizeBytes = size.value;
+      return undefined;
+    }
+    case 'tmpfs-mode': {
+      const mode = parseMode(value);
+      if (!mode.ok) return mode.reason;
+      mount.tmpfsMode = mode.value;
+      return undefined;
+    }
+    default:
+      return `unknown field ${key}`;
+  }
+}

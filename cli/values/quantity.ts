@@ -1,0 +1,70 @@
+import { nanosecondsPerMs, parseDuration as nanosecondsIn } from '../../proto/base/duration.ts';
+import { parseSize as bytesIn } from '../../proto/base/size.ts';
+import { bad, good, type Parsed } from './parsed.ts';
+
+/** Durations, sizes and counts as Docker's and Go's users write them. */
+
+/** Compose knows them, Go does not. */
+const longUnits = { d: 86_400e9, w: 604_800e9 };
+
+/** `1m30s`, `500ms`, `1.5h` in milliseconds, at least 1 unless it is zero. */
+export function parseDuration(text: string): Parsed<number> {
+  const nanoseconds = text === '0' ? 0 : nanosecondsIn(text, longUnits);
+  if (nanoseconds === undefined) return bad(`invalid duration '${text}': use a value such as 30s, 1m30s or 500ms`);
+  return good(nanoseconds > 0 ? Math.max(1, Math.round(nanoseconds / nanosecondsPerMs)) : 0);
+}
+
+/** `64m`, `1.5GB`, `512KiB` or plain bytes. */
+export function parseSize(text: string): Parsed<number> {
+  const size = bytesIn(text);
+  return size === undefined
+    ? bad(`invalid size '${text}': use a value such as 512m, 2g or a number of bytes`)
+    : good(size);
+}
+
+/** Cores as a decimal number (`0.5`) in units of 1e-9. */
+export function parseCpus(text: string): Parsed<number> {
+  return /^(\d+(\.\d*)?|\.\d+)$/.test(text)
+    ? good(Math.round(Number(text) * 1e9))
+    : bad(`invalid CPU count '${text}': use a value such as 0.5 or 2`);
+}
+
+export function parseCount(
+  text: string,
+  limits: { readonly min?: number; readonly max?: number } = {},
+): Parsed<number> {
+  const { min = 0, max = 4_294_967_295 } = limits;
+  const value = Number(text);
+  if (!/^-?\d+$/.test(text) || value < min || value > max) {
+    return bad(`'${text}' is not an integer from ${min} to ${max}`);
+  }
+  return good(value);
+}
+
+/** File permissions: `0440` and `440` are octal when written as text. */
+export function parseMode(text: string): Parsed<number> {
+  return /^(0o?)?[0-7]{1,4}$/.test(text)
+    ? good(Number.parseInt(text.replace('o', ''), 8))
+    : bad(`invalid file mode '${text}': use an octal value such as 0440`);
+}
+
+export function parseFlag(text: string): Parsed<boolean> {
+  const known: Readonly<Record<string, boolean>> = {
+    true: true,
+    false: false,
+    yes: true,
+    no: false,
+    on: true,
+    off: false,
+    1: true,
+    0: false,
+  };
+  const value = known[text.toLowerCase()];
+  return value === undefined ? bad(`'${text}' is neither true nor false`) : good(value);
+}
+
+/** A share from 0 to 1. */
+export function parseRatio(text: string): Parsed<number> {
+  const value = Number(text);
+  return text !== '' && value >= 0 && value <= 1 ? good(value) : bad(`'${text}' is not a number from 0 to 1`);
+}
