@@ -84,7 +84,7 @@ function applyOne(
   }
   const object = stamp(wanted, version);
   const taken = takenKey(table, object);
-  if (taken !== undefined) throw new AppError('alreadyExists', describeTaken(table, taken));
+  if (taken !== undefined) throw takenError(table, taken);
   const kind = previous === undefined ? 'created' : 'updated';
   return {
     table: put(table, object, edit),
@@ -114,12 +114,15 @@ function stamp(wanted: ObjectOfKind[StoredKind], version: number): ObjectOfKind[
   return Object.freeze({ ...wanted, version, ...specVersion });
 }
 
-function describeTaken(table: Table<StoredKind>, { key, owner }: { key: string; owner: string }): string {
+function takenError(table: Table<StoredKind>, { key, owner }: { key: string; owner: string }): AppError {
   const [what, ...rest] = key.split('\0').filter((part) => part !== '');
   const holder = table.byId.get(owner);
   const spec = holder !== undefined && 'spec' in holder ? holder.spec : undefined;
   const name = spec !== undefined && 'name' in spec ? spec.name : owner;
   if (what === 'port')
-    return `port ${rest.toReversed().join('/').toLowerCase()} is already published by service ${name}; choose another one`;
-  return `a ${table.kind.toLowerCase()} with the name ${rest.join(' ')} already exists`;
+    return new AppError(
+      'portTaken',
+      `port ${rest.toReversed().join('/').toLowerCase()} is already published by service ${name}; choose another one`,
+    );
+  return new AppError('nameTaken', `a ${table.kind.toLowerCase()} with the name ${rest.join(' ')} already exists`);
 }
