@@ -1,6 +1,7 @@
 import { follow, type Clock, type Log, type Running } from '../proto/base/index.ts';
 import type { ManagerStatus } from '../proto/gen/tallship/v1/ManagerStatus.ts';
 import { isEqual, type Node } from '../proto/model/index.ts';
+import { raiseClusterVersion } from './cluster-version.ts';
 import type { RaftMemberStatus, RaftNode, RaftStatus } from './raft/index.ts';
 import type { Store, View } from './store/index.ts';
 
@@ -12,8 +13,8 @@ export interface MembersOptions {
 }
 
 /**
- * Keeps Raft's members and the nodes' roles alike: who is no manager any more leaves Raft, and each node's object says
- * whether it is a member. Joining is the new manager's own step. Runs on the leader, for one term.
+ * Removes demoted nodes from Raft, records each node's membership, and raises the cluster version. A new manager joins Raft
+ * by itself. Runs on the leader, for one term.
  */
 export function startMembers({ store, raft, clock, log }: MembersOptions): Running {
   const following = follow({
@@ -34,6 +35,9 @@ export function startMembers({ store, raft, clock, log }: MembersOptions): Runni
           await raft.remove(member.raftId, { force });
         });
         if (leaving.length > 0) await writeStatus(store, raft.status());
+        const memberIds = raft.status().members.map(({ nodeId }) => nodeId);
+        const raised = await raiseClusterVersion(store, memberIds);
+        if (raised !== undefined) log.info(`every manager is upgraded; the cluster now has format version ${raised}`);
         return undefined;
       },
     },

@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import type { ClusterSpecInput } from '../proto/gen/tallship/v1/ClusterSpec.ts';
+import { formatVersion } from '../proto/model/format.ts';
 import { setAutolock } from './api/key-settings.ts';
 import { createToken } from './ca/index.ts';
 import type { ManagerConfig } from './config.ts';
@@ -41,6 +42,7 @@ export async function seedCluster(store: Store, config: ManagerConfig): Promise<
       workerToken: createToken(init.rootCertificate),
       managerToken: createToken(init.rootCertificate),
       epoch: 1,
+      formatVersion,
     });
     tx.create('NODE', { id: nodeId, spec: { role: 'MANAGER' }, description: { hostname } });
     setAutolock(tx, init.spec['autolock'] === true);
