@@ -7,30 +7,62 @@
  */
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
+import protobuf from 'protobufjs';
+import { parseProtos, protoFiles } from './rpc/parse-protos.ts';
 
-const here = dirname(fileURLToPath(import.meta.url));
+const here = import.meta.dirname;
 const target = join(here, 'gen');
 
 function generateInto(folder: string): void {
-  const protos = readdirSync(join(here, 'tallship/v1')).map((name) => `tallship/v1/${name}`);
   const generator = join(here, '../node_modules/@grpc/proto-loader/build/bin/proto-loader-gen-types.js');
   const options = ['--longs=Number', '--enums=String', '--defaults', '--includeComments', '--grpcLib=@grpc/grpc-js'];
   const names = ['--inputTemplate=%sInput', '--outputTemplate=%s', '--importFileExtension=.ts'];
-  const command = [generator, ...options, ...names, `--includeDirs=${here}`, `--outDir=${folder}`, ...protos];
+  const command = [generator, ...options, ...names, `--includeDirs=${here}`, `--outDir=${folder}`, ...protoFiles(here)];
   execFileSync(process.execPath, command, { stdio: ['ignore', 'ignore', 'inherit'] });
-  // Only the option declarations use these.
-  for (const name of ['google', 'since.ts']) rmSync(join(folder, name), { recursive: true });
+  const definitions = parseProtos(here).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const messages = definitions.filter((one) => one instanceof protobuf.Type);
+  const services = definitions.filter((one) => one instanceof protobuf.Service);
+  // Only messages and enums are kept. The index replaces the types of packages and of callback-style clients.
+  const packages = readdirSync(folder).filter((name) => name !== 'tallship');
+  for (const name of [...packages, ...services.map((service) => `tallship/v1/${service.name}.ts`)])
+    rmSync(join(folder, name), { recursive: true });
   for (const file of sourcesIn(folder))
     writeFileSync(join(folder, file), exact(readFileSync(join(folder, file), 'utf8')));
+  writeFileSync(join(folder, 'index.ts'), renderIndex(messages, services));
+}
+
+function renderIndex(messages: readonly protobuf.Type[], services: readonly protobuf.Service[]): string {
+  const renderMethod = ({
+    name,
+    requestType,
+    responseType,
+    requestStream,
+    responseStream,
+  }: protobuf.Method): string => {
+    const kind = requestStream
+      ? responseStream
+        ? 'duplex'
+        : 'clientStream'
+      : responseStream
+        ? 'serverStream'
+        : 'unary';
+    return `    ${name}: { kind: '${kind}'; request: '${requestType}'; response: '${responseType}' };`;
+  };
+  return [
+    ...messages.map(({ name }) => `import type * as ${name}_ from './tallship/v1/${name}.ts';`),
+    '\nexport interface MessageTypes {',
+    ...messages.map(({ name }) => `  ${name}: { input: ${name}_.${name}Input; output: ${name}_.${name} };`),
+    '}\n\nexport interface ServiceTypes {',
+    ...services.flatMap(({ name, methodsArray }) => [`  ${name}: {`, ...methodsArray.map(renderMethod), '  };']),
+    '}\n',
+  ].join('\n');
 }
 
 /** Restricted types (`'x': (T | null)`, `'x'?: (T | null)`) lose their null; permissive ones have `'x'?:` only and may lose it too. */
 function exact(source: string): string {
   const exact = source
     .replace(/^\/\/ Original file: (.*\/)?/, '// Original file: ')
-    .replace(/^import .*\/google\/.*\n|^ {2}google: \{\n(.*\n)*? {2}\}\n/gm, '')
     .replaceAll(' | null)', ')')
     .replace(/^ {2}'_\w+'\?: "\w+";\n/gm, '');
   // The generator leaves names that are not used.

@@ -1,34 +1,25 @@
 import type { Readable } from 'node:stream';
 import * as grpc from '@grpc/grpc-js';
+import type { ServiceTypes } from '../gen/index.ts';
 import { protocolKey, protocolVersion } from '../model/format.ts';
-import type { CertificateAuthorityClient } from '../gen/tallship/v1/CertificateAuthority.ts';
-import type { ControlClient } from '../gen/tallship/v1/Control.ts';
-import type { DispatcherClient } from '../gen/tallship/v1/Dispatcher.ts';
-import type { StateEncryptionClient } from '../gen/tallship/v1/StateEncryption.ts';
-import type { ImageRetentionClient } from '../gen/tallship/v1/ImageRetention.ts';
-import type { LogStoreClient } from '../gen/tallship/v1/LogStore.ts';
-import type { RaftTransportClient } from '../gen/tallship/v1/RaftTransport.ts';
-import type { TelemetryClient } from '../gen/tallship/v1/Telemetry.ts';
 import { actorHeader } from './actor.ts';
 import { allowsDirect } from './direct.ts';
 import { callDirectly, responseOf, type DirectCall } from './direct-client.ts';
 import { AppError } from './error.ts';
 import { serverName, type Credentials } from './identity.ts';
 import { messagesOf, type Messages } from './messages.ts';
-import { messageBytesMax, raftStreamPath, serviceDefinition, type Method, type ServiceName } from './protocol.ts';
+import {
+  messageBytesMax,
+  raftStreamPath,
+  serviceDefinition,
+  type Decoded,
+  type Encodable,
+  type Method,
+  type RpcType,
+  type ServiceName,
+} from './protocol.ts';
 import { fromServiceError } from './status.ts';
 import { writeTo } from './write.ts';
-
-interface ClientsByService {
-  Control: ControlClient;
-  Dispatcher: DispatcherClient;
-  CertificateAuthority: CertificateAuthorityClient;
-  RaftTransport: RaftTransportClient;
-  Telemetry: TelemetryClient;
-  LogStore: LogStoreClient;
-  StateEncryption: StateEncryptionClient;
-  ImageRetention: ImageRetentionClient;
-}
 
 export interface CallOptions {
   readonly signal?: AbortSignal;
@@ -49,55 +40,21 @@ export interface ClientDuplex<Request, Response> extends Sink<Request>, AsyncIte
 
 type Callback<Response> = grpc.requestCallback<Response>;
 
-/** Our form of a generated client method. Every failure is an `AppError`. */
-type Plain<Method> = Method extends {
-  (metadata: grpc.Metadata, options?: grpc.CallOptions): grpc.ClientDuplexStream<infer Request, infer Response>;
-  (options?: grpc.CallOptions): unknown;
+/** A client method of each kind. Every failure is an `AppError`. */
+interface Callers<Request, Response> {
+  unary: (request: Request, options?: CallOptions) => Promise<Response>;
+  serverStream: (request: Request, options?: CallOptions) => AsyncIterable<Response>;
+  clientStream: (options?: CallOptions) => Sink<Request> & { readonly answer: Promise<Response>; cancel(): void };
+  duplex: (options?: CallOptions) => ClientDuplex<Request, Response>;
 }
-  ? (options?: CallOptions) => ClientDuplex<Request, Response>
-  : Method extends {
-        (
-          metadata: grpc.Metadata,
-          options: grpc.CallOptions,
-          callback: Callback<infer Response>,
-        ): grpc.ClientWritableStream<infer Request>;
-        (metadata: grpc.Metadata, callback: never): unknown;
-        (options: grpc.CallOptions, callback: never): unknown;
-        (callback: never): unknown;
-      }
-    ? (options?: CallOptions) => Sink<Request> & { readonly answer: Promise<Response>; cancel(): void }
-    : Method extends {
-          (
-            argument: infer Request,
-            metadata: grpc.Metadata,
-            options?: grpc.CallOptions,
-          ): grpc.ClientReadableStream<infer Response>;
-          (argument: never, options?: grpc.CallOptions): unknown;
-        }
-      ? (request: Request, options?: CallOptions) => AsyncIterable<Response>
-      : Method extends {
-            (
-              argument: infer Request,
-              metadata: grpc.Metadata,
-              options: grpc.CallOptions,
-              callback: Callback<infer Response>,
-            ): unknown;
-            (argument: never, metadata: grpc.Metadata, callback: never): unknown;
-            (argument: never, options: grpc.CallOptions, callback: never): unknown;
-            (argument: never, callback: never): unknown;
-          }
-        ? (request: Request, options?: CallOptions) => Promise<Response>
-        : never;
 
-type Capitalized<Name> = Name extends Capitalize<string & Name> ? Name : never;
+type CallerOf<Rpc> = Rpc extends RpcType
+  ? Callers<Encodable<Rpc['request']>, Decoded<Rpc['response']>>[Rpc['kind']]
+  : never;
 
 /** A remote service. Method names are the proto's, in lower camel case. */
 export type Client<Name extends ServiceName> = {
-  readonly [
-    Method in Exclude<keyof ClientsByService[Name], keyof grpc.Client> as Method extends Capitalized<Method>
-      ? never
-      : Method
-  ]: Plain<ClientsByService[Name][Method]>;
+  readonly [Rpc in keyof ServiceTypes[Name] as Uncapitalize<Rpc & string>]: CallerOf<ServiceTypes[Name][Rpc]>;
 } & { close(): void };
 
 export interface ConnectOptions {

@@ -1,15 +1,20 @@
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import protobuf from 'protobufjs';
 
 export const packageName = 'tallship.v1';
-const files = ['ca', 'control', 'dispatcher', 'raft', 'store', 'telemetry'].map((name) => `tallship/v1/${name}.proto`);
+
+/** Relative to `directory`. */
+export function protoFiles(directory: string): string[] {
+  return readdirSync(join(directory, 'tallship/v1')).map((name) => `tallship/v1/${name}`);
+}
 
 /** Every top-level message, enum and service of the .proto files under `directory`. */
 export function parseProtos(directory: string): protobuf.ReflectionObject[] {
   const root = new protobuf.Root();
   // Options are parsed without their declarations.
   root.resolvePath = (_, file) => (file.endsWith('/since.proto') ? null : join(directory, file));
-  return root.loadSync(files).define(packageName).nestedArray;
+  return root.loadSync(protoFiles(directory)).define(packageName).nestedArray;
 }
 
 /** Their JSON descriptors, by name. */

@@ -1,11 +1,6 @@
 import type { MethodDefinition } from '@grpc/grpc-js';
 import protobuf from 'protobufjs';
-import type { ProtoGrpcType as CaTypes } from '../gen/ca.ts';
-import type { ProtoGrpcType as ControlTypes } from '../gen/control.ts';
-import type { ProtoGrpcType as DispatcherTypes } from '../gen/dispatcher.ts';
-import type { ProtoGrpcType as RaftTypes } from '../gen/raft.ts';
-import type { ProtoGrpcType as StoreTypes } from '../gen/store.ts';
-import type { ProtoGrpcType as TelemetryTypes } from '../gen/telemetry.ts';
+import type { MessageTypes, ServiceTypes } from '../gen/index.ts';
 import { Decoders } from './decoder.ts';
 import { encoderOf } from './encoder.ts';
 import { packageName } from './parse-protos.ts';
@@ -13,22 +8,19 @@ import { decodeMessages, encodeMessages } from './raft-batch.ts';
 import { loadDefinition } from './schema.ts';
 import { Writer } from './writer.ts';
 
-type V1 = (CaTypes & ControlTypes & DispatcherTypes & RaftTypes & StoreTypes & TelemetryTypes)['tallship']['v1'];
+type MessageName = keyof MessageTypes;
+export type ServiceName = keyof ServiceTypes;
 
-/** Names of all message types, with what `encode` takes and `decode` gives. */
-type MessageName = { [Name in keyof V1]: V1[Name] extends { deserialize: unknown } ? Name : never }[keyof V1];
-type Encodable<Name extends MessageName> = V1[Name] extends { serialize: (value: infer T) => Buffer } ? T : never;
-type Decoded<Name extends MessageName> = V1[Name] extends { deserialize: (bytes: Buffer) => infer T } ? T : never;
+/** A message as it is written, with every field optional, and as it is read. */
+export type Encodable<Name> = Name extends MessageName ? MessageTypes[Name]['input'] : never;
+export type Decoded<Name> = Name extends MessageName ? MessageTypes[Name]['output'] : never;
 
-export type ServiceName =
-  | 'Control'
-  | 'Dispatcher'
-  | 'CertificateAuthority'
-  | 'RaftTransport'
-  | 'Telemetry'
-  | 'StateEncryption'
-  | 'LogStore'
-  | 'ImageRetention';
+/** An entry of `ServiceTypes`. */
+export interface RpcType {
+  readonly kind: 'unary' | 'serverStream' | 'clientStream' | 'duplex';
+  readonly request: MessageName;
+  readonly response: MessageName;
+}
 
 const plain = new Decoders({ isFrozen: false });
 const frozen = new Decoders({ isFrozen: true });

@@ -1,22 +1,23 @@
 import type { TLSSocket } from 'node:tls';
 import { promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
+import type { ServiceTypes } from '../gen/index.ts';
 import { protocolKey, protocolVersion } from '../model/format.ts';
-import type { CertificateAuthorityHandlers } from '../gen/tallship/v1/CertificateAuthority.ts';
-import type { ControlHandlers } from '../gen/tallship/v1/Control.ts';
-import type { DispatcherHandlers } from '../gen/tallship/v1/Dispatcher.ts';
-import type { StateEncryptionHandlers } from '../gen/tallship/v1/StateEncryption.ts';
-import type { ImageRetentionHandlers } from '../gen/tallship/v1/ImageRetention.ts';
-import type { LogStoreHandlers } from '../gen/tallship/v1/LogStore.ts';
-import type { RaftTransportHandlers } from '../gen/tallship/v1/RaftTransport.ts';
-import type { TelemetryHandlers } from '../gen/tallship/v1/Telemetry.ts';
 import { allowsDirect, directProtocol } from './direct.ts';
 import { serveDirectly, type DirectService } from './direct-server.ts';
 import { AppError } from './error.ts';
 import { type Identity, identityOf } from './identity.ts';
 import type { TlsListener } from './listener.ts';
 import { messagesOf } from './messages.ts';
-import { messageBytesMax, serviceDefinition, type Method, type ServiceName } from './protocol.ts';
+import {
+  messageBytesMax,
+  serviceDefinition,
+  type Decoded,
+  type Encodable,
+  type Method,
+  type RpcType,
+  type ServiceName,
+} from './protocol.ts';
 import { toStatus } from './status.ts';
 import { writeTo } from './write.ts';
 
@@ -36,37 +37,21 @@ export interface Duplex<Request, Response> extends AsyncIterable<Request> {
   write(message: Response): Promise<void>;
 }
 
-/**
- * Our form of a gRPC handler: promises and iterables in place of callbacks and events. Throwing an `AppError` ends the
- * call with it.
- */
-type Plain<Handler> =
-  Handler extends grpc.handleUnaryCall<infer Request, infer Response>
-    ? (request: Request, context: CallContext) => Promise<Response>
-    : Handler extends grpc.handleClientStreamingCall<infer Request, infer Response>
-      ? (requests: AsyncIterable<Request>, context: CallContext) => Promise<Response>
-      : Handler extends grpc.handleServerStreamingCall<infer Request, infer Response>
-        ? (request: Request, context: CallContext) => AsyncIterable<Response>
-        : Handler extends grpc.handleBidiStreamingCall<infer Request, infer Response>
-          ? (stream: Duplex<Request, Response>, context: CallContext) => Promise<void>
-          : never;
-
-interface HandlersByService {
-  Control: ControlHandlers;
-  Dispatcher: DispatcherHandlers;
-  CertificateAuthority: CertificateAuthorityHandlers;
-  RaftTransport: RaftTransportHandlers;
-  Telemetry: TelemetryHandlers;
-  LogStore: LogStoreHandlers;
-  StateEncryption: StateEncryptionHandlers;
-  ImageRetention: ImageRetentionHandlers;
+/** A handler of each kind. Throwing an `AppError` ends the call with it. */
+interface Handlers<Request, Response> {
+  unary: (request: Request, context: CallContext) => Promise<Response>;
+  serverStream: (request: Request, context: CallContext) => AsyncIterable<Response>;
+  clientStream: (requests: AsyncIterable<Request>, context: CallContext) => Promise<Response>;
+  duplex: (stream: Duplex<Request, Response>, context: CallContext) => Promise<void>;
 }
+
+type HandlerOf<Rpc> = Rpc extends RpcType
+  ? Handlers<Decoded<Rpc['request']>, Encodable<Rpc['response']>>[Rpc['kind']]
+  : never;
 
 /** What a component implements to serve one service; the methods carry the proto's names. */
 export type Implementation<Name extends ServiceName> = {
-  [Method in keyof HandlersByService[Name] as string extends Method ? never : Method]: Plain<
-    HandlersByService[Name][Method]
-  >;
+  [Rpc in keyof ServiceTypes[Name]]: HandlerOf<ServiceTypes[Name][Rpc]>;
 };
 
 export type Implementations = { readonly [Name in ServiceName]?: Implementation<Name> };
