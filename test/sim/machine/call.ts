@@ -34,6 +34,7 @@ export class Call {
   readonly #up: Pipe | undefined;
   readonly #down: Pipe | undefined;
   readonly #requests = new Inbox<object>();
+  readonly #metadata = new Metadata();
   readonly #abort = new AbortController();
   readonly #end = Promise.withResolvers<object>();
   #isOver = false;
@@ -43,6 +44,7 @@ export class Call {
 
   constructor(target: CallTarget, options: CallOptions = {}) {
     this.#target = target;
+    for (const [key, value] of Object.entries(options.metadata ?? {})) this.#metadata.set(key, value);
     this.answer = this.#end.promise;
     // An answer that nobody waits for must not end the process.
     this.answer.catch(() => undefined);
@@ -175,7 +177,7 @@ export class Call {
     const context: CallContext = {
       peer,
       signal: this.#abort.signal,
-      metadata: new Metadata(),
+      metadata: this.#metadata,
       address: caller.machine.address,
     };
     if (!method.requestStream && !method.responseStream) {
