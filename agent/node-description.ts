@@ -1,15 +1,14 @@
 import { arch, availableParallelism, hostname, totalmem } from 'node:os';
-import { formatCapability } from '../proto/model/format.ts';
+import { formatCapabilities } from '../proto/model/format.ts';
 import type { NodeDescriptionInput } from '../proto/gen/tallship/v1/NodeDescription.ts';
 import { commit, version } from '../proto/base/version.ts';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
 import { cgroupV2Capability } from '../proto/model/cgroup-limits.ts';
-import { contentCapability } from '../proto/model/content.ts';
 import { wireguardCapability } from '../proto/model/encryption.ts';
-import { fenceCapability } from '../proto/model/outage.ts';
 import { createLink, hostFacts, linkDump, Netlink, parseLink, removeLink, run, type LinkKind } from './host/index.ts';
+import { legacyCapabilities } from './legacy/capabilities.ts';
 
-/** OCI's names for what Node calls otherwise. */
+/** Node's architecture names that differ from OCI's. */
 const architectures: Readonly<Record<string, string>> = { x64: 'amd64', ia32: '386' };
 
 interface NodeSettings {
@@ -18,7 +17,7 @@ interface NodeSettings {
   readonly genericResources: readonly string[];
 }
 
-/** What the scheduler needs to know of this host. */
+/** Describes this host for the scheduler. */
 export function describeNode(
   { labels, capabilities, genericResources }: NodeSettings,
   { addresses, networks }: Readonly<Record<'addresses' | 'networks', readonly string[]>>,
@@ -37,17 +36,14 @@ export function describeNode(
     ...(commit === undefined ? {} : { commit }),
     kernel: facts.kernelRelease,
     labels,
-    capabilities:
-      capabilities.length === 0
-        ? []
-        : [...capabilities, formatCapability, contentCapability, fenceCapability, ...cgroupCapabilities],
+    capabilities: [...capabilities, ...cgroupCapabilities, ...formatCapabilities, ...legacyCapabilities],
     addresses: [...addresses],
     networks: [...networks],
   };
 }
 
 /**
- * Kinds of network devices that the kernel can make, each tried once: modules may be missing or forbidden, and no file says so
+ * The link types that the kernel can create. Each is tried once, because modules may be missing or blocked and no file says so
  * reliably. The scheduler keeps tasks away from nodes that lack what their networks need.
  */
 export async function probeCapabilities(): Promise<readonly string[]> {
@@ -70,5 +66,5 @@ export async function probeCapabilities(): Promise<readonly string[]> {
 }
 
 const probeName = 'ts-probe';
-/** Not the port of real tunnels: those may run already. */
+/** Differs from the port of real VXLAN devices, which may exist already. */
 const probePort = 4788;

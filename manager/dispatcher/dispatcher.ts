@@ -140,7 +140,7 @@ export class Dispatcher implements Running {
   async openTunnel(nodeId: string, address: string): Promise<Tunnel> {
     const session = this.#sessions.get(nodeId);
     if (session === undefined)
-      throw new AppError('unavailable', `node ${nodeId} is not connected; wait until it is ready`);
+      throw new AppError('nodeDisconnected', `node ${nodeId} is not connected; wait until it is ready`);
     return this.#tunnels.open(nodeId, (tunnelId) => session.write({ tunnel: { tunnelId, address } }));
   }
 

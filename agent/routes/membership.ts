@@ -1,34 +1,21 @@
 import * as z from 'zod';
-import type { ClusterSpecInput } from '../proto/gen/tallship/v1/ClusterSpec.ts';
-import { defaultDataPathPort } from '../proto/model/address-plan.ts';
-import { defaultIpv4Pool, isEqual, problemsOfCluster } from '../proto/model/index.ts';
-import { AppError, decode, encode } from '../proto/rpc/index.ts';
-import type { AgentParts } from './agent.ts';
-import { backupRoutes } from './backup-routes.ts';
-import { contentRoutes } from './content-routes.ts';
-import { controlRoute } from './control-route.ts';
+import type { ClusterSpecInput } from '../../proto/gen/tallship/v1/ClusterSpec.ts';
+import { defaultDataPathPort } from '../../proto/model/address-plan.ts';
+import { defaultIpv4Pool, isEqual, problemsOfCluster } from '../../proto/model/index.ts';
+import { AppError, decode, encode } from '../../proto/rpc/index.ts';
+import type { StateEncryption } from '../encryption/index.ts';
+import { flag, integer, nil, text, texts, type Exchange } from '../engine-api/index.ts';
 import {
-  flag,
-  integer,
-  nil,
-  text,
-  texts,
-  type Exchange,
-  type Handler,
-  type OwnApi,
-  type Route,
-} from './engine-api/index.ts';
-import {
-  openSwarmApi,
   refusedSwarmKeys,
   setAvailability,
   swarmSpec,
   toClusterSpec,
   type ClusterOptions,
-} from './engine-api/swarm/index.ts';
-import { networkRoutes } from './network-routes.ts';
+} from '../engine-api/swarm/index.ts';
+import type { Membership } from '../membership/index.ts';
+import { route, type AgentRoute } from './route.ts';
 
-/** How this host gets into a cluster and out of it, under Docker's addresses (`/swarm/*`). */
+/** The routes that join and leave a cluster, mostly at Docker's paths (`/swarm/*`). */
 
 const addresses = {
   ListenAddr: text,
@@ -46,7 +33,7 @@ const initRequest = z.object({
   Force: flag,
   Spec: nil(swarmSpec),
   AutoLockManagers: flag,
-  /** Not Docker's: path on this host of a snapshot with which the cluster begins. */
+  /** Not Docker's: path on this host of a snapshot to restore. */
   SnapshotFile: text,
   /** Not Docker's: the passphrase or key file content of an encrypted snapshot, in base64. */
   SnapshotKey: text,
@@ -59,24 +46,12 @@ const refusedInitKeys = Object.fromEntries(
 
 const defaultSubnetSize = 24;
 
-type Parts = Pick<
-  AgentParts,
-  'membership' | 'encryption' | 'network' | 'content' | 'hasDefaultRegistry' | 'volumes' | 'runtime'
->;
-type MembershipParts = Pick<Parts, 'membership' | 'encryption'>;
-
-export function clusterRoutes(parts: Parts): (own: OwnApi) => Route<Handler>[] {
-  return (own) => [
-    ...membershipRoutes(parts),
-    ...contentRoutes(parts),
-    controlRoute(clusterOptions(parts)),
-    ...backupRoutes(parts),
-    ...networkRoutes(parts.network),
-    ...openSwarmApi(clusterOptions(parts), own, parts.encryption),
-  ];
+export interface MembershipParts {
+  readonly membership: Membership;
+  readonly encryption: StateEncryption;
 }
 
-function clusterOptions({ membership, encryption }: MembershipParts): ClusterOptions {
+export function clusterOptions({ membership, encryption }: MembershipParts): ClusterOptions {
   return {
     member: () => membership.member,
     lockReason: () => encryption.lockReason,
@@ -84,51 +59,31 @@ function clusterOptions({ membership, encryption }: MembershipParts): ClusterOpt
   };
 }
 
-export function membershipRoutes(parts: MembershipParts): Route<Handler>[] {
+export function membershipRoutes(parts: MembershipParts): AgentRoute[] {
   const { membership, encryption } = parts;
   return [
-    {
-      method: 'POST',
-      pattern: '/swarm/init',
-      handler: (exchange) => init(exchange, parts),
-    },
-    {
-      method: 'POST',
-      pattern: '/swarm/join',
-      handler: (exchange) => join(exchange, parts),
-    },
-    {
-      method: 'POST',
-      pattern: '/tallship/reconnect',
-      handler: async (exchange) => {
-        const request = await exchange.json(z.object({ RemoteAddrs: texts }));
+    route('admin', 'POST', '/swarm/init', (exchange) => init(exchange, parts)),
+    route('admin', 'POST', '/swarm/join', (exchange) => join(exchange, parts)),
+    route('admin', 'POST', '/tallship/reconnect', async (exchange) => {
+      const request = await exchange.json(z.object({ RemoteAddrs: texts }));
+      refuseLocked(parts);
+      await membership.reconnect(request.RemoteAddrs ?? []);
+      exchange.send(200);
+    }),
+    route('admin', 'POST', '/swarm/leave', async (exchange) => {
+      if (encryption.lockReason !== undefined && exchange.flag('force')) await encryption.discard();
+      else {
         refuseLocked(parts);
-        await membership.reconnect(request.RemoteAddrs ?? []);
-        exchange.send(200);
-      },
-    },
-    {
-      method: 'POST',
-      pattern: '/swarm/leave',
-      handler: async (exchange) => {
-        if (encryption.lockReason !== undefined && exchange.flag('force')) await encryption.discard();
-        else {
-          refuseLocked(parts);
-          refuseLeaving(exchange, membership);
-          await membership.leave(exchange.flag('force'));
-        }
-        exchange.send(200);
-      },
-    },
-    {
-      method: 'POST',
-      pattern: '/tallship/address',
-      handler: async (exchange) => {
-        refuseLocked(parts);
-        await membership.move(addressesOf(await exchange.json(z.object(addresses))));
-        exchange.send(200, { AdvertiseAddr: membership.member?.advertiseAddress });
-      },
-    },
+        refuseLeaving(exchange, membership);
+        await membership.leave(exchange.flag('force'));
+      }
+      exchange.send(200);
+    }),
+    route('admin', 'POST', '/tallship/address', async (exchange) => {
+      refuseLocked(parts);
+      await membership.move(addressesOf(await exchange.json(z.object(addresses))));
+      exchange.send(200, { AdvertiseAddr: membership.member?.advertiseAddress });
+    }),
   ];
 }
 
@@ -177,12 +132,12 @@ async function join(exchange: Exchange, parts: MembershipParts): Promise<void> {
   exchange.send(200);
 }
 
-/** `tsctl` names the host so. It is told in our words, all other clients in Docker's, which they know, and with its status. */
+/** `tsctl` sends this Host header. Other clients get Docker's error messages and status codes, which they may parse. */
 function isOwnClient({ headers }: Exchange): boolean {
   return headers.host === 'tallship';
 }
 
-function refuseMember(exchange: Exchange, { member }: Parts['membership']): void {
+function refuseMember(exchange: Exchange, { member }: Membership): void {
   if (member === undefined || isOwnClient(exchange)) return;
   throw new AppError(
     'unavailable',
@@ -190,7 +145,7 @@ function refuseMember(exchange: Exchange, { member }: Parts['membership']): void
   );
 }
 
-function refuseLeaving(exchange: Exchange, { member }: Parts['membership']): void {
+function refuseLeaving(exchange: Exchange, { member }: Membership): void {
   if (isOwnClient(exchange)) return;
   if (member === undefined) throw new AppError('unavailable', 'This node is not part of a swarm');
   if (member.role !== 'manager' || exchange.flag('force')) return;
@@ -214,7 +169,7 @@ function addressesOf(request: Addresses): { advertiseAddress: string; listenAddr
   };
 }
 
-/** A cluster that goes on keeps its settings. Docker's clients always name an availability and a size of subnets: their defaults ask for nothing. */
+/** A recovered cluster keeps its settings. Docker's clients always send an availability and a subnet size, so their defaults are accepted. */
 function refuseSettings(request: z.infer<typeof initRequest>): void {
   const asked = {
     Availability: availabilityOf(request.Availability ?? '') !== 'ACTIVE',
@@ -236,7 +191,7 @@ function specOf(request: Partial<z.infer<typeof initRequest>>): ClusterSpecInput
   const subnetPrefix =
     request.SubnetSize === undefined || request.SubnetSize === 0 ? defaultSubnetSize : request.SubnetSize;
   const asked = request.DefaultAddrPool ?? [];
-  // A size alone is about the pool that there is anyway.
+  // A size without a pool applies to the default pool.
   const cidrs = asked.length === 0 && subnetPrefix !== defaultSubnetSize ? [defaultIpv4Pool.cidr] : asked;
   const addressPools = cidrs.map((cidr) => ({ cidr, subnetPrefix }));
   const base = decode(

@@ -1,10 +1,11 @@
 import { isIP } from 'node:net';
 import * as z from 'zod';
-import type { HostAudit } from '../proto/model/index.ts';
-import { AppError } from '../proto/rpc/index.ts';
-import { lookUp, testUpstream } from './dns/index.ts';
-import type { Exchange, Handler, Route } from './engine-api/index.ts';
-import { listenersIn, probe, type HostNetwork } from './network/index.ts';
+import type { HostAudit } from '../../proto/model/index.ts';
+import { AppError } from '../../proto/rpc/index.ts';
+import { lookUp, testUpstream } from '../dns/index.ts';
+import type { Exchange } from '../engine-api/index.ts';
+import { listenersIn, probe, type HostNetwork } from '../network/index.ts';
+import { route, type AgentRoute } from './route.ts';
 
 /** The routes behind `tsctl network topology`, `trace` and `check`, which combine the responses of all hosts. */
 
@@ -26,56 +27,33 @@ const tracersRequest = z.object({ nodeId: z.string(), encrypted: z.boolean(), to
 /** `name` is what the upstream DNS servers are asked for. Without it, they are not tested. */
 const auditRequest = z.object({ container: z.string().default(''), name: z.string().max(254).optional() });
 
-export function networkRoutes(network: HostNetwork): Route<Handler>[] {
+export function networkRoutes(network: HostNetwork): AgentRoute[] {
   return [
-    {
-      method: 'GET',
-      pattern: '/tallship/network',
-      handler: async (exchange) => exchange.send(200, await network.observe()),
-    },
-    { method: 'POST', pattern: '/tallship/network/watch', handler: (exchange) => watch(network, exchange) },
-    {
-      method: 'POST',
-      pattern: '/tallship/network/probe',
-      handler: async (exchange) => {
-        const { container, targets } = await exchange.json(probeRequest);
-        const namespace = container === '' ? undefined : namespaceOf(network, container);
-        exchange.send(200, await Promise.all(targets.map((target) => probe({ namespace, ...target }))));
-      },
-    },
-    {
-      method: 'POST',
-      pattern: '/tallship/network/paths',
-      handler: async (exchange) => {
-        const { nodeIds } = await exchange.json(pathsRequest);
-        exchange.send(200, await (await network.diagnostics()).testPaths(nodeIds));
-      },
-    },
-    {
-      method: 'POST',
-      pattern: '/tallship/network/tracers',
-      handler: async (exchange) => {
-        const request = await exchange.json(tracersRequest);
-        await (await network.diagnostics()).sendTracers(request);
-        exchange.send(200, {});
-      },
-    },
-    {
-      method: 'POST',
-      pattern: '/tallship/network/audit',
-      handler: async (exchange) => exchange.send(200, await audit(network, await exchange.json(auditRequest))),
-    },
-    {
-      method: 'GET',
-      pattern: '/tallship/network/names/{name}',
-      handler: async (exchange) =>
-        exchange.send(200, await lookUp(namespaceOf(network, exchange.text('container')), exchange.parameter('name'))),
-    },
-    {
-      method: 'GET',
-      pattern: '/tallship/network/listeners/{id}',
-      handler: (exchange) => exchange.send(200, listenersIn(namespaceOf(network, exchange.parameter('id')))),
-    },
+    route('read-only', 'GET', '/tallship/network', async (exchange) => exchange.send(200, await network.observe())),
+    route('admin', 'POST', '/tallship/network/watch', (exchange) => watch(network, exchange)),
+    route('admin', 'POST', '/tallship/network/probe', async (exchange) => {
+      const { container, targets } = await exchange.json(probeRequest);
+      const namespace = container === '' ? undefined : namespaceOf(network, container);
+      exchange.send(200, await Promise.all(targets.map((target) => probe({ namespace, ...target }))));
+    }),
+    route('admin', 'POST', '/tallship/network/paths', async (exchange) => {
+      const { nodeIds } = await exchange.json(pathsRequest);
+      exchange.send(200, await (await network.diagnostics()).testPaths(nodeIds));
+    }),
+    route('admin', 'POST', '/tallship/network/tracers', async (exchange) => {
+      const request = await exchange.json(tracersRequest);
+      await (await network.diagnostics()).sendTracers(request);
+      exchange.send(200, {});
+    }),
+    route('admin', 'POST', '/tallship/network/audit', async (exchange) =>
+      exchange.send(200, await audit(network, await exchange.json(auditRequest))),
+    ),
+    route('admin', 'GET', '/tallship/network/names/{name}', async (exchange) =>
+      exchange.send(200, await lookUp(namespaceOf(network, exchange.text('container')), exchange.parameter('name'))),
+    ),
+    route('admin', 'GET', '/tallship/network/listeners/{id}', (exchange) =>
+      exchange.send(200, listenersIn(namespaceOf(network, exchange.parameter('id')))),
+    ),
   ];
 }
 

@@ -1,46 +1,57 @@
 import { readFile, stat } from 'node:fs/promises';
 import * as z from 'zod';
-import { ByteReader } from '../proto/base/byte-reader.ts';
-import { blobsOf, manifestBytesMax, type ContentHost } from '../proto/model/content.ts';
-import { AppError } from '../proto/rpc/error.ts';
-import type { AgentParts } from './agent.ts';
-import { parseManifest, requireTree, type Content } from './content/index.ts';
-import type { Exchange, Handler, Route } from './engine-api/index.ts';
+import { ByteReader } from '../../proto/base/byte-reader.ts';
+import { blobsOf, manifestBytesMax, type ContentHost } from '../../proto/model/content.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { parseManifest, requireTree, type Content } from '../content/index.ts';
+import type { Exchange } from '../engine-api/index.ts';
+import type { Membership } from '../membership/index.ts';
+import { route, type AgentRoute } from './route.ts';
 
-type Parts = Pick<AgentParts, 'content' | 'membership' | 'hasDefaultRegistry'>;
+export interface ContentParts {
+  readonly content: Content;
+  readonly membership: Membership;
+  readonly hasDefaultRegistry: boolean;
+}
 
 /** The endpoints through which `stack deploy` hands built images and project files to the cluster. Docker has none of them. */
-export function contentRoutes(parts: Parts): Route<Handler>[] {
+export function contentRoutes(parts: ContentParts): AgentRoute[] {
   const { content } = parts;
   return [
-    route('GET', 'host', (exchange) => describeHost(parts, exchange.text('path'))),
-    route('POST', 'images', (exchange) => content.addImage(exchange.text('image'))),
-    route('POST', 'missing', async ({ body }) => {
+    jsonRoute('read-only', 'GET', 'host', (exchange) => describeHost(parts, exchange.text('path'))),
+    jsonRoute('admin', 'POST', 'images', (exchange) => content.addImage(exchange.text('image'))),
+    jsonRoute('admin', 'POST', 'missing', async ({ body }) => {
       await using ingest = content.store.ingest(await new ByteReader(body).read(manifestBytesMax));
       return ingest.missing().map(({ digest }) => digest);
     }),
-    route('POST', 'upload', (exchange) => upload(content, exchange)),
-    route('POST', 'origin', (exchange) => content.files.recordOrigin(exchange.text('key'), exchange.text('digest'))),
-    route('POST', 'replicate', async (exchange) => {
+    jsonRoute('admin', 'POST', 'upload', (exchange) => upload(content, exchange)),
+    jsonRoute('admin', 'POST', 'origin', (exchange) =>
+      content.files.recordOrigin(exchange.text('key'), exchange.text('digest')),
+    ),
+    jsonRoute('admin', 'POST', 'replicate', async (exchange) => {
       const { digests } = await exchange.json(z.object({ digests: z.array(z.string()) }));
       return content.replicate(digests, exchange.text('leaving'));
     }),
-    route('POST', 'preview', async (exchange) => {
+    jsonRoute('admin', 'POST', 'preview', async (exchange) => {
       const { entries } = requireTree(parseManifest(await new ByteReader(exchange.body).read(manifestBytesMax)));
       return content.files.preview(exchange.text('path'), entries);
     }),
   ];
 }
 
-function route(method: string, name: string, respond: (exchange: Exchange) => Promise<unknown>): Route<Handler> {
-  return {
-    method,
-    pattern: `/content/${name}`,
-    handler: async (exchange) => exchange.send(200, await respond(exchange)),
-  };
+function jsonRoute(
+  role: AgentRoute['role'],
+  method: string,
+  name: string,
+  respond: (exchange: Exchange) => Promise<unknown>,
+): AgentRoute {
+  return route(role, method, `/content/${name}`, async (exchange) => exchange.send(200, await respond(exchange)));
 }
 
-async function describeHost({ content, membership, hasDefaultRegistry }: Parts, path: string): Promise<ContentHost> {
+async function describeHost(
+  { content, membership, hasDefaultRegistry }: ContentParts,
+  path: string,
+): Promise<ContentHost> {
   return {
     nodeId: membership.member?.nodeId ?? '',
     bootId: await readFile('/proc/sys/kernel/random/boot_id', 'utf8'),

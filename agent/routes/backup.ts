@@ -1,23 +1,27 @@
 import { once } from 'node:events';
 import type { Writable } from 'node:stream';
-import { isWithin } from '../proto/model/content.ts';
-import { describeSource, normalizeSource } from '../proto/model/index.ts';
-import { AppError } from '../proto/rpc/error.ts';
-import type { AgentParts } from './agent.ts';
-import type { Exchange, Handler, Route } from './engine-api/index.ts';
-import { backUp, restore } from './volume/index.ts';
+import { isWithin } from '../../proto/model/content.ts';
+import { describeSource, normalizeSource } from '../../proto/model/index.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import type { Exchange } from '../engine-api/index.ts';
+import type { Runtime } from '../runtime/index.ts';
+import { backUp, restore, type VolumeStore } from '../volume/index.ts';
+import { route, type AgentRoute } from './route.ts';
 
-type Parts = Pick<AgentParts, 'volumes' | 'runtime'>;
+export interface BackupParts {
+  readonly volumes: VolumeStore;
+  readonly runtime: Runtime;
+}
 
 /** The endpoints of `volume backup` and `volume restore`. Docker has neither. */
-export function backupRoutes(parts: Parts): Route<Handler>[] {
+export function backupRoutes(parts: BackupParts): AgentRoute[] {
   return [
-    { method: 'POST', pattern: '/volume-data/backup', handler: (exchange) => sendArchive(parts, exchange) },
-    { method: 'POST', pattern: '/volume-data/restore', handler: (exchange) => receiveArchive(parts, exchange) },
+    route('admin', 'POST', '/volume-data/backup', (exchange) => sendArchive(parts, exchange)),
+    route('admin', 'POST', '/volume-data/restore', (exchange) => receiveArchive(parts, exchange)),
   ];
 }
 
-function runningUsers({ runtime }: Parts, source: string): string {
+function runningUsers({ runtime }: BackupParts, source: string): string {
   return runtime
     .list()
     .filter(({ status }) => ['running', 'paused', 'restarting'].includes(status))
@@ -28,7 +32,7 @@ function runningUsers({ runtime }: Parts, source: string): string {
     .join(', ');
 }
 
-async function sendArchive(parts: Parts, exchange: Exchange): Promise<void> {
+async function sendArchive(parts: BackupParts, exchange: Exchange): Promise<void> {
   const source = normalizeSource(exchange.text('source'));
   const { signal } = exchange;
   let body: Writable | undefined;
@@ -48,7 +52,7 @@ async function sendArchive(parts: Parts, exchange: Exchange): Promise<void> {
   }
 }
 
-async function receiveArchive(parts: Parts, exchange: Exchange): Promise<void> {
+async function receiveArchive(parts: BackupParts, exchange: Exchange): Promise<void> {
   const source = normalizeSource(exchange.text('source'));
   const requireUnused = (): void => {
     const users = runningUsers(parts, source);

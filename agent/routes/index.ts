@@ -1,0 +1,22 @@
+import type { Handler, OwnApi, Route } from '../engine-api/index.ts';
+import { openSwarmApi } from '../engine-api/swarm/index.ts';
+import type { HostNetwork } from '../network/index.ts';
+import { backupRoutes, type BackupParts } from './backup.ts';
+import { contentRoutes, type ContentParts } from './content.ts';
+import { controlRoute } from './control.ts';
+import { clusterOptions, membershipRoutes, type MembershipParts } from './membership.ts';
+import { networkRoutes } from './network.ts';
+
+type Parts = BackupParts & ContentParts & MembershipParts & { readonly network: HostNetwork };
+
+/** The routes that the agent adds to a single host's Engine API. */
+export function clusterRoutes(parts: Parts): (own: OwnApi) => Route<Handler>[] {
+  return (own) => [
+    ...membershipRoutes(parts),
+    ...contentRoutes(parts),
+    controlRoute(clusterOptions(parts)),
+    ...backupRoutes(parts),
+    ...networkRoutes(parts.network),
+    ...openSwarmApi(clusterOptions(parts), own, parts.encryption),
+  ];
+}
