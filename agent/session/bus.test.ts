@@ -4,7 +4,7 @@ import { createServer, type AddressInfo, type Server } from 'node:net';
 import { it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TLSSocket } from 'node:tls';
-import { createLog } from '../../proto/base/index.ts';
+import { createLog, systemClock } from '../../proto/base/index.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
 import type { Credentials } from '../../proto/rpc/index.ts';
 import { openBus, reconnectDelayMs } from './bus.ts';
@@ -48,7 +48,7 @@ async function startServer(): Promise<TestServer> {
 it('reconnects with the current certificate', async () => {
   const { server, next } = await startServer();
   let credentials = await issue('w1', 'worker');
-  const bus = openBus({ name: 'w1', credentials: () => credentials, log });
+  const bus = openBus({ name: 'w1', credentials: () => credentials, clock: systemClock, log });
   bus.use([await listen(server)]);
   const before = await next();
   credentials = await issue('w1', 'worker');
@@ -63,7 +63,7 @@ it('reconnects with the current certificate', async () => {
 it('does not buffer messages while disconnected', async () => {
   const { server, next } = await startServer();
   const credentials = await issue('w1', 'worker');
-  const bus = openBus({ name: 'w1', credentials: () => credentials, log });
+  const bus = openBus({ name: 'w1', credentials: () => credentials, clock: systemClock, log });
   bus.use([await listen(server)]);
   const client = await next();
   const isTaken = (): boolean => bus.publish('ts.log', Buffer.from('line'));
@@ -82,7 +82,7 @@ it('stops retrying when closed before the first connection', async () => {
     socket.destroy();
   });
   const credentials = await issue('w1', 'worker');
-  const bus = openBus({ name: 'w1', credentials: () => credentials, log });
+  const bus = openBus({ name: 'w1', credentials: () => credentials, clock: systemClock, log });
   bus.use([await listen(server)]);
   await once(server, 'connection');
   await bus.close();

@@ -1,15 +1,12 @@
 import { connect, Events, type NatsConnection, type Subscription } from 'nats';
-import type { Log } from '../../proto/base/index.ts';
+import { systemClock, type Clock, type Log } from '../../proto/base/index.ts';
 import { AppError, serverName, type Credentials } from '../../proto/rpc/index.ts';
 
-/**
- * The agent's end of the event bus. It carries hints and history, never truth: every call here may silently do nothing, and
- * nobody waits for it.
- */
+/** The agent's bus connection. It carries only notifications and history, so any call may silently do nothing. */
 export interface Bus {
-  /** Drops the message while there is no connection. Returns whether it was handed on. */
+  /** Drops the message while there is no connection. Returns whether it was sent. */
   publish(subject: string, data: Uint8Array): boolean;
-  /** Messages from now on, until the result is called. Survives reconnects and broken connections. */
+  /** Returns the function that unsubscribes. The subscription survives reconnects. */
   subscribe(subject: string, listener: (data: Uint8Array) => void): () => void;
   /** Connects, or connects elsewhere when the managers have changed. */
   use(addresses: readonly string[]): void;
@@ -21,6 +18,7 @@ export interface BusOptions {
   readonly credentials: () => Credentials;
   /** See `Session.reconnectSpreadMs`. */
   readonly spreadMs?: () => number;
+  readonly clock?: Clock;
   readonly log: Log;
 }
 
@@ -39,7 +37,7 @@ interface SubscriptionRequest {
   live?: Subscription;
 }
 
-export function openBus({ name, credentials, spreadMs, log }: BusOptions): Bus {
+export function openBus({ name, credentials, spreadMs, clock = systemClock, log }: BusOptions): Bus {
   const requests = new Set<SubscriptionRequest>();
   let connection: NatsConnection | undefined;
   let isCutOff = false;
@@ -64,7 +62,7 @@ export function openBus({ name, credentials, spreadMs, log }: BusOptions): Bus {
       },
       servername: serverName,
     };
-    lostAtMs = performance.now();
+    lostAtMs = clock.now();
     const opened = await connect({
       servers: [...addresses],
       name,
@@ -75,7 +73,7 @@ export function openBus({ name, credentials, spreadMs, log }: BusOptions): Bus {
       reconnectDelayHandler: () => {
         // Nothing else ends a client that waits for its first connection.
         if (!isWanted(wanted)) throw new AppError('cancelled', 'the bus connection was closed');
-        return reconnectDelayMs(performance.now() - lostAtMs, spreadMs?.() ?? 0) * (1 + 2 * Math.random());
+        return reconnectDelayMs(Math.abs(clock.now() - lostAtMs), spreadMs?.() ?? 0) * (1 + 2 * Math.random());
       },
       waitOnFirstConnect: true,
       ignoreClusterUpdates: true,
@@ -97,7 +95,7 @@ export function openBus({ name, credentials, spreadMs, log }: BusOptions): Bus {
     for await (const { type } of opened.status()) {
       if (connection === opened && type === Events.Disconnect) {
         isCutOff = true;
-        lostAtMs = performance.now();
+        lostAtMs = clock.now();
       }
       if (connection !== opened || type !== Events.Reconnect) continue;
       isCutOff = false;
@@ -114,7 +112,7 @@ export function openBus({ name, credentials, spreadMs, log }: BusOptions): Bus {
     });
   };
 
-  const leave = async (): Promise<void> => {
+  const disconnect = async (): Promise<void> => {
     const old = connection;
     connection = undefined;
     await old?.close();
@@ -140,7 +138,7 @@ export function openBus({ name, credentials, spreadMs, log }: BusOptions): Bus {
       if (wanted === servers || closed) return;
       servers = wanted;
       const reopen = async (): Promise<void> => {
-        await leave();
+        await disconnect();
         if (addresses.length > 0) await open(addresses, wanted);
       };
       reopen().catch((error: unknown) => {
@@ -149,7 +147,7 @@ export function openBus({ name, credentials, spreadMs, log }: BusOptions): Bus {
     },
     async close() {
       closed = true;
-      await leave();
+      await disconnect();
     },
   };
 }

@@ -1,7 +1,6 @@
 import { connect as connectSocket, type Socket } from 'node:net';
 import { once } from 'node:events';
-import type { TunnelFrame } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
-import type { TunnelFrameInput } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
+import type { TunnelFrame, TunnelFrameInput } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
 import type { ClientDuplex } from '../../proto/rpc/index.ts';
 import type { DispatcherClient } from './session.ts';
 
@@ -10,10 +9,7 @@ export interface TunnelRequest {
   readonly address: string;
 }
 
-/**
- * Joins a stream that the leader asked for with a socket of this host. `open` decides what the address means and refuses what it
- * does not allow. Resolves when both directions have ended.
- */
+/** Pipes a tunnel to the local socket that `open` returns for its address, until both directions have ended. */
 export async function serveTunnel(
   client: DispatcherClient,
   { tunnelId, address }: TunnelRequest,
@@ -51,7 +47,6 @@ async function pumpOut(socket: Socket, stream: ClientDuplex<TunnelFrameInput, Tu
   stream.end();
 }
 
-/** A connected socket, or the reason why there is none. */
 export async function dial(target: { path: string } | { host: string; port: number }): Promise<Socket> {
   const socket = connectSocket({ ...target, allowHalfOpen: true });
   await once(socket, 'connect');

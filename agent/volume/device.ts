@@ -37,7 +37,7 @@ export function isMounted(path: string): boolean {
   return mountInfo().some(({ mountPoint }) => mountPoint === path);
 }
 
-/** A process that is just ending may still use it: it goes out of sight now and ends with its last user. */
+/** Unmounts lazily, because an exiting process may still use the file system. */
 export function unmountDevice(path: string): void {
   unmount(path, { lazy: true, missingOk: true });
 }

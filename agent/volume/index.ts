@@ -1,4 +1,5 @@
 /** Volumes: directories and devices of this host that outlive the containers that use them. */
 export { backUp, restore } from './archive.ts';
+export { singleFileName, type StorageDriver, type Tree } from './driver.ts';
 export { openVolumeStore } from './store.ts';
 export type * from './types.ts';

@@ -8,7 +8,7 @@ import type { Volume } from './types.ts';
 
 /**
  * Which containers have which volumes mounted. A volume on a device is mounted for its first user and unmounted after its last;
- * they are written down, because containers outlive the agent.
+ * the users are saved, because containers outlive the agent.
  */
 export class VolumeMounts {
   readonly #users = new Map<string, ReadonlySet<string>>();
@@ -23,32 +23,32 @@ export class VolumeMounts {
     return [...this.#users].flatMap(([name, users]) => (users.has(containerId) ? [name] : []));
   }
 
-  /** Reads who had the volume before the agent was started anew. A mount that a reboot ended has no users. */
-  restore(volume: Volume, folder: string): void {
+  /** Reads the volume's users after an agent restart. After a reboot it has none. */
+  restore(volume: Volume, directory: string): void {
     if (deviceOf(volume) === undefined || !isMounted(volume.path)) return;
-    this.#users.set(volume.name, readUsers(join(folder, 'users.json')));
+    this.#users.set(volume.name, readUsers(join(directory, 'users.json')));
   }
 
-  async mount(volume: Volume, folder: string, containerId: string): Promise<void> {
+  async mount(volume: Volume, directory: string, containerId: string): Promise<void> {
     await this.#lock.run(volume.name, async () => {
       const device = deviceOf(volume);
       const users = new Set(this.usersOf(volume.name)).add(containerId);
       if (device !== undefined) {
-        // Before the mount: one without users would be nobody's after a crash.
-        await writeUsers(folder, users);
+        // Saved first, because a mount without users would leak after a crash.
+        await writeUsers(directory, users);
         if (!isMounted(volume.path)) await mountDevice(volume.name, device, volume.path);
       }
       this.#users.set(volume.name, users);
     });
   }
 
-  async unmount(volume: Volume, folder: string, containerId: string): Promise<void> {
+  async unmount(volume: Volume, directory: string, containerId: string): Promise<void> {
     await this.#lock.run(volume.name, async () => {
       const users = new Set(this.usersOf(volume.name));
       users.delete(containerId);
       if (deviceOf(volume) !== undefined) {
         if (users.size === 0) unmountDevice(volume.path);
-        await writeUsers(folder, users);
+        await writeUsers(directory, users);
       }
       if (users.size === 0) this.#users.delete(volume.name);
       else this.#users.set(volume.name, users);
@@ -56,8 +56,8 @@ export class VolumeMounts {
   }
 }
 
-async function writeUsers(folder: string, users: ReadonlySet<string>): Promise<void> {
-  await writeFileAtomic(join(folder, 'users.json'), JSON.stringify([...users]));
+async function writeUsers(directory: string, users: ReadonlySet<string>): Promise<void> {
+  await writeFileAtomic(join(directory, 'users.json'), JSON.stringify([...users]));
 }
 
 function readUsers(path: string): Set<string> {

@@ -44,8 +44,8 @@ export function deviceOf({ options, path }: Pick<Volume, 'options' | 'path'>): V
 }
 
 /** The file with the content of a volume that has a limit. */
-export function diskOf(folder: string): string {
-  return join(folder, 'disk');
+export function diskOf(directory: string): string {
+  return join(directory, 'disk');
 }
 
 const namePattern = /^[a-zA-Z0-9][a-zA-Z0-9_.-]{1,254}$/;

@@ -1,30 +1,29 @@
 import { randomBytes } from 'node:crypto';
-import { chmodSync, existsSync, mkdirSync, readFileSync, readdirSync, renameSync } from 'node:fs';
-import { rm } from 'node:fs/promises';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { systemClock } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { makeDiskFile, run, writeFileAtomic } from '../host/index.ts';
+import { makeDiskFile, writeFileAtomic } from '../host/index.ts';
 import { unmountDevice } from './device.ts';
+import { directoryDriver } from './directory-driver.ts';
+import type { StorageDriver } from './driver.ts';
 import { VolumeMounts } from './mounts.ts';
 import { checkName, checkOptions, deviceOf, differs, diskOf, limitOf } from './options.ts';
 import type {
   Volume,
   VolumeListener,
-  VolumeLog,
   VolumePruneOptions,
   VolumeRequest,
   VolumeStore,
   VolumeStoreOptions,
 } from './types.ts';
 
-/** Docker marks volumes without a name of the user's by this label; its clients look for it. */
+/** Docker's clients recognize anonymous volumes by this label. */
 const anonymousLabel = 'com.docker.volume.anonymous';
 
-/** What is written of a volume; its place says the rest. */
+/** The content of `volume.json`. */
 type VolumeFile = Pick<Volume, 'name' | 'labels' | 'options' | 'createdAt'>;
-
-const silent: VolumeLog = { warn: () => undefined };
 
 /** Opens the store and finishes removals that were interrupted. */
 export async function openVolumeStore(options: VolumeStoreOptions): Promise<VolumeStore> {
@@ -33,33 +32,32 @@ export async function openVolumeStore(options: VolumeStoreOptions): Promise<Volu
   return store;
 }
 
-/** A folder per volume: `volume.json` and the content in `_data`, as Docker lays it out. */
+/** A directory per volume: `volume.json` and the content in `_data`, as Docker lays it out. */
 class LocalVolumes implements VolumeStore {
-  readonly #root: string;
-  readonly #log: VolumeLog;
-  readonly #containersOf: (name: string) => readonly string[];
+  readonly driver: StorageDriver;
+  readonly #options: VolumeStoreOptions;
   readonly #volumes = new Map<string, Volume>();
   readonly #mounts = new VolumeMounts();
   readonly #reserved = new Map<string, readonly string[]>();
   readonly #lock = new KeyedLock();
   readonly #listeners = new Set<VolumeListener>();
 
-  constructor({ root, log = silent, usersOf = () => [] }: VolumeStoreOptions) {
-    this.#root = root;
-    this.#log = log;
-    this.#containersOf = usersOf;
+  constructor(options: VolumeStoreOptions) {
+    this.#options = options;
+    this.driver = options.driver ?? directoryDriver;
   }
 
   async open(): Promise<void> {
-    mkdirSync(this.#root, { recursive: true, mode: 0o701 });
-    for (const name of readdirSync(this.#root)) {
-      const folder = this.#folder(name);
+    const { root, log } = this.#options;
+    this.driver.create(root, 0o701);
+    for (const name of this.driver.list(root)) {
+      const directory = this.#directory(name);
       const volume = this.#read(name);
       if (volume !== undefined) {
         this.#volumes.set(name, volume);
-        this.#mounts.restore(volume, folder);
-      } else if (name.startsWith(temporaryPrefix)) await rm(folder, { recursive: true, force: true });
-      else if (!name.startsWith('.')) this.#log.warn({ folder }, 'ignoring a directory without volume.json');
+        this.#mounts.restore(volume, directory);
+      } else if (name.startsWith(temporaryPrefix)) await this.driver.remove(directory);
+      else if (!name.startsWith('.')) log?.warn({ directory }, 'ignoring a directory without volume.json');
     }
   }
 
@@ -76,9 +74,9 @@ class LocalVolumes implements VolumeStore {
     return await this.#lock.run(name, async () => {
       const known = this.#volumes.get(name);
       // Its files may have been deleted behind the agent's back.
-      if (known === undefined || !existsSync(this.#folder(name))) return await this.#create(name, request);
+      if (known === undefined || !this.driver.exists(this.#directory(name))) return await this.#create(name, request);
       if (request.content !== undefined) throw new AppError('conflict', `volume ${name} already exists`);
-      if (deviceOf(known) === undefined) mkdirSync(known.path, { recursive: true, mode: 0o755 });
+      if (deviceOf(known) === undefined) this.driver.create(known.path, 0o755);
       if (!differs(request.driverOptions, known.options)) return known;
       throw new AppError(
         'conflict',
@@ -99,7 +97,7 @@ class LocalVolumes implements VolumeStore {
 
   directoryOf(name: string): string {
     checkName(name);
-    return this.#folder(name);
+    return this.#directory(name);
   }
 
   load(name: string): void {
@@ -125,13 +123,13 @@ class LocalVolumes implements VolumeStore {
 
   async mount(name: string, containerId: string): Promise<string> {
     const volume = this.inspect(name);
-    await this.#mounts.mount(volume, this.#folder(name), containerId);
+    await this.#mounts.mount(volume, this.#directory(name), containerId);
     return volume.path;
   }
 
   async release(containerId: string): Promise<void> {
     const used = this.#mounts.volumesOf(containerId).map((name) => this.inspect(name));
-    await Promise.all(used.map((volume) => this.#mounts.unmount(volume, this.#folder(volume.name), containerId)));
+    await Promise.all(used.map((volume) => this.#mounts.unmount(volume, this.#directory(volume.name), containerId)));
   }
 
   async remove(name: string, { mustExist = false }: { readonly mustExist?: boolean } = {}): Promise<void> {
@@ -145,21 +143,17 @@ class LocalVolumes implements VolumeStore {
       const volume = this.inspect(name);
       this.#volumes.delete(name);
       for (const listener of this.#listeners) listener('remove', volume);
-      // What is on the device is not the volume's to delete, should it be mounted against all expectation.
+      // If the device is unexpectedly still mounted, its data must not be deleted.
       if (deviceOf(volume) !== undefined) unmountDevice(volume.path);
-      // The volume is gone at once; its content may take a while, and is finished off at the next start if need be.
-      if (!existsSync(this.#folder(name))) return;
-      const trash = this.#folder(`${temporaryPrefix}${randomBytes(8).toString('hex')}`);
-      renameSync(this.#folder(name), trash);
-      await rm(join(trash, 'volume.json'), { force: true });
-      await rm(trash, { recursive: true, force: true });
+      // The rename removes the volume at once. The next start finishes an interrupted deletion.
+      if (!this.driver.exists(this.#directory(name))) return;
+      const trash = this.#directory(`${temporaryPrefix}${randomBytes(8).toString('hex')}`);
+      this.driver.rename(this.#directory(name), trash);
+      await this.driver.remove(trash);
     });
   }
 
-  async prune({ all = false, accept }: VolumePruneOptions = {}): Promise<{
-    removed: string[];
-    bytesReclaimed: number;
-  }> {
+  async prune({ all = false, accept }: VolumePruneOptions = {}): ReturnType<VolumeStore['prune']> {
     const removed: string[] = [];
     let bytesReclaimed = 0;
     for (const volume of this.list()) {
@@ -182,59 +176,50 @@ class LocalVolumes implements VolumeStore {
 
   async size(name: string): Promise<number> {
     const volume = this.inspect(name);
-    if (deviceOf(volume) !== undefined) return -1;
-    // A program of its own: walking a large volume must not stop the agent. Files may vanish meanwhile, which it reports as 1.
-    const { stdout } = await run('du', ['-s', '--apparent-size', '--block-size=1', volume.path]);
-    return Number.parseInt(stdout, 10) || 0;
+    return deviceOf(volume) === undefined ? this.driver.sizeBytes(volume.path) : -1;
   }
 
   users(name: string): readonly string[] {
     const creating = [...this.#reserved].flatMap(([id, names]) => (names.includes(name) ? [id] : []));
-    return [...new Set([...creating, ...this.#containersOf(name), ...this.#mounts.usersOf(name)])];
+    return [...new Set([...creating, ...(this.#options.usersOf?.(name) ?? []), ...this.#mounts.usersOf(name)])];
   }
 
-  /** The folder gets its name last: a volume that is there is whole. */
+  /** The directory is renamed into place last, so a crash leaves no partial volume. */
   async #create(name: string, request: VolumeRequest): Promise<Volume> {
-    const fresh = this.#folder(`${temporaryPrefix}${randomBytes(8).toString('hex')}`);
+    const staging = this.#directory(`${temporaryPrefix}${randomBytes(8).toString('hex')}`);
     const isAnonymous = request.name === '' || request.anonymous === true;
     const labels = isAnonymous ? { [anonymousLabel]: '', ...request.labels } : request.labels;
-    const file: VolumeFile = { name, labels, options: request.driverOptions, createdAt: new Date().toISOString() };
+    const createdAt = new Date((this.#options.clock ?? systemClock).now()).toISOString();
+    const file: VolumeFile = { name, labels, options: request.driverOptions, createdAt };
     try {
-      mkdirSync(join(fresh, '_data'), { recursive: true });
-      chmodSync(fresh, 0o701);
-      chmodSync(join(fresh, '_data'), 0o755);
-      if (request.content !== undefined) renameSync(request.content, join(fresh, '_data'));
+      this.driver.create(staging, 0o701);
+      this.driver.create(join(staging, '_data'), 0o755);
+      if (request.content !== undefined) this.driver.rename(request.content, join(staging, '_data'));
       const limitBytes = limitOf(file.options);
-      if (limitBytes !== undefined) await makeDiskFile(diskOf(fresh), limitBytes);
-      await writeFileAtomic(join(fresh, 'volume.json'), JSON.stringify(file));
-      renameSync(fresh, this.#folder(name));
+      if (limitBytes !== undefined) await makeDiskFile(diskOf(staging), limitBytes);
+      await writeFileAtomic(join(staging, 'volume.json'), JSON.stringify(file));
+      this.driver.rename(staging, this.#directory(name));
     } catch (error) {
-      await rm(fresh, { recursive: true, force: true });
+      await this.driver.remove(staging);
       throw error;
     }
-    const volume = this.#describe(file);
-    this.#volumes.set(name, volume);
-    for (const listener of this.#listeners) listener('create', volume);
-    return volume;
-  }
-
-  #describe(file: VolumeFile): Volume {
-    const path = join(this.#folder(file.name), '_data');
-    return { ...file, driver: 'local', path, anonymous: anonymousLabel in file.labels };
+    this.load(name);
+    return this.inspect(name);
   }
 
   #read(name: string): Volume | undefined {
     if (name.startsWith(temporaryPrefix)) return undefined;
     try {
-      const file: VolumeFile = JSON.parse(readFileSync(join(this.#folder(name), 'volume.json'), 'utf8'));
-      return this.#describe({ ...file, name });
+      const file: VolumeFile = JSON.parse(readFileSync(join(this.#directory(name), 'volume.json'), 'utf8'));
+      const path = join(this.#directory(name), '_data');
+      return { ...file, name, driver: 'local', path, anonymous: anonymousLabel in file.labels };
     } catch {
       return undefined;
     }
   }
 
-  #folder(name: string): string {
-    return join(this.#root, name);
+  #directory(name: string): string {
+    return join(this.#options.root, name);
   }
 }
 

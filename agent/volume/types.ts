@@ -1,23 +1,25 @@
-/** A volume of this host. `name`, `driver` and `path` are what containers need; the rest is for people. */
+import type { Clock, Log } from '../../proto/base/index.ts';
+import type { StorageDriver } from './driver.ts';
+
 export interface Volume {
   readonly name: string;
   /** Always `local`: the one driver of this host. */
   readonly driver: string;
-  /** Folder with the volume's content; for volumes on a device, while some container has it mounted. */
+  /** The data directory. A volume on a device has its data there only while a container has it mounted. */
   readonly path: string;
   readonly labels: Readonly<Record<string, string>>;
   /** `type`, `device` and `o`, as given to mount(8); `size`, the limit of a tmpfs or of a plain volume. */
   readonly options: Readonly<Record<string, string>>;
   /** RFC 3339. */
   readonly createdAt: string;
-  /** Made for one container, without a name by the user. */
+  /** Created for one container, with a generated name. */
   readonly anonymous: boolean;
 }
 
 export interface VolumeRequest {
   /** Empty for an anonymous volume. */
   readonly name: string;
-  /** Made for one container; a volume without a name always is. */
+  /** Implied by an empty name. */
   readonly anonymous?: boolean;
   /** A directory on the store's file system that becomes the content. The volume must not exist yet. */
   readonly content?: string;
@@ -28,20 +30,18 @@ export interface VolumeRequest {
 
 export type VolumeListener = (action: 'create' | 'remove', volume: Volume) => void;
 
-export interface VolumeLog {
-  warn(details: object, message: string): void;
-}
-
 export interface VolumeStoreOptions {
-  /** Folder of the store, e.g. `/var/lib/tallship/volumes`; made when absent. */
+  /** For example `/var/lib/tallship/volumes`. Created if it is missing. */
   readonly root: string;
-  readonly log?: VolumeLog;
-  /** Ids of all containers, stopped ones too, that have a volume of that name: they protect it from removal. */
+  readonly clock?: Clock;
+  readonly driver?: StorageDriver;
+  readonly log?: Pick<Log, 'warn'>;
+  /** IDs of the containers that use a volume, including stopped ones. They protect it from removal. */
   readonly usersOf?: (name: string) => readonly string[];
 }
 
 export interface VolumePruneOptions {
-  /** Also volumes that a user named; else only anonymous ones. */
+  /** Includes named volumes. */
   readonly all?: boolean;
   /** Keeps volumes for which this is false. */
   readonly accept?: (volume: Volume) => boolean;
@@ -49,10 +49,8 @@ export interface VolumePruneOptions {
 
 /** The volumes of one host. Errors are `AppError`s with Docker's texts. */
 export interface VolumeStore {
-  /**
-   * The volume of that name, made when it is missing; an empty name makes an anonymous one. Throws `conflict` when it exists with
-   * another driver or other options; a request without options takes any.
-   */
+  readonly driver: StorageDriver;
+  /** Creates the volume if it is missing. Throws `conflict` if it has other options; a request without options accepts any. */
   ensure(request: VolumeRequest): Promise<Volume>;
   /** Throws `notFound` for an unknown name. */
   inspect(name: string): Volume;
@@ -63,20 +61,20 @@ export interface VolumeStore {
   load(name: string): void;
   /** Returns the function that unsubscribes. */
   subscribe(listener: VolumeListener): () => void;
-  /** By name. */
+  /** Sorted by name. */
   list(): readonly Volume[];
   /** Counts a container that is being created as a user of these volumes, until the returned function is called. */
   reserve(names: readonly string[], containerId: string): () => void;
-  /** Makes the content visible on this host and gives its path. It stays so until `release` of the same container. */
+  /** Mounts the volume until the container's `release`, and returns its path. */
   mount(name: string, containerId: string): Promise<string>;
-  /** Takes all volumes from a container that it has mounted; also for ids that nobody knows any more. */
+  /** Unmounts a container's volumes. The container need not exist any more. */
   release(containerId: string): Promise<void>;
   /** Throws `conflict` while a container has it. A volume that is missing is an error only with `mustExist`. */
   remove(name: string, options?: { readonly mustExist?: boolean }): Promise<void>;
   prune(
     options?: VolumePruneOptions,
   ): Promise<{ readonly removed: readonly string[]; readonly bytesReclaimed: number }>;
-  /** Bytes that the content takes; -1 for a volume on a device of its own. */
+  /** In bytes; -1 for a volume on a device of its own. */
   size(name: string): Promise<number>;
   /** Containers that have the volume, stopped ones too. */
   users(name: string): readonly string[];

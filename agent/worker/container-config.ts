@@ -10,7 +10,7 @@ import { parseSecurityOptions } from '../runtime/security-options.ts';
 import { taskFiles } from './task-files.ts';
 import { expandName, expandText, templateValues } from './template.ts';
 
-/** What a task's container needs beside the task itself. */
+/** The dependencies of a task's container. */
 export interface TaskContext {
   readonly nodeId: string;
   readonly hostname: string;
@@ -20,15 +20,15 @@ export interface TaskContext {
   readonly networks: ReadonlyMap<string, Network>;
 }
 
-/** Docker's names, so that proxies and dashboards made for Swarm find what they look for. */
+/** Docker's label, which proxies and dashboards for Swarm read. */
 export const taskIdLabel = 'com.docker.swarm.task.id';
 
-/** `shop_web.1.<task id>`; the node's id stands in place of the slot for global services. */
+/** `shop_web.1.<task id>`; global services use the node ID instead of the slot. */
 export function containerNameOf(task: Task): string {
   return `${task.serviceName}.${task.slot === 0 ? task.nodeId : task.slot}.${task.id}`;
 }
 
-/** The container that a task asks for. Throws `invalid` for what cannot be expressed, naming the key. */
+/** Throws `invalid`, naming the key, for a setting that a container cannot have. */
 export function containerConfigOf(task: Task, context: TaskContext): ContainerConfig {
   const spec = task.spec.container;
   const name = containerNameOf(task);
@@ -54,7 +54,7 @@ export function containerConfigOf(task: Task, context: TaskContext): ContainerCo
     readonlyRootfs: spec.readOnly,
     devices: spec.devices.map(deviceOf),
     namespaces: namespacesOf(spec),
-    // A task is one attempt: the orchestrator decides about the next.
+    // A task is one attempt: the orchestrator handles restarts.
     restart: { name: 'no' },
     ...(task.spec.logDriver === undefined
       ? {}
@@ -72,7 +72,7 @@ export function containerConfigOf(task: Task, context: TaskContext): ContainerCo
 
 type NetworkAttachment = Task['spec']['networks'][number];
 
-/** Tasks name networks by id; `host` and `none` are no networks to join but modes of the whole container. */
+/** The `host` and `none` drivers are network modes of the container, not networks to attach. */
 function driverOf({ network }: NetworkAttachment, { networks }: TaskContext): string {
   return networks.get(network)?.spec.driver ?? '';
 }

@@ -5,10 +5,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { openSocket } from '../host/index.ts';
 import type { Runtime } from '../runtime/index.ts';
 
-/**
- * A connection to `task:<task id>:<port>`, made inside the task's own network namespace: it also reaches what listens on the task's
- * loopback only. Throws `notFound` for tasks that do not run here.
- */
+/** Connects to `task:<task id>:<port>` on the task's own loopback. Throws `notFound` unless the task runs on this node. */
 export async function dialTask(
   address: string,
   tasks: readonly Task[],
@@ -21,7 +18,7 @@ export async function dialTask(
     throw new AppError('notFound', `task ${taskId ?? address} is not running on this node`);
   const namespace = container.sandboxPath === '' ? {} : { namespace: container.sandboxPath };
   const { descriptor } = openSocket({ ...namespace, protocol: 'tcp', address: '0.0.0.0', port: 0 });
-  // The descriptor keeps the namespace that it was made in.
+  // The descriptor keeps the namespace that it was created in.
   const socket = new Socket({ fd: descriptor, allowHalfOpen: true });
   socket.connect({ host: '127.0.0.1', port: Number(port) });
   await once(socket, 'connect');

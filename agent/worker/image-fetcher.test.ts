@@ -1,11 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { VirtualClock } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Image, PullOptions } from '../image/index.ts';
 import { ImageFetcher, type FetchPolicy } from './image-fetcher.ts';
 
 const { signal } = new AbortController();
 const hourMs = 3_600_000;
+const clock = new VirtualClock(10 * hourMs);
 const pulled: Image = {
   id: 'sha256:1',
   repoTags: ['web:1'],
@@ -15,7 +17,7 @@ const pulled: Image = {
   parent: '',
   hidden: false,
   config: { os: 'linux', architecture: 'amd64', rootfs: { type: 'layers', diff_ids: [] } },
-  lastTaggedMs: Date.now() - 2 * hourMs,
+  lastTaggedMs: clock.now() - 2 * hourMs,
 };
 const built: Image = { ...pulled, repoDigests: [] };
 
@@ -25,7 +27,7 @@ function setUp(stored?: Image, errors: AppError[] = []): { fetcher: ImageFetcher
     const error = errors[pulls.push(options) - 1];
     return error === undefined ? Promise.resolve(pulled) : Promise.reject(error);
   };
-  return { fetcher: new ImageFetcher({ pull, resolve: () => stored }), pulls };
+  return { fetcher: new ImageFetcher({ pull, resolve: () => stored }, clock), pulls };
 }
 
 test('the pull policy and the stored image decide whether to pull', async () => {

@@ -1,4 +1,4 @@
-import { untilAborted } from '../../proto/base/index.ts';
+import { untilAborted, type Clock } from '../../proto/base/index.ts';
 import { isLocallyNamed } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { parsePlatform } from '../build/index.ts';
@@ -32,9 +32,11 @@ const rejectedLoginCodes: ReadonlySet<string> = new Set(['unauthenticated', 'for
  */
 export class ImageFetcher {
   readonly #images: TaskImages;
+  readonly #clock: Clock;
   readonly #pulls = new Map<string, Promise<void>>();
 
-  constructor(images: TaskImages) {
+  constructor(images: TaskImages, clock: Clock) {
+    this.#clock = clock;
     this.#images = images;
   }
 
@@ -47,7 +49,7 @@ export class ImageFetcher {
   ): Promise<void> {
     const options: PullOptions = { auth, ...(policy.platform ? { platform: parsePlatform(policy.platform) } : {}) };
     const stored = this.#stored(reference, options);
-    if (stored !== undefined && !needsPull(reference, stored, policy)) return;
+    if (stored !== undefined && !needsPull(reference, stored, policy, this.#clock.now())) return;
     if (policy.pullPolicy === 'never') {
       const image = policy.platform ? `${reference} (${policy.platform})` : reference;
       throw new AppError(
@@ -79,7 +81,7 @@ export class ImageFetcher {
     if (known !== undefined) return known;
     const pull = forCluster(() => this.#pull(reference, options)).finally(() => {
       if (reuseMs === 0 || this.#stored(reference, options) === undefined) this.#pulls.delete(key);
-      else setTimeout(() => this.#pulls.delete(key), reuseMs).unref();
+      else this.#clock.after(reuseMs, () => this.#pulls.delete(key));
     });
     pull.catch(() => undefined);
     this.#pulls.set(key, pull);
@@ -107,16 +109,16 @@ function isRejectedLogin(error: unknown): error is AppError {
   return error instanceof AppError && rejectedLoginCodes.has(error.code);
 }
 
-function needsPull(reference: string, stored: Image, { pullPolicy = '', pullRefreshMs = 0 }: FetchPolicy): boolean {
+function needsPull(reference: string, stored: Image, policy: FetchPolicy, nowMs: number): boolean {
   if (reference.includes('@sha256:')) return false;
-  switch (pullPolicy) {
+  switch (policy.pullPolicy) {
     case 'always':
       return true;
     case 'never':
     case 'missing':
       return false;
     case 'refresh':
-      return Date.now() - stored.lastTaggedMs >= pullRefreshMs;
+      return nowMs - stored.lastTaggedMs >= (policy.pullRefreshMs ?? 0);
     default:
       return !isLocallyNamed(reference, stored.repoDigests);
   }

@@ -2,5 +2,5 @@ export { dialTask } from './dial-task.ts';
 export { discardAssignments } from './discard-assignments.ts';
 export { NetworkSync, type ClusterNetwork } from './network-sync.ts';
 export { Worker, type WorkerOptions } from './worker.ts';
-export { NodeStorage } from './storage/node-storage.ts';
-export { MoveSteps } from './move/steps.ts';
+export { NodeStorage, type NodeStorageOptions } from './storage/node-storage.ts';
+export { MoveSteps, type MoveStepsOptions } from './move/steps.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { Reconciler, sleep } from '../../proto/base/index.ts';
 import type { LogCursor } from '../../proto/gen/tallship/v1/LogCursor.ts';
 import type { Task } from '../../proto/model/index.ts';
 import { encode } from '../../proto/rpc/index.ts';
@@ -50,19 +50,22 @@ export class LogShipper {
   readonly #spool: LogSpool;
   readonly #links = new Map<string, LogLink>();
   readonly #logs = new Map<string, TaskLog>();
-  readonly #startedMs = Date.now();
+  readonly #startedMs: number;
+  readonly #reviews: Reconciler;
   #destinations: readonly string[] = [];
-  #timer: NodeJS.Timeout | undefined;
 
   constructor(ports: LogShipperPorts) {
+    const { clock } = ports;
     this.#ports = ports;
     this.#spool = new LogSpool(join(ports.directory, 'unsent-logs'), ports.nodeId);
+    this.#startedMs = clock.now();
+    const onError = (error: unknown): void => ports.log.warn({ err: error }, 'cannot ship task logs');
+    this.#reviews = new Reconciler({ clock, reconcile: () => this.#review(), periodMs: reviewPeriodMs, onError });
   }
 
   async start(): Promise<void> {
     for (const { owner, source } of await this.#spool.load()) this.#add(owner, source);
-    this.#review();
-    this.#timer = setInterval(() => this.#review(), reviewPeriodMs).unref();
+    await this.#reviews.run();
   }
 
   /** Call at every change of status. Does nothing until the container has been started. */
@@ -89,10 +92,10 @@ export class LogShipper {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#timer);
+    await this.#reviews.stop();
     this.#destinations = [];
     await Promise.all([...this.#logs.values()].map(pause));
-    for (const link of this.#links.values()) link.disconnect();
+    for (const link of this.#links.values()) link.close();
   }
 
   #add(owner: LogOwner, source: LogSource): void {
@@ -119,15 +122,12 @@ export class LogShipper {
   #review(): void {
     const managers = this.#ports.managers();
     for (const [address, link] of this.#links) {
-      if (managers.includes(address)) {
-        if (link.pollRestart()) this.#rewind(address);
-        continue;
-      }
-      link.disconnect();
+      if (managers.includes(address)) continue;
+      link.close();
       this.#links.delete(address);
     }
-    for (const address of managers) {
-      if (!this.#links.has(address)) this.#links.set(address, new LogLink(address, this.#ports));
+    for (const address of managers.filter((one) => !this.#links.has(one))) {
+      this.#links.set(address, new LogLink(address, this.#ports, () => this.#rewind(address)));
     }
     this.#destinations = [...this.#links.values()].some(({ isLegacy }) => isLegacy) ? [...managers, bus] : managers;
     for (const log of this.#logs.values()) this.#reconcile(log);
@@ -147,7 +147,7 @@ export class LogShipper {
       const log = this.#logs.get(taskId);
       if (log !== undefined && this.#isComplete(log)) void this.#forget(taskId);
     }
-    for (const taskId of this.#spool.overflow(Date.now())) {
+    for (const taskId of this.#spool.overflow(this.#ports.clock.now())) {
       this.#ports.log.warn({ task: taskId }, 'discarding logs of a removed task that not every manager has received');
       void this.#forget(taskId);
     }
@@ -184,7 +184,7 @@ export class LogShipper {
       const data = encode('LogBatch', { ...log.owner, ...batch, start: log.published });
       // A batch that the bus would refuse reaches those managers after their upgrade.
       while (data.length <= busMessageBytesMax && !publish(subject, data)) {
-        await sleep(reviewPeriodMs, undefined, { signal });
+        await sleep(this.#ports.clock, reviewPeriodMs, signal);
       }
       log.published = batch.end;
     }

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep, type Clock } from '../../proto/base/index.ts';
 import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Container, ContainerConfig, MountSpec, Runtime } from '../runtime/index.ts';
@@ -9,6 +9,7 @@ export interface Siblings {
   readonly tasks: () => readonly Task[];
   readonly runtime: Pick<Runtime, 'find'>;
   readonly onWaiting: (service: string) => void;
+  readonly clock: Clock;
   readonly signal: AbortSignal;
 }
 
@@ -73,7 +74,7 @@ async function waitForSibling(task: Task, service: string, need: Need, siblings:
     if (container !== undefined && (need === 'mounts' || container.status === 'running')) return container;
     if (attempt === 0) siblings.onWaiting(service);
     absentMs = active.length === 0 ? absentMs + pollMs : 0;
-    await sleep(pollMs, undefined, { signal: siblings.signal });
+    await sleep(siblings.clock, pollMs, siblings.signal);
   }
   throw new AppError('failedPrecondition', `cannot share the ${need} of ${service}: it has no task on this node`);
 }

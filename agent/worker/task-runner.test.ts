@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it, mock } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { createLog } from '../../proto/base/index.ts';
+import { createLog, VirtualClock } from '../../proto/base/index.ts';
 import type { TaskState } from '../../proto/gen/tallship/v1/TaskState.ts';
 import type { Task } from '../../proto/model/index.ts';
 import { AppError, decode, encode } from '../../proto/rpc/index.ts';
@@ -86,6 +86,7 @@ function run(
       states.push(changed.status.state);
       entry(changed.status.state).resolve(changed);
     },
+    clock: new VirtualClock(),
     log,
     ...ports,
   });

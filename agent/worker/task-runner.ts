@@ -1,4 +1,4 @@
-import { untilAborted, type Log } from '../../proto/base/index.ts';
+import { SerialQueue, untilAborted, type Clock, type Log } from '../../proto/base/index.ts';
 import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
 import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
@@ -11,40 +11,37 @@ import type { PendingHooks } from './task-store.ts';
 
 export type TaskRuntime = HookRuntime & Pick<Runtime, 'stop'>;
 
-/** What one task needs of the worker. */
 export interface TaskPorts {
   readonly runtime: TaskRuntime;
   /** Every task on this node, for sharing namespaces and volumes. */
   readonly tasks: () => readonly Task[];
-  /** Brings the image and the networks and gives the container's configuration. */
+  /** Pulls the image, waits for the networks and returns the container's configuration. */
   readonly prepare: (task: Task, signal: AbortSignal) => Promise<ContainerConfig>;
-  /** Puts the task's container behind its published ports, or takes it away from there before it is stopped. */
+  /** Adds the container to the backends of its published ports, or removes it. */
   readonly serve: (task: Task, ready: boolean) => Promise<void>;
   /** See `reloadContainer`. */
   readonly reload: (task: Task) => Promise<void>;
   /** Resolves when the process has ended, long before the runtime has cleaned up after it. */
   readonly processEnd: (pid: number) => Promise<void>;
   readonly pendingHooks: PendingHooks;
-  /** Called for every new status; it is stored and told to the leader. */
+  /** Saves and reports a new status. */
   readonly onStatus: (task: Task) => void;
   /** Only for fenced tasks. Their final status frees the lease, so it must not be reported while the container runs. */
   readonly fence?: Pick<Fence, 'leaseFile' | 'hasExpired' | 'hold' | 'leave' | 'release'> | undefined;
+  readonly clock: Clock;
   readonly log: Log;
 }
 
-/**
- * One task on its way through its states, from ACCEPTED to an end. The container is found again by its name, so that a new agent goes
- * on where the old one stopped. A task runs once: what comes after it is the orchestrator's matter.
- */
+/** Runs one task once, from ACCEPTED to a final state. A restarted agent finds the container by its name and resumes. */
 export class TaskRunner {
   readonly #ports: TaskPorts;
   readonly #shutdown = new AbortController();
-  readonly #left = new AbortController();
+  readonly #detached = new AbortController();
   readonly #name: string;
+  readonly #reloads = new SerialQueue();
   #task: Task;
-  #wanted = Promise.withResolvers<void>();
+  #mayStart = Promise.withResolvers<void>();
   #done: Promise<void> | undefined;
-  #reloads: Promise<void> = Promise.resolve();
   /** Why this runner stopped the container although the task was meant to run. */
   #failure: string | undefined;
 
@@ -62,21 +59,21 @@ export class TaskRunner {
     this.#done ??= this.#run();
   }
 
-  /** Takes over what the leader wants now. The status is this side's own. */
+  /** Applies the leader's desired state and keeps the local status. */
   update(task: Task): void {
     if (compareTaskStates(task.desiredState, this.#task.desiredState) < 0) return;
     this.#task = { ...task, status: this.#task.status };
     if (compareTaskStates(task.desiredState, 'RUNNING') > 0) {
       this.#shutdown.abort(new AppError('cancelled', 'the task was shut down'));
     }
-    if (compareTaskStates(task.desiredState, 'RUNNING') >= 0) this.#wanted.resolve();
+    if (compareTaskStates(task.desiredState, 'RUNNING') >= 0) this.#mayStart.resolve();
   }
 
   /** Applies a pending reload of secrets and configs. Never rejects: the outcome becomes part of the task's status. */
   reload(): Promise<void> {
-    this.#reloads = this.#reloads.then(async () => {
+    return this.#reloads.run(async () => {
       const task = this.#task;
-      const isOver = (): boolean => this.#shutdown.signal.aborted || this.#left.signal.aborted;
+      const isOver = (): boolean => this.#shutdown.signal.aborted || this.#detached.signal.aborted;
       if (!needsReload(task) || isOver() || isFinal(task.status.state) || task.status.containerId === '') return;
       const error = await this.#ports.reload(task).then(
         () => '',
@@ -87,32 +84,31 @@ export class TaskRunner {
       this.#task = { ...this.#task, status: { ...this.#task.status, reload } };
       this.#ports.onStatus(this.#task);
     });
-    return this.#reloads;
   }
 
-  /** The container became healthy or not; nothing else tells of it. */
+  /** Handles a change of the container's health. */
   observe(container: Container): void {
-    // While it is shut down it may well refuse the check; a second signal would cut short what it still has to do.
+    // A stopping container may fail its health check, and a second signal would interrupt its shutdown.
     if (this.#shutdown.signal.aborted) return;
     const isStarted = this.#task.status.state === 'STARTING' && !this.#hasPendingHooks();
-    if (isStarted && container.health?.status === 'healthy') void this.#running(container);
+    if (isStarted && container.health?.status === 'healthy') void this.#markRunning(container);
     if (container.health?.status === 'unhealthy' && !isFinal(this.#task.status.state)) this.#failUnhealthy(container);
   }
 
-  /** Ends the task, whatever it is at; resolves when its container has stopped. */
+  /** Stops the task in any state, and resolves when its container has exited. */
   async stop(): Promise<void> {
     this.#shutdown.abort(new AppError('cancelled', 'the task was removed'));
-    this.#wanted.resolve();
+    this.#mayStart.resolve();
     await this.#done;
   }
 
-  /** Another runner takes over the task, as it is: nothing more is begun or told of it here. */
+  /** Leaves the task to the next agent: this runner starts and reports nothing more. */
   leave(): void {
-    this.#left.abort(new AppError('cancelled', 'the task is owned by another runner'));
+    this.#detached.abort(new AppError('cancelled', 'the task is owned by another runner'));
     this.#ports.fence?.leave();
   }
 
-  /** Takes the stopped task's container away. */
+  /** Removes the container of a stopped task. */
   async remove(): Promise<void> {
     if (this.#ports.runtime.find(this.#name) !== undefined) {
       await this.#ports.runtime.remove(this.#name, { force: true });
@@ -120,21 +116,21 @@ export class TaskRunner {
   }
 
   async #run(): Promise<void> {
-    if (isFinal(this.#task.status.state)) return this.#endRest();
+    if (isFinal(this.#task.status.state)) return this.#stopLeftover();
     this.#set('ACCEPTED', { message: 'accepted by the node' });
     this.update(this.#task);
     try {
       const container = this.#ports.runtime.find(this.#name) ?? (await this.#create());
-      await this.#bringUp(container);
+      await this.#resume(container);
     } catch (error) {
-      if (this.#ports.fence !== undefined && !this.#left.signal.aborted) await this.#endRest();
+      if (this.#ports.fence !== undefined && !this.#detached.signal.aborted) await this.#stopLeftover();
       this.#fail(error);
     }
-    if (!this.#left.signal.aborted) this.#ports.fence?.release();
+    if (!this.#detached.signal.aborted) this.#ports.fence?.release();
   }
 
-  /** The agent before may have ended between the word that the task has failed and the end of its container. */
-  async #endRest(): Promise<void> {
+  /** The previous agent may have crashed between reporting a failure and stopping the container. */
+  async #stopLeftover(): Promise<void> {
     const container = this.#ports.runtime.find(this.#name);
     if (container === undefined || !isLive(container)) return;
     await this.#ports.serve(this.#task, false);
@@ -142,7 +138,7 @@ export class TaskRunner {
   }
 
   async #create(): Promise<Container> {
-    const signal = AbortSignal.any([this.#shutdown.signal, this.#left.signal]);
+    const signal = AbortSignal.any([this.#shutdown.signal, this.#detached.signal]);
     if (compareTaskStates(this.#task.status.state, 'TASK_READY') >= 0) {
       throw new AppError('notFound', 'the container no longer exists on this node');
     }
@@ -184,7 +180,7 @@ export class TaskRunner {
 
   async #startContainer(prepared: Container): Promise<Container> {
     const { runtime, pendingHooks } = this.#ports;
-    const signal = AbortSignal.any([this.#shutdown.signal, this.#left.signal]);
+    const signal = AbortSignal.any([this.#shutdown.signal, this.#detached.signal]);
     if (this.#ports.fence !== undefined) await untilAborted(this.#holdLease(), signal);
     signal.throwIfAborted();
     const container = await this.#withLiveOwners(prepared, signal);
@@ -212,7 +208,7 @@ export class TaskRunner {
 
   /** Stops the container and then reports the task as failed. */
   #abandon(reason: string): void {
-    if (this.#shutdown.signal.aborted || this.#left.signal.aborted) return;
+    if (this.#shutdown.signal.aborted || this.#detached.signal.aborted) return;
     this.#failure = reason;
     this.#shutdown.abort(new AppError('cancelled', reason));
   }
@@ -234,13 +230,13 @@ export class TaskRunner {
     await runtime.stop(id);
   }
 
-  async #bringUp(container: Container): Promise<void> {
+  async #resume(container: Container): Promise<void> {
     let current = container;
     if (container.status === 'created') {
       this.#set('TASK_READY', { containerId: container.id, message: 'ready to start' });
-      await this.#wanted.promise;
+      await this.#mayStart.promise;
       this.#shutdown.signal.throwIfAborted();
-      this.#left.signal.throwIfAborted();
+      this.#detached.signal.throwIfAborted();
       current = await this.#startContainer(container);
     } else if (isLive(container)) {
       void this.#holdLease();
@@ -248,13 +244,13 @@ export class TaskRunner {
       if (this.#hasPendingHooks()) this.#abandon('the agent restarted before the post_start hooks had finished');
     }
     if (isLive(current) && (current.health === undefined || current.health.status === 'healthy'))
-      await this.#running(current);
+      await this.#markRunning(current);
     else if (isLive(current))
       this.#set('STARTING', { containerId: current.id, pid: current.pid, message: 'waiting for the health check' });
-    await this.#untilEnd(current);
+    await this.#waitForExit(current);
   }
 
-  async #untilEnd(container: Container): Promise<void> {
+  async #waitForExit(container: Container): Promise<void> {
     const { runtime } = this.#ports;
     const { signal } = this.#shutdown;
     const stop = (): void => {
@@ -264,7 +260,7 @@ export class TaskRunner {
     };
     signal.addEventListener('abort', stop, { once: true });
     if (signal.aborted) stop();
-    void this.#ports.processEnd(container.pid).then(() => this.#silence());
+    void this.#ports.processEnd(container.pid).then(() => this.#markUnhealthy());
     const ended = new AbortController();
     for (const id of namespaceOwners(container.config)) void this.#followOwner(id, ended.signal);
     const { exitCode, error } = await runtime.wait(container.id);
@@ -283,8 +279,8 @@ export class TaskRunner {
       });
   }
 
-  /** The host must lead connections to the container before others hear that they may send them. */
-  async #running(container: Container): Promise<void> {
+  /** The host must route to the container before other nodes learn that it is ready. */
+  async #markRunning(container: Container): Promise<void> {
     if (this.#shutdown.signal.aborted) return;
     await this.#ports.serve(this.#task, true);
     if (this.#shutdown.signal.aborted) return;
@@ -298,9 +294,9 @@ export class TaskRunner {
     this.#set('RUNNING', { containerId: container.id, pid: container.pid, message: 'started', healthy: true, ports });
   }
 
-  /** Nobody is to be sent to a process that is gone while the runtime still cleans up. */
-  #silence(): void {
-    if (this.#task.status.state !== 'RUNNING' || this.#shutdown.signal.aborted || this.#left.signal.aborted) return;
+  /** Takes the task out of load balancing without waiting for the runtime's cleanup. */
+  #markUnhealthy(): void {
+    if (this.#task.status.state !== 'RUNNING' || this.#shutdown.signal.aborted || this.#detached.signal.aborted) return;
     this.#task = { ...this.#task, status: { ...this.#task.status, healthy: false } };
     this.#ports.onStatus(this.#task);
   }
@@ -309,12 +305,12 @@ export class TaskRunner {
     const last = container.health?.log.at(-1)?.output.trim() ?? '';
     const error = `the container is unhealthy${last === '' ? '' : `: ${last}`}`;
     if (this.#ports.fence !== undefined) {
-      this.#silence();
+      this.#markUnhealthy();
       this.#abandon(error);
       return;
     }
     this.#set('FAILED', { message: 'failed', error });
-    // The leader gives the task up, too: whoever is first stops the container.
+    // The leader shuts the task down too. The shared signal stops the container only once.
     this.#shutdown.abort(new AppError('cancelled', 'the task is unhealthy'));
   }
 
@@ -326,16 +322,17 @@ export class TaskRunner {
     const known = error instanceof AppError;
     if (!known) this.#ports.log.error({ err: error, task: this.#task.id }, 'task failed with an internal error');
     const message = error instanceof Error ? error.message : String(error);
-    // A request that no attempt on this node can meet is REJECTED, as in Swarm; anything else may go better next time.
+    // As in Swarm, a permanent error on this node is REJECTED.
     const state = known && ['invalid', 'notFound', 'unsupported'].includes(error.code) ? 'REJECTED' : 'FAILED';
     this.#set(state, { message: state === 'REJECTED' ? 'preparing' : 'starting', error: message });
   }
 
   #set(state: TaskStatus['state'], change: Partial<TaskStatus>): void {
-    if (this.#left.signal.aborted) return;
+    if (this.#detached.signal.aborted) return;
     if (isFinal(this.#task.status.state) || compareTaskStates(state, this.#task.status.state) < 0) return;
     const healthy = state === 'RUNNING';
-    const status: TaskStatus = { ...this.#task.status, error: '', ...change, healthy, state, atMs: Date.now() };
+    const atMs = this.#ports.clock.now();
+    const status: TaskStatus = { ...this.#task.status, error: '', ...change, healthy, state, atMs };
     this.#task = { ...this.#task, status };
     this.#ports.onStatus(this.#task);
   }

@@ -14,14 +14,13 @@ export interface PendingHooks {
 }
 
 /**
- * The tasks of this node on disk, one file each, with the status that was last reached. So the agent knows after a restart which
- * containers are the cluster's, also while no manager answers. Secrets are not in tasks and never here. Neither are registry
- * logins: a task that has no container yet waits for the leader, which sends the login again.
+ * This node's tasks and their latest status, one file each, so that a restarted agent can resume them without a manager.
+ * Secrets and registry logins are never stored: the leader sends them again.
  */
 export class TaskStore {
   readonly #directory: string;
   readonly #log: Log;
-  /** By task: the newest write wins. */
+  /** Keyed by task ID. */
   readonly #lock = new KeyedLock();
 
   constructor(directory: string, log: Log) {
@@ -39,7 +38,7 @@ export class TaskStore {
     return tasks.flat();
   }
 
-  /** None when the file is damaged: the leader says again what it wants, and the other tasks must not wait for that. */
+  /** Skips a damaged file: the leader sends that task again, and the others must not wait for it. */
   async #read(name: string): Promise<Task[]> {
     try {
       const task = decode('Task', await readFile(join(this.#directory, name)));

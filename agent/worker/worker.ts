@@ -15,14 +15,14 @@ import { ImageFetcher, type TaskImages } from './image-fetcher.ts';
 import type { NetworkSync } from './network-sync.ts';
 import { reloadContainer } from './reload.ts';
 import type { NodeStorage } from './storage/node-storage.ts';
-import { TaskRunner } from './task-runner.ts';
+import { TaskRunner, type TaskRuntime } from './task-runner.ts';
 import { TaskStore } from './task-store.ts';
 
 export interface WorkerOptions extends FenceOptions {
   /** `/var/lib/tallship/agent` */
   readonly directory: string;
   readonly node: { readonly nodeId: string; readonly hostname: string };
-  readonly runtime: Runtime;
+  readonly runtime: TaskRuntime & Pick<Runtime, 'subscribe' | 'list' | 'kill' | 'rewriteFiles' | 'logSource'>;
   readonly images: TaskImages;
   readonly content: Pick<Content, 'localize'>;
   readonly networks: NetworkSync;
@@ -54,7 +54,7 @@ export class Worker {
   constructor(options: WorkerOptions) {
     this.#options = options;
     this.#store = new TaskStore(join(options.directory, 'tasks'), options.log);
-    this.#images = new ImageFetcher(options.images);
+    this.#images = new ImageFetcher(options.images, options.clock);
     this.#logs = new LogShipper({ ...options, nodeId: options.node.nodeId });
   }
 
@@ -95,7 +95,7 @@ export class Worker {
       ? [...this.#runners.keys()].filter((id) => !named.has(id))
       : assignments.removedTaskIds;
     for (const id of gone) void this.#remove(id);
-    if (assignments.complete) this.#removeStrays();
+    if (assignments.complete) this.#removeOrphans();
   }
 
   /** Leaves containers running for the next agent to adopt. */
@@ -139,6 +139,7 @@ export class Worker {
         this.#logs.follow(changed);
         this.#options.report(changed);
       },
+      clock: this.#options.clock,
       log: this.#options.log,
     });
     this.#runners.set(task.id, runner);
@@ -199,8 +200,8 @@ export class Worker {
     }
   }
 
-  /** Containers of tasks that this agent has no record of: left by a crash between two writes. */
-  #removeStrays(): void {
+  /** Removes the containers of unknown tasks, which a crash before the task was saved leaves behind. */
+  #removeOrphans(): void {
     const { runtime, log } = this.#options;
     for (const container of runtime.list()) {
       const { taskId } = container.config;

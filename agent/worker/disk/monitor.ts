@@ -1,6 +1,6 @@
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Log } from '../../../proto/base/index.ts';
+import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
 import type { DiskOptions, ImageCollector } from './collector.ts';
 import { margins, shortageOf } from './space.ts';
 
@@ -8,6 +8,7 @@ export interface DiskMonitorOptions extends Pick<DiskOptions, 'disk'> {
   readonly stateDirectory: string;
   readonly collector: Pick<ImageCollector, 'collect'>;
   readonly onChange: () => void;
+  readonly clock: Clock;
   readonly log: Log;
 }
 
@@ -19,25 +20,29 @@ const collectPeriodMs = { normal: 10 * 60_000, low: 15_000 } as const;
 /** Detects disk pressure, and decides when images are collected. */
 export class DiskMonitor {
   readonly #options: DiskMonitorOptions;
-  readonly #stopped = new AbortController();
+  readonly #checks: Reconciler;
+  readonly #collections: Reconciler;
   #pressure: string | undefined;
-  #timer: NodeJS.Timeout | undefined;
-  #collecting: Promise<void> | undefined;
-  #collectedMs = performance.now();
+  #collectedMs: number;
 
   constructor(options: DiskMonitorOptions) {
+    const { clock, log } = options;
+    const onError = (error: unknown): void => log.warn({ err: error }, 'failed to check the disk space');
+    const common = { clock, onError, periodMs: checkPeriodMs };
     this.#options = options;
+    this.#collectedMs = clock.now();
+    this.#checks = new Reconciler({ ...common, reconcile: () => this.#check() });
+    this.#collections = new Reconciler({ ...common, reconcile: (signal) => this.#collect(signal) });
   }
 
   /** Resolves after the first check, so that a full node never announces itself as healthy. */
   start(): Promise<void> {
-    return this.#check();
+    this.#collections.markDirty();
+    return this.#checks.run();
   }
 
   async stop(): Promise<void> {
-    this.#stopped.abort();
-    clearTimeout(this.#timer);
-    await this.#collecting;
+    await Promise.all([this.#checks.stop(), this.#collections.stop()]);
   }
 
   /** For the node's description. It has no figures, because every change is a Raft write. */
@@ -49,26 +54,22 @@ export class DiskMonitor {
     const { log, onChange } = this.#options;
     const margin = this.#pressure === undefined ? margins.pressure : margins.recovery;
     const pressure = (await Promise.all(taskDirectories.map((name) => this.#shortage(name, margin)))).find(Boolean);
-    const periodMs = (await this.#isLow()) ? collectPeriodMs.low : collectPeriodMs.normal;
-    if (this.#stopped.signal.aborted) return;
-    if (pressure !== this.#pressure) {
-      this.#pressure = pressure;
-      if (pressure === undefined) log.info({}, 'disk pressure has ended');
-      else log.warn({ reason: pressure }, 'disk pressure: this node takes no new tasks');
-      onChange();
-    }
-    if (performance.now() - this.#collectedMs >= periodMs) this.#collecting ??= this.#collect();
-    this.#timer = setTimeout(() => void this.#check(), checkPeriodMs).unref();
+    if (pressure === this.#pressure) return;
+    this.#pressure = pressure;
+    if (pressure === undefined) log.info({}, 'disk pressure has ended');
+    else log.warn({ reason: pressure }, 'disk pressure: this node takes no new tasks');
+    onChange();
   }
 
-  async #collect(): Promise<void> {
-    const { collector, log } = this.#options;
-    const { signal } = this.#stopped;
-    await collector.collect({ nowMs: Date.now(), isLow: () => this.#isLow(), signal }).catch((error: unknown) => {
+  async #collect(signal: AbortSignal): Promise<void> {
+    const { collector, log, clock } = this.#options;
+    const periodMs = (await this.#isLow()) ? collectPeriodMs.low : collectPeriodMs.normal;
+    // A clock that was set back must not postpone the collection.
+    if (Math.abs(clock.now() - this.#collectedMs) < periodMs) return;
+    await collector.collect({ nowMs: clock.now(), isLow: () => this.#isLow(), signal }).catch((error: unknown) => {
       if (!signal.aborted) log.warn({ err: error }, 'failed to collect unused images');
     });
-    this.#collectedMs = performance.now();
-    this.#collecting = undefined;
+    this.#collectedMs = clock.now();
   }
 
   async #isLow(): Promise<boolean> {

@@ -2,27 +2,38 @@ import { hash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
+import { isBindSource } from '../../../proto/model/index.ts';
 import { writeFileAtomic, type ByteStreams } from '../../host/index.ts';
-import { fingerprint } from './transfer.ts';
+import type { VolumeStore } from '../../volume/index.ts';
 
-export interface Mark {
-  readonly moveId: string;
-  /** The copy is the original of a completed move, rather than one that a move has just installed. */
-  readonly isRetired: boolean;
+export interface MarkerOptions {
+  readonly stateDirectory: string;
+  readonly volumes: VolumeStore;
 }
 
 /** Records that another node has everything in this node's copy of a source. */
 export class Marker {
   readonly key: string;
+  readonly #source: string;
   readonly #path: string;
+  readonly #volumes: VolumeStore;
 
-  constructor(stateDirectory: string, source: string) {
+  constructor(source: string, { stateDirectory, volumes }: MarkerOptions) {
+    this.#source = source;
+    this.#volumes = volumes;
     this.key = hash('sha256', source).slice(0, 16);
     this.#path = join(stateDirectory, 'moves', `${this.key}.redundant`);
   }
 
-  async write(root: string, { moveId, isRetired }: Mark, streams: ByteStreams): Promise<void> {
-    const lines = [moveId, await this.#fingerprint(root, streams), isRetired ? 'retired' : ''];
+  /** Where the copy is. For a volume, this is its whole directory, so that its labels move too. */
+  get root(): string {
+    const source = this.#source;
+    return this.#volumes.driver.resolve(isBindSource(source) ? source : this.#volumes.directoryOf(source));
+  }
+
+  /** The copy is now at `root`: in place on the source of a move, where it is retired, or staged on the target. */
+  async write(root: string, moveId: string, streams: ByteStreams): Promise<void> {
+    const lines = [moveId, await this.#fingerprint(root, streams), root === this.root ? 'retired' : ''];
     await writeFileAtomic(this.#path, lines.join('\n'));
   }
 
@@ -32,10 +43,10 @@ export class Marker {
   }
 
   /** The id of the move that marked the copy, provided that it has not changed since. */
-  async unchangedSince(root: string, streams: ByteStreams): Promise<string | undefined> {
+  async unchangedSince(streams: ByteStreams): Promise<string | undefined> {
     const [moveId, marked] = this.#lines();
-    if (marked === undefined || !existsSync(root)) return undefined;
-    return marked === (await this.#fingerprint(root, streams)) ? moveId : undefined;
+    if (marked === undefined || !this.#volumes.driver.exists(this.root)) return undefined;
+    return marked === (await this.#fingerprint(this.root, streams)) ? moveId : undefined;
   }
 
   remove(): Promise<void> {
@@ -43,7 +54,7 @@ export class Marker {
   }
 
   #fingerprint(root: string, streams: ByteStreams): Promise<string> {
-    return fingerprint({ root, work: dirname(this.#path) }, streams);
+    return this.#volumes.driver.fingerprint({ root, work: dirname(this.#path) }, streams);
   }
 
   #lines(): string[] {

@@ -1,21 +1,17 @@
-import { existsSync, opendirSync, realpathSync, statSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
 import type { StorageState } from '../../../proto/gen/tallship/v1/StorageState.ts';
 import { ancestorsOf, isDisposable, isNetworkFileSystem } from '../../../proto/model/index.ts';
-import type { Volume } from '../../volume/index.ts';
+import type { StorageDriver, Volume } from '../../volume/index.ts';
 import type { TrackedPath } from './state.ts';
-
-export type ListMounts = () => readonly { readonly mountPoint: string; readonly type: string }[];
 
 /** Classifies host paths and volumes. It avoids touching network file systems, where a system call can hang. */
 export class StorageInspector {
-  readonly #listMounts: ListMounts;
+  readonly #driver: StorageDriver;
   /** Paths that lead onto a network file system, and its mount point. */
   readonly #onNetwork = new Map<string, string>();
   #types: ReadonlyMap<string, string> | undefined;
 
-  constructor(listMounts: ListMounts) {
-    this.#listMounts = listMounts;
+  constructor(driver: StorageDriver) {
+    this.#driver = driver;
   }
 
   /** Reads the mount table again when it is next needed. */
@@ -25,7 +21,7 @@ export class StorageInspector {
 
   mountPointOf(path: string): string {
     const known = this.#onNetwork.get(path) ?? this.#nearestMountPoint(path);
-    const mountPoint = this.#isNetwork(path, known) ? known : this.#nearestMountPoint(resolve(path));
+    const mountPoint = this.#isNetwork(path, known) ? known : this.#nearestMountPoint(this.#driver.resolve(path));
     if (this.#isNetwork(path, mountPoint)) this.#onNetwork.set(path, mountPoint);
     return mountPoint;
   }
@@ -38,7 +34,7 @@ export class StorageInspector {
   pathState(path: string, tracked: TrackedPath | undefined): StorageState {
     const mountPoint = this.mountPointOf(path);
     if (this.#isNetwork(path, mountPoint)) return 'STORAGE_SHARED';
-    const content = contentOf(path);
+    const content = this.#driver.contentOf(path);
     if (content === 'file') return tracked?.isProjectData === true ? 'STORAGE_USED' : 'STORAGE_SHARED';
     if (content === 'filled') return tracked === undefined ? 'STORAGE_FOUND' : 'STORAGE_USED';
     if (tracked === undefined) return content === 'empty' ? 'STORAGE_EMPTY' : 'STORAGE_ABSENT';
@@ -54,9 +50,9 @@ export class StorageInspector {
     if (isDisposable(labels) || type === 'tmpfs') return 'STORAGE_DISPOSABLE';
     if (isNetworkFileSystem(type)) return 'STORAGE_SHARED';
     if (device.startsWith('/') && this.#isNetwork(device, this.mountPointOf(device))) return 'STORAGE_SHARED';
-    if (!existsSync(path)) return 'STORAGE_ABSENT';
+    if (!this.#driver.exists(path)) return 'STORAGE_ABSENT';
     // A volume with options shows its content only while it is mounted.
-    const hasData = Object.keys(options).length > 0 || isUsed() || contentOf(path) === 'filled';
+    const hasData = Object.keys(options).length > 0 || isUsed() || this.#driver.contentOf(path) === 'filled';
     return hasData ? 'STORAGE_USED' : 'STORAGE_EMPTY';
   }
 
@@ -70,31 +66,7 @@ export class StorageInspector {
   }
 
   #typeAt(mountPoint: string): string | undefined {
-    this.#types ??= new Map(this.#listMounts().map((mount) => [mount.mountPoint, mount.type]));
+    this.#types ??= new Map(this.#driver.mounts().map((mount) => [mount.mountPoint, mount.type]));
     return this.#types.get(mountPoint);
-  }
-}
-
-/** Follows symbolic links in the part of the path that exists. */
-export function resolve(path: string): string {
-  try {
-    return realpathSync.native(path);
-  } catch {
-    return dirname(path) === path ? path : join(resolve(dirname(path)), basename(path));
-  }
-}
-
-/** A path that cannot be read counts as missing. */
-export function contentOf(path: string): 'missing' | 'file' | 'empty' | 'filled' {
-  try {
-    if (!statSync(path).isDirectory()) return 'file';
-    const directory = opendirSync(path, { bufferSize: 1 });
-    try {
-      return directory.readSync() === null ? 'empty' : 'filled';
-    } finally {
-      directory.closeSync();
-    }
-  } catch {
-    return 'missing';
   }
 }

@@ -1,23 +1,17 @@
-import { dataMountsOf, describeSource, isBindSource, type Task } from '../../../proto/model/index.ts';
+import { dataMountsOf, describeSource, type Task } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import type { VolumeStore } from '../../volume/index.ts';
-import { Marker } from '../move/marker.ts';
-import { resolve } from './inspect.ts';
+import { Marker, type MarkerOptions } from '../move/marker.ts';
 
 const fingerprintMsMax = 10 * 60_000;
 
 /** A cluster that was restored from a snapshot older than a move takes the copy left behind for the current one. */
-export async function refuseMovedAway(
-  task: Task,
-  { stateDirectory, volumes }: { readonly stateDirectory: string; readonly volumes: VolumeStore },
-): Promise<void> {
+export async function refuseMovedAway(task: Task, options: MarkerOptions): Promise<void> {
   const { required = [], adopted = [] } = { ...task.storage };
   for (const source of new Set([...required, ...dataMountsOf(task).map((mount) => mount.source)])) {
-    const marker = new Marker(stateDirectory, source);
+    const marker = new Marker(source, options);
     if (!marker.isRetired) continue;
-    const root = resolve(isBindSource(source) ? source : volumes.directoryOf(source));
     const signal = AbortSignal.timeout(fingerprintMsMax);
-    if (!adopted.includes(source) && (await marker.unchangedSince(root, { signal })) !== undefined) {
+    if (!adopted.includes(source) && (await marker.unchangedSince({ signal })) !== undefined) {
       throw new AppError(
         'failedPrecondition',
         `${describeSource(source)} was moved to another node, so this copy is stale; scale the service to 0, then choose a copy with \`tsctl volume adopt ${source} NODE\``,

@@ -3,12 +3,13 @@ import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync 
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { setImmediate, setTimeout as sleep } from 'node:timers/promises';
-import { createLog } from '../../../proto/base/index.ts';
+import { createLog, VirtualClock } from '../../../proto/base/index.ts';
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { Task } from '../../../proto/model/index.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import { blankContainer } from '../../runtime/create.ts';
 import type { Container } from '../../runtime/index.ts';
+import { directoryDriver } from '../../volume/directory-driver.ts';
 import { openVolumeStore, type Volume, type VolumeRequest, type VolumeStore } from '../../volume/index.ts';
 import { Item } from '../move/item.ts';
 import { NodeStorage, type NodeStorageOptions } from './node-storage.ts';
@@ -27,8 +28,10 @@ async function openHost(t: TestContext): Promise<Host> {
   // Not in /tmp, where data is expected to vanish.
   const root = mkdtempSync('/var/tmp/tallship-storage-');
   mkdirSync(join(root, 'agent'));
-  const volumes = await openVolumeStore({ root: join(root, 'volumes') });
   const mounts = [{ mountPoint: '/', type: 'ext4' }];
+  const driver = { ...directoryDriver, mounts: () => mounts };
+  const clock = new VirtualClock();
+  const volumes = await openVolumeStore({ root: join(root, 'volumes'), clock, driver });
   const started: NodeStorage[] = [];
   t.after(async () => {
     for (const storage of started) await storage.stop();
@@ -44,13 +47,13 @@ async function openHost(t: TestContext): Promise<Host> {
         stateDirectory: root,
         node: { nodeId: 'first', hostname: 'h1' },
         volumes,
+        clock,
         runtime: { find: () => undefined, subscribe: () => () => undefined, wait: () => assert.fail() },
         images: { inspect: () => assert.fail() },
         content: { files: { projectsDirectory: join(root, 'projects'), preview: () => assert.fail() } },
         tasks: () => [],
         onChange: () => undefined,
         log: createLog({ component: 'test' }),
-        listMounts: () => mounts,
         ...options,
       });
       started.push(storage);
@@ -188,12 +191,12 @@ test('rejects a copy that was moved away, until it is adopted or replaced', asyn
   const staged = join(work, 'staged');
   const moveBack = async (): Promise<void> => {
     renameSync(root, staged);
-    await item.markRedundant(staged, t);
+    await item.marker.write(staged, 'm1', t);
     renameSync(staged, root);
   };
   const adopt = (): Promise<unknown> => storage.attach(taskOf({ source: 'db' }, ['db'], ['db']), config);
   for (const release of [adopt, moveBack, async () => writeFileSync(join(path, 'restored'), '')]) {
-    await item.markRedundant(root, t);
+    await item.marker.write(root, 'm1', t);
     await assert.rejects(storage.attach(task, config), /volume db was moved .*tsctl volume adopt db NODE/);
     await release();
     assert.equal(await storage.attach(task, config), config);

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { Log } from '../../../proto/base/index.ts';
+import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
 import type { StorageEntry } from '../../../proto/gen/tallship/v1/StorageEntry.ts';
 import type { StorageInventory } from '../../../proto/gen/tallship/v1/StorageInventory.ts';
 import type { StorageRequest } from '../../../proto/gen/tallship/v1/StorageRequest.ts';
@@ -17,14 +17,13 @@ import {
 import type { AnonymousSlots, MovedData } from '../../../proto/model/volume-move.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Content } from '../../content/index.ts';
-import { mountInfo } from '../../host/index.ts';
 import type { ImageStore } from '../../image/index.ts';
 import type { Container, ContainerConfig, Runtime } from '../../runtime/index.ts';
 import type { Volume, VolumeStore } from '../../volume/index.ts';
 import { containerNameOf } from '../container-config.ts';
 import { AnonymousVolumes } from './anonymous.ts';
 import { FileWrites } from './file-writes.ts';
-import { StorageInspector, type ListMounts } from './inspect.ts';
+import { StorageInspector } from './inspect.ts';
 import { refuseMovedAway } from './moved-away.ts';
 import { StorageState } from './state.ts';
 
@@ -39,7 +38,7 @@ export interface NodeStorageOptions {
   /** The inventory has changed. It must reach the leader before any later task status. */
   readonly onChange: () => void;
   readonly log: Log;
-  readonly listMounts?: ListMounts;
+  readonly clock: Clock;
 }
 
 /** How soon changes made behind the agent's back are noticed. */
@@ -63,13 +62,13 @@ export class NodeStorage {
   constructor(options: NodeStorageOptions) {
     this.#options = options;
     this.#state = new StorageState(join(options.stateDirectory, 'agent/storage.json'), options.log);
-    this.#inspector = new StorageInspector(options.listMounts ?? mountInfo);
+    this.#inspector = new StorageInspector(options.volumes.driver);
     this.#anonymous = new AnonymousVolumes(this.#state, options.volumes);
   }
 
   /** Adopts the data of existing containers, which an older agent may have created. */
   start(): void {
-    const { runtime, volumes, tasks, node } = this.#options;
+    const { runtime, volumes, tasks, node, log, clock } = this.#options;
     this.#state.nodeIds.add(node.nodeId);
     const existing = tasks().flatMap((task) => {
       const container = runtime.find(containerNameOf(task));
@@ -80,9 +79,11 @@ export class NodeStorage {
       for (const bind of this.#bindsOf(task)) if (!this.#state.paths.has(bind.path)) this.#track(bind);
     }
     for (const { task, container } of existing) this.#observeFiles(task, container);
-    const timer = setInterval(() => this.#scan(), scanPeriodMs).unref();
+    const onError = (error: unknown): void => log.warn({ err: error }, 'cannot scan the volumes');
+    const scans = new Reconciler({ reconcile: () => this.#scan(), periodMs: scanPeriodMs, clock, onError });
+    scans.markDirty();
     this.#cleanUps = [
-      () => clearInterval(timer),
+      () => void scans.stop(),
       () => this.#writes.stop(),
       runtime.subscribe(({ action, container }) => this.#observeContainer(action, container)),
       volumes.subscribe((action, volume) => this.#observeVolume(action, volume)),

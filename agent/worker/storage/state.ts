@@ -1,6 +1,6 @@
 import { existsSync, readFileSync } from 'node:fs';
 import * as z from 'zod';
-import type { Log } from '../../../proto/base/index.ts';
+import { SerialQueue, type Log } from '../../../proto/base/index.ts';
 import { writeFileAtomic } from '../../host/index.ts';
 
 const trackedPath = z.object({
@@ -31,8 +31,8 @@ export class StorageState {
   /** `<service id>.<slot>` -> mount target -> volume name. */
   readonly anonymous: Map<string, Record<string, string>>;
   readonly #file: string;
+  readonly #writes = new SerialQueue();
   #saved = '';
-  #saving: Promise<void> = Promise.resolve();
 
   constructor(file: string, log: Log) {
     const stored = read(file, log);
@@ -45,9 +45,7 @@ export class StorageState {
 
   /** Resolves once the current state is on disk. Concurrent calls share writes. */
   save(): Promise<void> {
-    const write = (): Promise<void> => this.#write();
-    this.#saving = this.#saving.then(write, write);
-    return this.#saving;
+    return this.#writes.run(() => this.#write());
   }
 
   async #write(): Promise<void> {

@@ -2,17 +2,12 @@
  * Copies a directory tree in passes, with rsync. Its quick check by size and modification time misses some writes, so
  * before each pass the source lists the files whose inode or ctime changed, and the target invalidates its copies of them.
  */
-import { statfs, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import type { CopyPass } from '../../../proto/model/volume-move.ts';
-import { AppError } from '../../../proto/rpc/error.ts';
-import { runStreaming, type ByteStreams } from '../../host/index.ts';
-
-export interface Tree {
-  readonly root: string;
-  /** A private directory for file lists. */
-  readonly work: string;
-}
+import { mkdir, stat, statfs, writeFile } from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+import type { CopyPass } from '../../proto/model/volume-move.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { runOrThrow, runStreaming, type ByteStreams } from '../host/index.ts';
+import { singleFileName, type Tree } from './driver.ts';
 
 const tmpfsMagic = 0x01021994;
 /** rsync's exit codes for files that changed or vanished while it read them. */
@@ -31,7 +26,12 @@ async function shell(script: string, tree: Tree, streams: ByteStreams, tolerated
   throw new AppError('failedPrecondition', stderr || `the copy of ${tree.root} was killed`);
 }
 
-/** Writes the names of the files that changed since the previous scan. */
+export async function requireCopy(): Promise<void> {
+  await runOrThrow('rsync', ['--version']).catch((error: unknown) => {
+    throw new AppError('failedPrecondition', 'cannot run rsync; install it on this node', error);
+  });
+}
+
 export async function scan(tree: Tree, pass: CopyPass, streams: ByteStreams): Promise<void> {
   // On tmpfs, a write through a memory mapping changes no timestamp.
   if (pass === 'first' || (await statfs(tree.root)).type === tmpfsMagic) await writeFile(join(tree.work, 'list'), '');
@@ -40,10 +40,17 @@ export async function scan(tree: Tree, pass: CopyPass, streams: ByteStreams): Pr
     ${pass === 'final' ? list : `{ ${list} || true; sync -f "$ROOT"; }`} | sort -z >next
     comm -z -13 list next | cut -z -d' ' -f4-
     mv next list`;
-  await shell(script, tree, streams);
+  const { signal } = streams;
+  const isFile = (await stat(tree.root)).isFile();
+  await shell(script, tree, isFile ? { signal } : streams);
+  if (!isFile) return;
+  // The daemon serves only directories, so a single file is sent from a snapshot.
+  const snapshot = join(tree.work, 'snapshot', singleFileName);
+  await mkdir(dirname(snapshot), { recursive: true });
+  await runOrThrow('cp', ['-a', '--reflink=auto', '--remove-destination', tree.root, snapshot], { signal });
+  await streams.write?.(Buffer.from(`${singleFileName}\0`));
 }
 
-/** Throws if the tree has changed since the last scan. */
 export async function requireUnchanged(tree: Tree, { signal }: ByteStreams): Promise<void> {
   const complain = 'echo "another process wrote to $ROOT after its tasks had stopped" >&2; exit 1';
   await shell(`${list} | sort -z | cmp -s - "$WORK/list" || { ${complain}; }`, tree, { signal });
@@ -74,7 +81,8 @@ munge symlinks = no
 /** The receiver judges the outcome, and gets the sender's errors in the stream. */
 export async function send(tree: Tree, streams: ByteStreams): Promise<void> {
   await writeFile(join(tree.work, 'rsyncd.conf'), daemonConfig);
-  await shell('rsync --server --daemon --config="$WORK/rsyncd.conf" . || true', tree, streams);
+  const root = (await stat(tree.root)).isFile() ? join(tree.work, 'snapshot') : tree.root;
+  await shell('rsync --server --daemon --config="$WORK/rsyncd.conf" . || true', { ...tree, root }, streams);
 }
 
 /** A few files are flushed one by one, so that the service does not wait for the target's other writes. */
@@ -93,7 +101,6 @@ export async function receive(tree: Tree, pass: CopyPass, streams: ByteStreams):
   else if (output !== '') throw new AppError('failedPrecondition', `the copy differs from the original: ${output}`);
 }
 
-/** Changes when a file is added, removed or written, but not when the tree is renamed. */
 export function fingerprint(tree: Tree, { signal }: ByteStreams): Promise<string> {
   const entries = String.raw`find "$ROOT" -type d -printf '%i %P\0' -o -printf '%i %s %T@ %P\0'`;
   return shell(`${entries} | sort -z | sha256sum >&2`, tree, { signal });
