@@ -1,0 +1,120 @@
+import { join } from 'node:path';
+import type { HelloInput } from '../proto/gen/tallship/v1/Hello.ts';
+import type { ManagerMessage } from '../proto/gen/tallship/v1/ManagerMessage.ts';
+import { contentTunnelPrefix } from '../proto/model/content.ts';
+import { moveTunnelAddress } from '../proto/model/volume-move.ts';
+import { AppError } from '../proto/rpc/index.ts';
+import type { Content } from './content/index.ts';
+import { dial, serveContentTunnel, serveMoveTunnel, serveTunnel, Session } from './session/index.ts';
+import type { DispatcherClient, SessionPorts, TunnelRequest } from './session/index.ts';
+import { dialTask, MoveSteps, NetworkSync, NodeStorage, Worker } from './worker/index.ts';
+import type { ClusterNetwork, MoveStepsOptions, NodeStorageOptions, WorkerOptions } from './worker/index.ts';
+
+export type WorkerNodeOptions = Omit<SessionPorts, 'acknowledged'> &
+  Omit<WorkerOptions, 'directory' | 'networks' | 'storage' | 'leader' | 'serve' | 'report'> &
+  Omit<NodeStorageOptions, 'tasks' | 'onChange'> &
+  Omit<MoveStepsOptions, 'storage'> & {
+    /** The agent's own API, at which tunnels end. */
+    readonly socket: string;
+    readonly content: { readonly store: Pick<Content['store'], 'read'> };
+    readonly network: ClusterNetwork & Pick<WorkerOptions, 'serve'>;
+  };
+
+const networkStateTimeoutMs = 10_000;
+const leaveTimeoutMs = 2000;
+
+/** Connects the session to the node's tasks, networks and storage. The simulation runs this class too. */
+export class WorkerNode {
+  readonly session: Session;
+  readonly worker: Worker;
+  readonly storage: NodeStorage;
+  readonly #options: WorkerNodeOptions;
+  readonly #networks: NetworkSync;
+  readonly #moves: MoveSteps;
+  #client: DispatcherClient | undefined;
+
+  constructor(options: WorkerNodeOptions) {
+    this.#options = options;
+    this.#networks = new NetworkSync({
+      ...options,
+      fetch: async (networkId) => {
+        if (this.#client === undefined)
+          throw new AppError('unavailable', 'cannot fetch the network state: not connected to the leader');
+        return this.#client.getNetworkState({ networkId }, { timeoutMs: networkStateTimeoutMs });
+      },
+      onApplied: () => this.session.acknowledge(),
+    });
+    this.session = new Session({
+      ...options,
+      hello: () => this.#hello(),
+      acknowledged: () => this.#networks.acknowledged(),
+      onMessage: (message, client) => this.#receive(message, client),
+      onConnected: (client) => {
+        this.#client = client;
+        options.onConnected(client);
+        for (const task of this.worker.tasks()) this.session.report(task.id, task.status);
+      },
+    });
+    const onChange = (): void => this.session.reportDescription();
+    this.storage = new NodeStorage({ ...options, tasks: () => this.worker.tasks(), onChange });
+    this.#moves = new MoveSteps({ ...options, storage: this.storage });
+    this.worker = new Worker({
+      ...options,
+      directory: join(options.stateDirectory, 'agent'),
+      storage: this.storage,
+      networks: this.#networks,
+      leader: () => (this.session.connected ? this.#client : undefined),
+      serve: (containerId, serviceId) => options.network.serve(containerId, serviceId),
+      report: (task) => this.session.report(task.id, task.status),
+    });
+  }
+
+  async start(): Promise<void> {
+    await this.worker.start();
+    this.storage.start();
+    this.session.start();
+  }
+
+  /** Containers and their networks keep running. */
+  async stop(): Promise<void> {
+    for (const part of [this.session, this.worker, this.storage, this.#networks]) await part.stop();
+  }
+
+  /** Removes the node's tasks and networks after it has left the cluster. */
+  async leave(): Promise<void> {
+    // A leader that misses this call notices the missing heartbeats.
+    if (this.session.connected) await this.#client?.leave({}, { timeoutMs: leaveTimeoutMs }).catch(() => undefined);
+    await this.session.stop();
+    await this.worker.clear();
+    await this.storage.stop();
+    await this.#networks.clear();
+  }
+
+  #hello(): HelloInput {
+    const hello = this.#options.hello();
+    const description = { ...hello.description, storage: this.storage.inventory() };
+    return { ...hello, description, feeds: { digests: this.#networks.digests() } };
+  }
+
+  #receive(message: ManagerMessage, client: DispatcherClient): void {
+    const { assignments, heartbeat, node, tunnel } = message;
+    // Networks first: tasks wait for theirs.
+    if (assignments !== undefined) for (const part of [this.#networks, this.worker]) part.apply(assignments);
+    if (heartbeat !== undefined) this.#networks.observe(heartbeat.networks);
+    this.storage.handle(node?.storageRequest);
+    this.#options.onMessage(message, client);
+    if (tunnel === undefined) return;
+    this.#serveTunnel(client, tunnel).catch((err: unknown) => this.#options.log.debug({ err }, 'tunnel failed'));
+  }
+
+  /** The leader may reach only moves, content, this agent's API and the ports of this node's tasks. */
+  #serveTunnel(client: DispatcherClient, tunnel: TunnelRequest): Promise<void> {
+    const { content, runtime, socket } = this.#options;
+    if (tunnel.address === moveTunnelAddress) return serveMoveTunnel(client, tunnel, this.#moves);
+    if (tunnel.address.startsWith(contentTunnelPrefix))
+      return serveContentTunnel(client, tunnel, (digest, blobs) => content.store.read(digest, blobs));
+    return serveTunnel(client, tunnel, (address) =>
+      address === '' ? dial({ path: socket }) : dialTask(address, this.worker.tasks(), runtime),
+    );
+  }
+}
