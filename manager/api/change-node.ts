@@ -1,11 +1,13 @@
+import { versionOf } from '../../proto/model/format.ts';
 import { isEqual, problemsOfCluster, problemsOfNode, type Cluster, type Node } from '../../proto/model/index.ts';
 import { problemsOfRootRotation } from '../../proto/model/root-rotation.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { missingNatsServer, noNatsServerCapability } from '../../proto/rpc/nats-server.ts';
+import { requireManagerVersion } from '../ca/index.ts';
 import type { RaftMemberStatus, RaftStatus } from '../raft/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { updateEncryption } from './data-path-encryption.ts';
-import { refuseOutdatedManager, setAutolock } from './key-settings.ts';
+import { setAutolock } from './key-settings.ts';
 import { meshSubnetConflicts } from './mesh-subnet.ts';
 import { refuse, type ObjectChange } from './object-change.ts';
 
@@ -19,7 +21,7 @@ export function updateNode(
   refuse(problemsOfNode(spec));
   if (node.spec.role === 'MANAGER' && spec.role === 'WORKER') refuseLostQuorum(tx, node, raft, force);
   if (node.spec.role === 'WORKER' && spec.role === 'MANAGER') {
-    refuseOutdatedManager(tx.view, node);
+    requireManagerVersion(tx, nameOf(node), versionOf(node));
     const { capabilities, platform } = node.description;
     // The agent looks for nats-server when it starts.
     if (capabilities.includes(noNatsServerCapability))
@@ -56,7 +58,7 @@ function refuseLostQuorum(tx: Transaction, node: Node, raft: RaftStatus, force: 
   }
   // Two that are decided at once could each count on the other's manager. So they meet in an object, and the second is decided anew.
   const cluster = tx.view.cluster();
-  if (cluster !== undefined) tx.patch('CLUSTER', cluster.id, {});
+  if (cluster !== undefined) tx.touch('CLUSTER', cluster.id);
 }
 
 function isAnswering({ raftId, progress }: RaftMemberStatus, raft: RaftStatus): boolean {

@@ -29,7 +29,7 @@ export function admitClients({ control, telemetry, store, raft }: ClientAccessOp
     const authenticate = async (context: CallContext): Promise<CallContext> => {
       // A follower that lags behind must not forward a call with a revoked credential.
       await raft.linearizableRead(context.signal).catch((error: unknown) => {
-        throw new AppError('unavailable', 'the managers have no leader at the moment; try again', error);
+        throw new AppError('noLeader', 'the managers have no leader at the moment; try again', error);
       });
       if (!isValid()) throw new AppError('unauthenticated', `credential ${credential.name} is revoked or has expired`);
       const clusterId = store.view().cluster()?.id ?? '';

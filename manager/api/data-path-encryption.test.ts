@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterSpec, ClusterSpecInput } from '../../proto/gen/tallship/v1/ClusterSpec.ts';
 import { hasInactiveEncryption, problemsOfEncryptedOption } from '../../proto/model/encryption.ts';
-import { newFeatures } from '../../proto/model/feature-gate.ts';
+import { featuresOfChange } from '../../proto/gate/feature-gate.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { refuseUnencryptedAgent } from '../dispatcher/node-encryption.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
@@ -60,5 +60,7 @@ test('the encrypted option is never silently ignored', () => {
   assert.deepEqual(problemsOfEncryptedOption(encrypted), []);
   assert.match(problemsOfEncryptedOption({ ...encrypted, driver: 'macvlan' }).join(), /only overlay/);
   assert.match(problemsOfEncryptedOption({ ...encrypted, driverOptions: { encrypted: 'ture' } }).join(), /"ture"/);
-  assert.deepEqual(newFeatures({ action: 'CREATE', object: { network: { spec: encrypted } } }), ['encrypted networks']);
+  assert.deepEqual(featuresOfChange({ action: 'CREATE', object: { network: { spec: encrypted } } }), [
+    { name: 'encrypted networks', version: 2 },
+  ]);
 });

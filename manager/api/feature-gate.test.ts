@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ObjectInput } from '../../proto/gen/tallship/v1/Object.ts';
-import { formatCapability } from '../../proto/model/format.ts';
+import { formatCapabilities } from '../../proto/model/format.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { createMemoryStore } from '../store/index.ts';
 import { requireUpgraded } from './feature-gate.ts';
@@ -11,7 +11,7 @@ async function clusterWithOld(role: 'MANAGER' | 'WORKER') {
   await store.update((tx) => {
     tx.create('NODE', {
       spec: { role: 'MANAGER' },
-      description: { hostname: 'new', capabilities: [formatCapability] },
+      description: { hostname: 'new', capabilities: formatCapabilities },
     });
     tx.create('NODE', { id: 'old', spec: { role }, description: { hostname: 'old', capabilities: ['vxlan'] } });
     tx.create('TASK', { serviceName: 'db', nodeId: 'old', status: { state: 'RUNNING' } });

@@ -1,12 +1,12 @@
+import { featuresOfChange, upgradeRefusal } from '../../proto/gate/feature-gate.ts';
 import type { Change } from '../../proto/gen/tallship/v1/Change.ts';
-import { newFeatures, upgradeRefusal } from '../../proto/model/feature-gate.ts';
 import { isFinal, type Node } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { View } from '../store/index.ts';
 
 /** Refuses changes that need nodes to be upgraded first. Followers check too, because their leader may be one of those nodes. */
 export function requireUpgraded(view: View, changes: readonly Change[]): void {
-  for (const change of changes.filter((one) => newFeatures(one).length > 0)) {
+  for (const change of changes.filter((one) => featuresOfChange(one).length > 0)) {
     const name = change.object.service?.spec.name;
     // An update would stop the service's task on that node, and its data may keep it from starting elsewhere.
     const isAffected = ({ id, status }: Node): boolean =>

@@ -1,7 +1,6 @@
 import { createKey } from '../../proto/base/cipher.ts';
+import { managersOlderThan } from '../../proto/gate/feature-gate.ts';
 import type { KeySettings } from '../../proto/gen/tallship/v1/KeySettings.ts';
-import { needsUpgrade } from '../../proto/model/format.ts';
-import type { Node } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 
@@ -24,20 +23,11 @@ export function setAutolock(tx: Transaction, isEnabled: boolean): void {
   if (isEnabled !== (keySettings(tx).unlockKey !== '')) advance(tx, isEnabled ? createUnlockKey() : '');
 }
 
-/** An earlier version would write the whole state to its disk unencrypted, including the unlock key. */
-export function refuseOutdatedManager(view: View, node: Node): void {
-  if (keySettings(view).unlockKey === '' || !needsUpgrade(node)) return;
-  throw new AppError(
-    'failedPrecondition',
-    `autolock is on, but ${node.description.hostname} would store the cluster state unencrypted; upgrade it first`,
-  );
-}
-
 export function rotateKeys(tx: Transaction, withUnlockKey: boolean): void {
   const { unlockKey } = keySettings(tx);
   if (withUnlockKey && unlockKey === '')
     throw new AppError('invalid', 'cannot rotate the unlock key: autolock is not turned on');
-  const outdated = tx.view.list('NODE').filter((node) => node.spec.role === 'MANAGER' && needsUpgrade(node));
+  const outdated = managersOlderThan(tx.view.list('NODE'), 2);
   if (outdated.length > 0) {
     const hosts = outdated.map(({ description }) => description.hostname).join(', ');
     throw new AppError('failedPrecondition', `not all managers encrypt their state; upgrade ${hosts} first`);

@@ -1,7 +1,7 @@
 import { constants } from 'node:os';
 import type { FileReference } from '../../proto/gen/tallship/v1/FileReference.ts';
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { needsUpgrade } from '../../proto/model/format.ts';
+import { isOlderThan } from '../../proto/model/format.ts';
 import { isEqual, isFinal, isJob, isUpToDate, type Service, type Task } from '../../proto/model/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { baseName, dataKinds, filesField, versionNumber, type Data } from './data-versions.ts';
@@ -31,7 +31,7 @@ export function reloadTasks(tx: Transaction, service: Service, spec: ServiceSpec
   const { secrets, configs } = spec.task.container;
   const stored = service.spec.task.container;
   if (isJob(spec.mode) || isEqual([secrets, configs], [stored.secrets, stored.configs])) return;
-  const outdated = tx.view.list('NODE').filter(needsUpgrade);
+  const outdated = tx.view.list('NODE').filter((node) => isOlderThan(node, 2));
   if (outdated.some((node) => node.spec.role === 'MANAGER')) return;
   // Tasks with the same version must have the same spec. No task has this one, and the new spec's is at least as high.
   const specVersion = service.specVersion + 1;

@@ -5,6 +5,7 @@ import type { Cluster, Node } from '../../proto/model/index.ts';
 import { issueCertificate } from '../../proto/rpc/certificates.ts';
 import { AppError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
 import type { Store } from '../store/index.ts';
+import { requireManagerVersion } from './manager-version.ts';
 import { RateLimit } from './rate-limit.ts';
 import { provenIdentity } from './renewal.ts';
 import { readRoots } from './roots.ts';
@@ -95,16 +96,11 @@ async function admit(store: Store, request: IssueRequest): Promise<Node> {
       'the join token is invalid or has been rotated; run `tsctl cluster token` on a manager to get the current one',
     );
   }
-  if (role === 'MANAGER' && clusterOf(store).spec.autolock === true && request.formatVersion === undefined) {
-    throw new AppError(
-      'failedPrecondition',
-      'autolock is on, but this node would store the cluster state unencrypted; upgrade it first, or join as a worker',
-    );
-  }
   if (role === 'MANAGER' && request.managerRefusal !== undefined)
     throw new AppError('failedPrecondition', request.managerRefusal);
   const id = idOf(request.signingRequest);
   await store.update((tx) => {
+    if (role === 'MANAGER') requireManagerVersion(tx, 'this node', request.formatVersion ?? 1);
     if (tx.get('NODE', id) === undefined) tx.create('NODE', { id, spec: { role, availability: request.availability } });
   });
   const node = store.view().get('NODE', id);

@@ -8,3 +8,4 @@ export {
   revokeCredential,
 } from './client-credentials.ts';
 export { startRootRotation } from './rotation.ts';
+export { requireManagerVersion } from './manager-version.ts';

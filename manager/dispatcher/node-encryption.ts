@@ -1,5 +1,5 @@
 import type { NodeEncryption } from '../../proto/gen/tallship/v1/NodeEncryption.ts';
-import { needsUpgrade } from '../../proto/model/format.ts';
+import { isOlderThan } from '../../proto/model/format.ts';
 import type { Cluster, Node } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 
@@ -13,7 +13,7 @@ export function nodeEncryption({ description }: Node, cluster: Cluster | undefin
 
 /** An earlier agent would ignore the setting and send routing mesh traffic in clear. */
 export function refuseUnencryptedAgent(node: Node, cluster: Cluster | undefined): void {
-  if (cluster?.spec.dataPathEncryption !== true || !needsUpgrade(node)) return;
+  if (cluster?.spec.dataPathEncryption !== true || !isOlderThan(node, 2)) return;
   throw new AppError(
     'failedPrecondition',
     `the cluster encrypts traffic between nodes; upgrade Tallship on ${node.description.hostname}`,

@@ -1,0 +1,25 @@
+import { formatVersion } from '../../proto/model/format.ts';
+import { AppError } from '../../proto/rpc/index.ts';
+import { clusterVersion, type Transaction } from '../store/index.ts';
+
+/** Call this in the transaction that makes a node a manager. `version` is the node's; 0 if it is not known. */
+export function requireManagerVersion(tx: Transaction, name: string, version: number): void {
+  const cluster = tx.view.cluster();
+  if (cluster === undefined || version >= formatVersion) return;
+  // Conflicts with a concurrent raise of the cluster version, which has not counted this node.
+  tx.touch('CLUSTER', cluster.id);
+  const needed = clusterVersion(tx.view);
+  if (version === 0) return;
+  if (needed > 2 && version < needed) {
+    throw new AppError(
+      'failedPrecondition',
+      `the cluster has format version ${needed}, but ${name} reads only up to version ${version}; upgrade it first, or use it as a worker`,
+    );
+  }
+  if (version < 2 && cluster.spec.autolock === true) {
+    throw new AppError(
+      'failedPrecondition',
+      `autolock is on, but ${name} would store the cluster state unencrypted; upgrade it first, or use it as a worker`,
+    );
+  }
+}

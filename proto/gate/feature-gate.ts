@@ -1,0 +1,76 @@
+import type { ChangeInput } from '../gen/tallship/v1/Change.ts';
+import { parseEncryptedOption } from '../model/encryption.ts';
+import { isOlderThan, versionOf } from '../model/format.ts';
+import type { Node, Task } from '../model/objects.ts';
+import { isFenced } from '../model/outage.ts';
+import type { ServiceName } from '../rpc/protocol.ts';
+import { featuresOf, markOf, type Feature } from './marks.ts';
+
+const featureNames: Readonly<Record<string, string>> = {
+  imageContent: 'built images',
+  project: 'project files',
+  forceRotate: 'root CA rotation',
+  generic: 'generic resources',
+  ROTATE: 'rotation',
+};
+
+/** The scheduler asks for every node, and the tasks of a service share one spec. */
+const taskFeatures = new WeakMap<Task['spec'], readonly Feature[]>();
+
+/** Undefined if the node is new enough to run the task. Otherwise, the words that complete "needs an upgrade". */
+export function missingFeature(node: Node, task: Task): string | undefined {
+  const features = taskFeatures.get(task.spec) ?? featuresOf('TaskSpec', task.spec);
+  taskFeatures.set(task.spec, features);
+  const missing = features.filter(({ version }) => isOlderThan(node, version));
+  if (missing.some(({ name }) => name === 'imageContent')) return 'to fetch built images';
+  if (isFenced(task) && versionOf(node) < 2) return 'to fence tasks';
+  return missing.length > 0 ? "for the service's settings" : undefined;
+}
+
+/** Only specs count: the rest of an object is written by managers and agents, and a client merely sends it back. */
+export function featuresOfChange({ object, ...change }: ChangeInput): Feature[] {
+  const specs = Object.entries(object ?? {}).map(([kind, stored]) => [kind, stored && { spec: stored.spec }]);
+  const features = featuresOf('Change', { ...change, object: Object.fromEntries(specs) });
+  const isCreated = change.action !== 'UPDATE' && change.action !== 'DELETE';
+  // A driver option has no mark.
+  const isEncrypted = isCreated && parseEncryptedOption(object?.network?.spec?.driverOptions) === true;
+  return isEncrypted ? [{ name: 'encrypted networks', version: 2 }, ...features] : features;
+}
+
+/**
+ * Why a change has to wait for an upgrade, if it does. All managers must know its fields. So must the workers that `isAffected` selects;
+ * the scheduler keeps a service's tasks away from the others.
+ */
+export function upgradeRefusal(
+  change: ChangeInput,
+  nodes: readonly Node[],
+  isAffected: (worker: Node) => boolean,
+): string | undefined {
+  const features = featuresOfChange(change);
+  const needed = Math.max(...new Set(features.map(({ version }) => version)));
+  const outdated = nodes.filter((node) => isOlderThan(node, needed) && (isManager(node) || isAffected(node)));
+  if (outdated.length === 0) return undefined;
+  const missing = features.filter(({ version }) => outdated.some((node) => isOlderThan(node, version)));
+  const names = new Set(missing.map(({ name }) => featureNames[name] ?? name));
+  const subject = change.object?.service?.spec?.name ?? 'this change';
+  return `${subject} uses settings that an earlier Tallship would ignore (${[...names].join(', ')}); ${upgradeAdvice(outdated)}`;
+}
+
+/** What to do if some managers lack a method; undefined if all have it. */
+export function methodRefusal(service: ServiceName, method: string, nodes: readonly Node[]): string | undefined {
+  const outdated = managersOlderThan(nodes, markOf(service, method));
+  return outdated.length === 0 ? undefined : upgradeAdvice(outdated);
+}
+
+export function managersOlderThan(nodes: readonly Node[], version: number): Node[] {
+  return nodes.filter((node) => isManager(node) && isOlderThan(node, version));
+}
+
+function upgradeAdvice(outdated: readonly Node[]): string {
+  const hosts = outdated.map(({ description }) => description.hostname).sort();
+  return `upgrade ${hosts.join(', ')} first, or remove nodes that are gone`;
+}
+
+function isManager({ spec }: Node): boolean {
+  return spec.role === 'MANAGER';
+}

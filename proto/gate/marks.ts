@@ -1,0 +1,56 @@
+import protobuf from 'protobufjs';
+import { fieldsOf } from '../rpc/codegen.ts';
+import { descriptors } from '../rpc/descriptors.ts';
+import { loadDefinition } from '../rpc/schema.ts';
+
+/** A field or an enum value in use, and the format version that introduced it. */
+export interface Feature {
+  readonly name: string;
+  readonly version: number;
+}
+
+type Message = Readonly<Record<string, unknown>>;
+
+/** What a message uses, at any depth, that format version 1 lacks. A field stands for its contents, unless those are newer still. */
+export function featuresOf(typeName: string, message: object): Feature[] {
+  const type = loadDefinition(typeName);
+  if (!(type instanceof protobuf.Type)) throw new Error(`unknown message type ${typeName}`);
+  return featuresOfMessage(type, message as Message).filter(({ version }) => version > 1);
+}
+
+/** The format version that introduced a field of a message, or a method of a service. */
+export function markOf(definitionName: string, memberName: string): number {
+  const definition = loadDefinition(definitionName);
+  const isParent = definition instanceof protobuf.Type || definition instanceof protobuf.Service;
+  const options = isParent ? definition.get(memberName)?.options : undefined;
+  return options?.['(since)'] ?? options?.['(rpc_since)'] ?? Infinity;
+}
+
+function featuresOfMessage(type: protobuf.Type, message: Message): Feature[] {
+  return fieldsOf(type).flatMap((field) => {
+    const value = message[field.name];
+    if (value === undefined || value === null || field.getOption('(derived)') === true) return [];
+    const version: number = field.getOption('(since)');
+    const isCollection = field.repeated || field.map;
+    const values = isCollection ? Object.values(value) : [value];
+    const inner = values.flatMap((one) => featuresOfValue(field, one));
+    const isSet = isCollection ? values.length > 0 : inner.length > 0 || differsFromAbsent(field, value, version);
+    return isSet ? [{ name: field.name, version }, ...inner.filter((one) => one.version > version)] : [];
+  });
+}
+
+function featuresOfValue({ resolvedType: type }: protobuf.Field, value: unknown): Feature[] {
+  if (type instanceof protobuf.Type) return featuresOfMessage(type, value as Message);
+  if (type === null) return [];
+  const name = typeof value === 'number' ? type.valuesById[value] : String(value);
+  if (name === undefined || !type.values[name]) return [];
+  // protobufjs drops these options when it builds an enum from JSON.
+  type.valuesOptions ??= JSON.parse(descriptors[type.name] ?? '{}').valuesOptions;
+  return [{ name, version: type.valuesOptions?.[name]?.['(value_since)'] }];
+}
+
+function differsFromAbsent({ partOf, resolvedType }: protobuf.Field, value: unknown, version: number): boolean {
+  // A zero in an `optional` field is a setting, but version 2 has always accepted those, such as `autolock: false`.
+  if (partOf !== null && (version > 2 || resolvedType !== null)) return true;
+  return resolvedType === null && (value instanceof Uint8Array ? value.length > 0 : Boolean(value));
+}
