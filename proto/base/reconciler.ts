@@ -6,17 +6,22 @@ export interface Input {
   subscribe(onChange: () => void): () => void;
 }
 
-/** An `Input` whose owner announces the changes. */
-export class Notifier implements Input {
-  readonly #listeners = new Set<() => void>();
+/** An `Input` whose owner announces the changes, and may say what changed. */
+export class Notifier<Change = void> implements Input {
+  readonly #listeners = new Set<(change: Change) => void>();
 
-  subscribe(onChange: () => void): () => void {
+  subscribe(onChange: (change: Change) => void): () => void {
     this.#listeners.add(onChange);
     return () => this.#listeners.delete(onChange);
   }
 
-  notify(): void {
-    for (const listener of this.#listeners) listener();
+  notify(change: Change): void {
+    for (const listener of this.#listeners) listener(change);
+  }
+
+  /** Only the changes that `matters` accepts. */
+  filter(matters: (change: Change) => boolean): Input {
+    return { subscribe: (onChange) => this.subscribe((change) => (matters(change) ? onChange() : undefined)) };
   }
 }
 
