@@ -32,7 +32,7 @@ interface EventContext {
 }
 
 export function eventRoutes(context: EventContext): Route<Handler>[] {
-  return [{ method: 'GET', pattern: '/events', handler: (exchange) => stream(context, exchange) }];
+  return [{ method: 'GET', pattern: '/events', role: 'read-only', handler: (exchange) => stream(context, exchange) }];
 }
 
 /** What happened since a moment, then what happens, until a moment or until the client has gone. */

@@ -53,10 +53,20 @@ export interface ClusterNetworks {
 export function networkRoutes(context: ApiContext, cluster?: ClusterNetworks): Route<Handler>[] {
   const manager = (): ClusterNetworks | undefined => (cluster?.isAvailable() ? cluster : undefined);
   return [
-    { method: 'GET', pattern: '/networks/?', handler: (exchange) => list(context, exchange, manager()) },
+    {
+      method: 'GET',
+      pattern: '/networks/?',
+      role: 'read-only',
+      handler: (exchange) => list(context, exchange, manager()),
+    },
     { method: 'POST', pattern: '/networks/create', handler: (exchange) => create(context, exchange, cluster) },
     { method: 'POST', pattern: '/networks/prune', handler: (exchange) => prune(context, exchange, manager()) },
-    { method: 'GET', pattern: '/networks/{id}', handler: (exchange) => inspect(context, exchange, manager()) },
+    {
+      method: 'GET',
+      pattern: '/networks/{id}',
+      role: 'read-only',
+      handler: (exchange) => inspect(context, exchange, manager()),
+    },
     {
       method: 'DELETE',
       pattern: '/networks/{id}',

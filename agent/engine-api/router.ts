@@ -2,30 +2,30 @@
 export interface Route<Handler> {
   readonly method: string;
   readonly pattern: string;
+  /**
+   * Who may call it; `admin` by default. A `read-only` route reveals no files, tokens or keys. GET alone is not enough: `/swarm` has the
+   * join tokens, `archive` returns files, `attach/ws` accepts input, and `top` runs ps on the host with the client's arguments.
+   */
+  readonly role?: 'admin' | 'read-only';
   readonly handler: Handler;
 }
 
-export interface Match<Handler> {
-  readonly handler: Handler;
+export interface Match<Handler> extends Route<Handler> {
   readonly parameters: Readonly<Record<string, string>>;
 }
 
 /** Finds the first route that fits, so that exact ones may stand before greedy ones. */
 export class Router<Handler> {
-  readonly #routes: readonly { readonly method: string; readonly expression: RegExp; readonly handler: Handler }[];
+  readonly #routes: readonly { readonly route: Route<Handler>; readonly expression: RegExp }[];
 
   constructor(routes: readonly Route<Handler>[]) {
-    this.#routes = routes.map(({ method, pattern, handler }) => ({
-      method,
-      expression: toExpression(pattern),
-      handler,
-    }));
+    this.#routes = routes.map((route) => ({ route, expression: toExpression(route.pattern) }));
   }
 
   match(method: string, path: string): Match<Handler> | undefined {
-    for (const route of this.#routes) {
-      const found = route.method === method ? route.expression.exec(path) : null;
-      if (found !== null) return { handler: route.handler, parameters: decoded(found.groups ?? {}) };
+    for (const { route, expression } of this.#routes) {
+      const found = route.method === method ? expression.exec(path) : null;
+      if (found !== null) return { ...route, parameters: decoded(found.groups ?? {}) };
     }
     return undefined;
   }

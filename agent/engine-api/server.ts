@@ -5,6 +5,7 @@ import { Readable } from 'node:stream';
 import type { Duplex } from 'node:stream';
 import { createWebSocketStream, WebSocketServer } from 'ws';
 import { AppError, errorCodes, reasonHeader, toAppError } from '../../proto/rpc/error.ts';
+import { deniedToReadOnly, isReadOnly } from '../../proto/rpc/read-only.ts';
 import { withActor } from './actor.ts';
 import { Exchange, responseAnswer } from './exchange.ts';
 import type { Answer } from './exchange.ts';
@@ -68,6 +69,7 @@ async function serve(router: Router<Handler>, log: ServerLog, call: Call): Promi
     const { version, path } = splitVersion(url.pathname);
     const match = router.match(request.method ?? 'GET', path);
     if (match === undefined) throw new AppError('unknownRoute', 'page not found');
+    if (isReadOnly(request.headers) && match?.role !== 'read-only') throw deniedToReadOnly(`${request.method} ${path}`);
     const target = { version, query: url.searchParams, parameters: match.parameters };
     const exchange = new Exchange({ headers: request.headers, body: call.body, signal: call.signal }, target, answer);
     await withActor(request.headers, () => match.handler(exchange));

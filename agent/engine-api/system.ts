@@ -24,15 +24,26 @@ import { apiVersion, atLeast, minimumApiVersion } from './version.ts';
 
 export function systemRoutes(context: ApiContext): Route<Handler>[] {
   return [
-    { method: 'GET', pattern: '/_ping', handler: ping },
+    { method: 'GET', pattern: '/_ping', role: 'read-only', handler: ping },
     { method: 'HEAD', pattern: '/_ping', handler: ping },
-    { method: 'GET', pattern: '/version', handler: (exchange) => exchange.send(200, showVersion(context)) },
-    { method: 'GET', pattern: '/info', handler: (exchange) => exchange.send(200, showInfo(context, exchange.version)) },
-    { method: 'GET', pattern: '/system/df', handler: (exchange) => diskUsage(context, exchange) },
+    {
+      method: 'GET',
+      pattern: '/version',
+      role: 'read-only',
+      handler: (exchange) => exchange.send(200, showVersion(context)),
+    },
+    {
+      method: 'GET',
+      pattern: '/info',
+      role: 'read-only',
+      handler: (exchange) => exchange.send(200, showInfo(context, exchange.version)),
+    },
+    { method: 'GET', pattern: '/system/df', role: 'read-only', handler: (exchange) => diskUsage(context, exchange) },
     { method: 'POST', pattern: '/auth', handler: (exchange) => login(context, exchange) },
     {
       method: 'GET',
       pattern: '/distribution/{name...}/json',
+      role: 'read-only',
       handler: (exchange) => describeRemote(context, exchange),
     },
     ...pluginRoutes(),

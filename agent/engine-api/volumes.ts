@@ -13,12 +13,13 @@ const createBody = z.object({ Name: text, Driver: text, DriverOpts: map, Labels:
 export function volumeRoutes(context: ApiContext): Route<Handler>[] {
   const { volumes } = context;
   return [
-    { method: 'GET', pattern: '/volumes', handler: (exchange) => list(context, exchange) },
+    { method: 'GET', pattern: '/volumes', role: 'read-only', handler: (exchange) => list(context, exchange) },
     { method: 'POST', pattern: '/volumes/create', handler: (exchange) => create(context, exchange) },
     { method: 'POST', pattern: '/volumes/prune', handler: (exchange) => prune(context, exchange) },
     {
       method: 'GET',
       pattern: '/volumes/{name}',
+      role: 'read-only',
       handler: (exchange) => exchange.send(200, showVolume(volumes.inspect(exchange.parameter('name')))),
     },
     {

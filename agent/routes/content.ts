@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { ByteReader } from '../../proto/base/byte-reader.ts';
 import { blobsOf, manifestBytesMax, type ContentHost } from '../../proto/model/content.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import { isReadOnly } from '../../proto/rpc/read-only.ts';
 import { parseManifest, requireTree, type Content } from '../content/index.ts';
 import type { Exchange } from '../engine-api/index.ts';
 import type { Membership } from '../membership/index.ts';
@@ -18,7 +19,7 @@ export interface ContentParts {
 export function contentRoutes(parts: ContentParts): AgentRoute[] {
   const { content } = parts;
   return [
-    jsonRoute('read-only', 'GET', 'host', (exchange) => describeHost(parts, exchange.text('path'))),
+    jsonRoute('read-only', 'GET', 'host', (exchange) => describeHost(parts, exchange)),
     jsonRoute('admin', 'POST', 'images', (exchange) => content.addImage(exchange.text('image'))),
     jsonRoute('admin', 'POST', 'missing', async ({ body }) => {
       await using ingest = content.store.ingest(await new ByteReader(body).read(manifestBytesMax));
@@ -50,8 +51,10 @@ function jsonRoute(
 
 async function describeHost(
   { content, membership, hasDefaultRegistry }: ContentParts,
-  path: string,
+  exchange: Exchange,
 ): Promise<ContentHost> {
+  // A read-only client must not learn which files exist on the host.
+  const path = isReadOnly(exchange.headers) ? '' : exchange.text('path');
   return {
     nodeId: membership.member?.nodeId ?? '',
     bootId: await readFile('/proc/sys/kernel/random/boot_id', 'utf8'),

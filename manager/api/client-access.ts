@@ -6,6 +6,7 @@ import { findCredential, isCredentialValid } from '../ca/index.ts';
 import type { RaftNode } from '../raft/index.ts';
 import type { Store } from '../store/index.ts';
 import { readOnlyControl } from './read-only.ts';
+import { find } from './resolve.ts';
 
 type Control = Implementation<'Control'>;
 type Method = (input: unknown, context: CallContext) => unknown;
@@ -19,7 +20,7 @@ export interface ClientAccessOptions {
 
 /**
  * Gives the holders of client credentials the Control and Telemetry services, as far as their role allows. The manager that accepts the
- * connection enforces the role, because the leader and the agents may run a version that knows no roles.
+ * connection enforces the role, because the leader may run a version that knows no roles.
  */
 export function admitClients({ control, telemetry, store, raft }: ClientAccessOptions): AdmitClient {
   return (certificate) => {
@@ -35,7 +36,8 @@ export function admitClients({ control, telemetry, store, raft }: ClientAccessOp
       const clusterId = store.view().cluster()?.id ?? '';
       return { ...context, peer: { role: 'operator', nodeId: credential.name, clusterId } };
     };
-    const allowed = credential.role === 'admin' ? control : readOnlyControl(control);
+    const allowed =
+      credential.role === 'admin' ? control : readOnlyControl(control, (node) => find(store.view(), 'NODE', node));
     return {
       isValid,
       services: {

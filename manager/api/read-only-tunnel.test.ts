@@ -50,3 +50,8 @@ test('rejects port forwarding and incomplete requests', async () => {
   await assert.rejects(forwarded('', 'GET /info'), { code: 'invalid' });
   await assert.rejects(forwarded('', 'hello\r\n\r\n'), { code: 'invalid' });
 });
+
+test('leaves the role check to an agent that enforces roles, but never forwards a change', () => {
+  assert.match(readOnlyRequest('GET /swarm HTTP/1.1\r\n\r\n', true), /^GET \/swarm .*\r\ntallship-read-only: 1\r\n/s);
+  assert.throws(() => readOnlyRequest('DELETE /volumes/data HTTP/1.1\r\n\r\n', true), { code: 'forbidden' });
+});

@@ -1,38 +1,29 @@
 import type { TunnelFrame, TunnelFrameInput } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
+import { versionOf } from '../../proto/model/format.ts';
+import type { Node } from '../../proto/model/index.ts';
 import { AppError, type Duplex } from '../../proto/rpc/index.ts';
+import { deniedToReadOnly, readOnlyHeader } from '../../proto/rpc/read-only.ts';
+import { readableTarget } from '../legacy/readable-paths.ts';
 
 type Frames = Duplex<TunnelFrame, TunnelFrameInput>;
 
 const headBytesMax = 64 * 1024;
 
-/**
- * Engine API paths that reveal no files, tokens or keys. GET alone is not enough: `/swarm` has the join tokens, `archive`,
- * `export` and `get` return files, `attach/ws` accepts input, and `top` runs ps on the host with the client's arguments.
- */
-const readablePaths = [
-  /^\/(_ping|version|info|events|metrics|system\/df)$/,
-  /^\/(containers|images)\/json$/,
-  /^\/containers\/[^/]+\/(json|logs|stats)$/,
-  /^\/(images|distribution)\/.+\/json$/,
-  /^\/(networks|volumes|nodes|services|tasks|secrets|configs)(\/[^/]*)?$/,
-  /^\/(services|tasks)\/[^/]+\/logs$/,
-  /^\/tallship\/network$/,
-  /^\/content\/host$/,
-];
-
-/** Limits a tunnel to one readable Engine API request. Throws `forbidden` before anything reaches a node. */
-export async function readOnlyTunnel(client: Frames): Promise<Frames> {
+/** Limits a tunnel to one GET request, which the agent checks against its route's role. `resolve` finds the target node. */
+export async function readOnlyTunnel(client: Frames, resolve?: (reference: string) => Node): Promise<Frames> {
   const frames = client[Symbol.asyncIterator]();
   const next = async (): Promise<TunnelFrame | undefined> => (await frames.next()).value;
   const target = (await next())?.target;
   if (target === undefined) throw new AppError('invalid', 'the first frame of a tunnel must specify its target');
-  if (target.address !== '') throw denied('connect to the ports of tasks');
-  const data = Buffer.from(readOnlyRequest(await readHead(next)));
+  if (target.address !== '') throw deniedToReadOnly('connect to the ports of tasks');
+  const head = await readHead(next);
+  const node = resolve?.(target.node);
+  const data = Buffer.from(readOnlyRequest(head, node !== undefined && versionOf(node) >= 3));
   const empty = { data: Buffer.alloc(0), end: false, error: '' };
   return {
     write: (frame) => client.write(frame),
     async *[Symbol.asyncIterator]() {
-      yield { ...empty, target };
+      yield { ...empty, target: { ...target, node: node?.id ?? target.node } };
       yield { ...empty, data };
       // A body or a second request is dropped.
       let frame = await next();
@@ -53,18 +44,14 @@ async function readHead(next: () => Promise<TunnelFrame | undefined>): Promise<s
 }
 
 /** Builds a new request from the parts that were checked, so that the agent cannot parse it differently. */
-export function readOnlyRequest(head: string): string {
+export function readOnlyRequest(head: string, enforcesRoles = false): string {
   const [, method, target] = /^([A-Z]+) (\/[!-~]*) HTTP\/1\.[01]\r\n/.exec(head) ?? [];
   if (target === undefined) throw new AppError('invalid', 'malformed HTTP request');
-  const { pathname, search } = new URL(`http://tallship${target}`);
-  const path = pathname.replace(/^\/v\d+\.\d+(?=\/)/, '');
-  if (method !== 'GET' || !readablePaths.some((pattern) => pattern.test(path))) throw denied(`${method} ${path}`);
-  // With the client's query, this route would tell which files exist on the host.
-  const query = path === '/content/host' ? '' : search;
+  const url = new URL(`http://tallship${target}`);
+  if (method !== 'GET') throw deniedToReadOnly(`${method} ${url.pathname.replace(/^\/v[\d.]+(?=\/)/, '')}`);
+  const [path, role] = enforcesRoles
+    ? [url.pathname + url.search, `${readOnlyHeader}: 1\r\n`]
+    : [readableTarget(url), ''];
   const login = /\r\n(x-registry-auth: [\w+/=-]+\r\n)/i.exec(head)?.[1] ?? '';
-  return `GET ${pathname}${query} HTTP/1.1\r\nHost: tallship\r\nConnection: close\r\n${login}\r\n`;
-}
-
-function denied(action: string): AppError {
-  return new AppError('forbidden', `permission denied: a read-only credential cannot ${action}`);
+  return `GET ${path} HTTP/1.1\r\nHost: tallship\r\nConnection: close\r\n${role}${login}\r\n`;
 }

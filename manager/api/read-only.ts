@@ -1,4 +1,5 @@
 import type { ObjectInput } from '../../proto/gen/tallship/v1/Object.ts';
+import type { Node } from '../../proto/model/index.ts';
 import { AppError, type Implementation } from '../../proto/rpc/index.ts';
 import { isRecord } from '../store/index.ts';
 import { readOnlyTunnel } from './read-only-tunnel.ts';
@@ -6,7 +7,7 @@ import { readOnlyTunnel } from './read-only-tunnel.ts';
 type Control = Implementation<'Control'>;
 
 /** What the read-only role may call. A method that is not listed here is denied. */
-export function readOnlyControl(control: Control): Partial<Control> {
+export function readOnlyControl(control: Control, findNode?: (reference: string) => Node): Partial<Control> {
   return {
     Get: async (request, context) => redact(await control.Get(request, context)),
     async List(request, context) {
@@ -24,7 +25,7 @@ export function readOnlyControl(control: Control): Partial<Control> {
     ListStackRevisions: (request, context) => control.ListStackRevisions(request, context),
     PlanVolumes: (request, context) => control.PlanVolumes(requireDryRun(request), context),
     Rebalance: (request, context) => control.Rebalance(requireDryRun(request), context),
-    Tunnel: async (stream, context) => control.Tunnel(await readOnlyTunnel(stream), context),
+    Tunnel: async (stream, context) => control.Tunnel(await readOnlyTunnel(stream, findNode), context),
   };
 }
 

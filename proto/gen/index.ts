@@ -41,6 +41,7 @@ import type * as Heartbeat_ from './tallship/v1/Heartbeat.ts';
 import type * as HeartbeatAnswer_ from './tallship/v1/HeartbeatAnswer.ts';
 import type * as Hello_ from './tallship/v1/Hello.ts';
 import type * as Hook_ from './tallship/v1/Hook.ts';
+import type * as HostClaim_ from './tallship/v1/HostClaim.ts';
 import type * as IssueRequest_ from './tallship/v1/IssueRequest.ts';
 import type * as IssuedCertificate_ from './tallship/v1/IssuedCertificate.ts';
 import type * as KeyAndCertificate_ from './tallship/v1/KeyAndCertificate.ts';
@@ -217,6 +218,7 @@ export interface MessageTypes {
   HeartbeatAnswer: { input: HeartbeatAnswer_.HeartbeatAnswerInput; output: HeartbeatAnswer_.HeartbeatAnswer };
   Hello: { input: Hello_.HelloInput; output: Hello_.Hello };
   Hook: { input: Hook_.HookInput; output: Hook_.Hook };
+  HostClaim: { input: HostClaim_.HostClaimInput; output: HostClaim_.HostClaim };
   IssueRequest: { input: IssueRequest_.IssueRequestInput; output: IssueRequest_.IssueRequest };
   IssuedCertificate: { input: IssuedCertificate_.IssuedCertificateInput; output: IssuedCertificate_.IssuedCertificate };
   KeyAndCertificate: { input: KeyAndCertificate_.KeyAndCertificateInput; output: KeyAndCertificate_.KeyAndCertificate };

@@ -26,6 +26,8 @@ const errorReasons = {
   noLeader: 'unavailable',
   /** The node has no session with the leader, so nothing was sent to it. */
   nodeDisconnected: 'unavailable',
+  /** Another host has used this node's identity since the caller's disk was copied. */
+  nodeTaken: 'alreadyExists',
   nameTaken: 'alreadyExists',
   portTaken: 'alreadyExists',
   unknownRoute: 'notFound',

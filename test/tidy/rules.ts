@@ -23,9 +23,10 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['api'],
   ],
   agent: [
-    ['host'],
+    ['host', 'legacy'],
     ['runtime', 'image', 'build', 'network', 'dns', 'volume', 'logs', 'content'],
     ['worker', 'engine-api', 'session', 'telemetry', 'metrics', 'membership', 'encryption'],
+    ['routes'],
   ],
   cli: [
     ['values', 'schema', 'distribution'],

@@ -16,7 +16,12 @@ export function attachRoutes(context: ApiContext): Route<Handler>[] {
   return [
     { method: 'POST', pattern: '/containers/{id}/attach', handler: (exchange) => attach(context, exchange) },
     { method: 'GET', pattern: '/containers/{id}/attach/ws', handler: (exchange) => attachWebSocket(context, exchange) },
-    { method: 'GET', pattern: '/containers/{id}/logs', handler: (exchange) => logs(context, exchange) },
+    {
+      method: 'GET',
+      pattern: '/containers/{id}/logs',
+      role: 'read-only',
+      handler: (exchange) => logs(context, exchange),
+    },
   ];
 }
 

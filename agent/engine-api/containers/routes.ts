@@ -41,6 +41,7 @@ export function containerRoutes(context: ApiContext): Route<Handler>[] {
     {
       method: 'GET',
       pattern: '/containers/json',
+      role: 'read-only',
       handler: async (exchange) => exchange.send(200, await listContainers(context, exchange)),
     },
     { method: 'POST', pattern: '/containers/create', handler: (exchange) => create(context, exchange) },
@@ -48,11 +49,17 @@ export function containerRoutes(context: ApiContext): Route<Handler>[] {
     {
       method: 'GET',
       pattern: '/containers/{id}/json',
+      role: 'read-only',
       handler: async (exchange) => exchange.send(200, await inspectContainer(context, exchange)),
     },
     { method: 'GET', pattern: '/containers/{id}/top', handler: (exchange) => top(context, exchange) },
     { method: 'GET', pattern: '/containers/{id}/changes', handler: (exchange) => changes(context, exchange) },
-    { method: 'GET', pattern: '/containers/{id}/stats', handler: (exchange) => streamStats(context, exchange) },
+    {
+      method: 'GET',
+      pattern: '/containers/{id}/stats',
+      role: 'read-only',
+      handler: (exchange) => streamStats(context, exchange),
+    },
     { method: 'POST', pattern: '/containers/{id}/wait', handler: (exchange) => wait(context, exchange) },
     { method: 'POST', pattern: '/containers/{id}/update', handler: (exchange) => update(context, exchange) },
     {

@@ -22,13 +22,13 @@ export function imageRoutes(context: ApiContext): Route<Handler>[] {
     handler: (exchange: Exchange) => handler(context, exchange),
   });
   return [
-    at('GET', '/images/json', listImages),
+    { ...at('GET', '/images/json', listImages), role: 'read-only' },
     at('POST', '/images/create', create),
     at('POST', '/images/load', load),
     at('POST', '/images/prune', prune),
     at('GET', '/images/search', search),
     at('GET', '/images/get', saveSeveral),
-    at('GET', '/images/{name...}/json', inspect),
+    { ...at('GET', '/images/{name...}/json', inspect), role: 'read-only' },
     at('GET', '/images/{name...}/history', history),
     at('GET', '/images/{name...}/get', saveOne),
     at('POST', '/images/{name...}/push', push),

@@ -22,11 +22,12 @@ const refused = {
 export function dataRoutes(cluster: Cluster, kind: DataKind): Route<Handler>[] {
   const path = kind === 'SECRET' ? '/secrets' : '/configs';
   return [
-    { method: 'GET', pattern: path, handler: (exchange) => list(cluster, kind, exchange) },
+    { method: 'GET', pattern: path, role: 'read-only', handler: (exchange) => list(cluster, kind, exchange) },
     { method: 'POST', pattern: `${path}/create`, handler: (exchange) => create(cluster, kind, exchange) },
     {
       method: 'GET',
       pattern: `${path}/{id}`,
+      role: 'read-only',
       handler: async (exchange) =>
         exchange.send(200, showData(kind, await cluster.find<DataKind>(kind, exchange.parameter('id')))),
     },

@@ -10,7 +10,7 @@ import { describeRoot } from './trust.ts';
 /** What this host says of itself, with its place in the cluster. */
 export function infoRoutes(cluster: Cluster, context: ApiContext): Route<Handler>[] {
   return [
-    { method: 'GET', pattern: '/_ping', handler: (exchange) => ping(exchange, stateOf(cluster)) },
+    { method: 'GET', pattern: '/_ping', role: 'read-only', handler: (exchange) => ping(exchange, stateOf(cluster)) },
     { method: 'HEAD', pattern: '/_ping', handler: (exchange) => ping(exchange, stateOf(cluster)) },
     {
       // Unlike `/info`, this needs no leader, and workers answer it too.
@@ -21,6 +21,7 @@ export function infoRoutes(cluster: Cluster, context: ApiContext): Route<Handler
     {
       method: 'GET',
       pattern: '/info',
+      role: 'read-only',
       handler: async (exchange) => {
         const Swarm = await describe(cluster);
         exchange.send(200, { ...showInfo(context, exchange.version), ...(Swarm && { Swarm }) });

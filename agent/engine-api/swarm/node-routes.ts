@@ -17,6 +17,7 @@ export function nodeRoutes(cluster: Cluster): Route<Handler>[] {
     {
       method: 'GET',
       pattern: '/nodes',
+      role: 'read-only',
       handler: async (exchange) => {
         const filters = exchange.filters(['id', 'label', 'membership', 'name', 'node.label', 'role']);
         const nodes = (await cluster.list('NODE')).filter((node) => fits(node, filters));
@@ -30,6 +31,7 @@ export function nodeRoutes(cluster: Cluster): Route<Handler>[] {
     {
       method: 'GET',
       pattern: '/nodes/{id}',
+      role: 'read-only',
       handler: async (exchange) => {
         const node = await cluster.find('NODE', exchange.parameter('id'));
         exchange.send(200, showNode(node, await readTls(cluster)));

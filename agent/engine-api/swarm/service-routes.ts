@@ -18,14 +18,15 @@ import { contextOf } from './context.ts';
 
 export function serviceRoutes(cluster: Cluster): Route<Handler>[] {
   return [
-    { method: 'GET', pattern: '/services', handler: (exchange) => list(cluster, exchange) },
+    { method: 'GET', pattern: '/services', role: 'read-only', handler: (exchange) => list(cluster, exchange) },
     { method: 'POST', pattern: '/services/create', handler: (exchange) => create(cluster, exchange) },
-    { method: 'GET', pattern: '/services/{id}', handler: (exchange) => inspect(cluster, exchange) },
+    { method: 'GET', pattern: '/services/{id}', role: 'read-only', handler: (exchange) => inspect(cluster, exchange) },
     { method: 'DELETE', pattern: '/services/{id}', handler: (exchange) => remove(cluster, exchange) },
     { method: 'POST', pattern: '/services/{id}/update', handler: (exchange) => update(cluster, exchange) },
     {
       method: 'GET',
       pattern: '/services/{id}/logs',
+      role: 'read-only',
       handler: async (exchange) => {
         const { id, spec } = await cluster.find('SERVICE', exchange.parameter('id'));
         await sendLogs(cluster, exchange, { serviceIds: [id] }, spec.task.container.tty);

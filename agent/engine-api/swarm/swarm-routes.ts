@@ -26,6 +26,7 @@ export function swarmRoutes(cluster: Cluster, encryption: StateEncryption): Rout
     {
       method: 'GET',
       pattern: '/metrics',
+      role: 'read-only',
       handler: async (exchange) => {
         const { text } = await cluster.control.metrics({}, { timeoutMs: metricsTimeoutMs });
         exchange.stream('text/plain; version=0.0.4').end(text);

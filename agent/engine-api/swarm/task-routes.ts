@@ -16,10 +16,11 @@ const batchTasksMax = 1000;
 
 export function taskRoutes(cluster: Cluster): Route<Handler>[] {
   return [
-    { method: 'GET', pattern: '/tasks', handler: (exchange) => list(cluster, exchange) },
+    { method: 'GET', pattern: '/tasks', role: 'read-only', handler: (exchange) => list(cluster, exchange) },
     {
       method: 'GET',
       pattern: '/tasks/{id}',
+      role: 'read-only',
       handler: async (exchange) => {
         const [task] = await show(cluster, [await cluster.find('TASK', exchange.parameter('id'))]);
         exchange.send(200, task);
@@ -28,6 +29,7 @@ export function taskRoutes(cluster: Cluster): Route<Handler>[] {
     {
       method: 'GET',
       pattern: '/tasks/{id}/logs',
+      role: 'read-only',
       handler: async (exchange) => {
         const { id, spec } = await cluster.find('TASK', exchange.parameter('id'));
         await sendLogs(cluster, exchange, { taskIds: [id] }, spec.container.tty);

@@ -154,8 +154,10 @@ function reconnectCommand(context: Context): Command {
   return new Command('reconnect')
     .description('Point this node at a manager whose address has changed')
     .argument('<manager...>', 'current manager addresses, such as 10.0.0.1:2377')
-    .action(async (managers: string[]) => {
-      await (await context.engine()).json('POST', '/tallship/reconnect', { body: { RemoteAddrs: managers } });
+    .option('--take-over', 'on a host that was refused as a copy, replace the original, which must be down')
+    .action(async (managers: string[], { takeOver }: { takeOver?: boolean }) => {
+      const body = { RemoteAddrs: managers, TakeOver: takeOver };
+      await (await context.engine()).json('POST', '/tallship/reconnect', { body });
       print(context.io, reconnected);
     });
 }

@@ -7,6 +7,7 @@ import type { NodeStatusInput as _tallship_v1_NodeStatusInput, NodeStatus as _ta
 import type { ManagerStatusInput as _tallship_v1_ManagerStatusInput, ManagerStatus as _tallship_v1_ManagerStatus } from '../../tallship/v1/ManagerStatus.ts';
 import type { NodeNetworkInput as _tallship_v1_NodeNetworkInput, NodeNetwork as _tallship_v1_NodeNetwork } from '../../tallship/v1/NodeNetwork.ts';
 import type { StorageRequestInput as _tallship_v1_StorageRequestInput, StorageRequest as _tallship_v1_StorageRequest } from '../../tallship/v1/StorageRequest.ts';
+import type { HostClaimInput as _tallship_v1_HostClaimInput, HostClaim as _tallship_v1_HostClaim } from '../../tallship/v1/HostClaim.ts';
 import type { Long } from '@grpc/proto-loader';
 
 export interface NodeInput {
@@ -36,6 +37,10 @@ export interface NodeInput {
    * Digest of the root certificates that the node should trust. Absent until its first root rotation.
    */
   'desiredTrustDigest'?: (string);
+  /**
+   * The host that is this node. Only the dispatcher writes it.
+   */
+  'host'?: (_tallship_v1_HostClaimInput);
 }
 
 export interface Node {
@@ -65,4 +70,8 @@ export interface Node {
    * Digest of the root certificates that the node should trust. Absent until its first root rotation.
    */
   'desiredTrustDigest'?: (string);
+  /**
+   * The host that is this node. Only the dispatcher writes it.
+   */
+  'host'?: (_tallship_v1_HostClaim);
 }

@@ -1,0 +1,21 @@
+import { deniedToReadOnly } from '../../proto/rpc/read-only.ts';
+
+/** The read-only routes of agents before version 3, which do not enforce roles themselves. */
+const readablePaths = [
+  /^\/(_ping|version|info|events|metrics|system\/df)$/,
+  /^\/(containers|images)\/json$/,
+  /^\/containers\/[^/]+\/(json|logs|stats)$/,
+  /^\/(images|distribution)\/.+\/json$/,
+  /^\/(networks|volumes|nodes|services|tasks|secrets|configs)(\/[^/]*)?$/,
+  /^\/(services|tasks)\/[^/]+\/logs$/,
+  /^\/tallship\/network$/,
+  /^\/content\/host$/,
+];
+
+/** Returns the part of a GET request that such an agent may see, or throws `forbidden`. */
+export function readableTarget({ pathname, search }: URL): string {
+  const path = pathname.replace(/^\/v\d+\.\d+(?=\/)/, '');
+  if (!readablePaths.some((pattern) => pattern.test(path))) throw deniedToReadOnly(`GET ${path}`);
+  // With the client's query, this route would tell which files exist on the host.
+  return path === '/content/host' ? pathname : pathname + search;
+}
