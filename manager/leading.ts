@@ -10,8 +10,9 @@ import { startMembers } from './members.ts';
 import { startOrchestrator } from './orchestrator/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import { startRejoinCleanup } from './rejoin-cleanup.ts';
-import { startMover, startScheduler } from './scheduler/index.ts';
+import { startScheduler, tryPlacement } from './scheduler/index.ts';
 import type { Store } from './store/index.ts';
+import { startMover, trackVolumes } from './volumes/index.ts';
 
 export interface LeadingOptions {
   readonly store: Store;
@@ -21,7 +22,7 @@ export interface LeadingOptions {
   readonly runMoveSteps?: RunMoveSteps;
 }
 
-/** Everything that only the leader runs, for one term. They know nothing of each other: they meet in the store. */
+/** Everything that only the leader runs, for one term. The components communicate through the store and the ports passed here. */
 export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions): {
   dispatcher: Dispatcher;
   running: Running[];
@@ -49,11 +50,11 @@ export function startLeading({ store, raft, bus, runMoveSteps }: LeadingOptions)
   });
   const runSteps = runMoveSteps ?? relayMoveSteps((nodeId, address) => dispatcher.openTunnel(nodeId, address));
   const running = [
-    startMover({ ...common('mover'), runSteps }),
+    startMover({ ...common('mover'), runSteps, tryPlacement }),
     dispatcher,
     allocator,
     startOrchestrator(common('orchestrator')),
-    startScheduler(common('scheduler')),
+    startScheduler({ ...common('scheduler'), createDataRules: trackVolumes }),
     startSweeper(common('sweeper')),
     startVersionCollector(common('sweeper')),
     startRootRotation(common('ca')),

@@ -2,6 +2,7 @@ import { follow, type Clock, type Log, type Running } from '../proto/base/index.
 import type { Node } from '../proto/model/index.ts';
 import type { RaftNode } from './raft/index.ts';
 import type { Batch, Store, Transaction, View } from './store/index.ts';
+import { claimsFormerId } from './volumes/index.ts';
 
 export interface RejoinCleanupOptions {
   readonly store: Store;
@@ -66,7 +67,7 @@ export function startRejoinCleanup({ store, raft, clock, log }: RejoinCleanupOpt
 export function removeReplaced(tx: Transaction, old: Node): void {
   const successor = tx.view
     .nodesWithHostname(old.description.hostname)
-    .find((node) => replaces(node, old) && node.description.storage?.formerNodeIds.includes(old.id));
+    .find((node) => replaces(node, old) && claimsFormerId(node, old.id));
   if (successor !== undefined) {
     const { id, spec } = successor;
     tx.patch('NODE', id, { spec: { ...spec, labels: { ...old.spec.labels, ...spec.labels } } });
@@ -78,7 +79,7 @@ export function removeReplaced(tx: Transaction, old: Node): void {
 export function replaces(node: Node, old: Node): boolean {
   if (old.status.state !== 'DOWN' || node.status.state !== 'READY' || node.createdAtMs < old.createdAtMs) return false;
   if (old.status.message === leftMessage) return true;
-  if (node.description.storage?.formerNodeIds.includes(old.id) !== true) return false;
+  if (!claimsFormerId(node, old.id)) return false;
   // Former IDs are the new node's own claim, and a worker token must not be enough to evict a manager.
   if (old.spec.role === 'MANAGER' && node.spec.role !== 'MANAGER') return false;
   // A cloned disk carries the same claim, but then both nodes ran side by side at different addresses.

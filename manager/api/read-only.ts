@@ -1,7 +1,7 @@
 import type { ObjectInput } from '../../proto/gen/tallship/v1/Object.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError, type Implementation } from '../../proto/rpc/index.ts';
-import { isRecord } from '../store/index.ts';
+import { isRecord } from '../legacy/records.ts';
 import { readOnlyTunnel } from './read-only-tunnel.ts';
 
 type Control = Implementation<'Control'>;

@@ -1,6 +1,6 @@
 import type { KnownKind, ObjectOfKind } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { isRecord, type Transaction, type View } from '../store/index.ts';
+import type { Transaction, View } from '../store/index.ts';
 
 /** Below this many characters, the start of an id would match by accident. */
 const idPrefixMin = 3;
@@ -47,10 +47,10 @@ function withName<K extends KnownKind>(view: View, kind: K, name: string): Objec
  */
 export function find<K extends KnownKind>(view: View, kind: K, reference: string): ObjectOfKind[K] {
   const exact = view.get(kind, reference);
-  if (exact !== undefined && !isRecord(exact)) return exact;
+  if (exact !== undefined) return exact;
   const named = withName(view, kind, reference);
   const found = named.length > 0 || reference.length < idPrefixMin ? named : view.withIdPrefix(kind, reference);
-  const [only, ...others] = found.filter((object) => !isRecord(object));
+  const [only, ...others] = found;
   const what = kind.toLowerCase();
   if (only === undefined) throw new AppError('notFound', `${what} ${reference} not found`);
   if (others.length > 0) {

@@ -1,7 +1,7 @@
 import { compareTaskStates, isFinal, type KnownKind, type ObjectOfKind } from '../../proto/model/index.ts';
 import type { ListFilter } from '../../proto/gen/tallship/v1/ListFilter.ts';
 import type { ListRequest } from '../../proto/gen/tallship/v1/ListRequest.ts';
-import { isRecord, type View } from '../store/index.ts';
+import type { View } from '../store/index.ts';
 import { nameOf } from './resolve.ts';
 
 type AnyObject = ObjectOfKind[KnownKind];
@@ -61,7 +61,7 @@ export function select<K extends KnownKind>(
 ): ObjectOfKind[K][] {
   const isInScope = scopeTest(request);
   return candidates(view, kind, request)
-    .filter((object) => !isRecord(object) && isInScope(kind, object))
+    .filter((object) => isInScope(kind, object))
     .filter((object) => request.filter === undefined || matches(kind, object, request.filter))
     .filter((object) => request.names.length === 0 || request.names.includes(nameOf(kind, object)))
     .filter((object) => request.labels.every((label) => hasLabel(object, label)))

@@ -8,7 +8,7 @@ import { isGlobal, type Service } from '../../proto/model/index.ts';
 import { registryOf } from '../../proto/model/registry.ts';
 import { AppError, decode, encode } from '../../proto/rpc/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
-import { announceServices, hasAnonymousVolumes } from '../scheduler/index.ts';
+import { announceServices, hasAnonymousVolumes } from '../volumes/index.ts';
 import type { Transaction, View } from '../store/index.ts';
 import { planChanges } from './change.ts';
 import { rollbackStatus } from './change-service.ts';
@@ -108,7 +108,7 @@ function followPlainBind(mount: Mount, service: Service | undefined): Mount {
 /** Removing a service deletes its anonymous volumes. Only agents know of those that an image declares. */
 function ownsData(view: View, { id, spec }: Service): boolean {
   if (spec.task.container.mounts.some(({ type, source }) => type === 'VOLUME' && source === '')) return true;
-  return view.list('NODE').some((node) => hasAnonymousVolumes(node, id));
+  return view.list('NODE').some((node) => hasAnonymousVolumes(view, node, id));
 }
 
 /** A spec that runs no task and holds no port. A global service cannot be scaled, so it gets a constraint that no node meets. */

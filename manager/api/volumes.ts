@@ -4,22 +4,19 @@ import type { VolumeCopyRequest } from '../../proto/gen/tallship/v1/VolumeCopyRe
 import type { VolumeList } from '../../proto/gen/tallship/v1/VolumeList.ts';
 import type { VolumeMoveStatus } from '../../proto/gen/tallship/v1/VolumeMoveStatus.ts';
 import type { VolumePlan } from '../../proto/gen/tallship/v1/VolumePlan.ts';
-import { describeSource, normalizeSource } from '../../proto/model/index.ts';
+import { normalizeSource } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
+import { tryPlacement } from '../scheduler/index.ts';
+import type { Store } from '../store/index.ts';
 import {
   adoptCopy,
   announceServices,
-  beginMove,
-  cleanUpOf,
+  applyMoveRequest,
   DataPreview,
-  failMove,
   forgetCopy,
-  isActive,
   listCopies,
-  volumeMoves,
-  type VolumeMove,
-} from '../scheduler/index.ts';
-import type { Store, Transaction, View } from '../store/index.ts';
+  moveStatusOf,
+} from '../volumes/index.ts';
 import { find } from './resolve.ts';
 
 export async function planVolumes(store: Store, { stack, services, dryRun }: PlanVolumesRequest): Promise<VolumePlan> {
@@ -47,39 +44,15 @@ export async function moveVolume(store: Store, request: MoveVolumeRequest, actor
   if (!/^[0-9a-z]{1,32}$/.test(id))
     throw new AppError('invalid', 'a move needs an id of 1 to 32 lowercase letters and digits');
   await store.update((tx) => {
-    if (request.source !== '' && volumeMoves.get(tx, request.id) === undefined) id = applyMoveRequest(tx, request);
+    if (request.source === '' || tx.get('VOLUME_MOVE', request.id) !== undefined) return;
+    const [from, to] = [request.from, request.node].map((name) =>
+      name === '' ? undefined : find(tx.view, 'NODE', name),
+    );
+    id = applyMoveRequest(tx, { ...request, source: normalizeSource(request.source), from, to, tryPlacement });
   }, actor);
-  const move = volumeMoves.get(store.view(), id);
+  const move = store.view().get('VOLUME_MOVE', id);
   if (move === undefined) throw new AppError('notFound', `no such move: ${id}; see \`tsctl volume ls --cluster\``);
-  return statusOf(move, store.view());
-}
-
-/** Returns the id of the move concerned. Repeating a request joins the move that is under way. */
-function applyMoveRequest(tx: Transaction, request: MoveVolumeRequest): string {
-  const source = normalizeSource(request.source);
-  const [from, to] = [request.from, request.node].map((name) =>
-    name === '' ? undefined : find(tx.view, 'NODE', name),
-  );
-  const current = volumeMoves
-    .list(tx.view)
-    .filter((move) => isActive(move) && move.sources.includes(source))
-    .find(({ fromId, toId }) => (from?.id ?? fromId) === fromId && (to?.id ?? toId) === toId);
-  if (current !== undefined) {
-    if (request.cancel) failMove(tx, current.id, 'the move was cancelled');
-    return current.id;
-  }
-  if (request.cancel) throw new AppError('notFound', `${describeSource(source)} is not being moved`);
-  beginMove(tx, { ...request, source, from, to });
-  return request.id;
-}
-
-function statusOf(move: VolumeMove, view: View): VolumeMoveStatus {
-  const { id, phase, error } = move;
-  const hostnameOf = (nodeId: string): string => view.get('NODE', nodeId)?.description.hostname ?? nodeId;
-  const services = [...new Set(move.members.map(({ serviceName }) => serviceName))];
-  const settled = !isActive(move) && move.unclean.every((nodeId) => cleanUpOf(move, nodeId, view) === 'wait');
-  const [from, to] = [hostnameOf(move.fromId), hostnameOf(move.toId)];
-  return { id, phase, error, sources: [...move.sources], services, from, to, settled };
+  return moveStatusOf(move, store.view());
 }
 
 function copiesOf(store: Store, source: string): VolumeList {

@@ -4,7 +4,7 @@ import type { WatchRequest } from '../../proto/gen/tallship/v1/WatchRequest.ts';
 import { fieldOfKind, isEqual, type KnownKind } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
-import { isRecord, type ChangeEvent, type Store } from '../store/index.ts';
+import type { ChangeEvent, Store } from '../store/index.ts';
 import { present, withoutStorage } from './present.ts';
 import { scopeTest, select } from './select.ts';
 
@@ -50,8 +50,7 @@ type VisibleEvent = Extract<ChangeEvent, { kind: KnownKind }>;
 /** Internal kinds are hidden, and so are node updates that only concern storage. */
 export function isVisible(event: ChangeEvent): event is VisibleEvent {
   if (!Object.hasOwn(fieldOfKind, event.kind)) return false;
-  if (event.kind !== 'NODE' || event.action !== 'updated' || event.previous === undefined)
-    return !isRecord(event.object);
+  if (event.kind !== 'NODE' || event.action !== 'updated' || event.previous === undefined) return true;
   const { version, updatedAtMs } = event.object;
   return !isEqual(withoutStorage({ ...event.previous, version, updatedAtMs }), withoutStorage(event.object));
 }

@@ -6,6 +6,7 @@ import type { TrustUpdate } from '../../proto/gen/tallship/v1/TrustUpdate.ts';
 import { fieldOfStoredKind, type StoredKind, type StoredObject } from '../../proto/model/objects.ts';
 import { decode, decodeFrozen, encode } from '../../proto/rpc/protocol.ts';
 import type { RecordCodec, RecordCodecs } from './record-codec.ts';
+import { volumeCodecs } from './volume-records.ts';
 
 /**
  * Managers before format version 3 reject unknown kinds, but replicate a config intact. Until the cluster version is raised, the
@@ -25,6 +26,7 @@ interface RevisionJson {
 }
 
 const codecs: RecordCodecs = {
+  ...volumeCodecs,
   CREDENTIAL: {
     type: 'credential',
     fromJson: (details: ClientCredential) => ({ details }),

@@ -1,9 +1,9 @@
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import { managedPathOf } from '../../proto/model/content.ts';
 import { isWritableProjectFile } from '../../proto/model/data-mounts.ts';
-import { dataMountsOf, type Node, type Task } from '../../proto/model/index.ts';
+import { dataMountsOf, type Node, type Task, type Volume } from '../../proto/model/index.ts';
 import { outageTimingsOf } from '../../proto/model/outage.ts';
-import { volumeLocations, type View, type VolumeLocation } from '../store/index.ts';
+import type { View } from '../store/index.ts';
 
 /** What decides about an evicted task, apart from its own service. */
 export class OutageFacts {
@@ -21,34 +21,32 @@ export class OutageFacts {
 
   /** A volume or bind directory that ties the task to its node. */
   pinOf(task: Task): string | undefined {
-    return this.#locationsOf(task).find(({ copies }) => copies.some(({ nodeId }) => nodeId === task.nodeId))?.source;
+    return this.#volumesOf(task).find(({ copies }) => copies.some(({ nodeId }) => nodeId === task.nodeId))?.id;
   }
 
   /** The task still owns its addresses, and its data was neither given up nor moved. */
   isIntact(task: Task): boolean {
-    const isElsewhere = ({ copies, claims }: VolumeLocation): boolean =>
-      copies.some(({ nodeId, state }) => nodeId === task.nodeId && state === 'stale') ||
+    const isElsewhere = ({ copies, claims }: Volume): boolean =>
+      copies.some(({ nodeId, state }) => nodeId === task.nodeId && state === 'COPY_STALE') ||
       claims.some(
         ({ service, slot, nodeId }) =>
           service === task.serviceName && slot === task.slot && nodeId !== task.nodeId && nodeId !== '',
       );
     const hasAddresses = task.endpointIds.every((id) => this.#view.get('ENDPOINT', id)?.released === false);
-    return hasAddresses && !this.#locationsOf(task).some(isElsewhere);
+    return hasAddresses && !this.#volumesOf(task).some(isElsewhere);
   }
 
-  #locationsOf(task: Task): VolumeLocation[] {
+  #volumesOf(task: Task): Volume[] {
     const labels = this.#view.get('SERVICE', task.serviceId)?.spec.labels ?? task.labels;
     const { container } = task.spec;
     const directory = this.#view.get('NODE', task.nodeId)?.description.storage?.projectsDirectory;
     const mounts = container.mounts.flatMap((mount) => asData(mount, directory));
     const spec = { ...task.spec, container: { ...container, mounts } };
-    return dataMountsOf({ ...task, labels, spec }).flatMap(
-      ({ source }) => volumeLocations.get(this.#view, source) ?? [],
-    );
+    return dataMountsOf({ ...task, labels, spec }).flatMap(({ source }) => this.#view.get('VOLUME', source) ?? []);
   }
 }
 
-/** Once a project file has been written, it has a location record under one of two paths. */
+/** Once a project file has been written, it is a volume under one of two paths. */
 function asData(mount: Mount, projectsDirectory = ''): Mount[] {
   const { project } = mount;
   if (project === undefined || projectsDirectory === '' || !isWritableProjectFile(mount)) return [mount];

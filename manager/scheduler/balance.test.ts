@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { fc } from '../../proto/testing/fast-check.ts';
 import type { TaskInput } from '../../proto/gen/tallship/v1/Task.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
+import { reasonsToStay } from '../volumes/index.ts';
 import { planMoves } from './balance.ts';
 
 const services = ['a', 'b', 'c'];
@@ -37,7 +38,8 @@ async function build(places: readonly (readonly number[])[], nodes: number, more
   return store;
 }
 
-const plan = async (store: Store) => planMoves(store.view(), store.view().list('SERVICE'), 1);
+const plan = async (store: Store) =>
+  planMoves(store.view(), store.view().list('SERVICE'), 1, reasonsToStay(store.view()));
 
 test('an empty node gets its share, and nothing else moves', async () => {
   const moves = await plan(await build([[0, 1, 0, 1]], 3));

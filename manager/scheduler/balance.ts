@@ -1,14 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import type { TaskMove } from '../../proto/gen/tallship/v1/TaskMove.ts';
-import { attributeOf, isGlobal, isJob, joinedServicesOf, type Service, type Task } from '../../proto/model/index.ts';
+import { attributeOf, isGlobal, isJob, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
 import { permanentRejection, temporaryRejection } from './filters.ts';
 import { SchedulerModel } from './model.ts';
-import { isWanted, type NodeLoad } from './node-load.ts';
+import type { NodeLoad } from './node-load.ts';
 import { failuresMax, requirementsOf } from './candidates.ts';
-import { mountsDockerSocket } from './data/affinity.ts';
-import { holdsSlot, pinsNothing, stateOn } from './data/inventory.ts';
-import { mountsOfTask, Users } from './data/users.ts';
 
 /** Each round makes the spread better, so they come to an end by themselves, and that mostly after two. */
 const roundsMax = 10;
@@ -19,14 +16,18 @@ const tasksPerTurn = 16;
  * Running tasks that would get another node if they were placed today, as after nodes have joined or come back. A task moves only when that
  * makes the spread better, so that nothing moves to and fro.
  */
-export async function planMoves(view: View, services: readonly Service[], nowMs: number): Promise<TaskMove[]> {
+export async function planMoves(
+  view: View,
+  services: readonly Service[],
+  nowMs: number,
+  reasonToStay: (task: Task) => string,
+): Promise<TaskMove[]> {
   const balance = new Balance(view, nowMs);
   const tasks = services
     .filter(({ spec, removing }) => !removing && !isGlobal(spec.mode) && !isJob(spec.mode))
     .flatMap((service) => view.tasksOfService(service.id).filter(isSettled))
     .toSorted((a, b) => a.serviceName.localeCompare(b.serviceName) || a.slot - b.slot);
-  const users = Users.of(view);
-  const reasons = new Map(tasks.map((task) => [task, reasonToStay(task, view, users)]));
+  const reasons = new Map(tasks.map((task) => [task, reasonToStay(task)]));
   const dataOf = (task: Task): string => reasons.get(task) ?? '';
   const [free, bound] = [tasks.filter((task) => dataOf(task) === ''), tasks.filter((task) => dataOf(task) !== '')];
   const places = new Map(free.map((task) => [task, task.nodeId]));
@@ -53,20 +54,6 @@ async function* inTurns<Item>(items: readonly Item[]): AsyncGenerator<Item> {
 
 function isSettled(task: Task): boolean {
   return task.status.state === 'RUNNING' && isWanted(task) && !task.leaving;
-}
-
-/** Why a task must not be moved; empty when it may be. */
-function reasonToStay(task: Task, view: View, users: Users): string {
-  const node = view.get('NODE', task.nodeId);
-  if (node === undefined) return '';
-  const kept = mountsOfTask(task, view).find(({ source }) => !pinsNothing(stateOn(node, source)));
-  if (kept !== undefined) return `it keeps data in ${kept.source}`;
-  if (holdsSlot(node, task)) return 'it keeps data in an anonymous volume';
-  const partner = joinedServicesOf(task.spec.container)[0] ?? users.joining(task.serviceName)[0]?.spec.name;
-  if (partner !== undefined) return `it runs together with ${partner}`;
-  const user = users.get(task.serviceName);
-  const needsManager = node.spec.role === 'MANAGER' && user !== undefined && mountsDockerSocket(user);
-  return needsManager ? "it uses a manager's Docker socket" : '';
 }
 
 /** The nodes' loads while tasks are moved in thought. */

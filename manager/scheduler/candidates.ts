@@ -1,9 +1,9 @@
-import { isUpToDate, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import { isUpToDate, isWanted, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { isEncrypted, wireguardCapability } from '../../proto/model/encryption.ts';
 import type { View } from '../store/index.ts';
 import { permanentRejection, temporaryRejection, Reasons, type Requirements } from './filters.ts';
 import type { SchedulerModel } from './model.ts';
-import { isWanted, type NodeLoad } from './node-load.ts';
+import type { NodeLoad } from './node-load.ts';
 import type { NodeSource } from './node-queue.ts';
 import { spreadOver } from './spread.ts';
 

@@ -1,8 +1,9 @@
 import { newTaskFeatures } from '../../proto/model/feature-gate.ts';
 import { needsUpgrade } from '../../proto/model/format.ts';
-import { architectureOf, unmetConstraints, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import { lackingPlacement, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { canFetchContent, imageContentOf } from '../../proto/model/content.ts';
 import { canFence, isFenced } from '../../proto/model/outage.ts';
+import type { Reason } from '../../proto/model/constraint.ts';
 import { portKey, type NodeLoad } from './node-load.ts';
 
 /** What a node must have for the tasks of one group. */
@@ -12,12 +13,6 @@ export interface Requirements {
   readonly placement: Service['spec']['task']['placement'];
   /** Capabilities that the task's networks ask of a host. */
   readonly capabilities: readonly string[];
-}
-
-/** Why a node does not suit: one or several nodes, as in "2 are down". Nodes with the same reason are counted together. */
-export interface Reason {
-  readonly one: string;
-  readonly many: string;
 }
 
 const mebibyte = 1024 * 1024;
@@ -36,20 +31,6 @@ function lackingReadiness({ status, spec }: Node): Reason | undefined {
   if (status.state !== 'READY') return { one: 'is down', many: 'are down' };
   if (spec.availability === 'DRAIN') return { one: 'is drained', many: 'are drained' };
   return spec.availability === 'PAUSE' ? { one: 'is paused', many: 'are paused' } : undefined;
-}
-
-export function lackingPlacement(node: Node, { placement }: Pick<Requirements, 'placement'>): Reason | undefined {
-  const [unmet] = unmetConstraints(node, placement.constraints);
-  if (unmet !== undefined) return { one: `does not match ${unmet}`, many: `do not match ${unmet}` };
-  const { os, architecture } = node.description.platform;
-  const isServed = placement.platforms.some(
-    (platform) =>
-      (platform.os === '' || platform.os === os) &&
-      (platform.architecture === '' || architectureOf(platform.architecture) === architectureOf(architecture)),
-  );
-  if (placement.platforms.length === 0 || isServed) return undefined;
-  const wanted = placement.platforms.map((platform) => `${platform.os}/${platform.architecture}`).join(' or ');
-  return { one: `is not ${wanted}`, many: `are not ${wanted}` };
 }
 
 function lackingCapability(node: Node, { task, capabilities }: Requirements): Reason | undefined {

@@ -1,10 +1,23 @@
-export { hasAnonymousVolumes } from './data/inventory.ts';
-export { planMoves } from './balance.ts';
-export { startScheduler, type SchedulerOptions } from './loop.ts';
-export { adoptCopy, forgetCopy, listCopies } from './data/copies.ts';
-export { DataPreview } from './data/preview.ts';
-export { announceServices } from './data/upcoming.ts';
-export { beginMove } from './move/begin.ts';
-export { cleanUpOf, startMover } from './move/mover.ts';
-export { isActive, volumeMoves, type VolumeMove } from './move/record.ts';
-export { failMove } from './move/transitions.ts';
+import type { Running } from '../../proto/base/index.ts';
+import type { Service } from '../../proto/model/index.ts';
+import type { View } from '../store/index.ts';
+import { reasonsToStay, startMover as start, trackVolumes } from '../volumes/index.ts';
+import { planMoves as plan } from './balance.ts';
+import { startScheduler as schedule, type SchedulerOptions } from './loop.ts';
+import { tryPlacement } from './try-placement.ts';
+
+export { tryPlacement };
+
+// Until the remaining callers import manager/volumes.
+export { DataPreview, listCopies } from '../volumes/index.ts';
+export const planMoves = (
+  view: View,
+  services: readonly Service[],
+  nowMs: number,
+  stays = reasonsToStay(view),
+): ReturnType<typeof plan> => plan(view, services, nowMs, stays);
+export const startScheduler = (options: SchedulerOptions): Running =>
+  schedule({ createDataRules: trackVolumes, ...options });
+export const startMover = (options: Omit<Parameters<typeof start>[0], 'tryPlacement'>): Running =>
+  start({ ...options, tryPlacement });
+export const volumeMoves = { list: (view: View) => view.list('VOLUME_MOVE') };

@@ -1,6 +1,6 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import { runInSlices } from '../../proto/base/steps.ts';
-import { Projection, type Batch, type Store } from '../store/index.ts';
+import { Projection, type Batch, type DataRules, type Store, type View } from '../store/index.ts';
 import { applyDecision } from './apply.ts';
 import { Burst, byNode } from './burst.ts';
 import { SchedulerModel } from './model.ts';
@@ -10,11 +10,12 @@ export interface SchedulerOptions {
   readonly store: Store;
   readonly clock: Clock;
   readonly log: Log;
+  readonly createDataRules?: (view: View) => DataRules;
 }
 
 /** Gives every task that has its addresses a node. Runs on the leader, for one term. */
-export function startScheduler({ store, clock, log }: SchedulerOptions): Running {
-  const projection = new Projection(store, (view) => SchedulerModel.build(view));
+export function startScheduler({ store, clock, log, createDataRules }: SchedulerOptions): Running {
+  const projection = new Projection(store, (view) => SchedulerModel.build(view, createDataRules?.(view)));
   const burst = new Burst();
   return follow({
     source: store.watch(),
@@ -32,10 +33,10 @@ export function startScheduler({ store, clock, log }: SchedulerOptions): Running
         try {
           const view = store.view();
           const nowMs = clock.now();
-          const data = model.data.begin(view, nowMs);
+          const data = model.data?.begin(view, nowMs);
           const decisions = await runInSlices(planInSteps(model, view, nowMs, data));
-          // Locations first: whenever the leader fails, no task has started on data that the store does not know.
-          const writes = model.data.finish(data, nowMs);
+          // Volumes first: whenever the leader fails, no task has started on data that the store does not know.
+          const writes = data?.finish() ?? [];
           if (writes.length > 0 && (await store.updateMany(writes, (tx, write) => write(tx))).length > 0) {
             projection.drop();
             return nowMs;
@@ -44,7 +45,7 @@ export function startScheduler({ store, clock, log }: SchedulerOptions): Running
           for (const { task } of decisions)
             model.setTask(store.view().get('TASK', task.id) ?? { ...task, desiredState: 'REMOVE' });
         } catch (error) {
-          // Nobody knows now what of the plan was stored.
+          // It is unknown which part of the plan was stored.
           projection.drop();
           throw error;
         }

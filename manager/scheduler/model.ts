@@ -1,8 +1,7 @@
 import { runAtOnce, type Steps } from '../../proto/base/steps.ts';
-import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
-import type { ChangeEvent, Model, View } from '../store/index.ts';
-import { DataModel } from './data/model.ts';
-import { isWanted, NodeLoad } from './node-load.ts';
+import { isWanted, occupiesNode, type Task } from '../../proto/model/index.ts';
+import type { ChangeEvent, DataRules, Model, View } from '../store/index.ts';
+import { NodeLoad } from './node-load.ts';
 
 /** Waiting tasks that are all alike, so that nodes are judged once for all of them. */
 export interface Group {
@@ -24,25 +23,26 @@ export class SchedulerModel implements Model {
   /** Service -> node -> when its tasks failed there in the last minutes. */
   readonly #failures = new Map<string, Map<string, readonly number[]>>();
 
-  readonly data: DataModel;
+  /** Absent in dry runs, which only count load. */
+  readonly data: DataRules | undefined;
 
-  constructor(view: View) {
-    this.data = new DataModel(view);
+  constructor(data?: DataRules) {
+    this.data = data;
   }
 
   static of(view: View): SchedulerModel {
     return runAtOnce(SchedulerModel.build(view));
   }
 
-  static *build(view: View): Steps<SchedulerModel> {
-    const model = new SchedulerModel(view);
+  static *build(view: View, data?: DataRules): Steps<SchedulerModel> {
+    const model = new SchedulerModel(data);
     for (const node of view.list('NODE')) model.#load(node.id).node = node;
     for (const task of view.list('TASK')) yield model.setTask(task);
     return model;
   }
 
   observe(event: ChangeEvent): void {
-    if (this.data.observe(event)) this.chances += 1;
+    if (this.data?.observe(event)) this.chances += 1;
     if (event.kind === 'NODE') {
       this.#load(event.object.id).node = event.action === 'removed' ? undefined : event.object;
       this.chances += 1;
@@ -63,8 +63,7 @@ export class SchedulerModel implements Model {
     const isWaiting = task.status.state === 'PENDING' && isWanted(task);
     if (isWaiting) this.#wait(task);
     else this.#stopWaiting(task);
-    const isHeld = compareTaskStates(task.status.state, 'ASSIGNED') >= 0 && !isFinal(task.status.state);
-    this.#hold(task, isHeld ? task.nodeId : undefined);
+    this.#hold(task, occupiesNode(task) ? task.nodeId : undefined);
     if (task.status.state === 'FAILED' || task.status.state === 'REJECTED') this.#noteFailure(task);
   }
 

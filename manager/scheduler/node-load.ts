@@ -1,14 +1,9 @@
 import type { PublishedPort } from '../../proto/gen/tallship/v1/PublishedPort.ts';
-import { compareTaskStates, type Node, type Task } from '../../proto/model/index.ts';
+import { isWanted, type Node, type Task } from '../../proto/model/index.ts';
 import { GenericLoad } from './generic-load.ts';
 
 export function portKey(port: Pick<PublishedPort, 'protocol' | 'publishedPort'>): string {
   return `${port.publishedPort}/${port.protocol.toLowerCase()}`;
-}
-
-/** The task is to run, or runs on. */
-export function isWanted(task: Task): boolean {
-  return compareTaskStates(task.desiredState, 'RUNNING') <= 0;
 }
 
 /** What one node carries. A task holds its resources and ports until it has ended, but counts for the spread only while it is wanted. */

@@ -1,30 +1,29 @@
 import { runAtOnce, type Steps } from '../../proto/base/steps.ts';
 import type { Service, Task } from '../../proto/model/index.ts';
-import type { View } from '../store/index.ts';
+import type { DataPass, View } from '../store/index.ts';
 import { findCandidates, requirementsOf, takeFor } from './candidates.ts';
-import type { DataContext } from './data/pin.ts';
 import type { Assignment, Decision, Explanation } from './decision.ts';
 import type { Requirements } from './filters.ts';
 import type { Group, SchedulerModel } from './model.ts';
-import { DataPlacer, hasAffinity, type Pass } from './place-with-data.ts';
+import { ConstrainedPlacer, type Pass } from './place-constrained.ts';
 
 const nodesJudgedPerStep = 20;
 
 export function planAssignments(model: SchedulerModel, view: View, nowMs: number): Decision[] {
-  return runAtOnce(planInSteps(model, view, nowMs, model.data.begin(view, nowMs)));
+  return runAtOnce(planInSteps(model, view, nowMs));
 }
 
 /**
  * Chooses a node for every waiting task, or explains why there is none. Assignments are counted in the model, and their
  * data is claimed in `data`, immediately.
  */
-export function* planInSteps(model: SchedulerModel, view: View, nowMs: number, data: DataContext): Steps<Decision[]> {
+export function* planInSteps(model: SchedulerModel, view: View, nowMs: number, data?: DataPass): Steps<Decision[]> {
   const decisions: Decision[] = [];
   for (const group of model.groups.values()) {
     if (group.triedAt === model.chances) continue;
-    for (const decision of placeGroup(group, view, { model, data, nowMs })) {
+    for (const decision of placeGroup(group, { model, view, nowMs }, data)) {
       if (decision.type === 'assign') decisions.push(reserve(decision, model));
-      else if (isNews(decision)) decisions.push(decision);
+      else if (isChange(decision)) decisions.push(decision);
       yield;
     }
     group.triedAt = model.chances;
@@ -40,21 +39,22 @@ function reserve(assignment: Assignment, model: SchedulerModel): Assignment {
   return { ...assignment, task };
 }
 
-function isNews({ task, message, stopFirst = false }: Explanation): boolean {
+function isChange({ task, message, stopFirst = false }: Explanation): boolean {
   return message !== task.status.message || (stopFirst && task.storage?.stopFirst !== true);
 }
 
 /** Lazy, because each decision depends on the caller having counted the previous one. */
-function* placeGroup(group: Group, view: View, pass: Pass): Generator<Decision> {
+function* placeGroup(group: Group, pass: Pass, data: DataPass | undefined): Generator<Decision> {
+  const { view } = pass;
   const tasks = [...group.tasks.values()];
   const [first] = tasks;
   if (first === undefined) return;
   const service = view.get('SERVICE', first.serviceId);
   const needs = requirementsOf(first, service, view);
-  if (!hasAffinity(first, pass.data)) {
+  if (!data?.constrains(first)) {
     yield* placeAnywhere(tasks, service, needs, pass);
   } else if (service?.removing === false) {
-    const placer = new DataPlacer(service, needs, pass);
+    const placer = new ConstrainedPlacer(service, needs, pass, data);
     for (const task of tasks.toSorted((a, b) => a.slot - b.slot)) yield placer.place(task);
   }
 }
@@ -63,11 +63,11 @@ function* placeAnywhere(
   tasks: readonly Task[],
   service: Service | undefined,
   needs: Requirements,
-  { model, data, nowMs }: Pass,
+  { model, view, nowMs }: Pass,
 ): Generator<Decision> {
   const candidates = findCandidates(needs, model, nowMs);
   for (const task of tasks) {
-    const node = takeFor(task, service, candidates, model, data.locations.view)?.node;
+    const node = takeFor(task, service, candidates, model, view)?.node;
     if (node === undefined) yield { type: 'explain', task, message: candidates.reasons.describe() };
     else yield { type: 'assign', task, nodeId: node.id };
   }

@@ -27,6 +27,8 @@ const lookupKeys: KeysOfKind = {
   ],
   CREDENTIAL: ({ details }) => [joinKey('fingerprint', details.fingerprint)],
   REVISION: ({ stack, summary }) => [joinKey('stack', stack, String(summary.revision).padStart(10, '0'))],
+  VOLUME: ({ copies }) => copies.map(({ nodeId }) => joinKey('node', nodeId)),
+  UPCOMING_SERVICE: ({ stack }) => [joinKey('stack', stack)],
   NODE: (node) => [
     joinKey('hostname', node.description.hostname),
     ...(node.manager === undefined ? [] : [joinKey('manager')]),

@@ -1,4 +1,5 @@
 import type { Node } from '../gen/tallship/v1/Node.ts';
+import type { TaskSpec } from '../gen/tallship/v1/TaskSpec.ts';
 
 /** One line of `placement.constraints`, taken apart. */
 export interface Constraint {
@@ -62,4 +63,24 @@ export function unmetConstraints(node: Node, constraints: readonly string[]): st
     const constraint = parseConstraint(text);
     return typeof constraint === 'string' || !meetsConstraint(node, constraint);
   });
+}
+
+/** Why a node does not suit: one or several nodes, as in "2 are down". Nodes with the same reason are counted together. */
+export interface Reason {
+  readonly one: string;
+  readonly many: string;
+}
+
+export function lackingPlacement(node: Node, { placement }: Pick<TaskSpec, 'placement'>): Reason | undefined {
+  const [unmet] = unmetConstraints(node, placement.constraints);
+  if (unmet !== undefined) return { one: `does not match ${unmet}`, many: `do not match ${unmet}` };
+  const { os, architecture } = node.description.platform;
+  const isServed = placement.platforms.some(
+    (platform) =>
+      (platform.os === '' || platform.os === os) &&
+      (platform.architecture === '' || architectureOf(platform.architecture) === architectureOf(architecture)),
+  );
+  if (placement.platforms.length === 0 || isServed) return undefined;
+  const wanted = placement.platforms.map((platform) => `${platform.os}/${platform.architecture}`).join(' or ');
+  return { one: `is not ${wanted}`, many: `are not ${wanted}` };
 }

@@ -3,12 +3,15 @@ import type { Kind } from '../gen/tallship/v1/Kind.ts';
 
 export type { Cluster } from '../gen/tallship/v1/Cluster.ts';
 export type { Config } from '../gen/tallship/v1/Config.ts';
+export type { Copy } from '../gen/tallship/v1/Copy.ts';
 export type { Endpoint } from '../gen/tallship/v1/Endpoint.ts';
 export type { Network } from '../gen/tallship/v1/Network.ts';
 export type { Node } from '../gen/tallship/v1/Node.ts';
 export type { Secret } from '../gen/tallship/v1/Secret.ts';
 export type { Service } from '../gen/tallship/v1/Service.ts';
 export type { Task } from '../gen/tallship/v1/Task.ts';
+export type { Volume } from '../gen/tallship/v1/Volume.ts';
+export type { VolumeMove } from '../gen/tallship/v1/VolumeMove.ts';
 export type { Object as StoredObject } from '../gen/tallship/v1/Object.ts';
 
 /** The kinds that clients see, with the field of `Object` that holds each. */
@@ -30,6 +33,10 @@ export const fieldOfStoredKind = {
   KEY_SETTINGS: 'keySettings',
   ROOT_HISTORY: 'rootHistory',
   REVISION: 'revision',
+  VOLUME: 'volume',
+  VOLUME_MOVE: 'volumeMove',
+  UPCOMING_SERVICE: 'upcomingService',
+  NODE_STORAGE: 'nodeStorage',
 } as const satisfies Record<string, keyof StoredObject>;
 
 export type KnownKind = keyof typeof fieldOfKind;

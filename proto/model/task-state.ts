@@ -1,4 +1,5 @@
 import type { TaskState } from '../gen/tallship/v1/TaskState.ts';
+import type { Task } from './objects.ts';
 
 /** The numbers of the proto, so that states can be compared: a task's observed state only grows. */
 const order: Readonly<Record<TaskState, number>> = {
@@ -26,4 +27,14 @@ export function compareTaskStates(a: TaskState, b: TaskState): number {
 /** The task has ended, well or badly, and will never run again. */
 export function isFinal(state: TaskState): boolean {
   return order[state] > order.RUNNING;
+}
+
+/** The task should start, or keep running. */
+export function isWanted({ desiredState }: Task): boolean {
+  return order[desiredState] <= order.RUNNING;
+}
+
+/** The task has a node and has not ended, so its agent may be running it. */
+export function occupiesNode({ status }: Task): boolean {
+  return order[status.state] >= order.ASSIGNED && !isFinal(status.state);
 }

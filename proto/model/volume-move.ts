@@ -1,10 +1,28 @@
-/** What the leader and the agents exchange during a volume move. manager/scheduler/README.md describes the protocol. */
+/** What the leader and the agents exchange during a volume move. manager/volumes/README.md describes the protocol. */
+
+import type { VolumeMove } from './objects.ts';
+
+/** As in `VolumeMoveStatus.phase`. */
+export const phaseNames = {
+  MOVE_COPYING: 'copying',
+  MOVE_STOPPED: 'stopped',
+  MOVE_DONE: 'done',
+  MOVE_FAILED: 'failed',
+};
 
 /** An incompatible change of the steps needs a new address. */
 export const moveTunnelAddress = 'volume-move.v1';
 
 /** `<service id>.<slot>` -> mount target -> volume name. */
 export type AnonymousSlots = Readonly<Record<string, Readonly<Record<string, string>>>>;
+
+export function packAnonymous(slots: AnonymousSlots): VolumeMove['anonymous'] {
+  return Object.fromEntries(Object.entries(slots).map(([slot, namesByTarget]) => [slot, { namesByTarget }]));
+}
+
+export function unpackAnonymous(slots: VolumeMove['anonymous']): AnonymousSlots {
+  return Object.fromEntries(Object.entries(slots).map(([slot, { namesByTarget }]) => [slot, namesByTarget]));
+}
 
 /** Path -> the node's record of which project files it has delivered there. */
 export type SyncRecords = Readonly<Record<string, string>>;

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { listCopies } from '../../../manager/scheduler/index.ts';
+import { listCopies } from '../../../manager/volumes/index.ts';
 import type { Availability } from '../../../proto/gen/tallship/v1/Availability.ts';
 import type { ContainerSpecInput } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';

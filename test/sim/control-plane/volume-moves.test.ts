@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { moveVolume } from '../../../manager/api/volumes.ts';
-import { adoptCopy } from '../../../manager/scheduler/index.ts';
+import { adoptCopy } from '../../../manager/volumes/index.ts';
 import type { MoveVolumeRequest } from '../../../proto/gen/tallship/v1/MoveVolumeRequest.ts';
 import type { MoveStep } from '../../../proto/model/volume-move.ts';
 import { DataCluster } from './data-cluster.ts';

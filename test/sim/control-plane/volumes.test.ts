@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OutageFacts } from '../../../manager/orchestrator/outage-facts.ts';
 import { adoptVolume, forgetVolume } from '../../../manager/api/volumes.ts';
-import { adoptCopy, forgetCopy, planMoves } from '../../../manager/scheduler/index.ts';
-import { volumeLocations } from '../../../manager/store/index.ts';
+import { planMoves } from '../../../manager/scheduler/index.ts';
+import { adoptCopy, forgetCopy, reasonsToStay } from '../../../manager/volumes/index.ts';
 import { DataCluster } from './data-cluster.ts';
 
 // Data starts on node 3 throughout, because a task that nothing holds goes to node 1.
@@ -134,7 +134,7 @@ test('a new leader adopts data where tasks run, without restarting them', async 
   await cluster.setDisk(1, 'db', 'STORAGE_USED');
   const before = cluster.agent(3).running()[0]?.id;
   await cluster.sim.abdicate();
-  await cluster.sim.store.update((tx) => volumeLocations.remove(tx, 'db'));
+  await cluster.sim.store.update((tx) => tx.remove('VOLUME', 'db'));
   cluster.sim.lead();
   await cluster.settle();
   assert.equal(cluster.agent(3).running()[0]?.id, before);
@@ -184,7 +184,10 @@ test('anonymous volumes hold a task on a healthy node, and go with their service
   await cluster.deploy('db', ['']);
   assert.deepEqual(cluster.nodesOf('db'), [3]);
   const view = cluster.sim.store.view();
-  assert.equal((await planMoves(view, view.list('SERVICE'), 0))[0]?.stays, 'it keeps data in an anonymous volume');
+  assert.equal(
+    (await planMoves(view, view.list('SERVICE'), 0, reasonsToStay(view)))[0]?.stays,
+    'it keeps data in an anonymous volume',
+  );
   const watch = cluster.sim.store.watch();
   await cluster.power(3, 'off');
   assert.match(

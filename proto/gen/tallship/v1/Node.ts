@@ -27,6 +27,9 @@ export interface NodeInput {
    * The node leaves Raft even if that loses quorum. Stored because a later leader may have to complete the removal.
    */
   'demotedByForce'?: (boolean);
+  /**
+   * Set for the agent. From format version 3 on, it is stored in NodeStorage.
+   */
   'storageRequest'?: (_tallship_v1_StorageRequestInput);
   /**
    * The Raft ID that the node had when it was last demoted. That member leaves Raft, and the agent discards its state, even if the node
@@ -60,6 +63,9 @@ export interface Node {
    * The node leaves Raft even if that loses quorum. Stored because a later leader may have to complete the removal.
    */
   'demotedByForce': (boolean);
+  /**
+   * Set for the agent. From format version 3 on, it is stored in NodeStorage.
+   */
   'storageRequest'?: (_tallship_v1_StorageRequest);
   /**
    * The Raft ID that the node had when it was last demoted. That member leaves Raft, and the agent discards its state, even if the node

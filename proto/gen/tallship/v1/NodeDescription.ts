@@ -25,7 +25,7 @@ export interface NodeDescriptionInput {
    */
   'addresses'?: (string)[];
   /**
-   * Absent for agents that predate it. The control API leaves it out: see ListVolumes.
+   * Absent for agents that predate it. From format version 3 on, its entries and slots are stored in NodeStorage.
    */
   'storage'?: (_tallship_v1_StorageInventoryInput);
   /**
@@ -66,7 +66,7 @@ export interface NodeDescription {
    */
   'addresses': (string)[];
   /**
-   * Absent for agents that predate it. The control API leaves it out: see ListVolumes.
+   * Absent for agents that predate it. From format version 3 on, its entries and slots are stored in NodeStorage.
    */
   'storage'?: (_tallship_v1_StorageInventory);
   /**

@@ -13,6 +13,10 @@ import type { CredentialInput as _tallship_v1_CredentialInput, Credential as _ta
 import type { StoredKeySettingsInput as _tallship_v1_StoredKeySettingsInput, StoredKeySettings as _tallship_v1_StoredKeySettings } from '../../tallship/v1/StoredKeySettings.ts';
 import type { RootHistoryInput as _tallship_v1_RootHistoryInput, RootHistory as _tallship_v1_RootHistory } from '../../tallship/v1/RootHistory.ts';
 import type { RevisionInput as _tallship_v1_RevisionInput, Revision as _tallship_v1_Revision } from '../../tallship/v1/Revision.ts';
+import type { VolumeInput as _tallship_v1_VolumeInput, Volume as _tallship_v1_Volume } from '../../tallship/v1/Volume.ts';
+import type { VolumeMoveInput as _tallship_v1_VolumeMoveInput, VolumeMove as _tallship_v1_VolumeMove } from '../../tallship/v1/VolumeMove.ts';
+import type { UpcomingServiceInput as _tallship_v1_UpcomingServiceInput, UpcomingService as _tallship_v1_UpcomingService } from '../../tallship/v1/UpcomingService.ts';
+import type { NodeStorageInput as _tallship_v1_NodeStorageInput, NodeStorage as _tallship_v1_NodeStorage } from '../../tallship/v1/NodeStorage.ts';
 
 /**
  * An object of any kind: exactly one field is set. The store, the watch and the control API carry objects in this form.
@@ -33,6 +37,10 @@ export interface ObjectInput {
   'keySettings'?: (_tallship_v1_StoredKeySettingsInput);
   'rootHistory'?: (_tallship_v1_RootHistoryInput);
   'revision'?: (_tallship_v1_RevisionInput);
+  'volume'?: (_tallship_v1_VolumeInput);
+  'volumeMove'?: (_tallship_v1_VolumeMoveInput);
+  'upcomingService'?: (_tallship_v1_UpcomingServiceInput);
+  'nodeStorage'?: (_tallship_v1_NodeStorageInput);
 }
 
 /**
@@ -54,4 +62,8 @@ export interface Object {
   'keySettings'?: (_tallship_v1_StoredKeySettings);
   'rootHistory'?: (_tallship_v1_RootHistory);
   'revision'?: (_tallship_v1_Revision);
+  'volume'?: (_tallship_v1_Volume);
+  'volumeMove'?: (_tallship_v1_VolumeMove);
+  'upcomingService'?: (_tallship_v1_UpcomingService);
+  'nodeStorage'?: (_tallship_v1_NodeStorage);
 }

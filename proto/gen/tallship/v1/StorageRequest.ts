@@ -3,7 +3,7 @@
 
 
 /**
- * What the scheduler asks of a node's agent.
+ * What the leader asks of a node's agent.
  */
 export interface StorageRequestInput {
   /**
@@ -17,7 +17,7 @@ export interface StorageRequestInput {
 }
 
 /**
- * What the scheduler asks of a node's agent.
+ * What the leader asks of a node's agent.
  */
 export interface StorageRequest {
   /**

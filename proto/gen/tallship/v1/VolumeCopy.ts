@@ -1,6 +1,7 @@
 // @ts-nocheck
 // Original file: volumes.proto
 
+import type { Long } from '@grpc/proto-loader';
 
 /**
  * One node's copy of a volume or bind directory.
@@ -21,6 +22,14 @@ export interface VolumeCopyInput {
    * ProjectSource.key, for a directory of a Compose project.
    */
   'projectKey'?: (string);
+  /**
+   * Of the Volume; absent if no service has used the source.
+   */
+  'generation'?: (number | string | Long);
+  /**
+   * `single-copy` or `copy-per-node`.
+   */
+  'accessMode'?: (string);
 }
 
 /**
@@ -42,4 +51,12 @@ export interface VolumeCopy {
    * ProjectSource.key, for a directory of a Compose project.
    */
   'projectKey': (string);
+  /**
+   * Of the Volume; absent if no service has used the source.
+   */
+  'generation'?: (number);
+  /**
+   * `single-copy` or `copy-per-node`.
+   */
+  'accessMode'?: (string);
 }

@@ -1,0 +1,137 @@
+import { isDisposable, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import type { DataConstraint, DataPass, View, VolumeUser } from '../store/index.ts';
+import { failuresMax, findCandidates, takeFor, type Candidates } from './candidates.ts';
+import type { Decision } from './decision.ts';
+import { permanentRejection, temporaryRejection, type Requirements } from './filters.ts';
+import type { SchedulerModel } from './model.ts';
+
+export interface Pass {
+  readonly model: SchedulerModel;
+  readonly view: View;
+  readonly nowMs: number;
+}
+
+/** Places the tasks of one spec within the constraint that their data imposes. */
+export class ConstrainedPlacer {
+  readonly #service: Service;
+  readonly #user: VolumeUser;
+  readonly #needs: Requirements;
+  readonly #pass: Pass;
+  readonly #data: DataPass;
+  /** Shared by consecutive tasks that may run anywhere. */
+  #previous: { readonly nodes: readonly Node[]; readonly candidates: Candidates } | undefined;
+
+  constructor(service: Service, needs: Requirements, pass: Pass, data: DataPass) {
+    this.#service = service;
+    this.#user = {
+      id: service.id,
+      spec: { ...service.spec, task: { ...needs.task.spec, placement: needs.placement } },
+    };
+    this.#needs = needs;
+    this.#pass = pass;
+    this.#data = data;
+  }
+
+  place(task: Task): Decision {
+    const { model, view } = this.#pass;
+    const constraint = this.#data.constraintOf(task, this.#user);
+    const { nodes, reason, home, stopFirst = false } = constraint;
+    if (nodes.length === 0 && reason !== '') return { type: 'explain', task, message: reason, stopFirst };
+    const own = reason !== '' && nodes.length === 1 ? nodes[0] : nodes.find((node) => node === home);
+    if (own !== undefined && this.#fits(own)) {
+      this.#previous = undefined;
+      return this.#assign(task, own);
+    }
+    if (own !== undefined && this.#fitsAfterPredecessors(task, own)) {
+      const message = `waiting for the previous task to stop on ${own.description.hostname}`;
+      return { type: 'explain', task, message, stopFirst: true };
+    }
+    const wait = own !== undefined && own === home ? this.#explainWaitFor(own) : undefined;
+    if (wait !== undefined) return { type: 'explain', task, message: wait };
+    const candidates = this.#candidatesAmong(this.#preferred(constraint));
+    const node = takeFor(task, this.#service, candidates, model, view)?.node;
+    // The model may be behind the view, whose inventory the constraint was computed from.
+    const chosen = node === undefined ? undefined : view.get('NODE', node.id);
+    if (chosen !== undefined) return this.#assign(task, chosen);
+    return { type: 'explain', task, message: [candidates.reasons.describe(), reason].filter(Boolean).join(': ') };
+  }
+
+  #candidatesAmong(nodes: readonly Node[]): Candidates {
+    const { model, nowMs } = this.#pass;
+    if (this.#previous?.nodes !== nodes)
+      this.#previous = { nodes, candidates: findCandidates(this.#needs, model, nowMs, nodes) };
+    return this.#previous.candidates;
+  }
+
+  #preferred({ nodes, preferences = [], group = [] }: DataConstraint): readonly Node[] {
+    const { model, nowMs } = this.#pass;
+    if (preferences.length === 0 && group.length === 0) return nodes;
+    const filters = [
+      (node: Node) => this.#fits(node),
+      (node: Node) => model.failuresOf(this.#service.id, node.id, nowMs) < failuresMax,
+      (node: Node) => this.#hasRoomFor(group, node),
+      ...preferences.map((nodeIds) => new Set(nodeIds)).map((nodeIds) => (node: Node) => nodeIds.has(node.id)),
+    ];
+    return filters.reduce((left, filter) => (left.some(filter) ? left.filter(filter) : left), nodes);
+  }
+
+  #hasRoomFor(group: readonly VolumeUser[], node: Node): boolean {
+    const load = this.#pass.model.nodes.get(node.id);
+    if (load === undefined || group.length === 0) return true;
+    return (['memoryBytes', 'nanoCpus'] as const).every((resource) => {
+      const needed = [this.#user, ...group].reduce(
+        (sum, { id, spec }) => sum + Math.max(0, spec.replicas - load.countOf(id)) * spec.task.reservations[resource],
+        0,
+      );
+      return needed === 0 || load[resource] + needed <= node.description.resources[resource];
+    });
+  }
+
+  #fits(node: Node): boolean {
+    const load = this.#pass.model.nodes.get(node.id);
+    return (
+      load !== undefined &&
+      (permanentRejection(node, this.#needs) ?? temporaryRejection(load, node, this.#needs)) === undefined
+    );
+  }
+
+  /** A pause or a shortage passes, and is no reason to start on empty anonymous volumes elsewhere. */
+  #explainWaitFor(node: Node): string | undefined {
+    const load = this.#pass.model.nodes.get(node.id);
+    if (load === undefined || node.spec.availability === 'DRAIN' || isDisposable(this.#service.spec.labels))
+      return undefined;
+    const { diskPressure: _diskPressure, ...description } = node.description;
+    const recovered: Node = { ...node, description, spec: { ...node.spec, availability: 'ACTIVE' } };
+    if (permanentRejection(recovered, this.#needs) !== undefined) return undefined;
+    // Like a constraint, a maximum per node asks for the move.
+    const needs = { ...this.#needs, placement: { ...this.#needs.placement, maxReplicasPerNode: 0 } };
+    const obstacle = permanentRejection(node, needs) ?? temporaryRejection(load, node, needs);
+    if (obstacle === undefined) return undefined;
+    return `its anonymous volumes are on ${description.hostname}, which ${obstacle.one}; fix that, or drain the node to start without them`;
+  }
+
+  #fitsAfterPredecessors(task: Task, node: Node): boolean {
+    const load = this.#pass.model.nodes.get(node.id);
+    const held = this.#predecessorsOn(node, task);
+    for (const predecessor of held) load?.remove(predecessor);
+    const fits = this.#fits(node);
+    for (const predecessor of held) load?.add(predecessor);
+    return fits;
+  }
+
+  /** The earlier tasks of the slot that still hold resources on the node. */
+  #predecessorsOn(node: Node, task: Task): Task[] {
+    const { model, view } = this.#pass;
+    return view
+      .tasksOfSlot(task.serviceId, task)
+      .flatMap(({ id, nodeId }) => (id !== task.id && nodeId === node.id ? (model.heldTask(id) ?? []) : []));
+  }
+
+  #assign(task: Task, node: Node): Decision {
+    if (this.#data.reusesAnonymous(task, node) && this.#predecessorsOn(node, task).length > 0) {
+      const message = 'stopping the previous task first, because both use the same anonymous volumes';
+      return { type: 'explain', task, message, stopFirst: true };
+    }
+    return { type: 'assign', task, nodeId: node.id, reservation: this.#data.reserve(task, node) };
+  }
+}

@@ -1,0 +1,41 @@
+import { isEqual, type Node } from '../../proto/model/index.ts';
+import { embeddedStorageOf, noStorage, type StorageContent } from '../legacy/node-storage.ts';
+import { clusterVersion } from './encoding.ts';
+import type { Transaction } from './transaction.ts';
+import type { View } from './view.ts';
+
+const isSeparate = (view: View): boolean => clusterVersion(view) >= 4;
+
+export function storageOf(from: Pick<View, 'get'>, node: Node): StorageContent {
+  return from.get('NODE_STORAGE', node.id) ?? embeddedStorageOf(node);
+}
+
+/** Stores the inventory that an agent reported, and returns the rest of the description for the Node. */
+export function putInventory(tx: Transaction, node: Node, description: Node['description']): Node['description'] {
+  if (!isSeparate(tx.view)) return description;
+  const { entries, anonymousSlots } = description.storage ?? noStorage;
+  putStorage(tx, node, { entries, anonymousSlots });
+  const storage = description.storage && { ...description.storage, entries: [], anonymousSlots: [] };
+  return { ...description, ...(storage && { storage }) };
+}
+
+export function putStorageRequest(tx: Transaction, nodeId: string, request: StorageContent['request']): void {
+  const node = tx.get('NODE', nodeId);
+  if (node !== undefined && isSeparate(tx.view)) putStorage(tx, node, { request });
+  else tx.patch('NODE', nodeId, { storageRequest: request });
+}
+
+/** The first write after an upgrade takes over what the Node holds. */
+function putStorage(tx: Transaction, node: Node, changes: Partial<StorageContent>): void {
+  const before = storageOf(tx, node);
+  const storage = { ...before, ...changes };
+  const isEmbedded = tx.get('NODE_STORAGE', node.id) === undefined && !isEqual(before, noStorage);
+  if (isEmbedded || !isEqual(storage, before)) tx.put('NODE_STORAGE', { ...storage, id: node.id });
+}
+
+/** The node as its agent receives it. The version also rises with the storage request. */
+export function nodeForAgent(view: View, id: string): Node | undefined {
+  const [node, storage] = [view.get('NODE', id), view.get('NODE_STORAGE', id)];
+  if (node === undefined || storage === undefined) return node;
+  return { ...node, storageRequest: storage.request, version: Math.max(node.version, storage.version) };
+}

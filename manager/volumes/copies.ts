@@ -1,0 +1,140 @@
+import type { VolumeCopy } from '../../proto/gen/tallship/v1/VolumeCopy.ts';
+import { describeSource, isBindSource, type Copy, type Node } from '../../proto/model/index.ts';
+import { AppError } from '../../proto/rpc/index.ts';
+import { storageOf, type Transaction, type View } from '../store/index.ts';
+import { blocks, involves, isActive, isReady } from './move/state.ts';
+import { isMissing, pinsNothing, stateOn } from './inventory.ts';
+import { copyOn, discardCopy, Volumes, newCopy, withCopy, withoutCopy, withoutLineage } from './volumes.ts';
+import { tasksUsing } from './reconcile.ts';
+
+const accessModeNames = {
+  ACCESS_UNKNOWN: '',
+  ACCESS_SINGLE_COPY: 'single-copy',
+  ACCESS_COPY_PER_NODE: 'copy-per-node',
+};
+
+/** Every copy of every named volume and pinned directory. */
+export function listCopies(view: View): VolumeCopy[] {
+  const volumes = new Volumes(view);
+  const reported = volumes.nodes
+    .flatMap((node) => storageOf(view, node).entries)
+    .filter(({ source, state }) => !isBindSource(source) || state === 'STORAGE_USED');
+  const sources = new Set([...view.list('VOLUME').map(({ id }) => id), ...reported.map(({ source }) => source)]);
+  return [...sources].toSorted().flatMap((source) => copiesOf(source, volumes));
+}
+
+export function copiesOf(source: string, volumes: Volumes): VolumeCopy[] {
+  const volume = volumes.get(source);
+  const reported = volumes.nodes.filter((node) =>
+    isBindSource(source)
+      ? stateOn(volumes.view, node, source) === 'STORAGE_USED'
+      : exists(volumes.view, node, source) === true,
+  );
+  const nodeIds = new Set([...volume.copies.map(({ nodeId }) => nodeId), ...reported.map(({ id }) => id)]);
+  const accessMode = accessModeNames[volume.accessMode];
+  const details = { ...(volume.version > 0 && { generation: volume.generation }), ...(accessMode && { accessMode }) };
+  const copies = [...nodeIds].flatMap((nodeId) => {
+    const node = volumes.view.get('NODE', nodeId);
+    const isMoving = volumes.moves.some(
+      (move) => isActive(move) && move.sources.includes(source) && [move.fromId, move.toId].includes(nodeId),
+    );
+    const status = isMoving ? 'moving' : statusOf(volumes.view, source, node, copyOn(volume, nodeId));
+    // This copy only guards against the host joining again.
+    if (node === undefined && status === 'stale') return [];
+    const services = [
+      ...new Set(volume.claims.filter((claim) => claim.nodeId === nodeId).map(({ service }) => service)),
+    ];
+    const hostname = volumes.hostnameOf(nodeId, source);
+    return [{ source, nodeId, hostname, status, services, projectKey: volume.projectKey, ...details }];
+  });
+  return copies.toSorted((a, b) => a.hostname.localeCompare(b.hostname));
+}
+
+function exists(view: View, node: Node, source: string): boolean | undefined {
+  const state = stateOn(view, node, source);
+  return state === undefined ? undefined : state !== 'STORAGE_ABSENT' && state !== 'STORAGE_REMOVED';
+}
+
+function statusOf(view: View, source: string, node: Node | undefined, copy: Copy | undefined): string {
+  if (copy?.state === 'COPY_STALE') return 'stale';
+  if (node?.status.state !== 'READY') return 'unavailable';
+  if (isMissing(view, node, source, copy)) return 'missing';
+  if (copy === undefined) return pinsNothing(stateOn(view, node, source)) ? 'unpinned' : 'unassigned';
+  return copy.state === 'COPY_RESERVED' ? 'reserved' : 'active';
+}
+
+/** Marks a node's copy as stale and releases its tasks. Deletes no data. The node may have been removed. */
+export function forgetCopy(tx: Transaction, source: string, reference: string): void {
+  const volumes = new Volumes(tx.view);
+  let volume = volumes.get(source);
+  refuseMoving(source, volumes);
+  // A task also waits for a node that has the source without a record, such as the node of a project directory.
+  const unrecorded = volumes.nodes.filter(
+    (node) => exists(volumes.view, node, source) ?? isProjectNode(node, source, tx.view),
+  );
+  const named = (copies: readonly Copy[]): Copy[] =>
+    copies.filter(({ nodeId }) => [nodeId, volumes.hostnameOf(nodeId, source)].includes(reference));
+  const recorded = named(volume.copies);
+  const copies = recorded.length > 0 ? recorded : named(unrecorded.map((node) => newCopy(volumes.view, node, source)));
+  if (copies.length === 0) throw noCopy(source, reference);
+  for (const copy of copies.filter(({ state }) => state !== 'COPY_STALE')) {
+    refuseInUse(source, copy, tx.view);
+    volume = withCopy(discardCopy(volume, copy), { ...copy, state: 'COPY_STALE' });
+  }
+  volumes.write(tx, volume);
+}
+
+function isProjectNode(node: Node, source: string, view: View): boolean {
+  const mounts = view.list('SERVICE').flatMap(({ spec }) => spec.task.container.mounts);
+  return mounts.some(({ project }) => project?.nodeId === node.id && project.dataRoot === source);
+}
+
+/**
+ * Makes a node the owner. Its copy takes over the claims on the previous owner's copy, which becomes stale, and
+ * the claims that lost their copy. Slots with a copy of their own keep it.
+ */
+export function adoptCopy(tx: Transaction, source: string, node: Node): void {
+  const volumes = new Volumes(tx.view);
+  let volume = withoutLineage(volumes.get(source));
+  refuseMoving(source, volumes, node.id);
+  if (exists(volumes.view, node, source) === false) throw noCopy(source, node.description.hostname);
+  const previous = volume.ownerNodeId === node.id ? undefined : copyOn(volume, volume.ownerNodeId);
+  if (previous !== undefined) {
+    refuseInUse(source, previous, tx.view);
+    volume = withCopy(withoutCopy(volume, previous, node.id), { ...previous, state: 'COPY_STALE' });
+  }
+  const copy: Copy = {
+    ...(copyOn(volume, node.id) ?? newCopy(volumes.view, node, source)),
+    state: 'COPY_PRESENT',
+    isAdopted: true,
+  };
+  const claims = volume.claims.map((claim) => ({ ...claim, nodeId: claim.nodeId || node.id }));
+  volumes.write(tx, { ...withCopy(volume, copy), claims, ownerNodeId: node.id });
+}
+
+/** The target of a failed move is about to delete its copy, unless the source is down. */
+function refuseMoving(source: string, { moves, view }: Volumes, nodeId = ''): void {
+  const busy = moves.filter((move) => isActive(move) || (blocks(move, nodeId) && isReady(move.fromId, view)));
+  if (!busy.some((move) => involves(move, source))) return;
+  throw new AppError(
+    'failedPrecondition',
+    `${describeSource(source)} is being moved; wait, or use \`tsctl volume move --cancel\``,
+  );
+}
+
+function noCopy(source: string, node: string): AppError {
+  return new AppError(
+    'notFound',
+    `${describeSource(source)} has no copy on ${node}; see \`tsctl volume ls --cluster\``,
+  );
+}
+
+function refuseInUse(source: string, { nodeId, hostname }: Copy, view: View): void {
+  if (view.get('NODE', nodeId)?.status.state !== 'READY') return;
+  const services = new Set(tasksUsing(source, nodeId, view).map(({ serviceName }) => serviceName));
+  if (services.size === 0) return;
+  throw new AppError(
+    'failedPrecondition',
+    `${describeSource(source)} is in use on ${hostname} by ${[...services].join(', ')}; scale to 0 or drain the node first`,
+  );
+}

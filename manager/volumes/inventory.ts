@@ -1,0 +1,71 @@
+import type { StorageEntry } from '../../proto/gen/tallship/v1/StorageEntry.ts';
+import type { StorageState } from '../../proto/gen/tallship/v1/StorageState.ts';
+import { isBindSource, sourceOnNode, type Copy, type Node, type Task } from '../../proto/model/index.ts';
+import { storageOf, type View } from '../store/index.ts';
+
+const states = new WeakMap<readonly StorageEntry[], ReadonlyMap<string, StorageState>>();
+const slots = new WeakMap<readonly string[], ReadonlySet<string>>();
+
+export function statesOf(entries: readonly StorageEntry[]): ReadonlyMap<string, StorageState> {
+  const index = states.get(entries) ?? new Map(entries.map(({ source, state }) => [source, state]));
+  states.set(entries, index);
+  return index;
+}
+
+/** Contains both `<service id>.<slot>` and `<service id>`. */
+function anonymousOn(view: View, node: Node): ReadonlySet<string> {
+  const { anonymousSlots } = storageOf(view, node);
+  const index =
+    slots.get(anonymousSlots) ?? new Set(anonymousSlots.flatMap((slot) => [slot, slot.slice(0, slot.indexOf('.'))]));
+  slots.set(anonymousSlots, index);
+  return index;
+}
+
+export function localSource(node: Node, source: string): string {
+  return sourceOnNode(source, { nodeId: node.id, hostname: node.description.hostname });
+}
+
+/** What a node last reported; undefined when unknown. Agents list every volume, but only some host paths. */
+export function stateOn(view: View, node: Node, source: string): StorageState | undefined {
+  if (node.description.storage === undefined) return undefined;
+  return (
+    statesOf(storageOf(view, node).entries).get(localSource(node, source)) ??
+    (isBindSource(source) ? undefined : 'STORAGE_ABSENT')
+  );
+}
+
+export function pinsNothing(state: StorageState | undefined): boolean {
+  return state === 'STORAGE_SHARED' || state === 'STORAGE_DISPOSABLE';
+}
+
+/** The data was on the node and is gone, although nobody removed it. */
+export function isMissing(view: View, node: Node, source: string, copy: Copy | undefined): boolean {
+  const state = stateOn(view, node, source);
+  return state === 'STORAGE_UNMOUNTED' || (state === 'STORAGE_ABSENT' && copy?.state === 'COPY_PRESENT');
+}
+
+export function hasAnonymousVolumes(view: View, node: Node, serviceId: string): boolean {
+  return anonymousOn(view, node).has(serviceId);
+}
+
+export function holdsSlot(view: View, node: Node, { serviceId, slot }: Task): boolean {
+  return anonymousOn(view, node).has(`${serviceId}.${slot}`);
+}
+
+export function claimsFormerId({ description }: Node, nodeId: string): boolean {
+  return description.storage?.formerNodeIds.includes(nodeId) === true;
+}
+
+/** The node that a host became by leaving and rejoining. The hostname must match, because disks get cloned. */
+export function successorOf(view: View, nodeId: string, hostname: string): Node | undefined {
+  if (view.get('NODE', nodeId)?.status.state === 'READY') return undefined;
+  return view
+    .nodesWithHostname(hostname)
+    .filter((node) => node.id !== nodeId && claimsFormerId(node, nodeId))
+    .toSorted((a, b) => b.createdAtMs - a.createdAtMs)[0];
+}
+
+/** All nodes, except former identities of hosts that have rejoined. */
+export function currentNodes(view: View): Node[] {
+  return view.list('NODE').filter(({ id, description }) => successorOf(view, id, description.hostname) === undefined);
+}

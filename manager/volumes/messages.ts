@@ -1,0 +1,76 @@
+import { describeSource, isBindSource, type Node, type Task } from '../../proto/model/index.ts';
+import { blocks, hasMember, involves } from './move/state.ts';
+import { isMissing, localSource, stateOn } from './inventory.ts';
+import { copyOn, type Volumes } from './volumes.ts';
+import type { Pin } from './pin.ts';
+
+/** A command that a user can paste into a shell. */
+function command(...words: readonly string[]): string {
+  const quoted = words.map((word) => (/^[\w./@:=+-]+$/.test(word) ? word : `'${word.replaceAll("'", `'\\''`)}'`));
+  return `\`tsctl ${quoted.join(' ')}\``;
+}
+
+export function describePin({ source, nodeIds }: Pin, volumes: Volumes): string {
+  const hostnames = nodeIds.map((nodeId) => volumes.hostnameOf(nodeId, source)).toSorted();
+  return `${describeSource(source)} is on ${hostnames.join(', ')}`;
+}
+
+function moveAdvice(source: string): string {
+  return `move the data with ${command('volume', 'move', source, 'NODE')}`;
+}
+
+export function explainAmbiguity(pin: Pin, volumes: Volumes): string {
+  return `${describePin(pin, volumes)}, as separate copies; choose one with ${command('volume', 'adopt', pin.source, 'NODE')}`;
+}
+
+export function explainSplit(pins: readonly Pin[], volumes: Volumes): string {
+  const places = pins.map((pin) => describePin(pin, volumes)).join(', but ');
+  return `${places}; a task needs all its data on one node, so ${moveAdvice('NAME')}`;
+}
+
+export function explainConstraint(pin: Pin, reason: string, volumes: Volumes): string {
+  return `${describePin(pin, volumes)}, which ${reason}; change the placement, or ${moveAdvice(pin.source)}`;
+}
+
+/** Why the node that holds the data takes no tasks; undefined when it does. */
+export function explainUnavailable(source: string, nodeId: string, volumes: Volumes): string | undefined {
+  const node = volumes.view.get('NODE', nodeId);
+  const hostname = volumes.hostnameOf(nodeId, source);
+  const place = `${describeSource(source)} is on ${hostname}`;
+  const giveUp = `give up the data with ${command('volume', 'forget', source, hostname)}`;
+  if (node === undefined) return `${place}, which was removed from the cluster; join it again, or ${giveUp}`;
+  if (node.status.state !== 'READY') return `${place}, which is down; bring it back, or ${giveUp}`;
+  if (node.spec.availability === 'ACTIVE') return undefined;
+  const state = node.spec.availability === 'DRAIN' ? 'drained' : 'paused';
+  const activate = command('node', 'update', '--availability', 'active', hostname);
+  return `${place}, which is ${state}; run ${activate}, or ${moveAdvice(source)}`;
+}
+
+export function explainStale(source: string, node: Node): string {
+  const { hostname } = node.description;
+  const remove = isBindSource(source)
+    ? 'delete the directory'
+    : `delete it with ${command('--node', hostname, 'volume', 'rm', localSource(node, source))}`;
+  return `${hostname} has a stale copy of ${describeSource(source)}; ${remove}, or use it with ${command('volume', 'adopt', source, hostname)}`;
+}
+
+/** Why a task has to wait for the final pass of a move; undefined when it does not. */
+export function explainStopped(task: Task, volumes: Volumes): string | undefined {
+  const move = volumes.moves.find((one) => one.phase === 'MOVE_STOPPED' && hasMember(one, task));
+  return move && `waiting for ${move.sources.join(', ')} to move to ${volumes.hostnameOf(move.toId)}`;
+}
+
+export function explainMoving(source: string, nodeId: string, { moves }: Volumes): string | undefined {
+  const isBlocked = moves.some((move) => blocks(move, nodeId) && involves(move, source));
+  return isBlocked ? `${describeSource(source)} is being moved` : undefined;
+}
+
+/** Why a task must not use what a node has under this source; undefined when it may. */
+export function explainUnusable(source: string, node: Node, volumes: Volumes): string | undefined {
+  const copy = copyOn(volumes.get(source), node.id);
+  if (copy?.state === 'COPY_STALE') return explainStale(source, node);
+  if (!isMissing(volumes.view, node, source, copy)) return explainMoving(source, node.id, volumes);
+  const { hostname } = node.description;
+  const repair = stateOn(volumes.view, node, source) === 'STORAGE_UNMOUNTED' ? 'mount its file system' : 'restore it';
+  return `${describeSource(source)} is missing on ${hostname}; ${repair}, or start empty with ${command('volume', 'forget', source, hostname)}`;
+}

@@ -1,0 +1,161 @@
+import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
+import { describeSource, isBindSource, lackingPlacement, type Node } from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import type { Transaction, TryPlacement, View } from '../../store/index.ts';
+import { copiesOf } from '../copies.ts';
+import { isMissing, stateOn } from '../inventory.ts';
+import { currentTasks, isLive } from '../joins.ts';
+import { copyOn, Volumes, newCopy, withCopy } from '../volumes.ts';
+import { moveGroupOf, unfinishedTasks, type MoveGroup } from './group.ts';
+import { involves, isActive, isReady } from './state.ts';
+
+export interface MoveOrder {
+  readonly id: string;
+  readonly source: string;
+  readonly from?: Node | undefined;
+  /** Absent: any suitable node. */
+  readonly to?: Node | undefined;
+  readonly force?: boolean;
+  readonly tryPlacement: TryPlacement;
+}
+
+/** Records a move for the mover to carry out, or throws why it cannot be done. */
+export function beginMove(tx: Transaction, order: MoveOrder): void {
+  const { id, source, force = false } = order;
+  const volumes = new Volumes(tx.view);
+  const from = holderOf(order, volumes);
+  const move = { id, fromId: from.id, force };
+  if (from.id === order.to?.id) {
+    tx.put('VOLUME_MOVE', { ...move, toId: from.id, sources: [source], phase: 'MOVE_DONE' });
+    return;
+  }
+  const group = moveGroupOf([source], from.id, volumes);
+  const obstacle = nodeObstacle(from, group, volumes) ?? sourceObstacle(from, group, volumes);
+  if (obstacle !== undefined) throw refusal(source, obstacle);
+  const to = chooseTarget({ ...order, from }, group, volumes);
+  const replaceable = group.sources.filter((one) => copyOn(volumes.get(one), to.id)?.isSuperseded);
+  tx.put('VOLUME_MOVE', {
+    ...move,
+    ...group,
+    replaceable,
+    toId: to.id,
+    phase: 'MOVE_COPYING',
+    unclean: [from.id, to.id],
+  });
+  // Writing the volumes makes this conflict with a concurrent move, `forget` or `adopt`.
+  for (const volume of group.sources.map((one) => volumes.get(one))) {
+    const copy = copyOn(volume, from.id) ?? { ...newCopy(volumes.view, from, volume.id), state: 'COPY_PRESENT' };
+    volumes.write(tx, withCopy(volume, copy));
+  }
+}
+
+function refusal(source: string, reason: string): AppError {
+  return new AppError('failedPrecondition', `cannot move ${describeSource(source)}: ${reason}`);
+}
+
+function holderOf({ source, from }: MoveOrder, volumes: Volumes): Node {
+  const copies = copiesOf(source, volumes).filter(
+    ({ status, nodeId }) => status !== 'stale' && (from === undefined || from.id === nodeId),
+  );
+  const claimed = copies.filter(({ services }) => services.length > 0);
+  const [copy, other] = claimed.length > 0 ? claimed : copies;
+  if (copy === undefined) {
+    const place = from?.description.hostname ?? 'any node';
+    throw new AppError(
+      'notFound',
+      `no current copy of ${describeSource(source)} on ${place}; see \`tsctl volume ls --cluster\``,
+    );
+  }
+  if (copy.status === 'unpinned')
+    throw refusal(source, 'it is disposable or on a network file system, and pins no task');
+  if (other !== undefined) {
+    throw refusal(
+      source,
+      `${copies.map(({ hostname }) => hostname).join(', ')} have separate copies; choose one with --from`,
+    );
+  }
+  const node = volumes.view.get('NODE', copy.nodeId);
+  if (node === undefined) throw refusal(source, `${copy.hostname} was removed from the cluster`);
+  return node;
+}
+
+function isOutdated({ description }: Node): boolean {
+  return description.storage?.canMove !== true;
+}
+
+function nodeObstacle(node: Node, { sources }: MoveGroup, volumes: Volumes): string | undefined {
+  const { hostname } = node.description;
+  if (!isReady(node.id, volumes.view)) return `${hostname} is down`;
+  // An old manager that became leader would start tasks on either copy.
+  const managers = volumes.nodes.filter(
+    ({ spec, description }) => spec.role === 'MANAGER' && description.version !== '',
+  );
+  const old = [node, ...managers].find(isOutdated);
+  if (old !== undefined) return `${old.description.hostname} is too old to move volumes; upgrade it`;
+  const others = volumes.moves.filter((move) => sources.some((source) => involves(move, source)));
+  if (others.some(isActive)) return 'it is already being moved';
+  const isUnclean = others.some(({ unclean }) => unclean.includes(node.id));
+  return isUnclean ? `${hostname} is still cleaning up after the previous move; try again shortly` : undefined;
+}
+
+function sourceObstacle(from: Node, { sources, members }: MoveGroup, volumes: Volumes): string | undefined {
+  const global = members.find(({ slot }) => slot === 0);
+  if (global !== undefined) return `global service ${global.serviceName} uses it, and needs a copy on each node`;
+  for (const source of sources) {
+    const copy = copyOn(volumes.get(source), from.id);
+    if (source.includes('{{')) return `${describeSource(source)} is named after its node`;
+    if (isMissing(volumes.view, from, source, copy) || copy?.state === 'COPY_RESERVED') {
+      return `${describeSource(source)} does not exist on ${from.description.hostname}`;
+    }
+  }
+  return undefined;
+}
+
+function chooseTarget({ source, from, to, force, tryPlacement }: MoveOrder, group: MoveGroup, volumes: Volumes): Node {
+  const { view } = volumes;
+  const loadOf = ({ id }: Node): number => unfinishedTasks(id, view).length;
+  const others = volumes.nodes.filter(({ id }) => id !== from?.id);
+  const reasons: string[] = [];
+  for (const node of to === undefined ? others.toSorted((a, b) => loadOf(a) - loadOf(b)) : [to]) {
+    const reason =
+      nodeObstacle(node, group, volumes) ??
+      occupied(node, group, volumes) ??
+      (force === true ? undefined : placementObstacle(node, group.members, view, tryPlacement));
+    if (reason === undefined) return node;
+    reasons.push(reason);
+  }
+  throw refusal(source, reasons.join('\n') || 'there is no other node');
+}
+
+/** The agent checks the disk itself. This covers what the cluster already knows. */
+function occupied(node: Node, { sources }: MoveGroup, volumes: Volumes): string | undefined {
+  const { hostname } = node.description;
+  const unmounted = sources.find((source) => stateOn(volumes.view, node, source) === 'STORAGE_UNMOUNTED');
+  if (unmounted !== undefined) return `the file system of ${unmounted} is not mounted on ${hostname}`;
+  const taken = sources.find((source) => {
+    const copy = copyOn(volumes.get(source), node.id);
+    if (copy !== undefined) return copy.isSuperseded !== true;
+    return !isBindSource(source) && stateOn(volumes.view, node, source) === 'STORAGE_USED';
+  });
+  return taken && `${hostname} already has other data in ${describeSource(taken)}; back it up and remove it first`;
+}
+
+/** Why the slots could not run on the node. */
+export function placementObstacle(
+  node: Node,
+  members: readonly MoveMember[],
+  view: View,
+  tryPlacement: TryPlacement,
+): string | undefined {
+  const place = tryPlacement(view, node);
+  for (const { serviceId, serviceName, slot } of members) {
+    const service = view.get('SERVICE', serviceId);
+    if (service === undefined) continue;
+    let reason = lackingPlacement(node, service.spec.task)?.one;
+    for (const task of currentTasks(view.tasksOfSlot(serviceId, { slot, nodeId: '' })).filter(isLive))
+      reason ??= place(task, service);
+    if (reason === undefined) continue;
+    return `service ${serviceName} cannot run on ${node.description.hostname}, which ${reason}; change that first, or use --force and let the service wait`;
+  }
+  return undefined;
+}

@@ -1,0 +1,84 @@
+import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
+import { isWithin } from '../../../proto/model/content.ts';
+import { occupiesNode, isGlobal, joinedServicesOf, readOnlyPathsOf, type Task } from '../../../proto/model/index.ts';
+import type { View } from '../../store/index.ts';
+import { copyOn, type Volumes } from '../volumes.ts';
+import { mountsOfTask, mountsOf } from '../users.ts';
+import { writtenFilesOf } from '../written-files.ts';
+import { hasMember, involves } from './state.ts';
+
+export interface MoveGroup {
+  readonly sources: string[];
+  readonly members: MoveMember[];
+}
+
+interface Resident extends MoveMember {
+  readonly sources: readonly string[];
+  readonly reads: readonly string[];
+  readonly joins: readonly string[];
+}
+
+/** Tasks that the node's agent may be running. */
+export function unfinishedTasks(nodeId: string, view: View): Task[] {
+  return view.tasksOfNode(nodeId).filter(occupiesNode);
+}
+
+/** Everything on the node that has to move with the sources: their users, the users' other data, and so on. */
+export function moveGroupOf(sources: readonly string[], nodeId: string, volumes: Volumes): MoveGroup {
+  const held = volumes.view.lookup('VOLUME', 'node', nodeId);
+  const heldSources = held.filter((volume) => copyOn(volume, nodeId)?.state !== 'COPY_STALE').map(({ id }) => id);
+  const residents = [...runningOn(nodeId, volumes.view), ...claiming(heldSources, nodeId, volumes)];
+  const found = new Set(sources);
+  const moving = new Set<Resident>();
+  for (let size = 0; size < found.size + moving.size;) {
+    size = found.size + moving.size;
+    const known = { sources: [...found], members: [...moving] };
+    for (const resident of residents) if (belongs(resident, known)) moving.add(resident);
+    const mounted = new Set([...moving].flatMap((resident) => resident.sources));
+    for (const source of heldSources) if (mounted.has(source) || involves(known, source)) found.add(source);
+  }
+  const members: MoveMember[] = [];
+  for (const { serviceId, serviceName, slot } of moving) {
+    const member = { serviceId, serviceName, slot };
+    if (volumes.view.get('SERVICE', serviceId) !== undefined && !hasMember({ members }, member)) members.push(member);
+  }
+  return { sources: [...found].toSorted(), members };
+}
+
+function belongs(resident: Resident, group: { sources: string[]; members: Resident[] }): boolean {
+  if (resident.sources.some((source) => involves(group, source))) return true;
+  const isJoined = ({ serviceName, joins }: Resident): boolean =>
+    joins.includes(resident.serviceName) || resident.joins.includes(serviceName);
+  const reads = resident.reads.some((path) => group.sources.some((source) => isWithin(path, source)));
+  return resident.slot !== 0 && (reads || hasMember(group, resident) || group.members.some(isJoined));
+}
+
+function residentOf(owner: Parameters<typeof readOnlyPathsOf>[0], sources: readonly string[]): Resident {
+  return { ...owner, sources, reads: readOnlyPathsOf(owner), joins: joinedServicesOf(owner.spec.container) };
+}
+
+function runningOn(nodeId: string, view: View): Resident[] {
+  return unfinishedTasks(nodeId, view).map((task) =>
+    residentOf(
+      task,
+      mountsOfTask(task, view).map(({ source }) => source),
+    ),
+  );
+}
+
+/** Slots with a claim, whether or not they have a task. A removed service needs its data together when it returns. */
+function claiming(sources: readonly string[], nodeId: string, volumes: Volumes): Resident[] {
+  const { view } = volumes;
+  const claims = sources.flatMap((source) => volumes.get(source).claims.map((claim) => ({ ...claim, source })));
+  return claims
+    .filter((claim) => claim.nodeId === nodeId)
+    .flatMap(({ service: serviceName, slot, source }) => {
+      const service = view.byName('SERVICE', serviceName);
+      if (service === undefined)
+        return { serviceId: serviceName, serviceName, slot, sources: [source], reads: [], joins: [] };
+      const { labels, task: spec, mode } = service.spec;
+      const owner = { serviceId: service.id, serviceName, labels, slot, spec, nodeId };
+      const mounts = [...mountsOf(service, slot), ...writtenFilesOf(owner, view)];
+      return !isGlobal(mode) && mounts.some((mount) => mount.source === source) ? residentOf(owner, [source]) : [];
+    });
+}

@@ -1,0 +1,97 @@
+import { follow, Reconciler, sleep, type Running } from '../../../proto/base/index.ts';
+import type { VolumeMove } from '../../../proto/model/index.ts';
+import { toAppError } from '../../../proto/rpc/index.ts';
+import type { View } from '../../store/index.ts';
+import { hasMovedOn, isActive, isOriginalLost, isReady } from './state.ts';
+import { callOf, holdsAll, MoveRun, retryDelayMs, type MoverOptions } from './run.ts';
+import { failMove } from './transitions.ts';
+
+type Job = (signal: AbortSignal) => Promise<unknown>;
+
+/** How long a client can still read the outcome of a move. */
+const retentionMs = 10 * 60_000;
+
+/** Carries out the recorded volume moves. A job runs for as long as the store calls for it, and is retried if it fails. */
+export function startMover(options: MoverOptions): Running {
+  const { store, clock, log } = options;
+  const running = new Map<string, Reconciler>();
+  const onError = (error: unknown): void => log.warn({ err: error }, 'a step of a volume move failed; retrying');
+  const runOnly = (jobs: ReadonlyMap<string, Job>): undefined => {
+    for (const [key, reconciler] of running) if (!jobs.has(key) && running.delete(key)) void reconciler.stop();
+    for (const [key, job] of jobs) {
+      if (running.has(key)) continue;
+      const reconcile = (signal: AbortSignal): Promise<number> => job(signal).then(() => retryDelayMs);
+      const reconciler = new Reconciler({
+        reconcile,
+        clock,
+        onError,
+        backoff: { firstMs: retryDelayMs, maxMs: retryDelayMs },
+      });
+      running.set(key, reconciler);
+      reconciler.markDirty();
+    }
+  };
+  const work = async (): Promise<undefined> =>
+    runOnly(
+      new Map(
+        store
+          .view()
+          .list('VOLUME_MOVE')
+          .flatMap((move) => jobsOf(move, options)),
+      ),
+    );
+  const following = follow({ source: store.watch(), clock, onError, follower: { observe: () => undefined, work } });
+  return { stop: () => following.stop().then(() => runOnly(new Map())) };
+}
+
+function jobsOf(move: VolumeMove, options: MoverOptions): [string, Job][] {
+  const { store, clock } = options;
+  const { id } = move;
+  const view = store.view();
+  if (isActive(move)) {
+    const fail = (reason: string): Promise<number> => store.update((tx) => failMove(tx, id, reason));
+    const down = [move.fromId, move.toId].find(
+      (nodeId) => (view.get('NODE', nodeId)?.status.state ?? 'DOWN') === 'DOWN',
+    );
+    if (down !== undefined)
+      return [[`${id} fail`, () => fail(`${view.get('NODE', down)?.description.hostname ?? down} went down`)]];
+    const run: Job = (signal) =>
+      new MoveRun(id, options, signal).run().catch(async (error: unknown) => {
+        if (!signal.aborted) await fail(toAppError(error).message);
+      });
+    return [[`${id} run`, run]];
+  }
+  if (move.unclean.length > 0) return move.unclean.flatMap((nodeId) => cleanUpJobs(move, nodeId, options));
+  const expire: Job = (signal) =>
+    sleep(clock, retentionMs, signal).then(() => store.update((tx) => tx.remove('VOLUME_MOVE', id)));
+  return [[`${id} expire`, expire]];
+}
+
+/** What a node has to do once the move has ended. */
+export function cleanUpOf(
+  move: VolumeMove,
+  nodeId: string,
+  view: View,
+): 'wait' | 'nothing' | 'finish' | 'retire' | 'discard' {
+  if (view.get('NODE', nodeId) === undefined) return 'nothing';
+  if (!isReady(nodeId, view)) return 'wait';
+  if (move.phase === 'MOVE_DONE') return nodeId === move.fromId ? 'retire' : 'finish';
+  if (nodeId === move.fromId) return 'finish';
+  if (isOriginalLost(move, view)) return hasMovedOn(move, view) ? 'discard' : 'nothing';
+  // The target keeps what it has received until the source has answered again, with its data.
+  if (move.unclean.includes(move.fromId) || !isReady(move.fromId, view)) return 'wait';
+  return holdsAll(move, move.fromId, view) ? 'discard' : 'nothing';
+}
+
+function cleanUpJobs(move: VolumeMove, nodeId: string, { store, runSteps }: MoverOptions): [string, Job][] {
+  const type = cleanUpOf(move, nodeId, store.view());
+  if (type === 'wait') return [];
+  const job: Job = async (signal) => {
+    if (type !== 'nothing') await runSteps([callOf(move, nodeId, { type })], signal);
+    await store.update((tx) => {
+      const latest = tx.get('VOLUME_MOVE', move.id) ?? move;
+      tx.put('VOLUME_MOVE', { ...latest, unclean: latest.unclean.filter((id) => id !== nodeId) });
+    });
+  };
+  return [[`${move.id} ${type} ${nodeId}`, job]];
+}

@@ -1,0 +1,34 @@
+import type { VolumeMoveStatus } from '../../../proto/gen/tallship/v1/VolumeMoveStatus.ts';
+import { describeSource, type VolumeMove } from '../../../proto/model/index.ts';
+import { phaseNames } from '../../../proto/model/volume-move.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import type { Transaction, View } from '../../store/index.ts';
+import { beginMove, type MoveOrder } from './begin.ts';
+import { cleanUpOf } from './mover.ts';
+import { isActive } from './state.ts';
+import { failMove } from './transitions.ts';
+
+/** Returns the id of the move concerned. Repeating a request joins the move that is under way. */
+export function applyMoveRequest(tx: Transaction, request: MoveOrder & { readonly cancel: boolean }): string {
+  const { source, from, to } = request;
+  const current = tx.view
+    .list('VOLUME_MOVE')
+    .filter((move) => isActive(move) && move.sources.includes(source))
+    .find(({ fromId, toId }) => (from?.id ?? fromId) === fromId && (to?.id ?? toId) === toId);
+  if (current !== undefined) {
+    if (request.cancel) failMove(tx, current.id, 'the move was cancelled');
+    return current.id;
+  }
+  if (request.cancel) throw new AppError('notFound', `${describeSource(source)} is not being moved`);
+  beginMove(tx, request);
+  return request.id;
+}
+
+export function moveStatusOf(move: VolumeMove, view: View): VolumeMoveStatus {
+  const { id, sources, error } = move;
+  const hostnameOf = (nodeId: string): string => view.get('NODE', nodeId)?.description.hostname ?? nodeId;
+  const services = [...new Set(move.members.map(({ serviceName }) => serviceName))];
+  const settled = !isActive(move) && move.unclean.every((nodeId) => cleanUpOf(move, nodeId, view) === 'wait');
+  const [from, to] = [hostnameOf(move.fromId), hostnameOf(move.toId)];
+  return { id, phase: phaseNames[move.phase], error, sources, services, from, to, settled };
+}

@@ -1,0 +1,156 @@
+import { sleep, type Clock, type Log } from '../../../proto/base/index.ts';
+import { isBindSource, isEqual, type VolumeMove } from '../../../proto/model/index.ts';
+import {
+  itemsOf,
+  packAnonymous,
+  unpackAnonymous,
+  type CopyPass,
+  type MoveAction,
+  type MoveCall,
+  type MoveReply,
+  type RunMoveSteps,
+} from '../../../proto/model/volume-move.ts';
+import { AppError, toAppError } from '../../../proto/rpc/index.ts';
+import type { Store, TryPlacement, View } from '../../store/index.ts';
+import { stateOn } from '../inventory.ts';
+import { involves } from './state.ts';
+import { activeMove, remainingTasks, stopUsers, switchCopies } from './transitions.ts';
+
+export interface MoverOptions {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly log: Log;
+  readonly runSteps: RunMoveSteps;
+  readonly tryPlacement: TryPlacement;
+}
+
+const attemptsMax = 10;
+export const retryDelayMs = 1000;
+const inventoryTimeoutMs = 30_000;
+
+export function callOf(
+  { id, sources, anonymous, replaceable }: VolumeMove,
+  nodeId: string,
+  action: MoveAction,
+): MoveCall {
+  return { nodeId, step: { id, sources, anonymous: unpackAnonymous(anonymous), replaceable, ...action } };
+}
+
+/** Whether the node reports every source as existing. */
+export function holdsAll({ sources }: VolumeMove, nodeId: string, view: View): boolean {
+  const node = view.get('NODE', nodeId);
+  return (
+    node !== undefined &&
+    sources.every((source) => ['STORAGE_USED', 'STORAGE_EMPTY'].includes(stateOn(view, node, source) ?? ''))
+  );
+}
+
+/** Takes one move from `copying` to `done`, or throws. */
+export class MoveRun {
+  readonly #id: string;
+  readonly #options: MoverOptions;
+  readonly #signal: AbortSignal;
+
+  constructor(id: string, options: MoverOptions, signal: AbortSignal) {
+    this.#id = id;
+    this.#options = options;
+    this.#signal = signal;
+  }
+
+  get #move(): VolumeMove {
+    this.#signal.throwIfAborted();
+    return activeMove(this.#options.store.view(), this.#id);
+  }
+
+  async run(): Promise<void> {
+    const { store, tryPlacement } = this.#options;
+    // It is unknown how far the previous leader got, and the services are down.
+    if (this.#move.phase === 'MOVE_STOPPED')
+      throw new AppError('unavailable', 'the leader changed during the final pass');
+    await this.#retrying(() => this.#copyLive());
+    await store.update((tx) => stopUsers(tx, this.#id, tryPlacement));
+    await this.#until((view) => remainingTasks(this.#move, view).length === 0);
+    const anonymous = await this.#describe();
+    if (!isEqual(anonymous, this.#move.anonymous)) {
+      throw new AppError('failedPrecondition', 'the anonymous volumes of its services changed during the move');
+    }
+    await this.#copy('final');
+    await this.#copy('verify');
+    const { files = [], records = {} } = await this.#call('fromId', {
+      type: 'seal',
+      projectPaths: this.#projectPaths(),
+    });
+    await this.#call('toId', { type: 'install', files, records });
+    // With an older inventory, the new copy would count as missing or removed.
+    if (!(await this.#until((view) => holdsAll(this.#move, this.#move.toId, view), inventoryTimeoutMs))) {
+      throw new AppError('timeout', 'the target node does not report the copy as local data');
+    }
+    await store.update((tx) => switchCopies(tx, this.#id, tryPlacement));
+  }
+
+  async #copyLive(): Promise<void> {
+    const anonymous = await this.#describe();
+    await this.#options.store.update((tx) => tx.put('VOLUME_MOVE', { ...this.#move, anonymous }));
+    await this.#call('toId', { type: 'prepare' });
+    for (const pass of ['first', 'checksum', 'catchUp'] as const) await this.#copy(pass);
+  }
+
+  async #copy(pass: CopyPass): Promise<void> {
+    const move = this.#move;
+    const connect = (source: MoveAction, target: MoveAction): Promise<MoveReply> =>
+      this.#options.runSteps([callOf(move, move.fromId, source), callOf(move, move.toId, target)], this.#signal);
+    for (const item of itemsOf({ ...move, anonymous: unpackAnonymous(move.anonymous) })) {
+      if (pass !== 'verify') await connect({ type: 'scan', item, pass }, { type: 'invalidate', item, pass });
+      await connect({ type: 'send', item, pass }, { type: 'receive', item, pass });
+    }
+  }
+
+  async #describe(): Promise<VolumeMove['anonymous']> {
+    const slots = this.#move.members.map(({ serviceId, slot }) => `${serviceId}.${slot}`).toSorted();
+    return packAnonymous((await this.#call('fromId', { type: 'describe', slots })).anonymous ?? {});
+  }
+
+  #projectPaths(): string[] {
+    const move = this.#move;
+    const view = this.#options.store.view();
+    const mounts = move.members.flatMap(
+      ({ serviceId }) => view.get('SERVICE', serviceId)?.spec.task.container.mounts ?? [],
+    );
+    const nested = mounts.filter(({ project }) => involves(move, project?.dataRoot ?? '')).map(({ source }) => source);
+    return [...new Set([...move.sources, ...nested])].filter(isBindSource);
+  }
+
+  #call(side: 'fromId' | 'toId', action: MoveAction): Promise<MoveReply> {
+    return this.#options.runSteps([callOf(this.#move, this.#move[side], action)], this.#signal);
+  }
+
+  /** Rides out an agent's restart, and its reconnection to a new leader. A refusal by an agent is final. */
+  async #retrying(work: () => Promise<void>): Promise<void> {
+    for (let attempt = 1; ; attempt += 1) {
+      try {
+        return await work();
+      } catch (error) {
+        if (attempt === attemptsMax || toAppError(error).code === 'failedPrecondition') throw error;
+      }
+      await sleep(this.#options.clock, retryDelayMs, this.#signal);
+    }
+  }
+
+  /** Waits until the store satisfies the condition. Returns false after the timeout. */
+  async #until(holds: (view: View) => boolean, timeoutMs?: number): Promise<boolean> {
+    const { store, clock } = this.#options;
+    const watcher = store.watch({ signal: this.#signal });
+    const cancel = timeoutMs === undefined ? undefined : clock.after(timeoutMs, () => watcher.close());
+    try {
+      while (!holds(store.view())) {
+        const { done } = await watcher.next();
+        this.#signal.throwIfAborted();
+        if (done === true) return false;
+      }
+      return true;
+    } finally {
+      cancel?.();
+      watcher.close();
+    }
+  }
+}

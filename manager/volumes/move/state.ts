@@ -1,0 +1,47 @@
+import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
+import { isWithin } from '../../../proto/model/content.ts';
+import type { VolumeMove } from '../../../proto/model/index.ts';
+import type { View } from '../../store/index.ts';
+
+export function isActive({ phase }: VolumeMove): boolean {
+  return phase === 'MOVE_COPYING' || phase === 'MOVE_STOPPED';
+}
+
+export function isReady(nodeId: string, view: View): boolean {
+  return view.get('NODE', nodeId)?.status.state === 'READY';
+}
+
+export function overlaps(source: string, other: string): boolean {
+  return isWithin(source, other) || isWithin(other, source);
+}
+
+export function involves({ sources }: Pick<VolumeMove, 'sources'>, source: string): boolean {
+  return sources.some((other) => overlaps(source, other));
+}
+
+export function hasMember({ members }: Pick<VolumeMove, 'members'>, { serviceId, slot }: MoveMember): boolean {
+  return members.some((member) => member.serviceId === serviceId && member.slot === slot);
+}
+
+/** Whether the original has been given up, so that whatever reached the target may be all that is left. */
+export function isOriginalLost({ sources, fromId }: VolumeMove, view: View): boolean {
+  const copies = sources.flatMap((source) => view.get('VOLUME', source)?.copies ?? []);
+  return (
+    view.get('NODE', fromId) === undefined ||
+    copies.some(({ nodeId, state }) => nodeId === fromId && state === 'COPY_STALE')
+  );
+}
+
+/** Whether a later move has taken the original to a third node. */
+export function hasMovedOn({ sources, fromId }: VolumeMove, view: View): boolean {
+  return sources.every((source) =>
+    view.get('VOLUME', source)?.copies.some(({ nodeId, isSuperseded }) => nodeId === fromId && isSuperseded),
+  );
+}
+
+/** Whether the move keeps tasks from using its sources on the node. */
+export function blocks(move: VolumeMove, nodeId: string): boolean {
+  if (nodeId === move.fromId)
+    return move.phase === 'MOVE_STOPPED' || (move.phase === 'MOVE_DONE' && move.unclean.includes(nodeId));
+  return nodeId === move.toId && move.phase !== 'MOVE_DONE' && move.unclean.includes(nodeId);
+}

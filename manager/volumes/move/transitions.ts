@@ -1,0 +1,68 @@
+/** The changes of phase. Each is one transaction, and rechecks what may have changed while the data was copied. */
+import { describeSource, isEqual, type Node, type Task, type VolumeMove } from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
+import type { Transaction, TryPlacement, View } from '../../store/index.ts';
+import { copyOn, Volumes, newCopy, withCopy, withoutCopy } from '../volumes.ts';
+import { placementObstacle } from './begin.ts';
+import { moveGroupOf, unfinishedTasks } from './group.ts';
+import { hasMember, isActive } from './state.ts';
+
+export function activeMove(view: View, id: string): VolumeMove {
+  const move = view.get('VOLUME_MOVE', id);
+  if (move === undefined || !isActive(move)) throw new AppError('failedPrecondition', 'the move has ended');
+  return move;
+}
+
+export function remainingTasks(move: VolumeMove, view: View): Task[] {
+  return unfinishedTasks(move.fromId, view).filter((task) => hasMember(move, task));
+}
+
+function recheck(view: View, id: string, tryPlacement: TryPlacement): { move: VolumeMove; to: Node } {
+  const move = activeMove(view, id);
+  const { sources, members } = moveGroupOf(move.sources, move.fromId, new Volumes(view));
+  if (!isEqual(sources, move.sources) || members.some(({ slot }) => slot === 0)) {
+    throw new AppError('failedPrecondition', 'the mounts of its services changed during the move');
+  }
+  const to = view.get('NODE', move.toId);
+  if (to?.status.state !== 'READY') throw new AppError('failedPrecondition', 'the target node is down');
+  const obstacle = move.force ? undefined : placementObstacle(to, members, view, tryPlacement);
+  if (obstacle !== undefined) throw new AppError('failedPrecondition', obstacle);
+  return { move: { ...move, members }, to };
+}
+
+/** Stops the tasks. The orchestrator replaces them, and the scheduler holds the replacements until the move ends. */
+export function stopUsers(tx: Transaction, id: string, tryPlacement: TryPlacement): void {
+  const { move } = recheck(tx.view, id, tryPlacement);
+  tx.put('VOLUME_MOVE', { ...move, phase: 'MOVE_STOPPED' });
+  for (const source of move.sources) tx.touch('VOLUME', source);
+  // Without `evictedAtMs`, the orchestrator cannot adopt a task again that a recent outage evicted.
+  for (const { evictedAtMs: _evictedAtMs, ...task } of remainingTasks(move, tx.view)) {
+    if (task.desiredState !== 'REMOVE') tx.update('TASK', { ...task, desiredState: 'SHUTDOWN' });
+  }
+}
+
+/** Makes the target authoritative for all sources at once. */
+export function switchCopies(tx: Transaction, id: string, tryPlacement: TryPlacement): void {
+  const { move, to } = recheck(tx.view, id, tryPlacement);
+  const volumes = new Volumes(tx.view);
+  for (const source of move.sources) {
+    const volume = volumes.get(source);
+    const original = copyOn(volume, move.fromId);
+    if (original?.state !== 'COPY_PRESENT') {
+      throw new AppError('failedPrecondition', `${describeSource(source)} was removed during the move`);
+    }
+    const left = withCopy(withoutCopy(volume, original, to.id), {
+      ...original,
+      state: 'COPY_STALE',
+      isSuperseded: true,
+    });
+    volumes.write(tx, withCopy(left, { ...newCopy(volumes.view, to, source), state: 'COPY_PRESENT' }));
+  }
+  tx.put('VOLUME_MOVE', { ...activeMove(tx.view, id), phase: 'MOVE_DONE' });
+}
+
+/** Releases the tasks to start on the source again. Does nothing once the move has ended. */
+export function failMove(tx: Transaction, id: string, error: string): void {
+  const move = tx.get('VOLUME_MOVE', id);
+  if (move !== undefined && isActive(move)) tx.put('VOLUME_MOVE', { ...move, phase: 'MOVE_FAILED', error });
+}

@@ -1,0 +1,96 @@
+import { isDisposable, joinedServicesOf, type Node, type Task } from '../../proto/model/index.ts';
+import { AppError } from '../../proto/rpc/index.ts';
+import type { DataPass, Reservation, Transaction, View } from '../store/index.ts';
+import { anonymousHomeOf, constraintOf, mountsDockerSocket } from './affinity.ts';
+import { hasAnonymousVolumes, holdsSlot, pinsNothing, stateOn } from './inventory.ts';
+import { followersOf, isLive } from './joins.ts';
+import { explainMoving } from './messages.ts';
+import type { DataContext } from './pin.ts';
+import { readOnlyWarnings } from './read-only.ts';
+import { mountsOfTask, Users } from './users.ts';
+import { copyOn, Volumes } from './volumes.ts';
+
+/** Answers the scheduler's questions during one pass. */
+export function placementOf(context: DataContext): Omit<DataPass, 'finish'> {
+  const { volumes, users } = context;
+  const { view } = volumes;
+  return {
+    constrains: ({ spec, serviceId, serviceName }) =>
+      spec.container.mounts.some(({ type }) => type === 'VOLUME' || type === 'BIND') ||
+      joinedServicesOf(spec.container).length > 0 ||
+      users.joining(serviceName).length > 0 ||
+      volumes.nodes.some((node) => hasAnonymousVolumes(view, node, serviceId)),
+    constraintOf(task, user) {
+      const constraint = constraintOf(task, user, context);
+      if (constraint.nodes.length === 0) return { ...constraint, stopFirst: isDrained(task, volumes) };
+      return { ...constraint, home: anonymousHomeOf(task, volumes) };
+    },
+    reusesAnonymous: (task, node) =>
+      task.desiredState === 'RUNNING' &&
+      holdsSlot(view, node, task) &&
+      !isDisposable(view.get('SERVICE', task.serviceId)?.spec.labels ?? {}),
+    reserve: (task, node) => reserve(task, node, context),
+  };
+}
+
+/** A drain must empty the node even when the replacement has nowhere to go. */
+function isDrained(task: Task, volumes: Volumes): boolean {
+  const { view } = volumes;
+  const holdsData = (nodeId: string): boolean =>
+    mountsOfTask(task, view).some(({ source }) => copyOn(volumes.get(source), nodeId) !== undefined);
+  return view
+    .tasksOfSlot(task.serviceId, task)
+    .filter(isLive)
+    .some(({ nodeId }) => view.get('NODE', nodeId)?.spec.availability === 'DRAIN' && holdsData(nodeId));
+}
+
+function reserve(task: Task, node: Node, { volumes, users }: DataContext): Reservation {
+  const mounts = mountsOfTask(task, volumes.view);
+  for (const mount of mounts) volumes.claim(task, mount, node);
+  const held = mounts.map(({ source }) => source).filter((source) => copyOn(volumes.get(source), node.id));
+  const required = held.filter((source) => copyOn(volumes.get(source), node.id)?.state === 'COPY_PRESENT');
+  const stranded = followersOf(task, users, volumes.view).filter(({ nodeId }) => nodeId !== node.id);
+  const warnings = readOnlyWarnings(volumes.view, task, node);
+  const home = anonymousHomeOf(task, volumes);
+  if (home !== undefined && home.id !== node.id) {
+    warnings.push(`moved to ${node.description.hostname}; its anonymous volumes stay on ${home.description.hostname}`);
+  }
+  const warning = warnings.join('; ');
+  const commit = (tx: Transaction): void => {
+    for (const source of held) holdCopy(tx, source, node.id);
+    const adopted = required.filter((source) => copyOn(new Volumes(tx.view).get(source), node.id)?.isAdopted);
+    const stopFirst = tx.get('TASK', task.id)?.storage?.stopFirst ?? false;
+    if (required.length > 0 || warning !== '')
+      tx.patch('TASK', task.id, { storage: { stopFirst, required, adopted, warning } });
+    for (const { id } of stranded) tx.patch('TASK', id, { leaving: true });
+  };
+  return { warning, commit };
+}
+
+/** Makes the assignment conflict with a concurrent `volume forget`, `adopt` or `move`, whichever commits first. */
+function holdCopy(tx: Transaction, source: string, nodeId: string): void {
+  const volume = tx.get('VOLUME', source);
+  if (volume === undefined || (copyOn(volume, nodeId)?.state ?? 'COPY_STALE') === 'COPY_STALE') {
+    throw new AppError('conflict', `${source} is no longer on node ${nodeId}`);
+  }
+  const moving = explainMoving(source, nodeId, new Volumes(tx.view));
+  if (moving !== undefined) throw new AppError('conflict', moving);
+  tx.touch('VOLUME', source);
+}
+
+/** Says why a rebalance must leave a task where it is; empty when it may move. */
+export function reasonsToStay(view: View): (task: Task) => string {
+  const users = Users.of(view);
+  return (task) => {
+    const node = view.get('NODE', task.nodeId);
+    if (node === undefined) return '';
+    const kept = mountsOfTask(task, view).find(({ source }) => !pinsNothing(stateOn(view, node, source)));
+    if (kept !== undefined) return `it keeps data in ${kept.source}`;
+    if (holdsSlot(view, node, task)) return 'it keeps data in an anonymous volume';
+    const partner = joinedServicesOf(task.spec.container)[0] ?? users.joining(task.serviceName)[0]?.spec.name;
+    if (partner !== undefined) return `it runs together with ${partner}`;
+    const user = users.get(task.serviceName);
+    const needsManager = node.spec.role === 'MANAGER' && user !== undefined && mountsDockerSocket(user);
+    return needsManager ? "it uses a manager's Docker socket" : '';
+  };
+}

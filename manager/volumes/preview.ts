@@ -1,0 +1,158 @@
+import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { VolumePlan } from '../../proto/gen/tallship/v1/VolumePlan.ts';
+import { describeSource, isBindSource, isEqual, isGlobal, type DataMount } from '../../proto/model/index.ts';
+import type { View, VolumeUser } from '../store/index.ts';
+import { findContradiction, isLocal } from './affinity.ts';
+import { copiesOf } from './copies.ts';
+import { copyOn, Volumes } from './volumes.ts';
+import { explainAmbiguity, explainUnavailable, explainUnusable } from './messages.ts';
+import { isEligible, pinOf, type DataContext, type Pin } from './pin.ts';
+import { mountsOf, slotsOf, Users } from './users.ts';
+
+interface Use {
+  readonly user: VolumeUser;
+  readonly mount: DataMount;
+}
+
+/** Bounds the work of one request. The scheduler checks every slot. */
+const slotsMax = 256;
+
+/** What new service specs would mean for their data, before they are stored. */
+export class DataPreview {
+  readonly #users: readonly VolumeUser[];
+  readonly #volumes: Volumes;
+  #cachedContext: DataContext | undefined;
+
+  constructor(view: View, specs: readonly ServiceSpec[]) {
+    this.#volumes = new Volumes(view);
+    this.#users = specs.map((spec) => ({
+      id: view.byName('SERVICE', spec.name)?.id ?? '{{.Service.ID}}',
+      spec: { ...spec, replicas: Math.min(spec.replicas, slotsMax) },
+    }));
+  }
+
+  get #context(): DataContext {
+    if (this.#cachedContext === undefined) {
+      const users = Users.of(this.#volumes.view);
+      for (const user of this.#users) users.set(user.spec.name, user);
+      this.#cachedContext = { volumes: this.#volumes, users };
+    }
+    return this.#cachedContext;
+  }
+
+  /** Changes that would separate a service from its data. A service that is stuck already can still be updated. */
+  errors(): string[] {
+    const volumes = this.#volumes;
+    const relevant = ({ task }: ServiceSpec): unknown => [task.placement, task.container.mounts];
+    const holdsData = ({ source, nodeIds }: Pin): boolean =>
+      nodeIds.some((nodeId) => copyOn(volumes.get(source), nodeId)?.state !== 'COPY_RESERVED');
+    return this.#users.flatMap((user) => {
+      const stored = volumes.view.byName('SERVICE', user.spec.name);
+      if (stored !== undefined && isEqual(relevant(stored.spec), relevant(user.spec))) return [];
+      const problem = this.#pinsBySlot(user)
+        .map((pins) => findContradiction(user, pins.filter(holdsData), volumes))
+        .find(Boolean);
+      return problem === undefined ? [] : [`service ${user.spec.name}: ${problem}`];
+    });
+  }
+
+  plan(): VolumePlan {
+    const volumes = this.#volumes;
+    const uses = this.#users.flatMap((user) =>
+      (isGlobal(user.spec.mode) ? [0] : slotsOf(user, volumes.view))
+        .flatMap((slot, at) => mountsOf(user, slot).filter(({ perSlot }) => perSlot || at === 0))
+        .map((mount) => ({ user, mount })),
+    );
+    const sources = [...Map.groupBy(uses, ({ mount }) => mount.source)].filter(([source]) => isLocal(source, volumes));
+    const warnings = [
+      ...sources.flatMap(([source, own]) => this.#sharingWarnings(source, own)),
+      ...this.#users.flatMap((user) => this.#pinsBySlot(user).flat()).flatMap((pin) => this.#pinWarnings(pin)),
+    ];
+    const errors = this.errors();
+    for (const [source, own] of sources) {
+      // A new host path may yet turn out to be a file or a network mount.
+      (isBindSource(source) ? warnings : errors).push(...this.#placementConflicts(source, own));
+    }
+    const planned = sources.map(([source, own]) => ({
+      source,
+      services: namesOf(own),
+      copies: copiesOf(source, volumes),
+    }));
+    return { volumes: planned, warnings: [...new Set(warnings)], errors };
+  }
+
+  /** The specs that affect where another service is placed. */
+  grouped(): ServiceSpec[] {
+    const names = new Set<string>();
+    for (const user of this.#users) {
+      const group = names.has(user.spec.name) ? [] : this.#context.users.groupOf(user, () => true);
+      for (const peer of group) names.add(peer.spec.name).add(user.spec.name);
+    }
+    return this.#users.map(({ spec }) => spec).filter(({ name }) => names.has(name));
+  }
+
+  #pinsBySlot(user: VolumeUser): Pin[][] {
+    if (isGlobal(user.spec.mode)) return [];
+    return slotsOf(user, this.#volumes.view).map((slot) =>
+      mountsOf(user, slot).map((mount) => pinOf(user, slot, mount, this.#context)),
+    );
+  }
+
+  #pinWarnings(pin: Pin): string[] {
+    const volumes = this.#volumes;
+    if (pin.type === 'ambiguous') return [explainAmbiguity(pin, volumes)];
+    if (pin.type !== 'data') return [];
+    return pin.nodeIds.flatMap((nodeId) => {
+      const node = volumes.view.get('NODE', nodeId);
+      const unusable = node === undefined ? undefined : explainUnusable(pin.source, node, volumes);
+      return explainUnavailable(pin.source, nodeId, volumes) ?? unusable ?? [];
+    });
+  }
+
+  #sharingWarnings(source: string, uses: readonly Use[]): string[] {
+    const what = describeSource(source);
+    const warnings = uses.flatMap((use) => {
+      const { name, update } = use.user.spec;
+      const overlaps = update.order === 'START_FIRST' && !use.mount.mount.readOnly;
+      const overlap = `service ${name} updates start-first, so two of its tasks will write to ${what} at once`;
+      return [...this.#replicaWarnings(use), ...(overlaps ? [overlap] : [])];
+    });
+    const names = namesOf(uses.filter((use) => this.#needsOneCopy(use)));
+    const copies = copiesOf(source, this.#volumes).filter(({ services }) =>
+      services.some((name) => names.includes(name)),
+    );
+    if (copies.length <= 1) return warnings;
+    const places = copies.map(({ hostname, services }) => `${hostname} (${services.join(', ')})`);
+    return [...warnings, `${what} has separate copies on ${places.join(', ')}; each task stays with its own`];
+  }
+
+  #replicaWarnings(use: Use): string[] {
+    const { user, mount } = use;
+    const what = describeSource(mount.source);
+    if (mount.perSlot || this.#volumes.nodes.filter((node) => isEligible(user, node)).length <= 1) return [];
+    if (!this.#needsOneCopy(use)) {
+      return [
+        `service ${user.spec.name} gets a separate copy of ${what} on each node; the copies are not synchronized`,
+      ];
+    }
+    return user.spec.replicas > 1 ? [`new replicas of service ${user.spec.name} all run on the node of ${what}`] : [];
+  }
+
+  #placementConflicts(source: string, uses: readonly Use[]): string[] {
+    const { nodes } = this.#volumes;
+    if (copiesOf(source, this.#volumes).length > 0) return [];
+    const together = uses.filter((use) => this.#needsOneCopy(use) && nodes.some((node) => isEligible(use.user, node)));
+    if (together.length < 2 || nodes.some((node) => together.every(({ user }) => isEligible(user, node)))) return [];
+    return [
+      `services ${namesOf(together).join(', ')} share ${describeSource(source)}, but no node satisfies the placement of all of them; change the constraints, or give each its own`,
+    ];
+  }
+
+  #needsOneCopy({ user, mount }: Use): boolean {
+    return !isGlobal(user.spec.mode) && this.#context.users.needsOneCopy(user, mount);
+  }
+}
+
+function namesOf(uses: readonly Use[]): string[] {
+  return uses.map(({ user }) => user.spec.name);
+}

@@ -1,0 +1,119 @@
+import {
+  ancestorsOf,
+  compareTaskStates,
+  occupiesNode,
+  type Copy,
+  type Service,
+  type Task,
+  type Volume,
+} from '../../proto/model/index.ts';
+import type { View, VolumeUser } from '../store/index.ts';
+import { pinsNothing, stateOn, successorOf } from './inventory.ts';
+import { currentTasks, isLive } from './joins.ts';
+import { copyOn, discardCopy, emptyVolume, withCopy, withoutCopy, type Volumes } from './volumes.ts';
+import type { DataContext } from './pin.ts';
+import { isSingle, mountsOf, mountsOfTask } from './users.ts';
+
+/** Records the data of tasks that were placed without a claim: by an older leader, or while the data was disposable. */
+export function adoptTasks(services: readonly Service[], volumes: Volumes): void {
+  const { view } = volumes;
+  const found = services
+    .filter(({ spec, previousSpec }) => [spec, previousSpec].some((one) => one?.task.container.mounts.length))
+    .flatMap((service) =>
+      currentTasks(view.tasksOfService(service.id).filter(mayHaveWritten)).map((task) => ({ task, service })),
+    );
+  // The first claim makes its node the owner.
+  const rankOf = ({ task, service }: (typeof found)[number]): number =>
+    (task.slot === 0 ? 4 : 0) + (isLive(task) ? 0 : 2) + (isSingle(service) ? 0 : 1);
+  for (const { task, service } of found.toSorted((a, b) => rankOf(a) - rankOf(b) || a.task.slot - b.task.slot)) {
+    adoptTask(task, service, volumes);
+  }
+}
+
+function mayHaveWritten(task: Task): boolean {
+  const { state, goodSinceMs, exitCode } = task.status;
+  return isLive(task) ? compareTaskStates(state, 'ASSIGNED') >= 0 : goodSinceMs > 0 || exitCode !== undefined;
+}
+
+function adoptTask(task: Task, service: Service, volumes: Volumes): void {
+  const node = volumes.view.get('NODE', task.nodeId);
+  if (node === undefined) return;
+  for (const mount of mountsOfTask(task, volumes.view)) {
+    const volume = volumes.get(mount.source);
+    if (copyOn(volume, node.id)?.state === 'COPY_STALE') continue;
+    const isClaimed = volume.claims.some((claim) => claim.service === task.serviceName && claim.slot === task.slot);
+    const isDecided = isClaimed || volume.wasReset || (isSingle(service) && volume.ownerNodeId !== '');
+    // Where a task runs now outweighs the stored claim. Where one ran earlier only fills a gap.
+    if (isLive(task) ? !isClaimed || node.status.state === 'READY' : !isDecided) volumes.claim(task, mount, node);
+  }
+}
+
+/** Updates a volume from what the nodes report. */
+export function reconcile(source: string, volumes: Volumes): void {
+  const { view } = volumes;
+  let volume = volumes.get(source);
+  for (const copy of volume.copies) volume = followRejoin(volume, copy, view);
+  for (const copy of volume.copies) volume = reconcileCopy(volume, copy, view);
+  const isGone = volume.copies.length === 0 && !(volume.wasReset && volumes.holdersOf(source).length > 0);
+  volumes.set(isGone ? emptyVolume(source) : volume);
+}
+
+function followRejoin(volume: Volume, copy: Copy, view: View): Volume {
+  const successor = successorOf(view, copy.nodeId, copy.hostname);
+  if (successor === undefined) return volume;
+  const moved = copyOn(volume, successor.id) ?? { ...copy, nodeId: successor.id };
+  return withCopy(withoutCopy(volume, copy, successor.id), moved);
+}
+
+function reconcileCopy(volume: Volume, copy: Copy, view: View): Volume {
+  const node = view.get('NODE', copy.nodeId);
+  if (node === undefined) {
+    const isOnlyGlobal = copy.isGlobal && !volume.claims.some(({ nodeId }) => nodeId === copy.nodeId);
+    return isOnlyGlobal && copy.state !== 'COPY_STALE' ? withoutCopy(volume, copy) : volume;
+  }
+  if (node.status.state !== 'READY') return volume;
+  const state = stateOn(view, node, volume.id);
+  if (pinsNothing(state)) return withoutCopy(volume, copy);
+  if (copy.state === 'COPY_STALE') {
+    return state === 'STORAGE_ABSENT' || state === 'STORAGE_REMOVED' ? withoutCopy(volume, copy) : volume;
+  }
+  const { hostname, storage } = node.description;
+  if (state === 'STORAGE_USED') return withCopy(volume, { ...copy, hostname, state: 'COPY_PRESENT' });
+  if (copy.state === 'COPY_PRESENT') return state === 'STORAGE_REMOVED' ? discardCopy(volume, copy) : volume;
+  // An agent reports new data before the status of the task that created it, so its silence means that there is none.
+  const isUnused =
+    copy.state === 'COPY_RESERVED' ? storage !== undefined : state !== undefined && state !== 'STORAGE_FOUND';
+  return isUnused && tasksUsing(volume.id, node.id, view).length === 0 ? withoutCopy(volume, copy) : volume;
+}
+
+/** Follows the services that have claimed the volume. While none of them mounts it, the last conclusion stands. */
+export function updateAccessMode(source: string, { volumes, users }: DataContext): void {
+  const volume = volumes.get(source);
+  const slots = new Map(volume.claims.map(({ service, slot }) => [service, slot]));
+  const needs = [...slots].flatMap(([name, slot]) => {
+    const user = users.get(name);
+    const mount = user && mountsOf(user, slot).find((one) => one.source === source);
+    return mount === undefined || user === undefined ? [] : [users.needsOneCopy(user, mount)];
+  });
+  if (needs.length === 0 && !volume.copies.some(({ isGlobal }) => isGlobal)) return;
+  volumes.set({ ...volume, accessMode: needs.includes(true) ? 'ACCESS_SINGLE_COPY' : 'ACCESS_COPY_PER_NODE' });
+}
+
+/** The sources whose access mode can depend on these services: their own, and directories above and below. */
+export function sourcesNear(users: readonly VolumeUser[], volumes: Volumes): string[] {
+  return users
+    .flatMap((user) => mountsOf(user, 1))
+    .flatMap(({ source }) => [
+      source,
+      ...ancestorsOf(source),
+      ...volumes.startingWith(`${source}/`).map(({ id }) => id),
+    ]);
+}
+
+/** Tasks that were assigned to the node, have not ended, and mount the source. */
+export function tasksUsing(source: string, nodeId: string, view: View): Task[] {
+  return view
+    .tasksOfNode(nodeId)
+    .filter(occupiesNode)
+    .filter((task) => mountsOfTask(task, view).some((mount) => mount.source === source));
+}

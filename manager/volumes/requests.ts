@@ -1,0 +1,56 @@
+import type { StorageRequest } from '../../proto/gen/tallship/v1/StorageRequest.ts';
+import { isEqual, type Node } from '../../proto/model/index.ts';
+import { storageOf, type VolumeUser } from '../store/index.ts';
+import { hasAnonymousVolumes, localSource } from './inventory.ts';
+import type { DataContext } from './pin.ts';
+
+interface Probe {
+  readonly services: Set<string>;
+  readonly nodeIds: Set<string>;
+}
+
+/** Keeps each node's storage request in line with what placement needs from its agent. */
+export class StorageRequests {
+  readonly #probes = new Map<string, Probe>();
+  readonly #removedServices = new Set<string>();
+  #isStale = true;
+
+  nodeChanged({ probePaths, removedServiceIds }: StorageRequest): void {
+    this.#isStale ||= this.#probes.size > 0 || probePaths.length + removedServiceIds.length > 0;
+  }
+
+  probe(user: VolumeUser, source: string, nodes: readonly Node[]): void {
+    const probe = this.#probes.get(source) ?? { services: new Set(), nodeIds: new Set() };
+    probe.services.add(user.spec.name);
+    for (const { id } of nodes) probe.nodeIds.add(id);
+    this.#probes.set(source, probe);
+    this.#isStale = true;
+  }
+
+  /** Only an observed removal deletes data. A service that is merely unknown may be missing from a restored backup. */
+  serviceRemoved(serviceId: string): void {
+    this.#removedServices.add(serviceId);
+    this.#isStale = true;
+  }
+
+  takeChanges({ volumes, users }: DataContext): { nodeId: string; storageRequest: StorageRequest }[] {
+    if (!this.#isStale) return [];
+    for (const [source, { services }] of this.#probes) {
+      for (const name of services) if (users.get(name) === undefined) services.delete(name);
+      if (volumes.get(source).ownerNodeId !== '' || services.size === 0) this.#probes.delete(source);
+    }
+    const changes = volumes.nodes.flatMap((node) => {
+      const stored = storageOf(volumes.view, node).request;
+      const removed = new Set([...stored.removedServiceIds, ...this.#removedServices]);
+      const probes = [...this.#probes].filter(([, { nodeIds }]) => nodeIds.has(node.id));
+      const storageRequest = {
+        probePaths: probes.map(([source]) => localSource(node, source)),
+        removedServiceIds: [...removed].filter((serviceId) => hasAnonymousVolumes(volumes.view, node, serviceId)),
+      };
+      return isEqual(storageRequest, stored) ? [] : [{ nodeId: node.id, storageRequest }];
+    });
+    this.#removedServices.clear();
+    this.#isStale = false;
+    return changes;
+  }
+}

@@ -1,0 +1,160 @@
+import type { StorageEntry } from '../../proto/gen/tallship/v1/StorageEntry.ts';
+import {
+  dataMountsOf,
+  isBindSource,
+  isEqual,
+  isFinal,
+  type Node,
+  type Service,
+  type Task,
+} from '../../proto/model/index.ts';
+import { embeddedStorageOf, type StorageContent } from '../legacy/node-storage.ts';
+import {
+  putStorageRequest,
+  type ChangeEvent,
+  type DataPass,
+  type DataRules,
+  type View,
+  type Write,
+} from '../store/index.ts';
+import { statesOf } from './inventory.ts';
+import type { DataContext } from './pin.ts';
+import { adoptTasks, reconcile, sourcesNear, updateAccessMode } from './reconcile.ts';
+import { StorageRequests } from './requests.ts';
+import { placementOf } from './placement.ts';
+import { expectedUser, isObsolete } from './upcoming.ts';
+import { Users } from './users.ts';
+import { Volumes } from './volumes.ts';
+
+export function trackVolumes(view: View): DataRules {
+  return new VolumeTracker(view);
+}
+
+/** Notes which volumes need attention, and updates them at the start of the next scheduling pass. */
+class VolumeTracker implements DataRules {
+  readonly #users = new Users();
+  readonly #requests = new StorageRequests();
+  readonly #dirtyServices = new Set<string>();
+  readonly #dirtySources = new Set<string>();
+  /** Nodes whose state or identity has changed. */
+  readonly #dirtyNodes = new Set<string>();
+  /** The sources that have changed in each node's inventory. */
+  readonly #changedEntries = new Map<string, string[]>();
+
+  constructor(view: View) {
+    for (const service of view.list('SERVICE')) this.#observeService(service, undefined);
+    for (const { id } of view.list('UPCOMING_SERVICE')) this.#dirtyServices.add(id);
+    for (const { id } of view.list('VOLUME')) this.#dirtySources.add(id);
+    for (const { id } of view.list('NODE_STORAGE')) this.#dirtyNodes.add(id);
+  }
+
+  observe(event: ChangeEvent): boolean {
+    const { kind, object, previous } = event;
+    const isRemoved = event.action === 'removed';
+    if (kind === 'TASK') return this.#observeTask(object, previous, isRemoved);
+    if (kind === 'SERVICE') return this.#observeService(object, previous);
+    if (kind === 'NODE') this.#observeNode(object, isRemoved ? undefined : previous);
+    else if (kind === 'NODE_STORAGE') this.#observeStorage(object.id, object, isRemoved ? undefined : previous);
+    else if (kind === 'VOLUME') this.#dirtySources.add(object.id);
+    else if (kind === 'UPCOMING_SERVICE') this.#dirtyServices.add(object.id);
+    else return kind === 'VOLUME_MOVE';
+    return true;
+  }
+
+  begin(view: View, nowMs: number): DataPass {
+    const volumes = new Volumes(view);
+    const context: DataContext = {
+      volumes,
+      users: this.#users,
+      probe: (...request) => this.#requests.probe(...request),
+    };
+    const writes = this.#followNodes(view);
+    for (const upcoming of view.list('UPCOMING_SERVICE').filter((one) => isObsolete(one, view, nowMs))) {
+      const { id } = upcoming;
+      this.#dirtyServices.add(id);
+      writes.push((tx) => tx.get('UPCOMING_SERVICE', id) === upcoming && tx.remove('UPCOMING_SERVICE', id));
+    }
+    const names = [...this.#dirtyServices];
+    const before = names.flatMap((name) => this.#users.get(name) ?? []);
+    for (const name of names) this.#users.set(name, expectedUser(name, view, nowMs));
+    const services = names.flatMap((name) => view.byName('SERVICE', name) ?? []);
+    adoptTasks(services, volumes);
+    for (const { id } of volumes.changes()) this.#dirtySources.add(id);
+    for (const source of this.#dirtySources) reconcile(source, volumes);
+    const examined = [...this.#dirtySources, ...sourcesNear([...before, ...services], volumes)];
+    this.#dirtyServices.clear();
+    this.#dirtySources.clear();
+    return { ...placementOf(context), finish: () => [...this.#finish(context, examined), ...writes] };
+  }
+
+  #finish(context: DataContext, examined: readonly string[]): Write[] {
+    const { volumes } = context;
+    for (const source of new Set([...examined, ...volumes.changes().map(({ id }) => id)]))
+      updateAccessMode(source, context);
+    const writes: Write[] = volumes.changes().map((volume) => (tx) => volumes.write(tx, volume));
+    for (const { nodeId, storageRequest } of this.#requests.takeChanges(context)) {
+      writes.push((tx) => putStorageRequest(tx, nodeId, storageRequest));
+    }
+    return writes;
+  }
+
+  /** Marks what the changed nodes affect. Returns the removals of reports whose node is gone. */
+  #followNodes(view: View): Write[] {
+    const sourcesOn = (nodeId: string): string[] => view.lookup('VOLUME', 'node', nodeId).map(({ id }) => id);
+    for (const source of [...this.#dirtyNodes].flatMap(sourcesOn)) this.#dirtySources.add(source);
+    for (const [nodeId, changed] of this.#changedEntries) {
+      // A source with a node placeholder has another name in the inventory.
+      const templates = sourcesOn(nodeId).filter((source) => source.includes('{{'));
+      for (const source of [...changed, ...templates]) this.#dirtySources.add(source);
+      // A path may have become data, as a file does when it is first written.
+      for (const { serviceName, spec } of changed.some(isBindSource) ? view.tasksOfNode(nodeId) : []) {
+        if (spec.container.mounts.some(({ type, readOnly }) => type === 'BIND' && !readOnly))
+          this.#dirtyServices.add(serviceName);
+      }
+    }
+    const removed = [...this.#dirtyNodes].filter((id) => !view.get('NODE', id) && view.get('NODE_STORAGE', id));
+    this.#dirtyNodes.clear();
+    this.#changedEntries.clear();
+    return removed.map((id) => (tx) => tx.remove('NODE_STORAGE', id));
+  }
+
+  /** `previous` is undefined for a node that was added or removed. */
+  #observeNode(node: Node, previous: Node | undefined): void {
+    this.#observeStorage(node.id, embeddedStorageOf(node), embeddedStorageOf(previous));
+    if (previous !== undefined && isEqual(identityOf(node), identityOf(previous))) return;
+    for (const id of [node.id, ...(node.description.storage?.formerNodeIds ?? [])]) this.#dirtyNodes.add(id);
+  }
+
+  #observeStorage(nodeId: string, storage: StorageContent, previous: StorageContent | undefined): void {
+    const changed = changedSources(storage.entries, previous?.entries ?? []);
+    if (changed.length > 0) this.#changedEntries.set(nodeId, changed.concat(this.#changedEntries.get(nodeId) ?? []));
+    this.#requests.nodeChanged(storage.request);
+  }
+
+  #observeService(service: Service, previous: Service | undefined): boolean {
+    if (service.removing) this.#requests.serviceRemoved(service.id);
+    if (service.removing || service.specVersion !== previous?.specVersion) this.#dirtyServices.add(service.spec.name);
+    return service.removing;
+  }
+
+  #observeTask(task: Task, previous: Task | undefined, isRemoved: boolean): boolean {
+    if (isRemoved || isFinal(task.status.state)) {
+      for (const { source } of dataMountsOf(task)) this.#dirtySources.add(source);
+    }
+    // A project's data file looks like any file of the host, and so is not claimed, until a task has used it.
+    const hasStarted = task.status.state === 'RUNNING' && previous?.status.state !== 'RUNNING';
+    if (hasStarted && task.spec.container.mounts.some(({ project }) => project?.dataRoot)) {
+      this.#dirtyServices.add(task.serviceName);
+    }
+    return task.nodeId !== (previous?.nodeId ?? '') && this.#users.joining(task.serviceName).length > 0;
+  }
+}
+
+function identityOf({ status, description: { hostname, storage } }: Node): unknown[] {
+  return [status.state, hostname, storage?.formerNodeIds];
+}
+
+function changedSources(entries: readonly StorageEntry[], previous: readonly StorageEntry[]): string[] {
+  const [after, before] = [statesOf(entries), statesOf(previous)];
+  return [...after.keys(), ...before.keys()].filter((source) => after.get(source) !== before.get(source));
+}

@@ -1,0 +1,39 @@
+import type { ServiceSpec, ServiceSpecInput } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
+import type { UpcomingService } from '../../proto/gen/tallship/v1/UpcomingService.ts';
+import { isEqual } from '../../proto/model/index.ts';
+import type { Transaction, View, VolumeUser } from '../store/index.ts';
+
+const lifetimeMs = 60 * 60_000;
+
+/** Replaces what an earlier deploy of the stack announced. */
+export function announceServices(tx: Transaction, stack: string, specs: readonly ServiceSpec[]): void {
+  const { view } = tx;
+  const changed = specs.filter((spec) => {
+    const stored = view.byName('SERVICE', spec.name);
+    return stored === undefined || !isEqual(placementPart(stored.spec), placementPart(spec));
+  });
+  const names = new Set(changed.map(({ name }) => name));
+  for (const { id } of view.lookup('UPCOMING_SERVICE', 'stack', stack))
+    if (!names.has(id)) tx.remove('UPCOMING_SERVICE', id);
+  const common = { stack, announcedVersion: view.version, expiresAtMs: tx.nowMs + lifetimeMs };
+  for (const spec of changed) tx.put('UPCOMING_SERVICE', { ...common, id: spec.name, spec: placementPart(spec) });
+}
+
+function placementPart({ name, labels, mode, replicas, task }: ServiceSpec): ServiceSpecInput {
+  const { mounts, networkMode, pidMode, ipcMode, volumesFrom } = task.container;
+  const container = { mounts, networkMode, pidMode, ipcMode, volumesFrom };
+  const { placement, reservations } = task;
+  return { name, labels, mode, replicas, task: { container, placement, reservations } };
+}
+
+export function isObsolete({ id, announcedVersion, expiresAtMs }: UpcomingService, view: View, nowMs: number): boolean {
+  return expiresAtMs <= nowMs || (view.byName('SERVICE', id)?.specVersion ?? 0) > announcedVersion;
+}
+
+/** The service of that name as it is about to be. */
+export function expectedUser(name: string, view: View, nowMs: number): VolumeUser | undefined {
+  const service = view.byName('SERVICE', name);
+  const upcoming = view.get('UPCOMING_SERVICE', name);
+  if (upcoming === undefined || isObsolete(upcoming, view, nowMs)) return service;
+  return { id: service?.id ?? name, spec: upcoming.spec };
+}

@@ -1,0 +1,116 @@
+import {
+  ancestorsOf,
+  dataMountsOf,
+  disposableLabel,
+  isGlobal,
+  joinedServicesOf,
+  type DataMount,
+  type Task,
+} from '../../proto/model/index.ts';
+import { claimedSlots, type View, type VolumeUser } from '../store/index.ts';
+import { writtenFilesOf } from './written-files.ts';
+
+export function mountsOf({ id, spec }: VolumeUser, slot: number): DataMount[] {
+  return dataMountsOf({ serviceId: id, serviceName: spec.name, labels: spec.labels, slot, spec: spec.task });
+}
+
+/** Marking data as disposable does not replace tasks, so the service's current label applies to them. */
+export function mountsOfTask(task: Task, view: View): DataMount[] {
+  if (task.spec.container.mounts.length === 0) return [];
+  const label = view.get('SERVICE', task.serviceId)?.spec.labels[disposableLabel] ?? '';
+  const owner = { ...task, labels: { ...task.labels, [disposableLabel]: label } };
+  return [...dataMountsOf(owner), ...writtenFilesOf(owner, view)];
+}
+
+export function isSingle({ spec }: VolumeUser): boolean {
+  return !isGlobal(spec.mode) && spec.replicas === 1;
+}
+
+/** The slots that the orchestrator gives a replicated service with data. */
+export function slotsOf(user: VolumeUser, view: View): number[] {
+  const { replicas } = user.spec;
+  const slots = new Set(claimedSlots(view, user)?.slice(0, replicas));
+  for (let slot = 1; slots.size < replicas; slot += 1) slots.add(slot);
+  return [...slots];
+}
+
+/** Finds services by the data that they mount and the services that they join. */
+export class Users {
+  readonly #byName = new Map<string, VolumeUser>();
+  readonly #byKey = new Map<string, Set<VolumeUser>>();
+
+  static of(view: View): Users {
+    const users = new Users();
+    for (const service of view.list('SERVICE')) if (!service.removing) users.set(service.spec.name, service);
+    return users;
+  }
+
+  get(name: string): VolumeUser | undefined {
+    return this.#byName.get(name);
+  }
+
+  set(name: string, user: VolumeUser | undefined): void {
+    this.#remove(name);
+    if (user === undefined) return;
+    this.#byName.set(name, user);
+    for (const key of keysOf(user)) this.#byKey.set(key, (this.#byKey.get(key) ?? new Set<VolumeUser>()).add(user));
+  }
+
+  /** Services that mount the source, a directory in it, or a directory that contains it. */
+  sharing(source: string): VolumeUser[] {
+    const keys = [`below ${source}`, ...[source, ...ancestorsOf(source)].map((path) => `mounts ${path}`)];
+    return keys.flatMap((key) => [...(this.#byKey.get(key) ?? [])]);
+  }
+
+  joining(name: string): VolumeUser[] {
+    return [...(this.#byKey.get(`joins ${name}`) ?? [])];
+  }
+
+  /** Whether every user of the mount needs the same copy, as opposed to one copy per node. */
+  needsOneCopy(user: VolumeUser, { source, perSlot, mount }: DataMount): boolean {
+    return isSingle(user) || perSlot || Boolean(mount.project?.nodeId) || this.sharing(source).some(isSingle);
+  }
+
+  /** The other services that must run on the same node as this one, directly or through others. */
+  groupOf(user: VolumeUser, isLocal: (source: string) => boolean): VolumeUser[] {
+    const group = new Map([[user.spec.name, user]]);
+    const seen = new Set<string>();
+    for (const member of group.values()) {
+      const mounts = mountsOf(member, 1).filter(({ source, perSlot }) => !perSlot && !seen.has(source));
+      for (const { source } of mounts) seen.add(source);
+      const shared = mounts.filter((mount) => this.needsOneCopy(member, mount) && isLocal(mount.source));
+      for (const peer of [...shared.flatMap(({ source }) => this.sharing(source)), ...this.#joinedWith(member)]) {
+        if (!group.has(peer.spec.name)) group.set(peer.spec.name, peer);
+      }
+    }
+    return [...group.values()].slice(1);
+  }
+
+  /** A single sidecar does not decide where all replicas of its target run. */
+  #joinedWith(user: VolumeUser): VolumeUser[] {
+    const targets = joinedServicesOf(user.spec.task.container).flatMap((name) => this.get(name) ?? []);
+    return [
+      ...targets.filter(({ spec }) => spec.replicas <= user.spec.replicas),
+      ...this.joining(user.spec.name).filter(({ spec }) => spec.replicas >= user.spec.replicas),
+    ].filter(({ spec }) => !isGlobal(spec.mode));
+  }
+
+  #remove(name: string): void {
+    const user = this.#byName.get(name);
+    if (user === undefined) return;
+    this.#byName.delete(name);
+    for (const key of keysOf(user)) {
+      const users = this.#byKey.get(key);
+      if (users?.delete(user) === true && users.size === 0) this.#byKey.delete(key);
+    }
+  }
+}
+
+function keysOf(user: VolumeUser): string[] {
+  // A global service has a copy on every node, so it shares with nobody in particular.
+  const sources = isGlobal(user.spec.mode) ? [] : mountsOf(user, 1).map(({ source }) => source);
+  return [
+    ...sources.flatMap((source) => [`mounts ${source}`, ...ancestorsOf(source).map((path) => `below ${path}`)]),
+    ...joinedServicesOf(user.spec.task.container).map((name) => `joins ${name}`),
+  ];
+}

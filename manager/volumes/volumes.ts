@@ -1,0 +1,146 @@
+import {
+  isEqual,
+  type Copy,
+  type DataMount,
+  type Node,
+  type Task,
+  type Volume,
+  type VolumeMove,
+} from '../../proto/model/index.ts';
+import { AppError } from '../../proto/rpc/index.ts';
+import type { Transaction, View } from '../store/index.ts';
+import { currentNodes, pinsNothing, stateOn } from './inventory.ts';
+
+/** The volumes of one view, with changes that are not stored yet. */
+export class Volumes {
+  readonly view: View;
+  readonly #changed = new Map<string, Volume>();
+  #nodes: readonly Node[] | undefined;
+  #moves: readonly VolumeMove[] | undefined;
+
+  constructor(view: View) {
+    this.view = view;
+  }
+
+  get nodes(): readonly Node[] {
+    return (this.#nodes ??= currentNodes(this.view));
+  }
+
+  get moves(): readonly VolumeMove[] {
+    return (this.#moves ??= this.view.list('VOLUME_MOVE'));
+  }
+
+  get(source: string): Volume {
+    return this.#changed.get(source) ?? this.view.get('VOLUME', source) ?? emptyVolume(source);
+  }
+
+  set(volume: Volume): void {
+    const next = this.#withGeneration(volume);
+    if (!isEqual(next, this.get(volume.id))) this.#changed.set(volume.id, next);
+  }
+
+  #withGeneration(volume: Volume): Volume {
+    const { generation, ownerNodeId } = this.get(volume.id);
+    return { ...volume, generation: generation + Number(volume.ownerNodeId !== ownerNodeId) };
+  }
+
+  startingWith(prefix: string): Volume[] {
+    const stored = this.view.withIdPrefix('VOLUME', prefix).filter(({ id }) => !this.#changed.has(id));
+    return [...stored, ...this.changes().filter(({ id }) => id.startsWith(prefix))];
+  }
+
+  /** Nodes that report data under this source, whether or not the volume lists them. */
+  holdersOf(source: string): Node[] {
+    return this.nodes.filter((node) => stateOn(this.view, node, source) === 'STORAGE_USED');
+  }
+
+  hostnameOf(nodeId: string, source = ''): string {
+    const hostname = this.view.get('NODE', nodeId)?.description.hostname ?? copyOn(this.get(source), nodeId)?.hostname;
+    return hostname || nodeId;
+  }
+
+  /** Records that a task uses the copy on a node. */
+  claim({ serviceName: service, slot }: Task, { source, mount }: DataMount, node: Node): void {
+    if (pinsNothing(stateOn(this.view, node, source))) return;
+    const before = slot === 0 ? this.#withOriginal(this.get(source)) : this.get(source);
+    const copy = copyOn(before, node.id) ?? newCopy(this.view, node, source);
+    const volume = {
+      ...withCopy(before, { ...copy, isGlobal: copy.isGlobal || slot === 0 }),
+      projectKey: mount.project?.dataRoot === mount.source ? mount.project.key : before.projectKey,
+    };
+    if (slot === 0) return this.set(volume);
+    const claim = { service, slot, nodeId: node.id };
+    const at = before.claims.findIndex((other) => other.service === service && other.slot === slot);
+    if (before.claims[at]?.nodeId === node.id) return this.set(volume);
+    const claims = at === -1 ? [...before.claims, claim] : before.claims.with(at, claim);
+    const isOwner = before.ownerNodeId === '' || before.claims[at]?.nodeId === before.ownerNodeId;
+    this.set({ ...volume, claims, ownerNodeId: isOwner ? node.id : before.ownerNodeId });
+  }
+
+  /** A global service is about to create copies everywhere, after which nobody could tell which one came first. */
+  #withOriginal(volume: Volume): Volume {
+    if (volume.copies.length > 0 || volume.wasReset) return volume;
+    const [original, other] = this.holdersOf(volume.id);
+    if (original === undefined || other !== undefined) return volume;
+    return { ...withCopy(volume, newCopy(this.view, original, volume.id)), ownerNodeId: original.id };
+  }
+
+  changes(): Volume[] {
+    return [...this.#changed.values()];
+  }
+
+  /** Throws `conflict` when the volume has changed since this view. */
+  write(tx: Transaction, volume: Volume): void {
+    const { id, copies, claims, wasReset } = volume;
+    if (tx.get('VOLUME', id) !== this.view.get('VOLUME', id)) {
+      throw new AppError('conflict', `the location of ${id} changed concurrently`);
+    }
+    if (copies.length === 0 && claims.length === 0 && !wasReset) tx.remove('VOLUME', id);
+    else tx.put('VOLUME', this.#withGeneration(volume));
+  }
+}
+
+export function emptyVolume(id: string): Volume {
+  const meta = { id, version: 0, createdAtMs: 0, updatedAtMs: 0 };
+  const content = { ownerNodeId: '', generation: 0, wasReset: false, copies: [], claims: [], projectKey: '' };
+  return { ...meta, ...content, accessMode: 'ACCESS_UNKNOWN' };
+}
+
+export function newCopy(view: View, node: Node, source: string): Copy {
+  const { hostname, storage } = node.description;
+  const unconfirmed = storage === undefined ? 'COPY_ASSUMED' : 'COPY_RESERVED';
+  const state = stateOn(view, node, source) === 'STORAGE_USED' ? 'COPY_PRESENT' : unconfirmed;
+  return { nodeId: node.id, hostname, state, isGlobal: false, isSuperseded: false, isAdopted: false };
+}
+
+export function copyOn({ copies }: Volume, nodeId: string): Copy | undefined {
+  return copies.find((copy) => copy.nodeId === nodeId);
+}
+
+export function withCopy(volume: Volume, copy: Copy): Volume {
+  const at = volume.copies.findIndex(({ nodeId }) => nodeId === copy.nodeId);
+  return { ...volume, copies: at === -1 ? [...volume.copies, copy] : volume.copies.with(at, copy) };
+}
+
+/** Drops a copy, and passes its claims and its ownership to the node `heirId`, or to none. */
+export function withoutCopy(volume: Volume, { nodeId }: Copy, heirId = ''): Volume {
+  return {
+    ...volume,
+    ownerNodeId: volume.ownerNodeId === nodeId ? heirId : volume.ownerNodeId,
+    copies: volume.copies.filter((copy) => copy.nodeId !== nodeId),
+    claims: volume.claims.map((claim) => (claim.nodeId === nodeId ? { ...claim, nodeId: heirId } : claim)),
+  };
+}
+
+/** Drops a copy that held data. */
+export function discardCopy(volume: Volume, copy: Copy): Volume {
+  return {
+    ...withoutCopy(withoutLineage(volume), copy),
+    wasReset: volume.wasReset || volume.ownerNodeId === copy.nodeId,
+  };
+}
+
+/** Once the current copy is lost or exchanged, those that moves left behind may hold data that exists nowhere else. */
+export function withoutLineage(volume: Volume): Volume {
+  return { ...volume, copies: volume.copies.map((copy) => ({ ...copy, isSuperseded: false })) };
+}

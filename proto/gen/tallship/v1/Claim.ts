@@ -1,0 +1,33 @@
+// @ts-nocheck
+// Original file: volumes.proto
+
+
+/**
+ * Ties one slot of a replicated service or job to a copy.
+ */
+export interface ClaimInput {
+  /**
+   * By name, so that the claim applies again after `stack rm` and a new deploy.
+   */
+  'service'?: (string);
+  'slot'?: (number);
+  /**
+   * Empty once the copy is gone. The claim remains to keep the order of slots.
+   */
+  'nodeId'?: (string);
+}
+
+/**
+ * Ties one slot of a replicated service or job to a copy.
+ */
+export interface Claim {
+  /**
+   * By name, so that the claim applies again after `stack rm` and a new deploy.
+   */
+  'service': (string);
+  'slot': (number);
+  /**
+   * Empty once the copy is gone. The claim remains to keep the order of slots.
+   */
+  'nodeId': (string);
+}

@@ -1,0 +1,71 @@
+// @ts-nocheck
+// Original file: volumes.proto
+
+import type { AccessModeInput as _tallship_v1_AccessModeInput, AccessMode as _tallship_v1_AccessMode } from '../../tallship/v1/AccessMode.ts';
+import type { CopyInput as _tallship_v1_CopyInput, Copy as _tallship_v1_Copy } from '../../tallship/v1/Copy.ts';
+import type { ClaimInput as _tallship_v1_ClaimInput, Claim as _tallship_v1_Claim } from '../../tallship/v1/Claim.ts';
+import type { Long } from '@grpc/proto-loader';
+
+/**
+ * A named volume or bind directory. It outlives services, stacks and nodes.
+ */
+export interface VolumeInput {
+  /**
+   * The source.
+   */
+  'id'?: (string);
+  'version'?: (number | string | Long);
+  'createdAtMs'?: (number | string | Long);
+  'updatedAtMs'?: (number | string | Long);
+  /**
+   * The node of the authoritative copy, which single-replica services use; empty when there is none.
+   */
+  'ownerNodeId'?: (string);
+  /**
+   * Rises with every change of the owner.
+   */
+  'generation'?: (number | string | Long);
+  'accessMode'?: (_tallship_v1_AccessModeInput);
+  'copies'?: (_tallship_v1_CopyInput)[];
+  /**
+   * Oldest first.
+   */
+  'claims'?: (_tallship_v1_ClaimInput)[];
+  /**
+   * The owner's copy was removed or given up. No other copy may take its place unless a user says so.
+   */
+  'wasReset'?: (boolean);
+  'projectKey'?: (string);
+}
+
+/**
+ * A named volume or bind directory. It outlives services, stacks and nodes.
+ */
+export interface Volume {
+  /**
+   * The source.
+   */
+  'id': (string);
+  'version': (number);
+  'createdAtMs': (number);
+  'updatedAtMs': (number);
+  /**
+   * The node of the authoritative copy, which single-replica services use; empty when there is none.
+   */
+  'ownerNodeId': (string);
+  /**
+   * Rises with every change of the owner.
+   */
+  'generation': (number);
+  'accessMode': (_tallship_v1_AccessMode);
+  'copies': (_tallship_v1_Copy)[];
+  /**
+   * Oldest first.
+   */
+  'claims': (_tallship_v1_Claim)[];
+  /**
+   * The owner's copy was removed or given up. No other copy may take its place unless a user says so.
+   */
+  'wasReset': (boolean);
+  'projectKey': (string);
+}

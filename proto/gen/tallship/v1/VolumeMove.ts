@@ -1,0 +1,71 @@
+// @ts-nocheck
+// Original file: volumes.proto
+
+import type { AnonymousVolumesInput as _tallship_v1_AnonymousVolumesInput, AnonymousVolumes as _tallship_v1_AnonymousVolumes } from '../../tallship/v1/AnonymousVolumes.ts';
+import type { MoveMemberInput as _tallship_v1_MoveMemberInput, MoveMember as _tallship_v1_MoveMember } from '../../tallship/v1/MoveMember.ts';
+import type { MovePhaseInput as _tallship_v1_MovePhaseInput, MovePhase as _tallship_v1_MovePhase } from '../../tallship/v1/MovePhase.ts';
+import type { Long } from '@grpc/proto-loader';
+
+export interface VolumeMoveInput {
+  /**
+   * Chosen by the client.
+   */
+  'id'?: (string);
+  'version'?: (number | string | Long);
+  'createdAtMs'?: (number | string | Long);
+  'updatedAtMs'?: (number | string | Long);
+  'sources'?: (string)[];
+  /**
+   * By `<service id>.<slot>`.
+   */
+  'anonymous'?: ({[key: string]: _tallship_v1_AnonymousVolumesInput});
+  /**
+   * Sources of which the target has only what an earlier move left behind.
+   */
+  'replaceable'?: (string)[];
+  'fromId'?: (string);
+  'toId'?: (string);
+  /**
+   * The slots that stop for the final pass.
+   */
+  'members'?: (_tallship_v1_MoveMemberInput)[];
+  'phase'?: (_tallship_v1_MovePhaseInput);
+  'error'?: (string);
+  'force'?: (boolean);
+  /**
+   * The nodes that have yet to clean up.
+   */
+  'unclean'?: (string)[];
+}
+
+export interface VolumeMove {
+  /**
+   * Chosen by the client.
+   */
+  'id': (string);
+  'version': (number);
+  'createdAtMs': (number);
+  'updatedAtMs': (number);
+  'sources': (string)[];
+  /**
+   * By `<service id>.<slot>`.
+   */
+  'anonymous': ({[key: string]: _tallship_v1_AnonymousVolumes});
+  /**
+   * Sources of which the target has only what an earlier move left behind.
+   */
+  'replaceable': (string)[];
+  'fromId': (string);
+  'toId': (string);
+  /**
+   * The slots that stop for the final pass.
+   */
+  'members': (_tallship_v1_MoveMember)[];
+  'phase': (_tallship_v1_MovePhase);
+  'error': (string);
+  'force': (boolean);
+  /**
+   * The nodes that have yet to clean up.
+   */
+  'unclean': (string)[];
+}
