@@ -39,6 +39,7 @@ const publicClusterFields = [
   'version',
   'createdAtMs',
   'updatedAtMs',
+  'formatVersion',
   'spec',
   'rootCertificate',
   'epoch',

@@ -1,7 +1,8 @@
 import type { Clock, Log } from '../../proto/base/index.ts';
 import type { Lease } from '../../proto/gen/tallship/v1/Lease.ts';
 import { isFinal, type Task } from '../../proto/model/index.ts';
-import { canFence, holdsLease, isFenced, leaseLabel, leaseMsOf, outageTimingsOf } from '../../proto/model/outage.ts';
+import { versionOf } from '../../proto/model/format.ts';
+import { holdsLease, isFenced, leaseLabel, leaseMsOf, outageTimingsOf } from '../../proto/model/outage.ts';
 import { AppError, NotLeaderError } from '../../proto/rpc/index.ts';
 import type { Store, View } from '../store/index.ts';
 
@@ -68,7 +69,7 @@ export class Leases {
     if (task.desiredState !== 'RUNNING') return 'the task is not meant to run';
     const outdated = view
       .list('NODE')
-      .find((node) => node.spec.role === 'MANAGER' && node.description.version !== '' && !canFence(node));
+      .find((node) => node.spec.role === 'MANAGER' && node.description.version !== '' && versionOf(node) < 2);
     if (outdated !== undefined) return `manager ${outdated.description.hostname} needs an upgrade to fence tasks`;
     // By name, so that removing a service and creating it again does not bypass the fence.
     const others = [...this.#holders.keys()]

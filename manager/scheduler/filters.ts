@@ -1,8 +1,5 @@
-import { newTaskFeatures } from '../../proto/model/feature-gate.ts';
-import { needsUpgrade } from '../../proto/model/format.ts';
+import { missingFeature } from '../../proto/gate/feature-gate.ts';
 import { lackingPlacement, type Node, type Service, type Task } from '../../proto/model/index.ts';
-import { canFetchContent, imageContentOf } from '../../proto/model/content.ts';
-import { canFence, isFenced } from '../../proto/model/outage.ts';
 import type { Reason } from '../../proto/model/constraint.ts';
 import { portKey, type NodeLoad } from './node-load.ts';
 
@@ -34,15 +31,8 @@ function lackingReadiness({ status, spec }: Node): Reason | undefined {
 }
 
 function lackingCapability(node: Node, { task, capabilities }: Requirements): Reason | undefined {
-  if (!canFetchContent(node) && imageContentOf(task.spec.container) !== undefined) {
-    return { one: 'needs an upgrade to fetch built images', many: 'need an upgrade to fetch built images' };
-  }
-  if (isFenced(task) && !canFence(node)) {
-    return { one: 'needs an upgrade to fence tasks', many: 'need an upgrade to fence tasks' };
-  }
-  if (needsUpgrade(node) && newTaskFeatures(task.spec).length > 0) {
-    return { one: "needs an upgrade for the service's settings", many: "need an upgrade for the service's settings" };
-  }
+  const feature = missingFeature(node, task);
+  if (feature !== undefined) return { one: `needs an upgrade ${feature}`, many: `need an upgrade ${feature}` };
   const known = node.description.capabilities;
   // An agent that says nothing of its host is believed to serve everything.
   const missing = known.length === 0 ? undefined : capabilities.find((name) => !known.includes(name));

@@ -1,4 +1,6 @@
+import { assert } from '../../proto/base/assert.ts';
 import type { ObjectInput } from '../../proto/gen/tallship/v1/Object.ts';
+import { markOf } from '../../proto/gate/marks.ts';
 import { formatVersion } from '../../proto/model/format.ts';
 import { fieldOfStoredKind, type ObjectOfKind, type StoredKind, type StoredObject } from '../../proto/model/objects.ts';
 import { fromRecord, toRecord } from '../legacy/records.ts';
@@ -15,7 +17,12 @@ export function clusterVersion(view: View): number {
 /** An object as the log and snapshots of a cluster of this version hold it. Of a reference, only the ID and version matter. */
 export function toStored(kind: StoredKind, object: AnyObject, version: number, isReference = false): ObjectInput {
   const record = version < 3 ? toRecord(kind, object, isReference) : undefined;
-  return record ?? { [fieldOfStoredKind[kind]]: isReference ? { id: object.id, version: object.version } : object };
+  const field = fieldOfStoredKind[kind];
+  assert(
+    record !== undefined || version >= formatVersion || markOf('Object', field) <= version,
+    'the cluster version is too old for this kind',
+  );
+  return record ?? { [field]: isReference ? { id: object.id, version: object.version } : object };
 }
 
 /** Reads what any version wrote. Undefined for an unknown kind. */

@@ -1,6 +1,6 @@
 import type { ClusterSpec } from '../gen/tallship/v1/ClusterSpec.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
-import type { Node, Task } from './objects.ts';
+import type { Task } from './objects.ts';
 import { isGlobal } from './service-mode.ts';
 import { isFinal } from './task-state.ts';
 
@@ -20,10 +20,6 @@ export function outagePolicyOf({ labels }: Labeled): OutagePolicy {
 
 export function isFenced(object: Labeled): boolean {
   return outagePolicyOf(object) === 'fence';
-}
-
-export function canFence({ description }: Node): boolean {
-  return description.capabilities.includes(fenceCapability);
 }
 
 /** 0 for a task that was never granted a lease. */

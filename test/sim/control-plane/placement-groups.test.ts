@@ -28,8 +28,8 @@ test('services deployed first land where those that share their volumes can foll
 
   const view = cluster.sim.store.view();
   assert.deepEqual(
-    view.list('CONFIG').map(({ id }) => id),
-    ['~volume.v1:static', '~volume.v1:uploads'],
+    [...view.list('VOLUME'), ...view.list('UPCOMING_SERVICE')].map(({ id }) => id),
+    ['static', 'uploads'],
   );
   assert.deepEqual(select(view, 'CONFIG', { ids: [], names: [], labels: [], serviceIds: [], nodeIds: [] }), []);
   assert.throws(() => find(view, 'CONFIG', '~volume.v1:static'), { code: 'notFound' });
