@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
-import type { Log, Running } from '../proto/base/index.ts';
+import { Reconciler, systemClock, type Log, type Running } from '../proto/base/index.ts';
 import { connect, type Credentials } from '../proto/rpc/index.ts';
 import type { ManagerConfig } from './config.ts';
 import type { RaftNode } from './raft/index.ts';
@@ -22,22 +21,15 @@ const membership = z.object({ managers: z.array(z.string()) });
  * this one also announces itself at the addresses that its agent has from the leader or from `tsctl cluster reconnect`.
  */
 export function startAnnouncing(options: AnnounceOptions): Running {
-  const stopped = new AbortController();
-  const { signal } = stopped;
-  const run = async (): Promise<void> => {
-    while (await sleep(periodMs, true, { signal }).catch(() => false)) {
-      await announce(options, signal).catch((error: unknown) =>
-        options.log.debug({ err: error }, 'cannot read the manager addresses'),
-      );
-    }
-  };
-  const done = run();
-  return {
-    async stop() {
-      stopped.abort();
-      await done;
-    },
-  };
+  const reconciler = new Reconciler({
+    reconcile: (signal) => announce(options, signal),
+    clock: systemClock,
+    periodMs,
+    backoff: { firstMs: periodMs, maxMs: periodMs },
+    onError: (error) => options.log.debug({ err: error }, 'cannot read the manager addresses'),
+  });
+  reconciler.markDirty();
+  return reconciler;
 }
 
 async function announce({ config, raft, credentials }: AnnounceOptions, stopped: AbortSignal): Promise<void> {
@@ -49,14 +41,14 @@ async function announce({ config, raft, credentials }: AnnounceOptions, stopped:
   const greet = async (address: string): Promise<void> => {
     const client = connect('RaftTransport', { address, credentials: credentials() });
     const stream = client.stream({ signal: stopped });
-    const timer = setTimeout(() => stream.cancel(), timeoutMs);
+    const cancelTimeout = systemClock.after(timeoutMs, () => stream.cancel());
     try {
       // The receiver notes our address, and its next message tells us its own.
       await stream.write({ clusterId, epoch, sender });
       stream.end();
       await stream.answer;
     } finally {
-      clearTimeout(timer);
+      cancelTimeout();
       client.close();
     }
   };

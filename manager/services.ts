@@ -2,7 +2,7 @@ import type { Registry } from 'prom-client';
 import type { Log } from '../proto/base/index.ts';
 import { createLog } from '../proto/base/index.ts';
 import { AppError, NotLeaderError, type Implementation, type Implementations } from '../proto/rpc/index.ts';
-import { Control, forwardToLeader, telemetryService, type LeaderClient } from './api/index.ts';
+import { createControl, forwardToLeader, telemetryService, type LeaderClient } from './api/index.ts';
 import { stateEncryption } from './api/state-encryption.ts';
 import type { Bus } from './bus/index.ts';
 import { createAuthority } from './ca/index.ts';
@@ -12,7 +12,7 @@ import { nodeServices } from './node-services.ts';
 import type { RaftNode } from './raft/index.ts';
 import type { Store } from './store/index.ts';
 
-/** Renewals of certificates wait so long for a quorum before they go on without it. */
+/** A certificate renewal waits this long for a quorum, and then proceeds without one. */
 const refreshTimeoutMs = 2000;
 
 export interface ServicesOptions {
@@ -24,7 +24,7 @@ export interface ServicesOptions {
   readonly dispatcher: () => Dispatcher | undefined;
 }
 
-/** What every manager answers, leading or not. */
+/** The services of every manager, leader or follower. */
 export function createServices({
   store,
   raft,
@@ -34,7 +34,7 @@ export function createServices({
   dispatcher,
 }: ServicesOptions): Implementations & Required<Pick<Implementations, 'Control' | 'Telemetry'>> {
   const clusterMetrics = new ClusterMetrics(store, raft);
-  const control = new Control({
+  const control = createControl({
     store,
     raft,
     openTunnel: async (nodeId, address) => {
@@ -63,8 +63,8 @@ export function createServices({
 }
 
 /**
- * A certificate outlives the role that it names: a demoted manager must not come back by it. Only the leader knows the
- * roles, and only once it has applied all that its predecessors decided; before, Raft would already keep the request until then.
+ * A certificate outlives its role, so a demoted manager could use it to rejoin. Only a leader that has applied all earlier terms knows
+ * the current roles; Raft itself would queue the request until then.
  */
 export function admitManagers(
   store: Store,
@@ -84,7 +84,7 @@ export function admitManagers(
   };
 }
 
-/** Writes down what went wrong in a call, without the call's content. */
+/** Logs a failed call without its payload. */
 export function callErrors(log: Log = createLog({ component: 'rpc' })): (method: string, error: unknown) => void {
   return (method, error) => log.error({ err: error, method }, 'RPC failed');
 }

@@ -1,4 +1,4 @@
-import type { Log, Running } from '../proto/base/index.ts';
+import { SerialQueue, type Log, type Running } from '../proto/base/index.ts';
 import type { RaftNode } from './raft/index.ts';
 
 export interface TermsOptions {
@@ -6,17 +6,17 @@ export interface TermsOptions {
   /** Starts what only the leader runs; the last one started is stopped first. */
   readonly start: () => readonly Running[];
   readonly log: Log;
-  /** A leader without its components would do harm by leading: the process has to end. */
+  /** Must end the process, because a leader without its components would stall the cluster. */
   readonly onFailure: (error: Error) => void;
 }
 
 /**
- * Starts the leader's components when this manager begins to lead and stops them when it ceases to. One term ends
+ * Starts the leader's components when this manager gains leadership, and stops them when it loses it. One term ends
  * before the next begins.
  */
 export function followTerms({ raft, start, log, onFailure }: TermsOptions): Running {
   let components: readonly Running[] = [];
-  let last: Promise<void> = Promise.resolve();
+  const queue = new SerialQueue();
   let stopped = false;
 
   const end = async (): Promise<void> => {
@@ -30,25 +30,22 @@ export function followTerms({ raft, start, log, onFailure }: TermsOptions): Runn
 
   const begin = async (): Promise<void> => {
     await end();
-    // The lead may have been lost while the term before was ending.
+    // Leadership may have been lost while the previous term was ending.
     const { leading, term } = raft.status();
     if (!leading || stopped) return;
     log.info(`became leader in term ${term}`);
     components = start();
   };
 
-  const next = (step: () => Promise<void>): void => {
-    last = last.then(step).catch((error: Error) => onFailure(error));
-  };
-  const unsubscribe = raft.onLeaderChange(({ leading }) => next(leading ? begin : end));
-  if (raft.status().leading) next(begin);
+  const enqueue = (step: () => Promise<void>): Promise<void> => queue.run(step).catch(onFailure);
+  const unsubscribe = raft.onLeaderChange(({ leading }) => void enqueue(leading ? begin : end));
+  if (raft.status().leading) void enqueue(begin);
 
   return {
     async stop() {
       stopped = true;
       unsubscribe();
-      next(end);
-      await last;
+      await enqueue(end);
     },
   };
 }

@@ -7,7 +7,7 @@ import type { StoredObject } from '../../proto/model/index.ts';
 import { decode, encode, type CallContext } from '../../proto/rpc/index.ts';
 import type { RaftMemberStatus, RaftStatus } from '../raft/index.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
-import { Control } from './index.ts';
+import { createControl } from './index.ts';
 
 const local: CallContext = {
   peer: 'local',
@@ -25,7 +25,7 @@ const image = { task: { container: { image: 'web' } } };
 
 describe('control', () => {
   let store: Store;
-  let control: Control;
+  let control: ReturnType<typeof createControl>;
   let members: RaftMemberStatus[];
 
   const change = async (...changes: ChangeInput[]): Promise<StoredObject[]> => {
@@ -52,7 +52,7 @@ describe('control', () => {
       refusal: undefined,
       members,
     });
-    control = new Control({
+    control = createControl({
       store,
       raft: {
         status,

@@ -20,7 +20,7 @@ import {
 } from '../../proto/rpc/index.ts';
 import type { Leadership, RaftStatus } from '../raft/index.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
-import { Control, forwardToLeader, LeaderClient } from './index.ts';
+import { createControl, forwardToLeader, LeaderClient } from './index.ts';
 
 async function issue(root: KeyAndCertificate, nodeId: string, role: 'worker' | 'manager'): Promise<Credentials> {
   const { key, signingRequest } = await createSigningRequest();
@@ -90,7 +90,7 @@ describe('a manager that does not lead', () => {
       const rest = { role: 'follower', diskFull: false, refusal, members: [], clusterId: 'c' } as const;
       return { ...counters, ...rest, raftId: at + 1, leading: leading === at, leader };
     };
-    const own = new Control({
+    const own = createControl({
       store,
       raft: { status, linearizableRead: async () => undefined },
       openTunnel: async (nodeId) => {

@@ -9,7 +9,7 @@ import { listAll, listCountedServices, narrowByFilters } from '../../proto/rpc/l
 import { messageBytesMax } from '../../proto/rpc/protocol.ts';
 import type { RaftStatus } from '../raft/index.ts';
 import { createMemoryStore, type Store } from '../store/index.ts';
-import { Control, type ControlOptions } from './control.ts';
+import { createControl, type ControlOptions } from './control.ts';
 import { ListPages } from './list-pages.ts';
 import { readOnlyControl } from './read-only.ts';
 
@@ -38,7 +38,7 @@ const listAsRelease: typeof list = ({ pageToken: _token, taskCounts: _counts, fi
 beforeEach(async () => {
   store = createMemoryStore({ now: () => 1 });
   const raft: ControlOptions['raft'] = { status: () => ({}) as RaftStatus, linearizableRead: async () => undefined };
-  control = readOnlyControl(new Control({ store, raft } as ControlOptions));
+  control = readOnlyControl(createControl({ store, raft } as ControlOptions));
   responseBytes = [];
   await store.update((tx) => {
     tx.create('SERVICE', { id: 's', specVersion: 7, spec: { name: 'Web' } });
