@@ -18,7 +18,7 @@ const schema = z.object({
   rootFile: z.string().min(1),
   /** JSON in which the agent keeps `managers`, the addresses that it currently knows. */
   membershipFile: z.string().optional(),
-  /** `recover`: this manager's state goes on without the others, which are permanently lost. */
+  /** `recover`: continue from this manager's state, because the other managers are permanently lost. */
   mode: z.enum(['init', 'join', 'restart', 'recover']),
   /** Keys of the Raft log and snapshots, newest first. Only an agent of format version 1 sends none. */
   dataKeys: z.array(z.string()).optional(),

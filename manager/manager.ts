@@ -26,18 +26,18 @@ export interface ManagerOptions {
   /** The API's port, if it had to be bound as root. */
   readonly boundPort?: Server | undefined;
   readonly log: Log;
-  /** The manager cannot go on: the process should end, and its agent starts it again. */
+  /** A fatal error: the process should exit, so that its agent restarts it. */
   readonly onFailure: (error: Error) => void;
 }
 
 export interface Manager {
-  /** The certificates were renewed. */
+  /** Loads renewed certificates. */
   reload(): Promise<void>;
-  /** Hands over the lead, then ends everything. */
+  /** Transfers leadership, then stops all components. */
   stop(): Promise<void>;
 }
 
-/** Brings one manager to life; resolves when its API answers. Everything is wired together here and nothing decided. */
+/** Wires a manager's components together, and resolves when its API is serving. */
 export async function startManager({ config, boundPort, log, onFailure }: ManagerOptions): Promise<Manager> {
   let credentials = await readCredentials(config);
   const clusterId = identityOf(new X509Certificate(credentials.certificate).raw)?.clusterId ?? '';
@@ -77,9 +77,9 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
     },
     async stop() {
       const ended = terms.stop();
-      // Without a quorum, components wait for writes that only the end of Raft gives up.
+      // Without a quorum, components block on writes that fail only when Raft stops.
       await Promise.race([ended, sleep(termEndMs)]);
-      // The others still need our answers while the lead is handed over.
+      // The servers must stay up during the leadership transfer.
       await raft.stop();
       await ended;
       leader.close();
@@ -95,8 +95,8 @@ export async function startManager({ config, boundPort, log, onFailure }: Manage
         admitClients({ control: services.Control, telemetry: services.Telemetry, store, raft }),
       )),
     );
-    if (config.mode !== 'restart') await untilKnown(store);
-    // Whoever made the cluster asks it something next, and on a slow host leading takes a while.
+    if (config.mode !== 'restart') await untilClusterLoaded(store);
+    // A request usually follows `cluster init` at once, and the first election is slow on a busy host.
     if (config.mode === 'init') await untilLeading(raft);
     if (config.mode === 'recover') await demoteLostManagers(store, raft, config.nodeId);
   } catch (error) {
@@ -125,7 +125,7 @@ function busOptions(config: ManagerConfig, clusterId: string, store: Store): Bus
   };
 }
 
-/** For other nodes by mTLS, and for root on this machine by a socket that only root can open. */
+/** Serves other nodes over mTLS, and local root over a Unix socket. */
 async function listen(
   config: ManagerConfig,
   listener: TlsListener,
@@ -145,8 +145,8 @@ async function listen(
 
 const joinTimeoutMs = 60_000;
 
-/** A new member has to be told what its cluster is before it can answer anything. */
-async function untilKnown(store: Store): Promise<void> {
+/** A new member must receive the cluster state before it can serve requests. */
+async function untilClusterLoaded(store: Store): Promise<void> {
   const watch = store.watch({ signal: AbortSignal.timeout(joinTimeoutMs) });
   if (watch.view.cluster() !== undefined) return watch.close();
   for await (const _ of watch) if (store.view().cluster() !== undefined) return;

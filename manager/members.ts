@@ -27,7 +27,7 @@ export function startMembers({ store, raft, clock, log }: MembersOptions): Runni
         await writeStatus(store, raft.status());
         const { members, raftId } = raft.status();
         const leaving = members.filter((member) => mustLeave(store.view(), member));
-        // The leader goes last: it hands over, and its successor takes it out.
+        // The leader leaves last: it transfers leadership, and its successor removes it.
         const inOrder = leaving.toSorted((a, b) => Number(a.raftId === raftId) - Number(b.raftId === raftId));
         await forEachDespiteErrors(inOrder, async (member) => {
           log.info(`node ${member.nodeId} is no longer a manager; removing it from Raft`);
@@ -51,7 +51,7 @@ export function startMembers({ store, raft, clock, log }: MembersOptions): Runni
   };
 }
 
-/** One that has to wait for the others must not hold up one that leaves by force. Throws the first error at the end. */
+/** A removal that waits for a quorum must not block a forced one. Throws the first error at the end. */
 async function forEachDespiteErrors<T>(items: readonly T[], act: (item: T) => Promise<void>): Promise<void> {
   const errors: unknown[] = [];
   for (const item of items) await act(item).catch((error: unknown) => errors.push(error));

@@ -12,7 +12,7 @@ interface NodeServicesOptions {
 
 const quorumTimeoutMs = 2000;
 
-/** What agents ask of any manager, outside their session with the leader. */
+/** Services that agents call on any manager, outside their session with the leader. */
 export function nodeServices({ store, raft, bus }: NodeServicesOptions): Implementations {
   return {
     LogStore: {

@@ -1,10 +1,7 @@
 import type { RaftNode } from './raft/index.ts';
 import type { Store } from './store/index.ts';
 
-/**
- * After a recovery the other managers are no members any more. Whoever of them comes back is a worker, which makes its agent forget the old
- * state, until somebody promotes it again.
- */
+/** A recovery removes the other managers from Raft. One that returns becomes a worker, and its agent deletes the old state. */
 export async function demoteLostManagers(store: Store, raft: RaftNode, nodeId: string): Promise<void> {
   await untilLeading(raft);
   await store.update((tx) => {
@@ -20,7 +17,7 @@ export async function demoteLostManagers(store: Store, raft: RaftNode, nodeId: s
   });
 }
 
-/** A sole manager leads by itself after a moment. */
+/** A sole manager elects itself after a moment. */
 export async function untilLeading(raft: RaftNode): Promise<void> {
   const { promise, resolve } = Promise.withResolvers<void>();
   const unsubscribe = raft.onLeaderChange(({ leading }) => {

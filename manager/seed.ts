@@ -7,13 +7,10 @@ import { createToken } from './ca/index.ts';
 import type { ManagerConfig } from './config.ts';
 import type { Store } from './store/index.ts';
 
-/** Networks that Docker's users expect to find on every host. `ingress` is none of them: published ports need no network here. */
+/** Docker's predefined networks. There is no `ingress`, because published ports need no network. */
 const builtInNetworks = ['bridge', 'host', 'none'];
 
-/**
- * The state of an earlier cluster, with this node as its only manager. Nodes of that time may come back: their
- * certificates are still good, and former managers return as workers.
- */
+/** Restores a backup with this node as the only manager. Its nodes keep valid certificates, and former managers return as workers. */
 export async function restoreCluster(store: Store, { nodeId, hostname }: ManagerConfig, file: string): Promise<void> {
   await store.restore(createReadStream(file));
   await store.update((tx) => {
@@ -24,7 +21,7 @@ export async function restoreCluster(store: Store, { nodeId, hostname }: Manager
     }
     tx.create('NODE', { id: nodeId, spec: { role: 'MANAGER' }, description: { hostname } });
     const cluster = tx.view.cluster();
-    // Members of that cluster must not take this one for theirs, and two restored clusters not each other.
+    // A random epoch separates this cluster from the original, and from other restores of the same backup.
     if (cluster !== undefined) tx.patch('CLUSTER', cluster.id, { epoch: cluster.epoch + 1 + randomInt(2 ** 16) });
   });
 }

@@ -19,11 +19,11 @@ export interface StateOptions {
 export interface State {
   readonly store: Store;
   readonly raft: RaftNode;
-  /** What this member measures. */
+  /** This member's Raft metrics. */
   readonly metrics: Registry;
 }
 
-/** The store with its Raft member. A new cluster begins with what the store holds before Raft is opened. */
+/** Opens the store and its Raft member. A new cluster is bootstrapped from what the store holds before Raft opens. */
 export async function openState(options: StateOptions): Promise<State> {
   const { config, clusterId, credentials, onFailure } = options;
   const log = createLog({ component: 'raft' });

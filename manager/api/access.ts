@@ -2,10 +2,7 @@ import { actorKey, parseActor } from '../../proto/rpc/actor.ts';
 import { AppError, type CallContext } from '../../proto/rpc/index.ts';
 import type { View } from '../store/index.ts';
 
-/**
- * Lets root on this machine, operators and managers in. A certificate outlives the role that it names: a manager must still be one by
- * the cluster's own word.
- */
+/** Admits local root, operators and managers. A certificate outlives its role, so a manager's role is checked in the store. */
 export function requireOperator({ peer }: CallContext, view: View): void {
   if (peer === 'local') return;
   if (peer === undefined) {
@@ -20,7 +17,7 @@ export function requireOperator({ peer }: CallContext, view: View): void {
   throw new AppError('forbidden', `node ${peer.nodeId} is not a manager; only managers may do this`);
 }
 
-/** Who is calling. A credential's name is verified; root and managers, who can do anything, are taken at their word. */
+/** The caller's name for events. A credential's name is verified; root and managers are trusted to supply theirs. */
 export function actorOf({ peer, metadata }: CallContext): string {
   if (typeof peer !== 'object') return peer === 'local' ? parseActor(metadata.get(actorKey)[0]) || 'local' : '';
   if (peer.role === 'operator') return `credential:${peer.nodeId}`;

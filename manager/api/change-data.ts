@@ -21,7 +21,7 @@ export function updateData<K extends DataKind>(
 ): void {
   const { labels, name, data } = object.spec;
   refuse(problemsOfLabels(labels));
-  // Contents of secrets are never given back, so a spec that was read and edited comes without them.
+  // The API never returns secret data, so a spec that was read and edited has none.
   const isSame = name === present.spec.name && (data.length === 0 || isEqual(data, present.spec.data));
   if (!isSame) {
     refuse([

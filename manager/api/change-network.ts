@@ -18,7 +18,7 @@ import { wireguardPortConflicts } from './data-path-port.ts';
 import { refuseUsed } from './users.ts';
 import { refuse, type ObjectChange } from './object-change.ts';
 
-/** Made with the cluster: users expect to find them. */
+/** Created with the cluster, as in Docker. */
 const builtIn = ['host', 'none', 'bridge'];
 
 export function createNetwork(tx: Transaction, { object }: ObjectChange<'NETWORK'>): Network {
@@ -30,7 +30,7 @@ export function createNetwork(tx: Transaction, { object }: ObjectChange<'NETWORK
   return tx.create('NETWORK', { spec, encrypted: true });
 }
 
-/** Overlay subnets must be unique in the cluster and keep clear of the nodes' own addresses: packets could not find their way. */
+/** For routing to work, an overlay subnet must not overlap another one or any node's address. */
 function problemsWithOthers(view: View, spec: NetworkSpec): string[] {
   if (spec.driver !== 'overlay') return [];
   const others = view.list('NETWORK').filter((network) => network.spec.driver === 'overlay');
@@ -58,7 +58,7 @@ function problemsWithOthers(view: View, spec: NetworkSpec): string[] {
   });
 }
 
-/** Only labels change: all else would have to be taken away from running containers. */
+/** Only labels can change, because any other change would disrupt running containers. */
 export function updateNetwork(tx: Transaction, network: Network, { object }: ObjectChange<'NETWORK'>): void {
   const { labels } = object.spec;
   refuse(problemsOfLabels(labels));
@@ -70,7 +70,7 @@ export function updateNetwork(tx: Transaction, network: Network, { object }: Obj
   if (!isEqual(labels, network.spec.labels)) tx.patch('NETWORK', network.id, { spec: { ...network.spec, labels } });
 }
 
-/** Tasks of services that are going away may still use it: then it goes with the last of them (sweeper.ts). */
+/** While tasks of removed services still use the network, it is only marked; sweeper.ts deletes it later. */
 export function removeNetwork(tx: Transaction, network: Network): void {
   const { name, driver } = network.spec;
   if (builtIn.includes(name) && name === driver) {

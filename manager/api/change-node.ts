@@ -27,14 +27,14 @@ export function updateNode(
     if (capabilities.includes(noNatsServerCapability))
       throw missingNatsServer(nameOf(node), platform.architecture, 'sudo systemctl restart tsagent');
   }
-  // Also said of a node that was demoted before: it may still be waiting for the others.
+  // `force` also applies to an earlier demotion that is still waiting for a quorum.
   const demotedByForce = spec.role === 'WORKER' && (force || node.demotedByForce);
   if (isEqual(spec, node.spec) && demotedByForce === node.demotedByForce) return;
   const retired = spec.role === 'WORKER' ? raft.members.find(({ nodeId }) => nodeId === node.id) : undefined;
   tx.patch('NODE', node.id, { spec, demotedByForce, ...(retired && { retiredRaftId: retired.raftId }) });
 }
 
-/** Those that stay must be able to decide without this one: more than half of them answer. */
+/** The remaining managers must have a quorum without this node. */
 function refuseLostQuorum(tx: Transaction, node: Node, raft: RaftStatus, force: boolean): void {
   const name = nameOf(node);
   const isStaying = (id: string): boolean => id !== node.id && tx.get('NODE', id)?.spec.role === 'MANAGER';
@@ -43,25 +43,25 @@ function refuseLostQuorum(tx: Transaction, node: Node, raft: RaftStatus, force: 
   );
   if (staying.length === 0) {
     const joining = tx.view.list('NODE').filter(({ id }) => isStaying(id));
-    const way =
+    const advice =
       joining.length === 0
         ? 'promote another node first'
         : `wait until ${joining.map(nameOf).join(' or ')} has joined: tsctl node ls`;
-    throw new AppError('failedPrecondition', `${name} is the last voting manager; ${way}`);
+    throw new AppError('failedPrecondition', `${name} is the last voting manager; ${advice}`);
   }
-  const answering = staying.filter((member) => isAnswering(member, raft));
-  if (!force && answering.length * 2 <= staying.length) {
+  const reachable = staying.filter((member) => isReachable(member, raft));
+  if (!force && reachable.length * 2 <= staying.length) {
     throw new AppError(
       'failedPrecondition',
-      `without ${name} only ${answering.length} of ${staying.length} managers would be reachable, which is not a quorum; bring the others back first, or use --force`,
+      `without ${name} only ${reachable.length} of ${staying.length} managers would be reachable, which is not a quorum; bring the others back first, or use --force`,
     );
   }
-  // Two that are decided at once could each count on the other's manager. So they meet in an object, and the second is decided anew.
+  // Two concurrent demotions could each count on the other's manager. This makes them conflict, so the second is checked again.
   const cluster = tx.view.cluster();
   if (cluster !== undefined) tx.touch('CLUSTER', cluster.id);
 }
 
-function isAnswering({ raftId, progress }: RaftMemberStatus, raft: RaftStatus): boolean {
+function isReachable({ raftId, progress }: RaftMemberStatus, raft: RaftStatus): boolean {
   return raftId === raft.raftId || progress?.reachable === true;
 }
 
@@ -69,16 +69,13 @@ function nameOf({ id, description }: Node): string {
   return description.hostname === '' ? id : description.hostname;
 }
 
-/**
- * A manager that is up has to hear that it is none any more, so that it ends its part: it is demoted first. One that is
- * lost can go by force, which never costs the quorum.
- */
+/** A running manager must be demoted first, so that it shuts down. A lost one can be removed by force, if a quorum remains. */
 export function removeNode(tx: Transaction, node: Node, { force }: ObjectChange<'NODE'>, raft: RaftStatus): void {
   const name = nameOf(node);
   const isManager = node.spec.role === 'MANAGER' || node.manager !== undefined;
   const isMember = ({ nodeId }: RaftMemberStatus): boolean => nodeId === node.id;
-  const isUp = node.status.state === 'READY' || raft.members.filter(isMember).some((own) => isAnswering(own, raft));
-  const former = isUp ? formerSelves(tx, node) : '';
+  const isUp = node.status.state === 'READY' || raft.members.filter(isMember).some((own) => isReachable(own, raft));
+  const former = isUp ? formerNodesHint(tx, node) : '';
   if (isManager && (isUp || !force)) {
     const demote = `demote it first: tsctl node demote ${name}`;
     const remove = isUp ? '' : `; or, if it is lost permanently, force its removal: tsctl node rm --force ${name}`;
@@ -94,8 +91,8 @@ export function removeNode(tx: Transaction, node: Node, { force }: ObjectChange<
   tx.remove('NODE', node.id);
 }
 
-/** A name means the host as it is now. Whoever removes it may mean what it was before it left and joined again. */
-function formerSelves(tx: Transaction, { id, description }: Node): string {
+/** A hostname resolves to the current node, but the user may mean the entry from before the host rejoined. */
+function formerNodesHint(tx: Transaction, { id, description }: Node): string {
   const namesakes = tx.view.nodesWithHostname(description.hostname);
   const former = namesakes.filter((other) => other.id !== id && other.status.state === 'DOWN');
   if (former.length === 0) return '';

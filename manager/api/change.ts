@@ -15,13 +15,13 @@ import { refuse, type AnyObjectChange, type ObjectChange } from './object-change
 
 export interface Changed {
   readonly kind: KnownKind;
-  /** As it was before a removal, as it is planned otherwise. */
+  /** The last state of a removed object, or the planned state of any other. */
   readonly object: ObjectOfKind[KnownKind];
 }
 
 /**
- * Plans all changes into one transaction, whatever their order: services are removed first, so that what they used can go with them, and
- * made after the networks, secrets and configs that they name. Gives the objects in the order of the wishes.
+ * Plans all changes in one transaction. Services are removed first, so that their networks, secrets and configs can be removed too, and
+ * are created after those. Returns the objects in request order.
  */
 export function planChanges(tx: Transaction, requests: readonly AnyObjectChange[], raft: RaftStatus): Changed[] {
   // Names are resolved in the state before the transaction, where they still mean the old version.
@@ -76,7 +76,7 @@ function plan(
       return planCluster(tx, change, references, raft);
     case 'TASK':
     case 'ENDPOINT':
-      throw notForUsers(change);
+      throw unsupportedAction(change);
   }
 }
 
@@ -87,7 +87,7 @@ const planService: Planner<'SERVICE'> = (tx, change, references) => {
   if (change.action === 'UPDATE') updateService(tx, service, change, references);
   else if (change.action === 'ROLLBACK') rollBackService(tx, service, references);
   else if (change.action === 'DELETE') tx.patch('SERVICE', service.id, { removing: true });
-  else throw notForUsers(change);
+  else throw unsupportedAction(change);
   return service;
 };
 
@@ -100,7 +100,7 @@ const planNetwork: Planner<'NETWORK'> = (tx, change, references) => {
   const network = stored(tx, change);
   if (change.action === 'UPDATE') updateNetwork(tx, network, change);
   else if (change.action === 'DELETE') removeNetwork(tx, network);
-  else throw notForUsers(change);
+  else throw unsupportedAction(change);
   return network;
 };
 
@@ -119,12 +119,12 @@ function planData<K extends 'SECRET' | 'CONFIG'>(
   if (isRotation(change)) return rotateData(tx, object, change);
   if (change.action === 'UPDATE') updateData(tx, kind, object, change);
   else if (change.action === 'DELETE') removeData(tx, kind, object);
-  else throw notForUsers(change);
+  else throw unsupportedAction(change);
   return object;
 }
 
 const planNode: Planner<'NODE'> = (tx, change, _references, raft) => {
-  if (change.action !== 'UPDATE' && change.action !== 'DELETE') throw notForUsers(change);
+  if (change.action !== 'UPDATE' && change.action !== 'DELETE') throw unsupportedAction(change);
   const node = stored(tx, change);
   if (change.action === 'UPDATE') updateNode(tx, node, change, raft);
   else removeNode(tx, node, change, raft);
@@ -132,13 +132,13 @@ const planNode: Planner<'NODE'> = (tx, change, _references, raft) => {
 };
 
 const planCluster: Planner<'CLUSTER'> = (tx, change) => {
-  if (change.action !== 'UPDATE') throw notForUsers(change);
+  if (change.action !== 'UPDATE') throw unsupportedAction(change);
   const cluster = stored(tx, change);
   updateCluster(tx, cluster, change);
   return cluster;
 };
 
-/** The object that a request speaks of, by id or name. Services look at versions by themselves. */
+/** Resolves a request's ID or name, and checks the version. Services check theirs in `updateService`. */
 function stored<K extends KnownKind>(tx: Transaction, { kind, action, object }: ObjectChange<K>): ObjectOfKind[K] {
   const present = find(tx.view, kind, object.id);
   if (kind !== 'SERVICE' && action === 'UPDATE' && object.version !== 0 && object.version !== present.version) {
@@ -150,6 +150,6 @@ function stored<K extends KnownKind>(tx: Transaction, { kind, action, object }: 
   return present;
 }
 
-function notForUsers({ kind, action }: { kind: KnownKind; action: string }): AppError {
+function unsupportedAction({ kind, action }: { kind: KnownKind; action: string }): AppError {
   return new AppError('invalid', `a ${kind.toLowerCase()} does not support ${action}`);
 }

@@ -30,7 +30,7 @@ describe('control', () => {
 
   const change = async (...changes: ChangeInput[]): Promise<StoredObject[]> => {
     const request = decode('ChangeRequest', encode('ChangeRequest', { changes }));
-    return (await control.Change(request, local)).objects;
+    return decode('ObjectList', encode('ObjectList', await control.Change(request, local))).objects;
   };
 
   beforeEach(() => {
@@ -78,7 +78,7 @@ describe('control', () => {
     assert.equal(service?.service?.spec.task.networks[0]?.network, network?.network?.id);
     assert.equal(network?.network?.spec.driver, 'overlay');
     const secret = await control.Get({ kind: 'SECRET', reference: 'key' }, local);
-    assert.equal(secret.secret?.spec.data.length, 0);
+    assert.equal(secret.secret?.spec?.data?.length, 0);
   });
 
   it('reports an invalid change and stores nothing', async () => {

@@ -166,4 +166,6 @@ function knownKind(kind: Kind): KnownKind {
 }
 
 /** @deprecated Use `createControl`. */
-export const Control = function (options: ControlOptions) { return createControl(options); } as unknown as new (options: ControlOptions) => Implementation<'Control'>;
+export const Control = function (options: ControlOptions) {
+  return createControl(options);
+} as unknown as new (options: ControlOptions) => Implementation<'Control'>;

@@ -8,9 +8,14 @@ type AnyMethod = (input: unknown, context: CallContext) => unknown;
 type Interceptor = (call: { name: string; input: unknown; context: CallContext }, next: AnyMethod) => Promise<unknown>;
 
 /** Sends every call of a service through `interceptor`, so that a new method cannot miss it. */
-export function intercept<Name extends ServiceName>(service: Name, methods: Partial<Implementation<Name>>, interceptor: Interceptor): Implementation<Name> {
+export function intercept<Name extends ServiceName>(
+  service: Name,
+  methods: Partial<Implementation<Name>>,
+  interceptor: Interceptor,
+): Implementation<Name> {
   const entries = Object.entries(serviceDefinition(service)).map(([name, { requestStream, responseStream }]) => {
-    const call: AnyMethod = (input, context) => interceptor({ name, input, context }, Reflect.get(methods, name) as AnyMethod);
+    const call: AnyMethod = (input, context) =>
+      interceptor({ name, input, context }, Reflect.get(methods, name) as AnyMethod);
     // A refusal must end the stream, not escape from the handler.
     async function* stream(input: unknown, context: CallContext): AsyncGenerator {
       yield* (await call(input, context)) as AsyncIterable<unknown>;

@@ -11,7 +11,7 @@ import { actorHeader } from '../../proto/rpc/actor.ts';
 import type { RaftNode } from '../raft/index.ts';
 import { actorOf } from './access.ts';
 
-/** Marks a call that another manager has passed on, so that two managers who take each other for the leader do not go on forever. */
+/** Marks a forwarded call, so that it cannot loop between two managers that each believe the other is the leader. */
 const forwardedKey = 'ts-forwarded';
 
 type Forwarded = 'Control' | 'StateEncryption' | 'CertificateAuthority';
@@ -20,24 +20,24 @@ interface Connection {
   readonly address: string;
   readonly credentials: Credentials;
   readonly clients: Map<Forwarded, Client<Forwarded>>;
-  /** Ends the calls that are on their way. */
+  /** Aborts the calls in flight. */
   readonly closing: AbortController;
 }
 
-/** Connections to whoever leads, made anew when the leader or our certificate changes. */
+/** Connections to the leader, reopened when the leader or our certificate changes. */
 export class LeaderClient {
   readonly #raft: Pick<RaftNode, 'status' | 'onLeaderChange'>;
   readonly #credentials: () => Credentials;
   readonly #unsubscribe: () => void;
-  #open: Connection | undefined;
+  #connection: Connection | undefined;
 
   constructor(raft: Pick<RaftNode, 'status' | 'onLeaderChange'>, credentials: () => Credentials) {
     this.#raft = raft;
     this.#credentials = credentials;
-    // A host without power answers nothing, not even a refusal: its callers would wait for minutes while another one leads.
+    // A powered-off leader sends no reset, so calls to it would hang for minutes after the election.
     this.#unsubscribe = raft.onLeaderChange(({ leader }) => {
-      if (leader === undefined || leader.address === this.#open?.address) return;
-      this.#open?.closing.abort(
+      if (leader === undefined || leader.address === this.#connection?.address) return;
+      this.#connection?.closing.abort(
         new AppError(
           'unavailable',
           'the leader changed and the request may or may not have been applied; check before retrying',
@@ -53,8 +53,8 @@ export class LeaderClient {
   }
 
   /**
-   * The leader's service, for passing on one call: it ends with its caller, or with the lead. Throws `NotLeaderError`
-   * when nobody leads, or when the call was passed on already; `failedPrecondition` on a manager that was removed.
+   * A client for forwarding one call, which is aborted when its caller or the leader goes away. Throws `NotLeaderError` if there is no
+   * leader or the call was already forwarded, and `failedPrecondition` on a removed manager.
    */
   to<Name extends Forwarded>(service: Name, context: CallContext): Client<Name> {
     const { leader, raftId, refusal } = this.#raft.status();
@@ -64,7 +64,7 @@ export class LeaderClient {
     if (leader === undefined || leader.raftId === raftId || context.metadata.get(forwardedKey).length > 0) {
       throw new NotLeaderError('the managers have no leader at the moment; try again', leader?.address);
     }
-    const { clients, credentials, closing } = this.#connection(leader.address);
+    const { clients, credentials, closing } = this.#connect(leader.address);
     const known = clients.get(service) ?? connect<Forwarded>(service, { address: leader.address, credentials });
     clients.set(service, known);
     const signal = AbortSignal.any([context.signal, closing.signal]);
@@ -80,21 +80,21 @@ export class LeaderClient {
   }
 
   #disconnect(): void {
-    for (const client of this.#open?.clients.values() ?? []) client.close();
-    this.#open = undefined;
+    for (const client of this.#connection?.clients.values() ?? []) client.close();
+    this.#connection = undefined;
   }
 
-  #connection(address: string): Connection {
+  #connect(address: string): Connection {
     const credentials = this.#credentials();
-    if (this.#open?.address !== address || this.#open.credentials !== credentials) {
+    if (this.#connection?.address !== address || this.#connection.credentials !== credentials) {
       this.#disconnect();
-      this.#open = { address, credentials, clients: new Map(), closing: new AbortController() };
+      this.#connection = { address, credentials, clients: new Map(), closing: new AbortController() };
     }
-    return this.#open;
+    return this.#connection;
   }
 }
 
-/** The same client; all its calls get these options, which every method takes last. */
+/** Appends `options` to the arguments of every call. */
 function withOptions<Name extends Forwarded>(client: Client<Name>, options: CallOptions): Client<Name> {
   const methods = Object.entries(client as Record<string, (...args: unknown[]) => unknown>);
   const bound = methods.map(([name, call]) => [name, (...args: unknown[]) => call(...args, options)] as const);

@@ -17,7 +17,7 @@ interface OpenList {
 /** Splits lists into pages. The rest of a list is held until it is read, so all pages show one version of the store. */
 export class ListPages {
   readonly #clock: Clock;
-  readonly #open = new Map<string, OpenList>();
+  readonly #openLists = new Map<string, OpenList>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -31,10 +31,10 @@ export class ListPages {
       page.push(next.value);
       bytes += encode('Object', next.value).length;
     }
-    const [oldest = ''] = this.#open.keys();
-    if (this.#open.size === openListsMax) this.#take(oldest);
+    const [oldest = ''] = this.#openLists.keys();
+    if (this.#openLists.size === openListsMax) this.#take(oldest);
     const token = newId();
-    this.#open.set(token, { objects, cancelExpiry: this.#clock.after(idleMsMax, () => this.#take(token)) });
+    this.#openLists.set(token, { objects, cancelExpiry: this.#clock.after(idleMsMax, () => this.#take(token)) });
     return { objects: page, nextPageToken: token };
   }
 
@@ -45,9 +45,9 @@ export class ListPages {
   }
 
   #take(token: string): OpenList | undefined {
-    const list = this.#open.get(token);
+    const list = this.#openLists.get(token);
     list?.cancelExpiry();
-    this.#open.delete(token);
+    this.#openLists.delete(token);
     return list;
   }
 }

@@ -19,7 +19,7 @@ export function parseChange({ action, object, force }: Change): AnyObjectChange 
   return { ...content, action, force } as AnyObjectChange;
 }
 
-/** Throws `invalid` with all sentences, if there are any. */
+/** Throws `invalid` with all problems, if there are any. */
 export function refuse(problems: readonly string[]): void {
   if (problems.length > 0) throw new AppError('invalid', problems.join('; '));
 }

@@ -8,10 +8,7 @@ export interface SweeperOptions {
   readonly log: Log;
 }
 
-/**
- * Takes networks away that were removed while tasks still used them, once the last of these has ended. Runs on the
- * leader, for one term.
- */
+/** Deletes a removed network once its last task has ended. Runs on the leader, for one term. */
 export function startSweeper({ store, clock, log }: SweeperOptions): Running {
   return follow({
     source: store.watch(),

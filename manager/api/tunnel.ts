@@ -5,7 +5,7 @@ import { find } from './resolve.ts';
 
 type Frames = Duplex<TunnelFrame, TunnelFrameInput>;
 
-/** What the dispatcher offers: a stream to a node's agent. Rejects with `unavailable` when the node has no session. */
+/** Opens a stream to a node's agent. Rejects with `unavailable` when the node has no session. */
 export type OpenTunnel = (nodeId: string, address: string) => Promise<Frames & { close(): void }>;
 
 /** Joins a client's stream with that of the node that its first frame names. */
@@ -16,7 +16,7 @@ export async function joinTunnel(store: Store, open: OpenTunnel, client: Frames,
   if (target === undefined) throw new AppError('invalid', 'the first frame of a tunnel must specify its target');
   const agent = await open(find(store.view(), 'NODE', target.node).id, target.address);
   const close = (): void => agent.close();
-  // A client that vanishes leaves no half of a tunnel behind.
+  // Closes the agent's side if the client disconnects.
   signal.addEventListener('abort', close, { once: true });
   try {
     if (signal.aborted) return;

@@ -3,7 +3,7 @@ import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction } from '../store/index.ts';
 import type { Named } from './resolve.ts';
 
-/** Throws with the names of the services that need the object, unless the same transaction takes them away. */
+/** Throws with the names of the services that use the object, unless the same transaction removes them. */
 export function refuseUsed<K extends Named>(tx: Transaction, kind: K, object: ObjectOfKind[K]): void {
   const users = tx.view.servicesUsing(object.id).flatMap(({ id }) => {
     const service = tx.get('SERVICE', id);
@@ -20,6 +20,7 @@ export function refuseUsed<K extends Named>(tx: Transaction, kind: K, object: Ob
 function uses({ spec: { task } }: ObjectOfKind['SERVICE'], id: string): boolean {
   const { secrets, configs } = task.container;
   return (
-    task.networks.some((change) => change.network === id) || [...secrets, ...configs].some((file) => file.source === id)
+    task.networks.some((attachment) => attachment.network === id) ||
+    [...secrets, ...configs].some((file) => file.source === id)
   );
 }

@@ -18,20 +18,20 @@ const callsPerAddress = { burst: 100, perSecond: 5, callersMax: 10_000 };
 export interface AuthorityOptions {
   readonly store: Store;
   readonly now: () => number;
-  /** Resolves when the store is as new as the cluster's newest decision; rejects or takes long without a quorum. */
+  /** Resolves when the store has applied all committed entries. Without a quorum, it rejects or blocks. */
   readonly refresh: () => Promise<void>;
-  /** Sends a first join to the leader; undefined where this manager leads itself. */
+  /** Forwards a join to the leader; undefined on the leader. */
   readonly forward: (request: IssueRequest, context: CallContext) => Promise<IssuedCertificate> | undefined;
 }
 
-/** Signs the nodes' certificates: the first one for a join token, later ones for proof of the key before. */
+/** Issues node certificates: the first for a join token, and renewals for proof of the previous key. */
 export function createAuthority(options: AuthorityOptions): Implementation<'CertificateAuthority'> {
   const { store } = options;
   const limit = new RateLimit({ ...callsPerAddress, now: options.now });
 
   const answer = async (request: IssueRequest, node: Node): Promise<IssuedCertificate> => {
     const cluster = clusterOf(store);
-    // Who is demoted still has a vote until Raft lets it go, which may take just that vote.
+    // A demoted manager votes until it is removed from Raft, and the removal may need its vote.
     const role = node.manager === undefined ? node.spec.role : 'MANAGER';
     const { signer, trusted } = readRoots(store.view(), cluster);
     const certificate = await issueCertificate({
@@ -54,10 +54,10 @@ export function createAuthority(options: AuthorityOptions): Implementation<'Cert
       return { certificate: cluster.rootCertificate, updates: first === -1 ? [] : updates.slice(first) };
     },
     async Issue(request, context) {
-      checkShare(limit, context);
+      checkRateLimit(limit, context);
       if (request.token === '') {
         const { nodeId } = provenIdentity(store.view(), clusterOf(store), request);
-        // Without a quorum the answer rests on what this manager knows: expired managers could else never find together again.
+        // Without a quorum, use the local state: managers with expired certificates could otherwise never reconnect.
         await options.refresh().catch(() => undefined);
         return answer(request, memberNode(store, nodeId));
       }
@@ -73,7 +73,7 @@ function clusterOf(store: Store): Cluster {
   return cluster;
 }
 
-function checkShare(limit: RateLimit, { peer, address }: CallContext): void {
+function checkRateLimit(limit: RateLimit, { peer, address }: CallContext): void {
   const host = address.replace(/:\d+$/, '');
   if (peer === 'local' || peer?.role === 'manager' || limit.allows(host)) return;
   throw new AppError('exhausted', `too many certificate requests from ${host}; try again in a minute`);
@@ -87,7 +87,7 @@ function memberNode(store: Store, nodeId: string): Node {
   return node;
 }
 
-/** Makes the node's object. Its id comes from the request, so that a join whose answer was lost can be repeated. */
+/** Creates the node. Its ID is derived from the request, so that a join can be retried after a lost response. */
 async function admit(store: Store, request: IssueRequest): Promise<Node> {
   const role = roleOfToken(clusterOf(store), request.token);
   if (role === undefined) {

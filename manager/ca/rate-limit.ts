@@ -1,9 +1,9 @@
 export interface RateLimitOptions {
-  /** Calls that may come at once. */
+  /** The bucket's capacity, in calls. */
   readonly burst: number;
-  /** Calls a second after that. */
+  /** The refill rate, in calls per second. */
   readonly perSecond: number;
-  /** Callers remembered; the one unheard of for longest is forgotten first. */
+  /** The least recently seen caller is evicted beyond this number. */
   readonly callersMax: number;
   readonly now: () => number;
 }
@@ -17,7 +17,7 @@ export class RateLimit {
     this.#options = options;
   }
 
-  /** Counts a call; false when the caller has had its share. */
+  /** Counts a call; false if the caller is over its limit. */
   allows(caller: string): boolean {
     const { burst, perSecond, callersMax, now } = this.#options;
     const nowMs = now();
@@ -26,7 +26,7 @@ export class RateLimit {
     const passedMs = Math.max(0, nowMs - bucket.atMs);
     const left = Math.min(burst, bucket.left + (passedMs / 1000) * perSecond);
     const isAllowed = left >= 1;
-    // Taken out and put back, the newest caller stands last.
+    // Reinserting keeps the map in LRU order.
     this.#buckets.delete(caller);
     this.#buckets.set(caller, { left: isAllowed ? left - 1 : left, atMs: nowMs });
     const [oldest] = this.#buckets.keys();
