@@ -68,12 +68,13 @@ export const dynamicPackages: Plugin = {
   },
 };
 
-/** Parses the .proto files at build time instead of at every start. */
+/** Parses the .proto files at build time instead of at every start, and lets esbuild see the lazy `require` of proto-loader. */
 export const parsedProtos: Plugin = {
   name: 'parsed-protos',
   setup(hooks) {
     hooks.onLoad({ filter: /proto[/\\]rpc[/\\]descriptors\.ts$/ }, ({ path }) => ({
-      contents: `export const descriptors = ${JSON.stringify(readDescriptors(join(path, '../..')))};`,
+      contents: `export const descriptors = ${JSON.stringify(readDescriptors(join(path, '../..')))};
+        export const requireProtoLoader = () => require('@grpc/proto-loader');`,
     }));
   },
 };

@@ -3,14 +3,12 @@ import * as grpc from '@grpc/grpc-js';
 import type { ServiceTypes } from '../gen/index.ts';
 import { protocolKey, protocolVersion } from '../model/format.ts';
 import { actorHeader } from './actor.ts';
-import { allowsDirect } from './direct.ts';
 import { callDirectly, responseOf, type DirectCall } from './direct-client.ts';
 import { AppError } from './error.ts';
 import { serverName, type Credentials } from './identity.ts';
 import { messagesOf, type Messages } from './messages.ts';
 import {
   messageBytesMax,
-  raftStreamPath,
   serviceDefinition,
   type Decoded,
   type Encodable,
@@ -92,7 +90,7 @@ export function connect<Name extends ServiceName>(service: Name, options: Connec
   };
   const methods = Object.entries(serviceDefinition(service)).map(([name, method]) => {
     const plain = name.slice(0, 1).toLowerCase() + name.slice(1);
-    const isDirect = method.path === raftStreamPath || (options.isDirect === true && allowsDirect(method.path));
+    const isDirect = method.direct === 'always' || (method.direct === 'optional' && options.isDirect === true);
     return [plain, isDirect ? directCallerOf(method, options) : callerOf(open, method, options)] as const;
   });
   const close = (): void => {

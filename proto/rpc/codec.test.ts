@@ -5,6 +5,7 @@ import fc from 'fast-check';
 import protobuf from 'protobufjs';
 import { Decoders } from './decoder.ts';
 import { encoderOf } from './encoder.ts';
+import { loaderCodecOf } from './loader-codec.ts';
 import { parseProtos } from './parse-protos.ts';
 import { decode, decodeFrozen, encode } from './protocol.ts';
 import { loadDefinition } from './schema.ts';
@@ -64,6 +65,29 @@ it('every message type is encoded and decoded as protobufjs does it, down to the
       for (const decoded of decoders.flatMap((one) =>
         [theirs, ours].map((bytes) => one.of(loaded)(protobuf.Reader.create(bytes), bytes.length)),
       )) {
+        assert.deepEqual(decoded, expected);
+        assert.equal(JSON.stringify(decoded), JSON.stringify(expected));
+      }
+    }
+  }
+});
+
+it("proto-loader's codec and the compiled one read each other's bytes as the same message", () => {
+  const decoders = new Decoders({ isFrozen: false });
+  const methods = parseProtos(dirname(import.meta.dirname)).flatMap((one) =>
+    one instanceof protobuf.Service ? one.methodsArray : [],
+  );
+  for (const type of new Set(
+    methods.flatMap(({ root, requestType, responseType }) =>
+      [requestType, responseType].map((name) => root.lookupType(name)),
+    ),
+  )) {
+    const loaded = loadDefinition(type.name) as protobuf.Type;
+    const { serialize, deserialize } = loaderCodecOf(type.name);
+    for (const message of [{}, ...fc.sample(messageOf(type), { numRuns: 4, seed: 1 })]) {
+      const bytes = serialize(message);
+      const expected = decoders.of(loaded)(protobuf.Reader.create(bytes), bytes.length);
+      for (const decoded of [bytes, encoderOf(loaded)(message, new Writer()).finish()].map(deserialize)) {
         assert.deepEqual(decoded, expected);
         assert.equal(JSON.stringify(decoded), JSON.stringify(expected));
       }

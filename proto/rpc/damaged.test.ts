@@ -5,8 +5,7 @@ import { crc32 } from 'node:zlib';
 import fc from 'fast-check';
 import { checkDamaged, chunksOf, collect, damage, edits } from '../testing/damage.ts';
 import { encodeFrame, FrameReader } from './direct-frames.ts';
-import { decode, encode } from './protocol.ts';
-import { decodeMessages } from './raft-batch.ts';
+import { encode } from './protocol.ts';
 import { readSnapshot } from './snapshot.ts';
 import { readTextSection } from './tunnel-sections.ts';
 
@@ -28,15 +27,6 @@ test('damaged frames are rejected, or read as they were sent', async () => {
     },
     /^(frame too large|unknown frame type)$/,
   );
-});
-
-test('a damaged Raft batch is declined, or read as protobufjs reads it', async () => {
-  const sample = encode('RaftBatch', { messages: [Buffer.from('one'), Buffer.alloc(130)] });
-  await checkDamaged(inputs, ([list]) => {
-    const bytes = damage(sample, list);
-    const batch = decodeMessages(bytes);
-    if (batch !== undefined) assert.deepEqual(batch.messages, decode('RaftBatch', bytes).messages);
-  });
 });
 
 test('a damaged snapshot never yields other objects', async () => {

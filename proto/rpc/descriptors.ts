@@ -1,5 +1,12 @@
+// The bundle replaces this module: see `parsedProtos` in deploy/bundle-plugins.ts.
+import { createRequire } from 'node:module';
 import { dirname } from 'node:path';
+import type * as protoLoader from '@grpc/proto-loader';
 import { readDescriptors } from './parse-protos.ts';
 
-/** The bundle replaces this module with its result. */
 export const descriptors: Readonly<Record<string, string>> = readDescriptors(dirname(import.meta.dirname));
+
+/** Loading takes 20 ms, which a process that calls only hot paths need not pay. */
+export function requireProtoLoader(): typeof protoLoader {
+  return createRequire(import.meta.url)('@grpc/proto-loader') as typeof protoLoader;
+}

@@ -3,8 +3,9 @@ import protobuf from 'protobufjs';
 import type { MessageTypes, ServiceTypes } from '../gen/index.ts';
 import { Decoders } from './decoder.ts';
 import { encoderOf } from './encoder.ts';
+import { hotPaths } from './hot-paths.ts';
+import { loaderCodecOf, type Codec } from './loader-codec.ts';
 import { packageName } from './parse-protos.ts';
-import { decodeMessages, encodeMessages } from './raft-batch.ts';
 import { loadDefinition } from './schema.ts';
 import { Writer } from './writer.ts';
 
@@ -59,47 +60,38 @@ export function decodeFrozen<Name extends MessageName>(name: Name, bytes: Uint8A
 }
 
 export interface Method extends MethodDefinition<object, object> {
-  /** `responseSerialize` without copying large byte strings, which many connections may share. */
+  /** For direct calls: `responseSerialize` without copying large byte strings, which many connections may share. */
   readonly responseChunks: (value: object) => Uint8Array[];
+  readonly direct: 'always' | 'optional' | undefined;
 }
 
 /** Of any message, in both directions. */
 export const messageBytesMax = 32 * 1024 * 1024;
 
-function methodOf(service: ServiceName, method: protobuf.Method): Method {
-  const { name, requestType, responseType, requestStream = false, responseStream = false } = method;
-  return {
-    path: `/${packageName}.${service}/${name}`,
-    requestStream,
-    responseStream,
-    requestSerialize: (value) => write(requestType, value),
-    requestDeserialize: (bytes) => read(plain, requestType, bytes),
-    responseSerialize: (value) => write(responseType, value),
-    responseChunks: (value) => encoderOf(typeOf(responseType))(value, new Writer()).finishInChunks(),
-    responseDeserialize: (bytes) => read(plain, responseType, bytes),
-  };
+function compiledCodecOf(name: string): Codec {
+  return { serialize: (value) => write(name, value), deserialize: (bytes) => read(plain, name, bytes) };
 }
 
-/** Every write to the store passes here, there and back. */
-export const raftStreamPath = '/tallship.v1.RaftTransport/Stream';
+function methodOf(service: ServiceName, method: protobuf.Method): Method {
+  const { name, requestType, responseType, requestStream = false, responseStream = false } = method;
+  const hotPath = hotPaths[`${service}/${name}`];
+  const codecOf = hotPath === undefined ? loaderCodecOf : compiledCodecOf;
+  return {
+    path: `/${packageName}.${service}/${name}`,
+    direct: hotPath?.direct,
+    requestStream,
+    responseStream,
+    requestSerialize: (value) => codecOf(requestType).serialize(value),
+    requestDeserialize: (bytes) => codecOf(requestType).deserialize(bytes),
+    responseSerialize: (value) => codecOf(responseType).serialize(value),
+    responseChunks: (value) => encoderOf(typeOf(responseType))(value, new Writer()).finishInChunks(),
+    responseDeserialize: (bytes) => codecOf(responseType).deserialize(bytes),
+  };
+}
 
 /** A service's methods for gRPC, by their names in the proto. */
 export function serviceDefinition(name: ServiceName): Record<string, Method> {
   const service = loadDefinition(name);
   if (!(service instanceof protobuf.Service)) throw new Error(`unknown service ${name}`);
-  return Object.fromEntries(
-    service.methodsArray.map((method) => {
-      const made = methodOf(name, method);
-      return [method.name, made.path === raftStreamPath ? withQuickBatches(made) : made];
-    }),
-  );
-}
-
-/** Writes and reads batches of Raft messages without protobufjs where that is possible (`raft-batch.ts`). */
-function withQuickBatches(method: Method): Method {
-  return {
-    ...method,
-    requestSerialize: (batch) => encodeMessages(batch) ?? method.requestSerialize(batch),
-    requestDeserialize: (bytes) => decodeMessages(bytes) ?? method.requestDeserialize(bytes),
-  };
+  return Object.fromEntries(service.methodsArray.map((method) => [method.name, methodOf(name, method)]));
 }

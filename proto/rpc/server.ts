@@ -3,7 +3,7 @@ import { promisify } from 'node:util';
 import * as grpc from '@grpc/grpc-js';
 import type { ServiceTypes } from '../gen/index.ts';
 import { protocolKey, protocolVersion } from '../model/format.ts';
-import { allowsDirect, directProtocol } from './direct.ts';
+import { directProtocol } from './direct.ts';
 import { serveDirectly, type DirectService } from './direct-server.ts';
 import { AppError } from './error.ts';
 import { type Identity, identityOf } from './identity.ts';
@@ -179,7 +179,7 @@ async function serveRemotely(options: ServerOptions, listener: TlsListener): Pro
     return { caller, server, connections: server.createConnectionInjector(grpc.ServerCredentials.createInsecure()) };
   });
   const handlers = services.flatMap((service) => Object.values(service.handlers));
-  const direct = handlers.filter(({ method }) => allowsDirect(method.path));
+  const direct = handlers.filter(({ method }) => method.direct !== undefined);
   const port = await listener.listen(options.address, (socket) => {
     const raw = socket.authorized ? socket.getPeerCertificate().raw : undefined;
     const peer = raw && identityOf(raw);

@@ -1,0 +1,25 @@
+import type { ServiceTypes } from '../gen/index.ts';
+
+type RpcName = { [Name in keyof ServiceTypes]: `${Name}/${keyof ServiceTypes[Name] & string}` }[keyof ServiceTypes];
+
+interface HotPath {
+  /** The `npm run bench` names whose results depend on it. */
+  readonly benchmarks: readonly string[];
+  /** Whether clients also bypass grpc-js (`direct.ts`): always, or if they set `isDirect`. Servers accept both. */
+  readonly direct?: 'always' | 'optional';
+}
+
+/**
+ * The only methods that use the compiled codec (`encoder.ts`, `decoder.ts`). Every other one uses proto-loader, which takes three to
+ * four times the CPU for stored objects, and 50 ms or more on first use. Add a method only if a benchmark shows the need.
+ */
+export const hotPaths: Readonly<Partial<Record<string, HotPath>>> = {
+  'RaftTransport/Stream': { benchmarks: ['raft'], direct: 'always' },
+  'Dispatcher/Session': { benchmarks: ['scale'], direct: 'optional' },
+  'Control/Get': { benchmarks: ['control-api'] },
+  'Control/List': { benchmarks: ['control-api', 'scale'] },
+  'Control/Change': { benchmarks: ['control-api', 'scale'] },
+  'Control/Watch': { benchmarks: ['scale'] },
+  'Control/Tunnel': { benchmarks: ['volume-move'] },
+  'Dispatcher/AcceptTunnel': { benchmarks: ['volume-move'] },
+} satisfies Partial<Record<RpcName, HotPath>>;
