@@ -55,6 +55,7 @@ export class Bus {
       ...this.#plan,
       port: ports.history,
       restartServer: () => this.#servers.at(-1)?.restart(),
+      clock,
       log,
     });
     this.#writer = new LogWriter(this.#history);

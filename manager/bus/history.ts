@@ -1,5 +1,4 @@
 import { statfs } from 'node:fs/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
 import {
   AckPolicy,
   connect,
@@ -13,7 +12,7 @@ import {
   type JsMsg,
   type NatsConnection,
 } from 'nats';
-import { newId, untilAborted, type Log } from '../../proto/base/index.ts';
+import { backoffMs, newId, Reconciler, sleep, untilAborted, type Clock, type Log } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { historyUser } from './server-config.ts';
 import { streams, type StreamName } from './streams.ts';
@@ -23,6 +22,7 @@ export interface HistoryOptions {
   readonly port: number;
   readonly password: string;
   readonly restartServer: () => void;
+  readonly clock: Clock;
   readonly log: Log;
 }
 
@@ -36,7 +36,8 @@ const messagesPerPull = 200;
 const reconnectWaitMs = 250;
 const readerPauseMsMax = 3600_000;
 const openTimeoutMs = 5000;
-const storeDelayMsMax = 3000;
+/** Twelve reads, over four seconds. */
+const readBack = { firstMs: 1, maxMs: 2048, attempts: 12 };
 const checkPeriodMs = 2000;
 const failedChecksMax = 3;
 /** With less, logs wait on their nodes: a failed write would also stop the reading of stored ones. */
@@ -51,16 +52,23 @@ export class History {
   epoch = newId();
   readonly #options: HistoryOptions;
   readonly #opened = Promise.withResolvers<NatsConnection>();
+  readonly #reconciler: Reconciler;
   #connection: NatsConnection | undefined;
   /** Set while the server is connected and has its streams. */
   #manager: JetStreamManager | undefined;
   #connected = new AbortController();
-  #timer: NodeJS.Timeout | undefined;
   #failedChecks = 0;
   #closed = false;
 
   constructor(options: HistoryOptions) {
     this.#options = options;
+    this.#reconciler = new Reconciler({
+      reconcile: () => this.#check(),
+      clock: options.clock,
+      periodMs: checkPeriodMs,
+      backoff: { firstMs: checkPeriodMs, maxMs: checkPeriodMs },
+      onError: (error) => options.log.warn({ err: error }, 'log and event history is unavailable'),
+    });
     this.#open().catch((error: unknown) => {
       if (!this.#closed) options.log.warn({ err: error }, 'the event bus is unreachable; continuing without it');
     });
@@ -86,8 +94,8 @@ export class History {
   async append(stream: StreamName, subject: string, data: Buffer): Promise<void> {
     if (this.#manager === undefined || this.#closed) throw unavailable();
     this.#connection?.publish(subject, data);
-    for (let delayMs = 1; delayMs < storeDelayMsMax; delayMs *= 2) {
-      await sleep(delayMs);
+    for (let attempt = 0; attempt < readBack.attempts; attempt += 1) {
+      await sleep(this.#options.clock, backoffMs(readBack, attempt));
       if (data.equals((await this.last(stream, subject)) ?? new Uint8Array())) return;
     }
     throw unavailable();
@@ -134,7 +142,8 @@ export class History {
 
   async close(): Promise<void> {
     this.#closed = true;
-    clearTimeout(this.#timer);
+    // Not awaited: a check may wait for the server.
+    void this.#reconciler.stop();
     this.#connected.abort();
     await this.#connection?.close();
   }
@@ -188,7 +197,7 @@ export class History {
     if (this.#closed) return connection.close();
     this.#connection = connection;
     this.#opened.resolve(connection);
-    void this.#check(connection);
+    this.#reconciler.markDirty();
     for await (const { type } of connection.status()) {
       if (type === Events.Disconnect) {
         this.#manager = undefined;
@@ -197,25 +206,23 @@ export class History {
         this.#connected = new AbortController();
         this.#failedChecks = 0;
         this.epoch = newId();
-        void this.#check(connection);
+        this.#reconciler.markDirty();
       }
     }
   }
 
   /** nats-server turns JetStream off when a write finds the disk full, and only a restart turns it on again. */
-  async #check(connection: NatsConnection): Promise<void> {
-    if (this.#connected.signal.aborted) return;
+  async #check(): Promise<void> {
+    if (this.#connection === undefined || this.#connected.signal.aborted) return;
     try {
-      if (this.#manager === undefined) this.#manager = await this.#createStreams(connection);
+      if (this.#manager === undefined) this.#manager = await this.#createStreams(this.#connection);
       else await this.#manager.getAccountInfo();
       this.#failedChecks = 0;
     } catch (error) {
       this.#failedChecks += 1;
-      if (this.#failedChecks === 1) this.#options.log.warn({ err: error }, 'log and event history is unavailable');
       if (this.#failedChecks >= failedChecksMax && (await this.hasSpace())) this.#options.restartServer();
+      throw error;
     }
-    clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => void this.#check(connection), checkPeriodMs).unref();
   }
 
   /** Runs at every connection, because the disk may have been replaced or written by an earlier release. */

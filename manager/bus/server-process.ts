@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import type { Clock, Log } from '../../proto/base/index.ts';
+import { Backoff, type Clock, type Log } from '../../proto/base/index.ts';
 
 export interface ServerProcessOptions {
   readonly configFile: string;
@@ -8,21 +8,20 @@ export interface ServerProcessOptions {
   readonly log: Log;
 }
 
-const restartDelayMs = { first: 200, max: 10_000 } as const;
-/** After this long a server counts as healthy, and its next end as a new trouble. */
+/** A server that ran this long resets the backoff. */
 const healthyMs = 10_000;
 const stopGraceMs = 3000;
-/** A server that started longer ago hears signals. */
+/** After this long, a server has installed its signal handlers. */
 const settleMs = 5000;
 
-/** Keeps one nats-server running until it is stopped. Nobody waits for it: whatever goes wrong is tried again. */
+/** Keeps one nats-server running until it is stopped. It is restarted after any failure. */
 export class ServerProcess {
   readonly #options: ServerProcessOptions;
+  readonly #backoff = new Backoff({ firstMs: 200, maxMs: 10_000 });
   #child: ChildProcess | undefined;
   #cancelRestart: () => void = () => undefined;
   #cancelReload: () => void = () => undefined;
   #startedMs = 0;
-  #delayMs: number = restartDelayMs.first;
   #stopped = false;
 
   constructor(options: ServerProcessOptions) {
@@ -55,13 +54,9 @@ export class ServerProcess {
     this.#stopped = true;
     this.#cancelRestart();
     this.#cancelReload();
-    const child = this.#child;
-    if (child === undefined) return;
-    const ended = once(child, 'exit');
-    child.kill('SIGTERM');
-    const cancel = this.#options.clock.after(stopGraceMs, () => child.kill('SIGKILL'));
-    await ended;
-    cancel();
+    // Once stopped, the server is not launched again.
+    this.restart();
+    if (this.#child !== undefined) await once(this.#child, 'exit');
   }
 
   #launch(): void {
@@ -77,10 +72,9 @@ export class ServerProcess {
       if (this.#child !== child) return;
       this.#child = undefined;
       if (this.#stopped) return;
-      if (clock.now() - startedMs > healthyMs) this.#delayMs = restartDelayMs.first;
+      if (clock.now() - startedMs > healthyMs) this.#backoff.reset();
       log.warn({ reason, configFile }, 'nats-server exited; restarting it');
-      this.#cancelRestart = clock.after(this.#delayMs, () => this.#launch());
-      this.#delayMs = Math.min(2 * this.#delayMs, restartDelayMs.max);
+      this.#cancelRestart = clock.after(this.#backoff.next(), () => this.#launch());
     };
     child.once('exit', (code, signal) => onEnd(signal ?? `exit code ${code}`));
     child.once('error', (error) => onEnd(error.message));

@@ -1,3 +1,4 @@
+import { SerialQueue } from '../../proto/base/index.ts';
 import { AppError, type NotLeaderError } from '../../proto/rpc/index.ts';
 import type { ConfChange, Entry, RaftCore, Status } from './core/index.ts';
 import { changeOf, findNode, type Member, type Roster } from './roster.ts';
@@ -36,12 +37,12 @@ const attemptsMax = 100;
 /** Queues membership changes, because the core accepts one at a time. */
 export class Membership {
   readonly #options: MembershipOptions;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #pending: Pending | undefined;
   #onTick: (() => void)[] = [];
   /** Once set, pending changes fail with this error. */
   #stopped: Error | undefined;
-  #isLookingAfter = false;
+  #isMaintaining = false;
   #committedBefore = 0;
 
   constructor(options: MembershipOptions) {
@@ -50,7 +51,7 @@ export class Membership {
 
   /** Adds a learner with an unused Raft ID. A node that is already a member has lost its disk, so its old ID is removed first. */
   async add(node: { nodeId: string; address: string }, signal?: AbortSignal): Promise<number> {
-    return this.#inTurn(async () => {
+    return this.#queue.run(async () => {
       let raftId: number | undefined;
       // Recomputed for each attempt, because an earlier leader's change for this node may have committed meanwhile.
       const next = (): ConfChange => {
@@ -70,7 +71,7 @@ export class Membership {
   }
 
   async remove(raftId: number, force: boolean, signal?: AbortSignal): Promise<void> {
-    await this.#inTurn(async () => {
+    await this.#queue.run(async () => {
       const member = this.#require(raftId);
       if (!force) this.#checkQuorumWithout(member);
       if (raftId === this.#options.core.id) {
@@ -99,12 +100,6 @@ export class Membership {
     if (this.#options.core.role !== 'leader') throw this.#options.notLeader();
     if (member === undefined) throw new AppError('notFound', `no manager has Raft ID ${raftId}`);
     return member;
-  }
-
-  async #inTurn<T>(action: () => Promise<T>): Promise<T> {
-    const turn = this.#last.then(action);
-    this.#last = turn.catch(() => undefined);
-    return turn;
   }
 
   /** Proposes a change until it is committed. The core refuses one while another may be in the log. */
@@ -179,16 +174,17 @@ export class Membership {
     // Use the previous tick's commit index, because under load no follower reaches the current one.
     const committed = this.#committedBefore;
     this.#committedBefore = status.hardState.commit;
-    if (this.#isLookingAfter || committed === 0 || this.#findDue(status, committed) === undefined) return;
-    this.#isLookingAfter = true;
+    if (this.#isMaintaining || committed === 0 || this.#findDue(status, committed) === undefined) return;
+    this.#isMaintaining = true;
     const act = async (): Promise<void> => {
       // Recomputed, because a preceding change may have invalidated this one.
       const change = this.#findDue(this.#options.core.status(), committed);
       if (change !== undefined) await this.#propose(change);
     };
-    void this.#inTurn(act)
+    void this.#queue
+      .run(act)
       .catch(() => undefined)
-      .finally(() => (this.#isLookingAfter = false));
+      .finally(() => (this.#isMaintaining = false));
   }
 
   #findDue(status: Status, committed: number): ConfChange | undefined {

@@ -1,8 +1,7 @@
 import { randomInt } from 'node:crypto';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { deflateRaw, inflateRawSync } from 'node:zlib';
-import type { Log } from '../../../proto/base/index.ts';
+import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { History } from '../history.ts';
 import { historyPayloadBytesMax } from '../server-config.ts';
@@ -43,17 +42,25 @@ export function overlaps(a: Interval, b: Interval): boolean {
 /** Compressed records in JetStream, indexed by the interval that they describe. Writes are queued while the server is down. */
 export class Archive {
   readonly #storage: ArchiveStorage;
+  readonly #clock: Clock;
   readonly #log: Log;
+  readonly #reconciler: Reconciler;
   readonly #queue: Queued[] = [];
   #queuedBytes = 0;
   /** Starts at random, so that it does not meet the IDs of earlier processes. */
   #nextId = randomInt(2 ** 47);
-  #draining: Promise<void> = Promise.resolve();
-  #isClosed = false;
 
-  constructor(storage: ArchiveStorage, log: Log) {
+  constructor(storage: ArchiveStorage, clock: Clock, log: Log) {
     this.#storage = storage;
+    this.#clock = clock;
     this.#log = log;
+    this.#reconciler = new Reconciler({
+      reconcile: (signal) => this.#drain(signal),
+      clock,
+      backoff: { firstMs: retryDelayMs, maxMs: retryDelayMs },
+      strictBackoff: true,
+      onError: (error) => log.debug({ err: error }, 'failed to store a history record; retrying'),
+    });
   }
 
   /** Returns false, and drops the record, if the queue is full. */
@@ -61,7 +68,7 @@ export class Archive {
     if (this.#queuedBytes + data.length > queuedBytesMax) return false;
     this.#queuedBytes += data.length;
     this.#queue.push({ topic, key, id: this.#nextId++, startMs, endMs, data: () => data });
-    if (this.#queue.length === 1) this.#draining = this.#drain();
+    this.#reconciler.markDirty();
     return true;
   }
 
@@ -86,8 +93,13 @@ export class Archive {
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
-    await Promise.race([this.#draining, sleep(closeTimeoutMs, undefined, { ref: false })]);
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const cancelTimer = this.#clock.after(closeTimeoutMs, resolve);
+    this.#reconciler.applied().then(resolve, () => resolve());
+    await promise;
+    cancelTimer();
+    // Not awaited: a write may wait for the server.
+    void this.#reconciler.stop();
   }
 
   async *#scan(topic: TelemetryTopic, key: string, range: Interval, signal: AbortSignal): AsyncGenerator<StoredRecord> {
@@ -116,28 +128,24 @@ export class Archive {
     }
   }
 
-  async #drain(): Promise<void> {
-    for (let next = this.#queue[0]; next !== undefined; next = this.#queue[0]) {
-      if (await this.#store(next).catch(() => false)) {
-        this.#queue.shift();
-        this.#queuedBytes -= next.data().length;
-      } else if (this.#isClosed) return;
-      else await sleep(retryDelayMs);
+  async #drain(signal: AbortSignal): Promise<void> {
+    for (let next = this.#queue[0]; next !== undefined && !signal.aborted; next = this.#queue[0]) {
+      await this.#store(next);
+      this.#queue.shift();
+      this.#queuedBytes -= next.data().length;
     }
   }
 
-  /** Returns false if the write should be retried. */
-  async #store(record: Queued): Promise<boolean> {
+  async #store(record: Queued): Promise<void> {
     const { topic, key, id, startMs, endMs } = record;
-    if (!(await this.#storage.hasSpace())) return false;
+    if (!(await this.#storage.hasSpace())) throw new AppError('exhausted', 'the disk is full');
     const message = Buffer.concat([Buffer.alloc(headerBytes), await promisify(deflateRaw)(record.data())]);
     [startMs, endMs, id].forEach((value, index) => message.writeDoubleBE(value, 8 * index));
-    const arrival = [startMs, endMs].every((atMs) => Math.abs(Date.now() - atMs) < timelyMs) ? 'timely' : 'late';
+    const arrival = [startMs, endMs].every((atMs) => Math.abs(this.#clock.now() - atMs) < timelyMs) ? 'timely' : 'late';
     // The write is verified by reading it back in base64.
     if (message.length > historyPayloadBytesMax * 0.7)
       this.#log.warn({ topic }, 'a history record is too large to store');
     else await this.#storage.append(telemetryStream(topic), `ts.history.${topic}.${key}.${arrival}`, message);
-    return true;
   }
 }
 

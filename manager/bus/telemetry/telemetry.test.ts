@@ -43,8 +43,8 @@ before(async () => {
   const plan = { nodeId: 'm1', directory, password: 'secret', ports: { client: 0, route: 0, leaf, history: port } };
   await writeFile(configFile, renderHistory(plan));
   server = new ServerProcess({ configFile, clock: systemClock, log });
-  history = new History({ ...plan, port, restartServer: () => undefined, log });
-  archive = new Archive(history, log);
+  history = new History({ ...plan, port, restartServer: () => undefined, clock: systemClock, log });
+  archive = new Archive(history, systemClock, log);
   await drained();
 });
 
@@ -258,7 +258,8 @@ test('the server has the documented limits, and deletes the oldest records beyon
 test('a process exits after closing a history that never connected, or failed to open a reader', async () => {
   const script = `
     const { History } = await import('${import.meta.resolve('../history.ts')}');
-    const [reading, connecting] = [${ports.join()}].map((port) => new History({ port, password: 'secret', log: console }));
+    const { systemClock: clock } = await import('${import.meta.resolve('../../../proto/base/index.ts')}');
+    const [reading, connecting] = [${ports.join()}].map((port) => new History({ port, password: 'secret', clock, log: console }));
     while (await reading.last('LOGS', 'ts.log.x').catch(() => true)) await new Promise((resolve) => setTimeout(resolve, 20));
     console.log(await reading.read('LOGS', 'ts.log..invalid', {}).next().catch((error) => error.code));
     await Promise.all([reading.close(), connecting.close()]);`;

@@ -1,4 +1,4 @@
-import type { Clock, Log } from '../../../proto/base/index.ts';
+import { Reconciler, type Clock, type Log } from '../../../proto/base/index.ts';
 import { reportSubject } from '../../../proto/model/telemetry.ts';
 import type { Store } from '../../store/index.ts';
 import type { History } from '../history.ts';
@@ -16,10 +16,10 @@ export class Telemetry {
   readonly outages: OutageLog;
   readonly topology: TopologyLog;
   readonly #archive: Archive;
-  readonly #expiry: NodeJS.Timeout;
+  readonly #reconciler: Reconciler;
 
   constructor(history: History, { store, clock, log }: { store: Store; clock: Clock; log: Log }) {
-    const archive = new Archive(history, log);
+    const archive = new Archive(history, clock, log);
     const ports = {
       archive,
       now: (): number => clock.now(),
@@ -46,15 +46,18 @@ export class Telemetry {
           .catch((error: unknown) => log.debug({ err: error, subject }, 'skipped a report'));
       });
     }
-    this.#expiry = setInterval(() => {
+    const reconcile = (): void => {
       this.flow.expire();
       this.stat.expire();
       this.outages.flush();
-    }, expiryPeriodMs).unref();
+    };
+    const onError = (error: unknown): void => log.warn({ err: error }, 'failed to expire telemetry');
+    this.#reconciler = new Reconciler({ reconcile, clock, periodMs: expiryPeriodMs, onError });
+    this.#reconciler.markDirty();
   }
 
   async stop(): Promise<void> {
-    clearInterval(this.#expiry);
+    await this.#reconciler.stop();
     await this.topology.stop();
     this.outages.flush(Infinity);
     this.flow.flush();

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { rm } from 'node:fs/promises';
 import type { Cipher } from '../../../proto/base/cipher.ts';
+import { SerialQueue } from '../../../proto/base/index.ts';
 import type { HardState } from '../core/index.ts';
 import { isNoSpace, writeAll, writeAllSync } from '../files.ts';
 import { alignUp, encodeHeader, frameHeaderBytes } from './frame.ts';
@@ -56,11 +57,12 @@ export class LogFile {
   #old: OldSegment[];
   /** Preallocated when the current segment is half full. */
   #next: Promise<Segment> | undefined;
-  #compacting: Promise<unknown> = Promise.resolve();
+  /** Deletions and rewrites of finished segments. */
+  readonly #queue = new SerialQueue();
   /** A failed write may be partly on disk. Overwriting its start would make the rest look like corruption at the next startup. */
   #isBroken = false;
   /** Moving average of the write latency. */
-  #usualMs = quick.ms;
+  #averageMs = quick.ms;
 
   private constructor(options: LogFileOptions, segment: Segment, end: LogEnd) {
     this.#options = options;
@@ -98,14 +100,14 @@ export class LogFile {
     const start = performance.now();
     // Cleared when the write completes.
     this.#isBroken = true;
-    await this.#insist(() => writeAll(this.#segment.file, [header, payload], this.#offset));
+    await this.#retryWhileFull(() => writeAll(this.#segment.file, [header, payload], this.#offset));
     this.#isBroken = false;
-    this.#note(records, header.length + payload.length, start);
+    this.#recordWrite(records, header.length + payload.length, start);
   }
 
   /** A synchronous `write`, if that is faster. Returns false if the caller must use `write`. Throws on a disk failure. */
   tryWriteSync(records: readonly LogRecord[]): boolean {
-    if (this.#usualMs >= quick.ms) return false;
+    if (this.#averageMs >= quick.ms) return false;
     const payload = this.#encode(records);
     if (payload.length >= quick.bytes || !this.#fits(payload)) return false;
     const header = encodeHeader(this.#segment.salt, this.#sequence, payload);
@@ -114,7 +116,7 @@ export class LogFile {
     const isWhole = writeAllSync(this.#segment.file, [header, payload], this.#offset);
     this.#isBroken = false;
     if (!isWhole) return false;
-    this.#note(records, header.length + payload.length, start);
+    this.#recordWrite(records, header.length + payload.length, start);
     return true;
   }
 
@@ -129,8 +131,8 @@ export class LogFile {
     return encryptPayload(payload, this.#sequence, this.#options.cipher);
   }
 
-  #note(records: readonly LogRecord[], bytes: number, startMs: number): void {
-    this.#usualMs += (performance.now() - startMs - this.#usualMs) * latestWeight;
+  #recordWrite(records: readonly LogRecord[], bytes: number, startMs: number): void {
+    this.#averageMs += (performance.now() - startMs - this.#averageMs) * latestWeight;
     this.#sequence += 1;
     const { path, salt, isEncrypted } = this.#segment;
     const start = this.#offset;
@@ -146,7 +148,9 @@ export class LogFile {
   #prepareNext(): void {
     const { directory, segmentBytes } = this.#options;
     const number = this.#segment.number + 1;
-    this.#next ??= this.#insist(() => createSegment(directory, number, segmentBytes, this.#segment.isEncrypted));
+    this.#next ??= this.#retryWhileFull(() =>
+      createSegment(directory, number, segmentBytes, this.#segment.isEncrypted),
+    );
     // The error surfaces when the segment is needed.
     this.#next.catch(() => undefined);
   }
@@ -164,8 +168,7 @@ export class LogFile {
     await file.close();
   }
 
-  /** Retries while the disk is full. */
-  async #insist<T>(action: () => Promise<T>): Promise<T> {
+  async #retryWhileFull<T>(action: () => Promise<T>): Promise<T> {
     for (let isFull = false; ;) {
       try {
         const result = await action();
@@ -188,7 +191,7 @@ export class LogFile {
 
   /** Rewrites finished segments under the current key, while writes go on. Returns whether any needed it. */
   reencrypt(cipher: Cipher): Promise<boolean> {
-    const done = this.#compacting.then(async () => {
+    return this.#queue.run(async () => {
       let hasChanged = false;
       for (const { path } of this.#old) {
         this.#closing.signal.throwIfAborted();
@@ -196,16 +199,13 @@ export class LogFile {
       }
       return hasChanged;
     });
-    this.#compacting = done.catch(() => undefined);
-    return done;
   }
 
   /** Removes the segments that have no entry after `index`. */
   async compact(index: number): Promise<void> {
     this.logIndex.forget(index);
     // Delete sequentially, oldest first, so that the remaining segments are always a suffix of the log.
-    this.#compacting = this.#compacting.then(() => this.#removeOld(index));
-    await this.#compacting;
+    await this.#queue.run(() => this.#removeOld(index));
   }
 
   async #removeOld(index: number): Promise<void> {
@@ -224,7 +224,7 @@ export class LogFile {
   /** After the last write. */
   async close(): Promise<void> {
     this.#closing.abort();
-    await this.#compacting.catch(() => undefined);
+    await this.#queue.settled();
     const next = await this.#next?.catch(() => undefined);
     await next?.file.close();
     await this.#segment.file.close();

@@ -1,8 +1,8 @@
 import type { Counter } from 'prom-client';
 import { protocolVersion } from '../../../proto/model/format.ts';
-import type { Log } from '../../../proto/base/index.ts';
+import { backoffMs, type Log } from '../../../proto/base/index.ts';
 import type { RaftBatchInput } from '../../../proto/gen/tallship/v1/RaftBatch.ts';
-import { connect, type Client, type Credentials, type Sink } from '../../../proto/rpc/index.ts';
+import { connect, toAppError, type Client, type Credentials, type Sink } from '../../../proto/rpc/index.ts';
 import { encodeMessage } from '../codec.ts';
 import type { Message } from '../core/index.ts';
 import type { RaftClock, RaftPeer } from '../types.ts';
@@ -27,9 +27,9 @@ const batchBytesMax = 1024 * 1024;
 /** Above the core's in-flight limit. Further messages are dropped, which Raft tolerates. */
 const queueBytesMax = 64 * 1024 * 1024;
 /** The connect timeout grows with each attempt, up to this multiple of `silenceMs`, to allow for a busy host. */
-const backoffMax = 5;
+const silenceFactorMax = 5;
 const lateMs = 20;
-const backOffMs = { first: 20, max: 1000 };
+const reconnectBackoff = { firstMs: 20, maxMs: 1000 };
 
 /** Sends messages to one member over a long-lived stream, independently of other members. */
 export class Link {
@@ -94,20 +94,20 @@ export class Link {
     if (this.#queueBytes > queueBytesMax) this.#drop();
     this.#queue.push(bytes);
     this.#queueBytes += bytes.length;
-    this.#endIfDead();
+    this.#abortIfSilent();
   }
 
   /** Opens a stream if there is none. */
   greet(): void {
-    this.#endIfDead();
+    this.#abortIfSilent();
     if (this.#stream !== undefined) return;
     this.#mustGreet = true;
     this.#onWork();
   }
 
-  #endIfDead(): void {
+  #abortIfSilent(): void {
     const { clock, silenceMs } = this.#options;
-    const waitLimitMs = silenceMs() * Math.min(1 + this.#failures, backoffMax);
+    const waitLimitMs = silenceMs() * Math.min(1 + this.#failures, silenceFactorMax);
     if (this.#session !== undefined && clock.now() - this.#lastHeardMs > waitLimitMs) this.#session.abort();
   }
 
@@ -117,13 +117,13 @@ export class Link {
     if (stream === undefined) return this.#onWork();
     if (this.#isFull || (this.#queue.length === 0 && !this.#mustGreet)) return;
     this.#isFull = true;
-    const goOn = (): void => {
+    const resume = (): void => {
       if (stream !== this.#stream) return;
       this.#isFull = false;
       this.flush();
     };
     // The stream reports its own errors.
-    stream.write(this.#takeBatch()).then(goOn, () => undefined);
+    stream.write(this.#takeBatch()).then(resume, () => undefined);
   }
 
   /** Records activity from the peer on any connection. */
@@ -154,14 +154,14 @@ export class Link {
       if (signal.aborted) return;
       const reason = await this.#connect();
       if (signal.aborted) return;
-      this.#tellFailure(reason);
+      this.#logFailure(reason);
       this.#failures += 1;
       this.#drop();
       await this.#backOff();
     }
   }
 
-  #tellFailure(reason: string): void {
+  #logFailure(reason: string): void {
     const { log, peer } = this.#options;
     if (this.#failures === 0)
       log.info({ peer }, `no connection to manager ${peer.nodeId} at ${peer.address}: ${reason}`);
@@ -176,7 +176,7 @@ export class Link {
   }
 
   async #backOff(): Promise<void> {
-    const limitMs = Math.min(backOffMs.max, backOffMs.first * 2 ** this.#failures);
+    const limitMs = backoffMs(reconnectBackoff, this.#failures);
     await new Promise<void>((resolve) => {
       const timer = setTimeout(resolve, limitMs * (0.5 + this.#options.clock.random() / 2));
       this.#retryNow = () => {
@@ -206,7 +206,7 @@ export class Link {
       if (reason !== '') onRefused(reason);
       return reason === '' ? 'stream closed by peer' : reason;
     } catch (error) {
-      return signal.aborted ? 'peer is not responding' : describe(error);
+      return signal.aborted ? 'peer is not responding' : toAppError(error).message;
     } finally {
       this.#stream = undefined;
       this.#session = undefined;
@@ -233,8 +233,4 @@ export class Link {
       ? { messages }
       : { clusterId: self.clusterId, epoch: self.epoch, protocolVersion, sender, messages };
   }
-}
-
-function describe(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }
