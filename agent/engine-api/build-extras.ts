@@ -9,8 +9,6 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { BuildRequest } from '../build/types.ts';
 import { defined } from './defined.ts';
 import type { Exchange } from './exchange.ts';
-import type { Route } from './router.ts';
-import type { Handler } from './server.ts';
 import { guarded } from './streams.ts';
 
 const extrasBytesMax = 16 << 20;
@@ -30,13 +28,6 @@ const schema = z.object({
  * `POST /build?extras=N` the body starts with N bytes of JSON, so that secrets never appear in a URL.
  */
 export class BuildExtras {
-  /** Connects the client to a build step's SSH agent socket. The ticket is announced in the build's progress. */
-  readonly sshRoute: Route<Handler> = {
-    method: 'POST',
-    pattern: '/build/ssh/{ticket}',
-    handler: (exchange) => this.#forward(exchange),
-  };
-
   readonly #waiting = new Map<string, Socket>();
 
   async read(exchange: Exchange, write: (line: object) => void): Promise<Partial<BuildRequest>> {
@@ -76,7 +67,8 @@ export class BuildExtras {
     return ticket;
   }
 
-  async #forward(exchange: Exchange): Promise<void> {
+  /** Connects the client to a build step's SSH agent socket. The ticket is announced in the build's progress. */
+  async forwardSshAgent(exchange: Exchange): Promise<void> {
     const ticket = exchange.parameter('ticket');
     const socket = this.#waiting.get(ticket);
     if (socket === undefined) throw new AppError('notFound', 'no build step is waiting for this SSH agent connection');

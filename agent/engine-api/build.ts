@@ -1,3 +1,4 @@
+import { familiarName, registryOf } from '../../proto/model/registry.ts';
 import type { BuildProgress } from '../build/types.ts';
 import { forCluster, parseRegistryAuths } from '../image/index.ts';
 import { BuildExtras } from './build-extras.ts';
@@ -12,31 +13,26 @@ import {
 } from './buildkit/index.ts';
 import type { ApiContext } from './context.ts';
 import type { Exchange } from './exchange.ts';
-import { familiarName, registryOf } from './images/names.ts';
 import { emitTags } from './images/request.ts';
 import { progressLine, streamProgress } from './progress.ts';
-import type { Route } from './router.ts';
-import type { Handler } from './server.ts';
+import { bindRoutes, type Routes } from './routes.ts';
 
-/** `docker build` in its classic way and in those of BuildKit, all with the same builder. */
-export function buildRoutes(context: ApiContext): Route<Handler>[] {
+/** The classic and the BuildKit endpoints of `docker build`, which share one builder. */
+export function buildRoutes(context: ApiContext): Routes {
   const buildKit = openBuildKit(context);
   const extras = new BuildExtras();
-  const build: Handler = (exchange) =>
+  const build = (exchange: Exchange): Promise<void> =>
     exchange.text('version') === '2' ? buildKit.build(exchange) : buildClassic(context, extras, exchange);
-  return [
-    {
-      method: 'POST',
-      pattern: '/build',
-      handler: (exchange) => (exchange.flag('forcluster') ? forCluster(async () => build(exchange)) : build(exchange)),
-    },
-    { method: 'POST', pattern: '/build/prune', handler: (exchange) => prune(context, exchange) },
-    extras.sshRoute,
-    ...buildKit.routes,
-  ];
+  const routes = bindRoutes(context, {
+    'POST /build': (_, exchange) =>
+      exchange.flag('forcluster') ? forCluster(async () => build(exchange)) : build(exchange),
+    'POST /build/prune': prune,
+    'POST /build/ssh/{ticket}': (_, exchange) => extras.forwardSshAgent(exchange),
+  });
+  return [...routes, ...buildKit.routes];
 }
 
-/** The context comes as an archive, what happens goes back as lines. */
+/** The request body is the context's archive, and the response is the progress as JSON lines. */
 async function buildClassic(context: ApiContext, extras: BuildExtras, exchange: Exchange): Promise<void> {
   const quiet = exchange.flag('q');
   const remote = exchange.text('remote');
@@ -89,9 +85,10 @@ function lineOf(progress: BuildProgress): string {
   }
 }
 
-async function prune({ builder, now }: ApiContext, exchange: Exchange): Promise<void> {
+async function prune({ builder, clock }: ApiContext, exchange: Exchange): Promise<void> {
   const filters = exchange.filters(['label', 'label!', 'until', 'unused-for', ...cacheFields]);
-  const until = filters.moment('until', now()) ?? filters.moment('unused-for', now());
+  const nowMs = clock.now();
+  const until = filters.moment('until', nowMs) ?? filters.moment('unused-for', nowMs);
   const selectors = cacheFields.flatMap((name) =>
     filters.get(name).map((value) => `${name}${name === 'id' ? '~=' : '=='}${JSON.stringify(value)}`),
   );
@@ -100,7 +97,7 @@ async function prune({ builder, now }: ApiContext, exchange: Exchange): Promise<
     // `docker system prune` passes its label filters on, and cache records have no labels.
     matches: (record) => filters.labels({}) && matches(record),
     keepShared: !exchange.flag('all'),
-    unusedMs: until === undefined ? 0 : now() - until,
+    unusedMs: until === undefined ? 0 : nowMs - until,
     // API 1.48 renamed keep-storage.
     keepBytes: exchange.number('reserved-space') || (exchange.number('keep-storage') ?? 0),
     maxUsedBytes: exchange.number('max-used-space') ?? 0,

@@ -1,3 +1,4 @@
+import type { Clock } from '../../proto/base/index.ts';
 import type { Builder } from '../build/types.ts';
 import type { ImageStore } from '../image/index.ts';
 import type { HostNetwork } from '../network/index.ts';
@@ -50,5 +51,5 @@ export interface ApiContext {
   readonly host: HostDescription;
   readonly events: EventHub;
   readonly log: ServerLog;
-  readonly now: () => number;
+  readonly clock: Clock;
 }

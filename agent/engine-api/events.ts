@@ -1,9 +1,8 @@
+import { sleep, type Clock } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import type { ApiEvent, EventHub } from './event-hub.ts';
+import type { ApiEvent, EventBuffer } from './event-buffer.ts';
 import type { Exchange } from './exchange.ts';
 import type { Filters } from './filters.ts';
-import type { Route } from './router.ts';
-import type { Handler } from './server.ts';
 import { parseTimestamp, zeroTime } from './times.ts';
 import { atLeast } from './version.ts';
 
@@ -26,21 +25,15 @@ const allowed = [
 
 const actorTypes = ['container', 'volume', 'network', 'service', 'node', 'secret', 'config'];
 
-interface EventContext {
-  readonly events: Pick<EventHub, 'past' | 'subscribe'>;
-  readonly now: () => number;
-}
-
-export function eventRoutes(context: EventContext): Route<Handler>[] {
-  return [{ method: 'GET', pattern: '/events', role: 'read-only', handler: (exchange) => stream(context, exchange) }];
-}
-
-/** What happened since a moment, then what happens, until a moment or until the client has gone. */
-async function stream(context: EventContext, exchange: Exchange): Promise<void> {
+/** Streams the events since one time, and then new ones, until another time or until the client disconnects. */
+export async function streamEvents(
+  { events, clock }: { readonly events: EventBuffer; readonly clock: Clock },
+  exchange: Exchange,
+): Promise<void> {
   const filters = exchange.filters(allowed);
-  // Zero is a moment here, before all others.
-  const since = exchange.text('since') === '0' ? zeroTime : parseTimestamp(exchange.text('since'), context.now());
-  const until = parseTimestamp(exchange.text('until'), context.now());
+  // Here 0 is the earliest time, not an absent value.
+  const since = exchange.text('since') === '0' ? zeroTime : parseTimestamp(exchange.text('since'), clock.now());
+  const until = parseTimestamp(exchange.text('until'), clock.now());
   if (since !== undefined && until !== undefined && since > until) {
     throw new AppError('invalid', `\`since\` time (${since}) cannot be after \`until\` time (${until})`);
   }
@@ -49,32 +42,20 @@ async function stream(context: EventContext, exchange: Exchange): Promise<void> 
     if (fits(event, filters)) output.write(`${JSON.stringify(shown(event, exchange.version))}\n`);
   };
   const untilMs = until === undefined ? Infinity : Date.parse(until);
-  // What is over by now can only be of the past.
-  if (since !== undefined || untilMs <= context.now()) {
+  // An `until` in the past also asks for stored events.
+  if (since !== undefined || untilMs <= clock.now()) {
     const sinceMs = Date.parse(since ?? zeroTime);
-    for (const event of context.events.past) {
+    for (const event of events.past) {
       const ms = event.timeNano / 1e6;
       if (ms >= sinceMs && ms <= untilMs) write(event);
     }
   }
-  const unsubscribe = context.events.subscribe(write);
-  await timeOrSignal(untilMs - context.now(), exchange.signal);
+  const unsubscribe = events.subscribe(write);
+  // A timer's delay is limited, and `until` may be absent.
+  while (untilMs > clock.now() && !exchange.signal.aborted)
+    await sleep(clock, untilMs - clock.now(), exchange.signal).catch(() => undefined);
   unsubscribe();
   output.end();
-}
-
-const timerMsMax = 2 ** 31 - 1;
-
-function timeOrSignal(ms: number, signal: AbortSignal): Promise<void> {
-  return new Promise((resolve) => {
-    const timer = ms > timerMsMax ? undefined : setTimeout(resolve, Math.max(0, ms));
-    const stop = (): void => {
-      clearTimeout(timer);
-      resolve();
-    };
-    if (signal.aborted) stop();
-    signal.addEventListener('abort', stop, { once: true });
-  });
 }
 
 function fits({ Type, Action, Actor, scope }: ApiEvent, filters: Filters): boolean {

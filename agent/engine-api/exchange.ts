@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { Duplex } from 'node:stream';
+import { Duplex, PassThrough } from 'node:stream';
 import type { Readable, Writable } from 'node:stream';
 import { finished } from 'node:stream/promises';
 import type { ZodType } from 'zod';
@@ -155,6 +155,14 @@ export class Exchange {
     source.on('error', (error) => target.destroy(error));
     source.pipe(target);
     await finished(target).catch(() => source.destroy());
+  }
+
+  /** Like `pipe`, for a producer that writes to a stream. */
+  async pipeFrom(produce: (target: Writable) => Promise<unknown>, contentType: string): Promise<void> {
+    const source = new PassThrough();
+    const producing = produce(source).catch((error: Error) => source.destroy(error));
+    await this.pipe(source, contentType);
+    await producing;
   }
 }
 

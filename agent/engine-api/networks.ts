@@ -8,9 +8,9 @@ import { defined } from './defined.ts';
 import type { Exchange } from './exchange.ts';
 import type { Filters } from './filters.ts';
 import { toAttachment } from './mapping/network.ts';
-import type { Route } from './router.ts';
+import { bindRoutes, type Routes } from './routes.ts';
+import { showNetwork } from './show-network.ts';
 import { flag, map, nil, object, text } from './schema.ts';
-import type { Handler } from './server.ts';
 
 export const createBody = z.object({
   Name: text,
@@ -50,37 +50,23 @@ export interface ClusterNetworks {
   prune(filters: Filters): Promise<string[]>;
 }
 
-export function networkRoutes(context: ApiContext, cluster?: ClusterNetworks): Route<Handler>[] {
+export function networkRoutes(context: ApiContext, cluster?: ClusterNetworks): Routes {
   const manager = (): ClusterNetworks | undefined => (cluster?.isAvailable() ? cluster : undefined);
-  return [
-    {
-      method: 'GET',
-      pattern: '/networks/?',
-      role: 'read-only',
-      handler: (exchange) => list(context, exchange, manager()),
+  return bindRoutes(context, {
+    'GET /networks/? read-only': (_, exchange) => list(context, exchange, manager()),
+    'POST /networks/create': (_, exchange) => create(context, exchange, cluster),
+    'POST /networks/prune': (_, exchange) => prune(context, exchange, manager()),
+    'GET /networks/{id} read-only': (_, exchange) => inspect(context, exchange, manager()),
+    'DELETE /networks/{id}': async (_, exchange) => {
+      const reference = exchange.parameter('id');
+      const local = context.networks.inspectNetwork(reference);
+      if (cluster?.isAvailable() && local?.scope !== 'local') await cluster.remove(local?.id ?? reference);
+      else await remove(context, find(context, reference));
+      exchange.send(204);
     },
-    { method: 'POST', pattern: '/networks/create', handler: (exchange) => create(context, exchange, cluster) },
-    { method: 'POST', pattern: '/networks/prune', handler: (exchange) => prune(context, exchange, manager()) },
-    {
-      method: 'GET',
-      pattern: '/networks/{id}',
-      role: 'read-only',
-      handler: (exchange) => inspect(context, exchange, manager()),
-    },
-    {
-      method: 'DELETE',
-      pattern: '/networks/{id}',
-      handler: async (exchange) => {
-        const reference = exchange.parameter('id');
-        const local = context.networks.inspectNetwork(reference);
-        if (cluster?.isAvailable() && local?.scope !== 'local') await cluster.remove(local?.id ?? reference);
-        else await remove(context, find(context, reference));
-        exchange.send(204);
-      },
-    },
-    { method: 'POST', pattern: '/networks/{id}/connect', handler: (exchange) => connect(context, exchange) },
-    { method: 'POST', pattern: '/networks/{id}/disconnect', handler: (exchange) => disconnect(context, exchange) },
-  ];
+    'POST /networks/{id}/connect': connect,
+    'POST /networks/{id}/disconnect': disconnect,
+  });
 }
 
 async function inspect({ networks }: ApiContext, exchange: Exchange, cluster?: ClusterNetworks): Promise<void> {
@@ -88,11 +74,11 @@ async function inspect({ networks }: ApiContext, exchange: Exchange, cluster?: C
   const local = networks.inspectNetwork(reference);
   // `host` exists in both scopes: clients pass `swarm` to learn whether a service may join it.
   if (cluster !== undefined && (scope === 'swarm' || (scope !== 'local' && local?.scope !== 'local'))) {
-    const containers = local === undefined ? null : Object.fromEntries(local.containers.map(showMember));
+    const containers = local === undefined ? null : showMembers(local);
     return exchange.send(200, await cluster.inspect(local?.scope === 'cluster' ? local.id : reference, containers));
   }
   if (local === undefined || !['', scopeOf(local)].includes(scope)) throw unknown(reference);
-  exchange.send(200, showNetwork(local, true));
+  exchange.send(200, showLocal(local, showMembers(local)));
 }
 
 function find({ networks }: ApiContext, reference: string): NetworkInfo {
@@ -109,41 +95,21 @@ function scopeOf({ scope }: NetworkInfo): string {
   return scope === 'cluster' ? 'swarm' : 'local';
 }
 
-export function showNetwork(network: NetworkInfo, withContainers: boolean): object {
-  return {
-    Name: network.name,
-    Id: network.id,
-    Created: new Date(network.createdAtMs).toISOString(),
-    Scope: scopeOf(network),
-    Driver: driverOf(network),
-    EnableIPv4: network.driver !== 'none' && network.driver !== 'host',
-    EnableIPv6: network.subnets.some(({ cidr }) => cidr.includes(':')),
-    IPAM: {
-      Driver: 'default',
-      Options: null,
-      Config: network.subnets.map(({ cidr, range, gateway, reserved }) => ({
-        Subnet: cidr,
-        ...(range === '' ? {} : { IPRange: range }),
-        ...(gateway === '' ? {} : { Gateway: gateway }),
-        ...(reserved === undefined ? {} : { AuxiliaryAddresses: reserved }),
-      })),
-    },
-    Internal: network.internal,
-    Attachable: network.attachable,
-    Ingress: false,
-    ConfigFrom: { Network: '' },
-    ConfigOnly: false,
-    Containers: withContainers ? Object.fromEntries(network.containers.map(showMember)) : {},
-    Options: network.options,
-    Labels: network.labels,
-  };
+function showLocal(network: NetworkInfo, containers: object): object {
+  const driver = driverOf(network);
+  const ipv4 = driver !== 'null' && driver !== 'host';
+  const created = new Date(network.createdAtMs).toISOString();
+  const ipv6 = network.subnets.some(({ cidr }) => cidr.includes(':'));
+  return showNetwork({ ...network, created, scope: scopeOf(network), driver, ipv4, ipv6, ingress: false }, containers);
 }
 
-function showMember({ id, name, endpoint: one }: NetworkInfo['containers'][number]): [string, object] {
-  return [
-    id,
-    { Name: name, EndpointID: one.endpointId, MacAddress: one.mac, IPv4Address: one.ipv4, IPv6Address: one.ipv6 },
-  ];
+function showMembers({ containers }: NetworkInfo): object {
+  return Object.fromEntries(
+    containers.map(({ id, name, endpoint: { endpointId, mac, ipv4, ipv6 } }) => [
+      id,
+      { Name: name, EndpointID: endpointId, MacAddress: mac, IPv4Address: ipv4, IPv6Address: ipv6 },
+    ]),
+  );
 }
 
 const predefined = ['bridge', 'host', 'none', gatewayNetworkName];
@@ -154,7 +120,7 @@ async function list({ networks }: ApiContext, exchange: Exchange, cluster?: Clus
   filters.check('scope', ['global', 'local', 'swarm']);
   const shared = await cluster?.list(filters);
   const own = networks.listNetworks().filter((one) => fits(one, filters) && (!shared || one.scope === 'local'));
-  exchange.send(200, [...own.map((network) => showNetwork(network, false)), ...(shared ?? [])]);
+  exchange.send(200, [...own.map((network) => showLocal(network, {})), ...(shared ?? [])]);
 }
 
 function fits(network: NetworkInfo, filters: Filters): boolean {
@@ -191,22 +157,12 @@ async function create(context: ApiContext, exchange: Exchange, cluster?: Cluster
   if (cluster !== undefined && (body.Driver === 'overlay' || body.Scope === 'swarm')) {
     return exchange.send(201, { Id: await cluster.create(body), Warning: '' });
   }
-  const subnets = (body.IPAM?.Config ?? []).filter(({ Subnet }) => Subnet !== undefined && Subnet !== '');
+  const subnets = subnetsOf(body);
   const network = await context.networks.createNetwork(
     defined({
       name: body.Name ?? '',
       driver: body.Driver || undefined,
-      subnets:
-        subnets.length === 0
-          ? undefined
-          : subnets.map(({ Subnet = '', Gateway, IPRange, AuxiliaryAddresses }) =>
-              defined({
-                cidr: Subnet,
-                gateway: Gateway || undefined,
-                range: IPRange || undefined,
-                reserved: AuxiliaryAddresses,
-              }),
-            ),
+      subnets: subnets.length === 0 ? undefined : subnets,
       ipv6: body.EnableIPv6,
       internal: body.Internal,
       attachable: body.Attachable,
@@ -218,6 +174,12 @@ async function create(context: ApiContext, exchange: Exchange, cluster?: Cluster
   exchange.send(201, { Id: network.id, Warning: '' });
 }
 
+export function subnetsOf({ IPAM }: NetworkBody) {
+  return (IPAM?.Config ?? []).flatMap(({ Subnet: cidr, Gateway, IPRange, AuxiliaryAddresses: reserved }) =>
+    cidr ? defined({ cidr, gateway: Gateway || undefined, range: IPRange || undefined, reserved }) : [],
+  );
+}
+
 async function connect(context: ApiContext, exchange: Exchange): Promise<void> {
   const body = await exchange.json(connectBody);
   const network = find(context, exchange.parameter('id'));
@@ -226,7 +188,7 @@ async function connect(context: ApiContext, exchange: Exchange): Promise<void> {
   const own = config.network?.ownMac;
   const isOwn = own !== undefined && [network.name, network.id].includes(own.network);
   await context.runtime.connect(id, isOwn ? { mac: own.mac, ...attachment } : attachment);
-  // One that does not run is connected when it starts, and told then.
+  // A stopped container is connected, and the event sent, when it starts.
   if (pid !== 0) context.events.emit('network', 'connect', network.id, describeNetwork(network, id));
   exchange.send(200);
 }
@@ -236,7 +198,7 @@ async function disconnect(context: ApiContext, exchange: Exchange): Promise<void
   const network = find(context, exchange.parameter('id'));
   const container = context.runtime.get(body.Container ?? '');
   const { id } = container;
-  // Docker has no better code for this, and clients go by the words.
+  // Docker has no better code for this, and clients match the text.
   if (!isIn(context, container, network.id))
     throw new AppError('internal', `container ${id} is not connected to the network ${network.name}`);
   await context.runtime.disconnect(id, network.name);
@@ -251,7 +213,7 @@ async function remove({ networks, events }: ApiContext, { id, name, driver }: Ne
 
 async function prune(context: ApiContext, exchange: Exchange, cluster?: ClusterNetworks): Promise<void> {
   const filters = exchange.filters(['label', 'label!', 'until']);
-  const before = filters.moment('until', context.now()) ?? Infinity;
+  const before = filters.moment('until', context.clock.now()) ?? Infinity;
   const used = new Set(
     context.runtime.list().flatMap(({ config }) => (config.network?.attachments ?? []).map((one) => one.network)),
   );

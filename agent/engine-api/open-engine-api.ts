@@ -5,19 +5,20 @@ import { buildRoutes } from './build.ts';
 import { containerRoutes } from './containers/routes.ts';
 import type { ApiContext } from './context.ts';
 import { EventHub } from './event-hub.ts';
-import { eventRoutes } from './events.ts';
+import { streamEvents } from './events.ts';
 import { imageRoutes } from './images/routes.ts';
 import { listen, parseAddress } from './listen.ts';
 import type { Address, TlsIdentity } from './listen.ts';
 import { networkRoutes } from './networks.ts';
 import { Router } from './router.ts';
 import type { Route } from './router.ts';
+import { bindRoutes } from './routes.ts';
 import { makeServer } from './server.ts';
 import type { Handler } from './server.ts';
 import { systemRoutes } from './system.ts';
 import { volumeRoutes } from './volumes.ts';
 
-export interface EngineApiOptions extends Omit<ApiContext, 'events' | 'now'> {
+export interface EngineApiOptions extends Omit<ApiContext, 'events'> {
   /** Where clients find the API, e.g. `/run/tallship/engine.sock`. */
   readonly socketPath: string;
   /** Its members may use the socket, which is as good as being root; root alone when absent. */
@@ -45,9 +46,9 @@ export interface EngineApi {
 
 /** Serves the Docker Engine API on a Unix socket, and wherever else it is wanted. */
 export async function openEngineApi(options: EngineApiOptions): Promise<EngineApi> {
-  const events = new EventHub(options, Date.now);
+  const events = new EventHub(options);
   const closing = new AbortController();
-  const context = { ...options, events, now: Date.now };
+  const context = { ...options, events };
   const routes = engineRoutes(context);
   const own = { context, signal: closing.signal };
   const hostRoutes = [...(options.clusterRoutes?.(own) ?? []), ...routes];
@@ -96,7 +97,7 @@ async function openServer(
 function engineRoutes(context: ApiContext): Route<Handler>[] {
   return [
     ...systemRoutes(context),
-    ...eventRoutes(context),
+    ...bindRoutes(context, { 'GET /events read-only': streamEvents }),
     ...containerRoutes(context),
     ...imageRoutes(context),
     ...volumeRoutes(context),

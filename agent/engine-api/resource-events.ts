@@ -2,7 +2,7 @@ import type { HostNetwork, NetworkInfo } from '../network/index.ts';
 import type { Container, MountPoint } from '../runtime/index.ts';
 import type { VolumeStore } from '../volume/index.ts';
 
-export interface CompanionSources {
+export interface ResourceSources {
   readonly networks: Pick<HostNetwork, 'inspectNetwork'>;
   readonly volumes: VolumeStore;
 }
@@ -20,12 +20,12 @@ export interface ResourceEvent {
  * start and go after its end.
  */
 export class ResourceEvents {
-  readonly #context: CompanionSources;
+  readonly #sources: ResourceSources;
   readonly #volumes: Set<string>;
 
-  constructor(context: CompanionSources) {
-    this.#context = context;
-    this.#volumes = new Set(context.volumes.list().map(({ name }) => name));
+  constructor(sources: ResourceSources) {
+    this.#sources = sources;
+    this.#volumes = new Set(sources.volumes.list().map(({ name }) => name));
   }
 
   before(action: string, container: Container): ResourceEvent[] {
@@ -60,7 +60,7 @@ export class ResourceEvents {
   }
 
   #gone(points: readonly MountPoint[]): ResourceEvent[] {
-    const left = new Set(this.#context.volumes.list().map(({ name }) => name));
+    const left = new Set(this.#sources.volumes.list().map(({ name }) => name));
     const gone = points.filter(({ name }) => !left.has(name));
     for (const { name } of gone) this.#volumes.delete(name);
     return gone.map((point) => ({ ...about(point, 'destroy'), attributes: { driver: point.driver } }));
@@ -71,7 +71,7 @@ export class ResourceEvents {
     const joined = attachments.length === 0 && mode === 'networks' ? ['none'] : attachments.map((one) => one.network);
     const names = mode === 'host' ? ['host'] : mode === 'container' ? [] : joined;
     return names.flatMap((name) => {
-      const network = this.#context.networks.inspectNetwork(name);
+      const network = this.#sources.networks.inspectNetwork(name);
       if (network === undefined) return [];
       return [{ type: 'network' as const, action, id: network.id, attributes: describeNetwork(network, id) }];
     });

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { availableParallelism, hostname, machine, release, totalmem, version as kernelVersion } from 'node:os';
+import { familiarName } from '../../proto/model/registry.ts';
 import { commit } from '../../proto/base/version.ts';
 import * as z from 'zod';
 import { parseNodeResources } from '../../proto/model/generic-resources.ts';
@@ -11,46 +12,29 @@ import { showSummary } from './containers/list.ts';
 import { runtimeNames, type ApiContext } from './context.ts';
 import { defined } from './defined.ts';
 import type { Exchange } from './exchange.ts';
-import { familiarName } from './images/names.ts';
 import { fromRegistry } from './images/registry.ts';
 import { showImageSummary } from './images/show.ts';
 import { genericResources } from './mapping/service.ts';
 import { builtInDrivers, pluginRoutes } from './plugins.ts';
-import type { Route } from './router.ts';
+import { bindRoutes, type Routes } from './routes.ts';
 import { text } from './schema.ts';
-import type { Handler } from './server.ts';
 import { showVolume } from './volumes.ts';
 import { apiVersion, atLeast, minimumApiVersion } from './version.ts';
 
-export function systemRoutes(context: ApiContext): Route<Handler>[] {
-  return [
-    { method: 'GET', pattern: '/_ping', role: 'read-only', handler: ping },
-    { method: 'HEAD', pattern: '/_ping', handler: ping },
-    {
-      method: 'GET',
-      pattern: '/version',
-      role: 'read-only',
-      handler: (exchange) => exchange.send(200, showVersion(context)),
-    },
-    {
-      method: 'GET',
-      pattern: '/info',
-      role: 'read-only',
-      handler: (exchange) => exchange.send(200, showInfo(context, exchange.version)),
-    },
-    { method: 'GET', pattern: '/system/df', role: 'read-only', handler: (exchange) => diskUsage(context, exchange) },
-    { method: 'POST', pattern: '/auth', handler: (exchange) => login(context, exchange) },
-    {
-      method: 'GET',
-      pattern: '/distribution/{name...}/json',
-      role: 'read-only',
-      handler: (exchange) => describeRemote(context, exchange),
-    },
-    ...pluginRoutes(),
-  ];
+export function systemRoutes(context: ApiContext): Routes {
+  const routes = bindRoutes(context, {
+    'GET /_ping read-only': (_, exchange) => ping(exchange),
+    'HEAD /_ping': (_, exchange) => ping(exchange),
+    'GET /version read-only': (_, exchange) => exchange.send(200, showVersion(context)),
+    'GET /info read-only': (_, exchange) => exchange.send(200, showInfo(context, exchange.version)),
+    'GET /system/df read-only': diskUsage,
+    'POST /auth': login,
+    'GET /distribution/{name...}/json read-only': describeRemote,
+  });
+  return [...routes, ...pluginRoutes];
 }
 
-/** Clients learn here how to speak, before anything else. */
+/** Clients negotiate the API version and the builder here. */
 export function ping(exchange: Exchange, swarm = 'inactive'): void {
   const headers = {
     'Builder-Version': '2',
@@ -94,15 +78,13 @@ function proxy(name: string): string {
   return value.replace(/\/\/[^/@]+@/, '//xxxxx:xxxxx@');
 }
 
-export function showInfo({ runtime, images, host, now }: ApiContext, version: string): object {
+export function showInfo({ runtime, images, host, clock }: ApiContext, version: string): object {
   const containers = runtime.list();
-  const count = (accept: (status: string) => boolean): number =>
-    containers.filter(({ status }) => accept(status)).length;
   return {
     ID: host.id,
     Containers: containers.length,
     ContainersRunning: containers.filter((one) => isRunning(one) && one.status !== 'paused').length,
-    ContainersPaused: count((status) => status === 'paused'),
+    ContainersPaused: containers.filter(({ status }) => status === 'paused').length,
     ContainersStopped: containers.filter((one) => !isRunning(one)).length,
     Images: images.list({ all: true }).length,
     Driver: host.storageDriver,
@@ -120,10 +102,10 @@ export function showInfo({ runtime, images, host, now }: ApiContext, version: st
     ...(atLeast(version, '1.50') ? {} : { BridgeNfIptables: true, BridgeNfIp6tables: true }),
     Debug: false,
     NFd: 0,
-    // Version 2 of control groups has no such switch.
+    // cgroup v2 has no such switch.
     OomKillDisable: host.cgroupVersion === '1',
     NGoroutines: 0,
-    SystemTime: new Date(now()).toISOString(),
+    SystemTime: new Date(clock.now()).toISOString(),
     LoggingDriver: host.logDriver,
     CgroupDriver: 'cgroupfs',
     CgroupVersion: host.cgroupVersion,

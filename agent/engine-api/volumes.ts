@@ -3,47 +3,34 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { Volume } from '../volume/index.ts';
 import type { ApiContext } from './context.ts';
 import type { Exchange } from './exchange.ts';
-import type { Route } from './router.ts';
+import { bindRoutes, type Routes } from './routes.ts';
 import { map, text } from './schema.ts';
-import type { Handler } from './server.ts';
 import { atLeast } from './version.ts';
 
 const createBody = z.object({ Name: text, Driver: text, DriverOpts: map, Labels: map });
 
-export function volumeRoutes(context: ApiContext): Route<Handler>[] {
-  const { volumes } = context;
-  return [
-    { method: 'GET', pattern: '/volumes', role: 'read-only', handler: (exchange) => list(context, exchange) },
-    { method: 'POST', pattern: '/volumes/create', handler: (exchange) => create(context, exchange) },
-    { method: 'POST', pattern: '/volumes/prune', handler: (exchange) => prune(context, exchange) },
-    {
-      method: 'GET',
-      pattern: '/volumes/{name}',
-      role: 'read-only',
-      handler: (exchange) => exchange.send(200, showVolume(volumes.inspect(exchange.parameter('name')))),
+export function volumeRoutes(context: ApiContext): Routes {
+  const { volumes, events } = context;
+  return bindRoutes(context, {
+    'GET /volumes read-only': list,
+    'POST /volumes/create': create,
+    'POST /volumes/prune': prune,
+    'GET /volumes/{name} read-only': (_, exchange) =>
+      exchange.send(200, showVolume(volumes.inspect(exchange.parameter('name')))),
+    'PUT /volumes/{name}': (_, exchange) => {
+      const { name } = volumes.inspect(exchange.parameter('name'));
+      throw new AppError(
+        'invalid',
+        `volume ${name} cannot be updated: updates apply only to CSI cluster volumes, which are not supported`,
+      );
     },
-    {
-      method: 'PUT',
-      pattern: '/volumes/{name}',
-      handler: (exchange) => {
-        const { name } = volumes.inspect(exchange.parameter('name'));
-        throw new AppError(
-          'invalid',
-          `volume ${name} cannot be updated: updates apply only to CSI cluster volumes, which are not supported`,
-        );
-      },
+    'DELETE /volumes/{name}': async (_, exchange) => {
+      const name = exchange.parameter('name');
+      await volumes.remove(name, { mustExist: !exchange.flag('force') });
+      events.emit('volume', 'destroy', name, { driver: 'local' });
+      exchange.send(204);
     },
-    {
-      method: 'DELETE',
-      pattern: '/volumes/{name}',
-      handler: async (exchange) => {
-        const name = exchange.parameter('name');
-        await volumes.remove(name, { mustExist: !exchange.flag('force') });
-        context.events.emit('volume', 'destroy', name, { driver: 'local' });
-        exchange.send(204);
-      },
-    },
-  ];
+  });
 }
 
 export function showVolume(volume: Volume): object {

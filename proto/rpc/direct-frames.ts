@@ -63,7 +63,7 @@ export function decodeFailure(bytes: Buffer): AppError {
 export class FrameReader {
   /** What a frame may hold; may change from one to the next. */
   bytesMax: number;
-  #pieces: Buffer[] = [];
+  #chunks: Buffer[] = [];
   #length = 0;
   /** So many bytes make the next frame whole, as far as is known. */
   #wanted = headerBytes;
@@ -77,10 +77,10 @@ export class FrameReader {
    * more can be read.
    */
   *read(chunk: Buffer): Generator<Frame, void> {
-    this.#pieces.push(chunk);
+    this.#chunks.push(chunk);
     this.#length += chunk.length;
     if (this.#length < this.#wanted) return;
-    let rest = this.#pieces.length === 1 ? chunk : Buffer.concat(this.#pieces);
+    let rest = this.#chunks.length === 1 ? chunk : Buffer.concat(this.#chunks);
     for (this.#wanted = headerBytes; rest.length >= this.#wanted; this.#wanted = headerBytes) {
       this.#wanted += rest.readUInt32BE(1);
       if (this.#wanted > headerBytes + this.bytesMax) throw new RangeError('frame too large');
@@ -91,7 +91,7 @@ export class FrameReader {
       rest = rest.subarray(this.#wanted);
       yield { kind, bytes };
     }
-    this.#pieces = rest.length === 0 ? [] : [rest];
+    this.#chunks = rest.length === 0 ? [] : [rest];
     this.#length = rest.length;
   }
 }

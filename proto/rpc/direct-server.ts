@@ -15,17 +15,17 @@ export interface DirectService {
   ): Promise<object>;
 }
 
-/** For a caller to name its method: nothing else is known of it before. */
+/** Limits until the caller has named its method. */
 const opening = { bytesMax: 256, timeoutMs: 10_000 };
-/** For the caller to read why its call has ended, before the connection is cut. */
-const partingMs = 1000;
+/** Time for the caller to read the status before the connection is destroyed. */
+const lingerMs = 1000;
 
-/** Serves the one direct call of a connection. `find` throws what the caller is told when there is no such method for it. */
+/** Serves the one direct call of a connection. An error of `find` is sent to the caller. */
 export function serveDirectly(socket: TLSSocket, find: (path: string) => DirectService, requestBytesMax: number): void {
   const requests = new Messages(socket);
   const frames = new FrameReader(opening.bytesMax);
-  const gone = new AbortController();
-  const timeouts = setTimeout(() => socket.destroy(), opening.timeoutMs).unref();
+  const ended = new AbortController();
+  const openingTimer = setTimeout(() => socket.destroy(), opening.timeoutMs).unref();
   let service: DirectService | undefined;
   const sink = {
     write(chunks: readonly Uint8Array[]): boolean {
@@ -41,17 +41,17 @@ export function serveDirectly(socket: TLSSocket, find: (path: string) => DirectS
     // Read on: a connection that is closed with bytes unread is reset, and the answer may be lost with it.
     socket.off('data', read).resume();
     if (socket.writable) socket.end(answer);
-    gone.abort(new AppError('cancelled', 'the call has ended'));
-    setTimeout(() => socket.destroy(), partingMs).unref();
+    ended.abort(new AppError('cancelled', 'the call has ended'));
+    setTimeout(() => socket.destroy(), lingerMs).unref();
   };
   const begin = (found: DirectService): void => {
     service = found;
     frames.bytesMax = requestBytesMax;
-    clearTimeout(timeouts);
+    clearTimeout(openingTimer);
     const { responseStream, responseSerialize, responseChunks } = found.method;
     const write = async (response: object): Promise<void> =>
-      writeTo(sink, frameChunks(responseChunks(response)), gone.signal);
-    found.handle({ [Symbol.asyncIterator]: () => requests, write }, gone.signal).then(
+      writeTo(sink, frameChunks(responseChunks(response)), ended.signal);
+    found.handle({ [Symbol.asyncIterator]: () => requests, write }, ended.signal).then(
       (answer) =>
         finish(
           responseStream ? encodeFrame('end', Buffer.alloc(0)) : encodeFrame('message', responseSerialize(answer)),
@@ -69,9 +69,9 @@ export function serveDirectly(socket: TLSSocket, find: (path: string) => DirectS
     try {
       for (const frame of frames.read(chunk)) take(frame);
     } catch (error) {
-      const told = error instanceof AppError ? error : new AppError('invalid', 'malformed request', error);
-      requests.end(told);
-      finish(encodeFailure(told));
+      const failure = error instanceof AppError ? error : new AppError('invalid', 'malformed request', error);
+      requests.end(failure);
+      finish(encodeFailure(failure));
     }
   };
 
@@ -80,7 +80,7 @@ export function serveDirectly(socket: TLSSocket, find: (path: string) => DirectS
   socket.on('error', () => undefined);
   socket.on('close', () => {
     const error = new AppError('cancelled', 'the client disconnected');
-    gone.abort(error);
+    ended.abort(error);
     requests.end(error);
   });
 }

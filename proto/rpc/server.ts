@@ -6,6 +6,7 @@ import { protocolKey, protocolVersion } from '../model/format.ts';
 import { directProtocol } from './direct.ts';
 import { serveDirectly, type DirectService } from './direct-server.ts';
 import { AppError } from './error.ts';
+import { toGrpcHandler, type AnyCall } from './grpc-handler.ts';
 import { type Identity, identityOf } from './identity.ts';
 import type { TlsListener } from './listener.ts';
 import { messagesOf } from './messages.ts';
@@ -21,7 +22,7 @@ import {
 import { toStatus } from './status.ts';
 import { writeTo } from './write.ts';
 
-/** What a handler knows of a call beside its request. */
+/** The context of a call. */
 export interface CallContext {
   /** Undefined: no certificate of this cluster. `local`: came over the unix socket, which only root can open. */
   readonly peer: Identity | 'local' | undefined;
@@ -32,7 +33,7 @@ export interface CallContext {
   readonly address: string;
 }
 
-/** Messages of the caller come by iteration; `write` resolves when there is room for more. */
+/** Iterates over the requests; `write` resolves when there is room for more. */
 export interface Duplex<Request, Response> extends AsyncIterable<Request> {
   write(message: Response): Promise<void>;
 }
@@ -56,10 +57,6 @@ export type Implementation<Name extends ServiceName> = {
 
 export type Implementations = { readonly [Name in ServiceName]?: Implementation<Name> };
 
-type AnyCall = grpc.ServerUnaryCall<object, object> &
-  grpc.ServerReadableStream<object, object> &
-  grpc.ServerWritableStream<object, object> &
-  grpc.ServerDuplexStream<object, object>;
 type AnyMethod = (input: unknown, context: CallContext) => unknown;
 
 interface AdmittedClient {
@@ -82,7 +79,7 @@ export interface ServerOptions {
   /** Absent for unix sockets, whose callers are `local`. */
   readonly listener?: TlsListener;
   readonly services: Implementations;
-  /** Told of every error that is not the caller's fault. */
+  /** Called for internal errors. */
   readonly onError: (method: string, error: unknown) => void;
 }
 
@@ -92,7 +89,7 @@ export interface RpcServer {
   stop(graceMs?: number): Promise<void>;
 }
 
-/** By whose certificates each service may be called; undefined: also without one. */
+/** The roles that may call each service; undefined if no certificate is needed. */
 const callers: Readonly<Record<ServiceName, readonly Identity['role'][] | undefined>> = {
   CertificateAuthority: undefined,
   Control: ['manager', 'operator'],
@@ -120,21 +117,20 @@ function findRefusal(path: string, peer: Identity | undefined): AppError | undef
   );
 }
 
-/** Turns callers away before their message is read: to take one apart can cost a thousand times more than to send it. */
+/** Rejects callers before their message is read: decoding one can cost a thousand times more than sending it. */
 const authorizer: grpc.ServerInterceptor = ({ path }, call) => {
   const refusal = findRefusal(path, peerOf(call));
-  // Without work to do an interceptor would still see each message pass.
+  // A pass-through interceptor would add work to every message.
   if (refusal === undefined) return call as grpc.ServerInterceptingCall;
   return new grpc.ServerInterceptingCall(call, { start: () => call.sendStatus(toStatus(refusal)) });
 };
 
 /**
- * What gRPC takes on one connection, by its certificate. A message is in memory, and unpacked, before anybody else can
- * look at it: strangers, and workers that were taken over, get less room to exhaust it. The statuses of ten thousand
- * tasks fit.
+ * Limits per connection, by the peer's role. gRPC buffers and decodes a message before a handler sees it, so anonymous peers and
+ * compromised workers get less memory to exhaust. The statuses of ten thousand tasks fit.
  */
-const limits: Readonly<Record<Identity['role'] | 'stranger', grpc.ServerOptions>> = {
-  stranger: {
+const limits: Readonly<Record<Identity['role'] | 'anonymous', grpc.ServerOptions>> = {
+  anonymous: {
     'grpc.max_receive_message_length': 64 * 1024,
     'grpc.max_concurrent_streams': 4,
     'grpc.max_connection_age_ms': 60_000,
@@ -150,19 +146,13 @@ interface Handler {
   readonly handle: AnyMethod;
 }
 
-/** A service's methods by their names. */
-interface Service {
-  readonly definition: grpc.ServiceDefinition;
-  readonly handlers: Readonly<Record<string, Handler>>;
-}
-
 /** Starts to serve; rejects when the address is taken. */
 export async function serve(options: ServerOptions): Promise<RpcServer> {
   return options.listener === undefined ? serveLocally(options) : serveRemotely(options, options.listener);
 }
 
 async function serveLocally(options: ServerOptions): Promise<RpcServer> {
-  const server = createServer(servicesOf(options), options);
+  const server = createServer(handlersOf(options.services), options);
   const port = await new Promise<number>((resolve, reject) => {
     server.bindAsync(options.address, grpc.ServerCredentials.createInsecure(), (error, bound) =>
       error === null ? resolve(bound) : reject(error),
@@ -172,29 +162,28 @@ async function serveLocally(options: ServerOptions): Promise<RpcServer> {
 }
 
 async function serveRemotely(options: ServerOptions, listener: TlsListener): Promise<RpcServer> {
-  const services = servicesOf(options);
-  const entrances = Object.entries(limits).map(([caller, limit]) => {
-    const server = createServer(services, options, { ...limit, interceptors: [authorizer] });
-    // The listener has taken TLS off what it hands over.
+  const handlers = handlersOf(options.services);
+  const byRole = Object.entries(limits).map(([caller, limit]) => {
+    const server = createServer(handlers, options, { ...limit, interceptors: [authorizer] });
+    // The listener has already terminated TLS.
     return { caller, server, connections: server.createConnectionInjector(grpc.ServerCredentials.createInsecure()) };
   });
-  const handlers = services.flatMap((service) => Object.values(service.handlers));
   const direct = handlers.filter(({ method }) => method.direct !== undefined);
   const port = await listener.listen(options.address, (socket) => {
     const raw = socket.authorized ? socket.getPeerCertificate().raw : undefined;
     const peer = raw && identityOf(raw);
-    if (socket.alpnProtocol === directProtocol) return answerDirectly(socket, peer, direct, options);
+    if (socket.alpnProtocol === directProtocol) return acceptDirect(socket, peer, direct, options);
     const unsigned: Buffer | undefined = socket.authorized ? undefined : socket.getPeerCertificate()?.raw;
     const client = unsigned && options.admitClient?.(unsigned);
     if (client !== undefined) return serveClient(socket, client, options);
-    entrances.find(({ caller }) => caller === (peer?.role ?? 'stranger'))?.connections.injectConnection(socket);
+    byRole.find(({ caller }) => caller === (peer?.role ?? 'anonymous'))?.connections.injectConnection(socket);
   });
-  const servers = entrances.map(({ server }) => server);
+  const servers = byRole.map(({ server }) => server);
   return { port, stop: (graceMs) => stop(servers, listener, graceMs) };
 }
 
 function serveClient(socket: TLSSocket, { services, isValid }: AdmittedClient, options: ServerOptions): void {
-  const server = createServer(servicesOf({ ...options, services }), options);
+  const server = createServer(handlersOf(services), options);
   const validityCheck = setInterval(() => {
     if (isValid()) return;
     clearInterval(validityCheck);
@@ -209,7 +198,7 @@ function serveClient(socket: TLSSocket, { services, isValid }: AdmittedClient, o
 }
 
 function createServer(
-  services: readonly Service[],
+  handlers: readonly Handler[],
   options: ServerOptions,
   settings: grpc.ServerOptions = {},
 ): grpc.Server {
@@ -221,54 +210,44 @@ function createServer(
     'grpc.keepalive_permit_without_calls': 1,
     ...settings,
   });
-  for (const { definition, handlers } of services) {
-    const adapted = Object.entries(handlers).map(([name, { method, handle }]) => [
-      name,
-      adapt(withProtocolCheck(handle), method, options),
-    ]);
-    server.addService(definition, Object.fromEntries(adapted));
-  }
+  for (const handler of handlers) server.addService({ call: handler.method }, { call: adapt(handler, options) });
   return server;
 }
 
-function withProtocolCheck(handle: AnyMethod): AnyMethod {
-  return (input, context) => {
-    const required = Number(context.metadata.get(protocolKey)[0] ?? 1);
-    if (required <= protocolVersion) return handle(input, context);
-    throw new AppError(
-      'unsupported',
-      `the client needs protocol version ${required}, but this manager has version ${protocolVersion}; upgrade it`,
-    );
-  };
+function checkProtocol(metadata: grpc.Metadata): void {
+  const required = Number(metadata.get(protocolKey)[0] ?? 1);
+  if (required <= protocolVersion) return;
+  throw new AppError(
+    'unsupported',
+    `the client needs protocol version ${required}, but this manager has version ${protocolVersion}; upgrade it`,
+  );
 }
 
-function servicesOf({ services }: ServerOptions): readonly Service[] {
-  return Object.entries(services).map(([service, implementation]) => {
-    const definition = serviceDefinition(service as ServiceName);
+function handlersOf(services: Implementations): readonly Handler[] {
+  return Object.entries(services).flatMap(([service, implementation]) => {
     const methods = implementation as unknown as Record<string, AnyMethod>;
-    const handlers = Object.entries(definition).map(([name, method]): [string, Handler] => {
+    return Object.entries(serviceDefinition(service as ServiceName)).map(([name, method]) => {
       const handle = methods[name]?.bind(implementation);
       if (handle === undefined) throw new Error(`${service}.${name} has no handler`);
-      return [name, { method, handle }];
+      return { method, handle };
     });
-    return { definition, handlers: Object.fromEntries(handlers) };
   });
 }
 
 async function stop(servers: readonly grpc.Server[], listener?: TlsListener, graceMs = 1000): Promise<void> {
-  const { promise: timeIsUp, resolve } = Promise.withResolvers<void>();
+  const { promise: graceEnded, resolve } = Promise.withResolvers<void>();
   const timer = setTimeout(() => {
     for (const server of servers) server.forceShutdown();
     listener?.cutOff();
-    // Of a connection that was about to break, grpc-js never tells the end.
+    // grpc-js never reports the end of a connection that was about to break.
     resolve();
   }, graceMs);
   const ends = servers.map((server) => promisify(server.tryShutdown.bind(server))());
-  await Promise.all([Promise.race([Promise.all(ends), timeIsUp]), listener?.close()]);
+  await Promise.all([Promise.race([Promise.all(ends), graceEnded]), listener?.close()]);
   clearTimeout(timer);
 }
 
-function answerDirectly(
+function acceptDirect(
   socket: TLSSocket,
   peer: Identity | undefined,
   handlers: readonly Handler[],
@@ -284,7 +263,7 @@ function answerDirectly(
       try {
         return (await found.handle(requests, { peer, signal, metadata: new grpc.Metadata(), address })) as object;
       } catch (error) {
-        tell(path, error, options);
+        report(path, error, options);
         throw error;
       }
     };
@@ -293,20 +272,9 @@ function answerDirectly(
   serveDirectly(socket, find, peer?.role === 'worker' ? workerMessageBytesMax : messageBytesMax);
 }
 
-function tell(path: string, error: unknown, { onError }: ServerOptions): void {
+function report(path: string, error: unknown, { onError }: ServerOptions): void {
   if (!(error instanceof AppError) || error.code === 'internal')
     onError(path.replace(/^.*\.(\w+)\/(\w+)$/, '$1.$2'), error);
-}
-
-function contextOfCall(call: AnyCall, { listener }: ServerOptions): CallContext {
-  const abort = new AbortController();
-  call.on('cancelled', () => abort.abort(new AppError('cancelled', 'the client disconnected')));
-  return {
-    peer: listener === undefined ? 'local' : peerOf(call),
-    signal: abort.signal,
-    metadata: call.metadata,
-    address: call.getPeer(),
-  };
 }
 
 function peerOf(call: Pick<AnyCall, 'getAuthContext'>): Identity | undefined {
@@ -315,49 +283,17 @@ function peerOf(call: Pick<AnyCall, 'getAuthContext'>): Identity | undefined {
   return raw === undefined ? undefined : identityOf(raw);
 }
 
-function adapt(
-  handler: AnyMethod,
-  { path, requestStream, responseStream }: Method,
-  options: ServerOptions,
-): grpc.UntypedHandleCall {
-  const failure = (error: unknown): Partial<grpc.StatusObject> => {
-    tell(path, error, options);
-    return toStatus(error);
+function adapt({ method, handle }: Handler, options: ServerOptions): grpc.UntypedHandleCall {
+  const run = (call: AnyCall, signal: AbortSignal): unknown => {
+    const { metadata } = call;
+    checkProtocol(metadata);
+    const peer = options.listener === undefined ? 'local' : peerOf(call);
+    const context: CallContext = { peer, signal, metadata, address: call.getPeer() };
+    if (!method.requestStream) return handle(call.request, context);
+    const messages = messagesOf(call);
+    if (!method.responseStream) return handle(messages, context);
+    const write = (message: object): Promise<void> => writeTo(call, message, signal);
+    return handle({ [Symbol.asyncIterator]: () => messages, write }, context);
   };
-  if (!responseStream) {
-    const unary = (call: AnyCall, callback: grpc.sendUnaryData<object>): void => {
-      const answer = async (): Promise<unknown> =>
-        handler(requestStream ? messagesOf(call) : call.request, contextOfCall(call, options));
-      answer().then(
-        (value) => callback(null, value as object),
-        (error: unknown) => callback(failure(error)),
-      );
-    };
-    return unary as grpc.UntypedHandleCall;
-  }
-  const streaming = (call: AnyCall): void => {
-    const context = contextOfCall(call, options);
-    const run = async (): Promise<void> => {
-      if (requestStream) {
-        await handler(duplexOf(call, context.signal), context);
-        return;
-      }
-      for await (const message of handler(call.request, context) as AsyncIterable<object>) {
-        if (context.signal.aborted) return;
-        await writeTo(call, message, context.signal);
-      }
-    };
-    // The client may vanish at any time; its stream's error is the signal's matter.
-    call.on('error', () => undefined);
-    run().then(
-      () => call.end(),
-      (error: unknown) => call.emit('error', failure(error)),
-    );
-  };
-  return streaming as grpc.UntypedHandleCall;
-}
-
-function duplexOf(call: AnyCall, signal: AbortSignal): Duplex<unknown, object> {
-  const messages = messagesOf(call);
-  return { [Symbol.asyncIterator]: () => messages, write: (message) => writeTo(call, message, signal) };
+  return toGrpcHandler(method, run, (error) => report(method.path, error, options));
 }

@@ -26,15 +26,12 @@ export interface BuildKit {
 /** Builds, their progress, and the client's sessions. */
 export function addBuildCalls(service: GrpcService, kit: BuildKit): void {
   service
-    .answer('Solve', ['SolveRequest', 'SolveResponse'], (request, { signal }) => run(kit, request, signal))
-    .stream('Status', ['StatusRequest', 'Status'], async function* ({ ref }, { signal }) {
+    .add('unary', 'Solve', ['SolveRequest', 'SolveResponse'], (request, { signal }) => run(kit, request, signal))
+    .add('serverStream', 'Status', ['StatusRequest', 'Status'], async function* ({ ref }, { signal }) {
       yield* (await kit.jobs.get(ref, signal)).statuses(signal);
     })
-    .join('Session', ['Bytes', 'Bytes'], (call, caller) => joinSession(kit, call, caller));
+    .add('bidi', 'Session', ['Bytes', 'Bytes'], (call, caller) => joinSession(kit, call, caller));
 }
-
-/** Its progress may be asked for by a call that is still on its way when a short build has ended. */
-const forgetMs = 10_000;
 
 async function run(
   kit: BuildKit,
@@ -45,7 +42,7 @@ async function run(
   const outcome = Promise.withResolvers<string>();
   // A client may end the steering of a build that it does not steer.
   outcome.promise.catch(() => undefined);
-  const trace = new Trace(request.ref, (status) => job.tell(status), context.now);
+  const trace = new Trace(request.ref, (status) => job.tell(status), context.clock);
   const job = new Job({
     solve: async (own) => {
       await refusePolicies(kit, request, signal);
@@ -75,7 +72,7 @@ async function run(
     return { exporterResponse };
   } finally {
     job.end();
-    setTimeout(() => jobs.remove(request.ref), forgetMs).unref();
+    jobs.removeLater(request.ref);
   }
 }
 
@@ -154,5 +151,5 @@ export async function serveSession(
   }
   await session.ended();
   // A build that needs nothing from its session may name it after the connection has ended, as dockerode's does.
-  setTimeout(() => sessions.remove(id), forgetMs).unref();
+  sessions.removeLater(id);
 }

@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { PassThrough } from 'node:stream';
+import { familiarName, registryOf } from '../../../proto/model/registry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { ApiContext } from '../context.ts';
 import { defined } from '../defined.ts';
-import { familiarName, registryOf } from '../images/names.ts';
 import { emitTags } from '../images/request.ts';
 import { guarded } from '../streams.ts';
 import { isTrue } from './attributes.ts';

@@ -1,8 +1,8 @@
 import { Readable } from 'node:stream';
+import { familiarName } from '../../../proto/model/registry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { BuildRequest, RemoteDirectory } from '../../build/types.ts';
 import { defined } from '../defined.ts';
-import { familiarName } from '../images/names.ts';
 import type { PendingRegistry } from './pending-registry.ts';
 import { withPrefix } from './attributes.ts';
 import type { ClientSession } from './session.ts';

@@ -32,23 +32,23 @@ export function addGatewayCalls(service: GrpcService, kit: BuildKit): void {
     return (await kit.jobs.get(ref, signal)).steering;
   };
   service
-    .answer('Ping', ['Empty', 'Pong'], () => ({
+    .add('unary', 'Ping', ['Empty', 'Pong'], () => ({
       frontendCapabilities: capabilities.map((id) => ({ id, enabled: true })),
       builderCapabilities: builderCapabilities.map((id) => ({ id, enabled: true })),
       workers: [describeWorker(kit.context)],
     }))
-    .answer('Solve', ['FrontendRequest', 'FrontendResponse'], async (request, caller) =>
+    .add('unary', 'Solve', ['FrontendRequest', 'FrontendResponse'], async (request, caller) =>
       solvePart(kit, await steering(caller), request),
     )
-    .answer('StatFile', ['StatRequest', 'StatResponse'], async ({ reference, path }, caller) => {
+    .add('unary', 'StatFile', ['StatRequest', 'StatResponse'], async ({ reference, path }, caller) => {
       const { length } = await (await steering(caller)).sources.read(reference, path);
       return { stat: { path, mode: 0o644, size: length } };
     })
-    .answer('ReadFile', ['FileRequest', 'Bytes'], async ({ reference, path, range }, caller) => {
+    .add('unary', 'ReadFile', ['FileRequest', 'Bytes'], async ({ reference, path, range }, caller) => {
       if (range !== null) throw new AppError('unsupported', 'reading a range of a file is not supported');
       return { data: await (await steering(caller)).sources.read(reference, path) };
     })
-    .answer('Return', ['ReturnRequest', 'Empty'], async ({ result, error }, caller) => {
+    .add('unary', 'Return', ['ReturnRequest', 'Empty'], async ({ result, error }, caller) => {
       const { finish, fail } = await steering(caller);
       if (error === null || error.code === 0) finish(result?.reference?.id ?? result?.oldReference ?? '');
       else fail(new AppError(codeOfStatus(error.code) ?? 'failedPrecondition', error.message));

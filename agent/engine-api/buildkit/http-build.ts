@@ -22,11 +22,12 @@ const uploadMark = 'upload-request:';
  */
 export class HttpBuilds {
   readonly #kit: BuildKit;
-  readonly #uploads = new PendingRegistry<Readable>('upload');
+  readonly #uploads: PendingRegistry<Readable>;
   readonly #running = new Map<string, AbortController>();
 
   constructor(kit: BuildKit) {
     this.#kit = kit;
+    this.#uploads = new PendingRegistry('upload', kit.context.clock);
   }
 
   async build(exchange: Exchange): Promise<void> {
@@ -69,7 +70,7 @@ export class HttpBuilds {
       const tell = (status: Draft<'Status'>): void => {
         if (!quiet) write({ id: 'moby.buildkit.trace', aux: encode('Status', status).toString('base64') });
       };
-      const trace = new Trace(randomUUID(), tell, context.now);
+      const trace = new Trace(randomUUID(), tell, context.clock);
       const id = await solve(context, sessions, request, trace, signal);
       const place = { index: 0, session: () => sessions.get(session, signal), trace, signal };
       await exportImage(context, id, exportOf(exchange), place);

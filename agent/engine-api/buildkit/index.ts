@@ -4,8 +4,7 @@ import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
-import type { Route } from '../router.ts';
-import type { Handler } from '../server.ts';
+import { bindRoutes, type Routes } from '../routes.ts';
 import { guarded } from '../streams.ts';
 import { PendingRegistry } from './pending-registry.ts';
 import { addBuildCalls, serveSession } from './control.ts';
@@ -23,44 +22,34 @@ export { cacheFields, parseCacheFilters } from './cache-filter.ts';
 
 interface BuildKitApi {
   /** `POST /build?version=2`. */
-  readonly build: Handler;
-  readonly routes: readonly Route<Handler>[];
+  readonly build: (exchange: Exchange) => Promise<void>;
+  readonly routes: Routes;
 }
 
 export function openBuildKit(context: ApiContext): BuildKitApi {
-  const kit: BuildKit = { context, sessions: new PendingRegistry('session'), jobs: new PendingRegistry('build') };
-  const builds = new HttpBuilds(kit);
-  const cancel: Handler = (exchange) => builds.cancel(exchange);
-  return {
-    build: (exchange) => builds.build(exchange),
-    routes: [{ method: 'POST', pattern: '/build/cancel', handler: cancel }, ...upgradedRoutes(kit)],
+  const { clock } = context;
+  const kit: BuildKit = {
+    context,
+    sessions: new PendingRegistry('session', clock),
+    jobs: new PendingRegistry('build', clock),
   };
-}
-
-/** Two connections of HTTP/1.1 that become gRPC: on one the client serves, on the other this agent. */
-function upgradedRoutes(kit: BuildKit): Route<Handler>[] {
-  const server = grpcServer(kit);
-  const injector = server.createConnectionInjector(ServerCredentials.createInsecure());
-  return [
-    {
-      method: 'POST',
-      pattern: '/session',
-      handler: async (exchange) => {
-        const header = (name: string): string => exchange.header(`x-docker-expose-session-${name}`);
-        await serveSession(kit.sessions, header('uuid'), new ClientSession(upgrade(exchange), header('sharedkey')));
-      },
+  const builds = new HttpBuilds(kit);
+  const injector = grpcServer(kit).createConnectionInjector(ServerCredentials.createInsecure());
+  const routes = bindRoutes(kit, {
+    'POST /build/cancel': (_, exchange) => builds.cancel(exchange),
+    // These two connections are upgraded to gRPC. The client is the server on the first, and this agent on the second.
+    'POST /session': async ({ sessions }, exchange) => {
+      const header = (name: string): string => exchange.header(`x-docker-expose-session-${name}`);
+      await serveSession(sessions, header('uuid'), new ClientSession(upgrade(exchange), header('sharedkey')));
     },
-    {
-      method: 'POST',
-      pattern: '/grpc',
-      handler: async (exchange) => {
-        const connection = upgrade(exchange);
-        const closed = once(connection, 'close');
-        injector.injectConnection(connection);
-        await closed;
-      },
+    'POST /grpc': async (_, exchange) => {
+      const connection = upgrade(exchange);
+      const closed = once(connection, 'close');
+      injector.injectConnection(connection);
+      await closed;
     },
-  ];
+  });
+  return { build: (exchange) => builds.build(exchange), routes };
 }
 
 function upgrade(exchange: Exchange): ReturnType<Exchange['hijack']> {
@@ -86,6 +75,6 @@ function grpcServer(kit: BuildKit): Server {
   addWorkerCalls(control, kit.context);
   addGatewayCalls(new GrpcService(server, 'moby.buildkit.v1.frontend.LLBBridge', onError), kit);
   const serving = { status: 1 };
-  new GrpcService(server, 'grpc.health.v1.Health', onError).answer('Check', ['Empty', 'Health'], () => serving);
+  new GrpcService(server, 'grpc.health.v1.Health', onError).add('unary', 'Check', ['Empty', 'Health'], () => serving);
   return server;
 }

@@ -1,24 +1,26 @@
-import { untilAborted } from '../../../proto/base/index.ts';
+import { untilAborted, type Clock } from '../../../proto/base/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 
 const waitMs = 10_000;
 
-/** Things by the id that a client gave them. Its calls overtake each other: one may name what is only on its way. */
-export class PendingRegistry<Thing> {
-  readonly #what: string;
-  readonly #expected = new Map<string, PromiseWithResolvers<Thing>>();
+/** Values by client-chosen ID. A client's calls can overtake each other, so one may name a value that is added just after it. */
+export class PendingRegistry<Value> {
+  readonly #noun: string;
+  readonly #clock: Clock;
+  readonly #expected = new Map<string, PromiseWithResolvers<Value>>();
   readonly #present = new Set<string>();
 
-  /** `what`: for errors, e.g. `session`. */
-  constructor(what: string) {
-    this.#what = what;
+  /** `noun` is for errors, e.g. `session`. */
+  constructor(noun: string, clock: Clock) {
+    this.#noun = noun;
+    this.#clock = clock;
   }
 
   /** Throws `conflict` for an id that is taken. */
-  add(id: string, thing: Thing): void {
-    if (this.#present.has(id)) throw new AppError('conflict', `${this.#what} ${id} already exists`);
+  add(id: string, value: Value): void {
+    if (this.#present.has(id)) throw new AppError('conflict', `${this.#noun} ${id} already exists`);
     this.#present.add(id);
-    this.#expect(id).resolve(thing);
+    this.#expect(id).resolve(value);
   }
 
   remove(id: string): void {
@@ -26,20 +28,28 @@ export class PendingRegistry<Thing> {
     this.#expected.delete(id);
   }
 
-  /** Waits some seconds for it; then throws `notFound`. */
-  async get(id: string, signal: AbortSignal): Promise<Thing> {
-    const limit = AbortSignal.timeout(waitMs);
+  /** Keeps the value for calls that are still in flight. */
+  removeLater(id: string): void {
+    this.#clock.after(waitMs, () => this.remove(id));
+  }
+
+  /** Waits up to `waitMs` for the value, and then throws `notFound`. */
+  async get(id: string, signal: AbortSignal): Promise<Value> {
+    const timeout = new AbortController();
+    const cancelTimer = this.#clock.after(waitMs, () => timeout.abort());
     try {
-      return await untilAborted(this.#expect(id).promise, AbortSignal.any([signal, limit]));
+      return await untilAborted(this.#expect(id).promise, AbortSignal.any([signal, timeout.signal]));
     } catch (error) {
       if (!this.#present.has(id)) this.#expected.delete(id);
-      if (!limit.aborted) throw error;
-      throw new AppError('notFound', `no active ${this.#what} for ${id}`, error);
+      if (!timeout.signal.aborted) throw error;
+      throw new AppError('notFound', `no active ${this.#noun} for ${id}`, error);
+    } finally {
+      cancelTimer();
     }
   }
 
-  #expect(id: string): PromiseWithResolvers<Thing> {
-    const known = this.#expected.get(id) ?? Promise.withResolvers<Thing>();
+  #expect(id: string): PromiseWithResolvers<Value> {
+    const known = this.#expected.get(id) ?? Promise.withResolvers<Value>();
     this.#expected.set(id, known);
     return known;
   }

@@ -1,6 +1,6 @@
+import { registryOf } from '../../../proto/model/registry.ts';
 import type { BuildRequest } from '../../build/types.ts';
 import type { ApiContext } from '../context.ts';
-import { registryOf } from '../images/names.ts';
 import { readAttributes } from './attributes.ts';
 import { filesOf } from './files.ts';
 import type { PendingRegistry } from './pending-registry.ts';

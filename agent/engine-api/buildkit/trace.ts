@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import type { Clock } from '../../../proto/base/index.ts';
 import { toAppError } from '../../../proto/rpc/error.ts';
 import type { BuildProgress } from '../../build/types.ts';
 import { timestamp } from './messages.ts';
@@ -15,17 +16,17 @@ const streams = { stdout: 1, stderr: 2 } as const;
 export class Trace {
   readonly #id: string;
   readonly #emit: (status: Draft<'Status'>) => void;
-  readonly #now: () => number;
+  readonly #clock: Clock;
   /** By step, or by the name of what is no step. */
   readonly #vertexes = new Map<number | string, Vertex>();
   /** Last vertex of each stage: the next one follows from it. */
   readonly #latest = new Map<string, string>();
 
   /** `id`: makes the digests differ from those of other builds. */
-  constructor(id: string, emit: (status: Draft<'Status'>) => void, now: () => number) {
+  constructor(id: string, emit: (status: Draft<'Status'>) => void, clock: Clock) {
     this.#id = id;
     this.#emit = emit;
-    this.#now = now;
+    this.#clock = clock;
   }
 
   hear(progress: BuildProgress): void {
@@ -130,6 +131,6 @@ export class Trace {
   }
 
   #time(): Draft<'Timestamp'> {
-    return timestamp(this.#now());
+    return timestamp(this.#clock.now());
   }
 }

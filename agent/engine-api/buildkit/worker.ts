@@ -11,13 +11,13 @@ import { timestamp } from './messages.ts';
 /** The builder as a machine: what it is and what its cache holds. */
 export function addWorkerCalls(service: GrpcService, context: ApiContext): void {
   service
-    .answer('Info', ['Empty', 'Info'], () => ({ version: versionOf(context) }))
-    .answer('ListWorkers', ['FilterRequest', 'Workers'], () => ({ workers: [describeWorker(context)] }))
-    .answer('DiskUsage', ['FilterRequest', 'DiskUsage'], async ({ filter }) => {
+    .add('unary', 'Info', ['Empty', 'Info'], () => ({ version: versionOf(context) }))
+    .add('unary', 'ListWorkers', ['FilterRequest', 'Workers'], () => ({ workers: [describeWorker(context)] }))
+    .add('unary', 'DiskUsage', ['FilterRequest', 'DiskUsage'], async ({ filter }) => {
       const matches = parseCacheFilters(filter);
       return { records: (await context.builder.cache.usage()).filter(matches).map(showRecord) };
     })
-    .stream('Prune', ['PruneRequest', 'UsageRecord'], async function* (request) {
+    .add('serverStream', 'Prune', ['PruneRequest', 'UsageRecord'], async function* (request) {
       const { records } = await context.builder.cache.prune({
         matches: parseCacheFilters(request.filter),
         keepShared: !request.all,

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep } from '../../../proto/base/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { extraFields } from '../../logs/index.ts';
 import type { LogQuery } from '../../logs/index.ts';
@@ -6,23 +6,17 @@ import type { ContainerConfig, OutputChunk } from '../../runtime/index.ts';
 import type { ApiContext } from '../context.ts';
 import { defined } from '../defined.ts';
 import type { Exchange } from '../exchange.ts';
-import type { Route } from '../router.ts';
-import type { Handler } from '../server.ts';
+import { bindRoutes, type Routes } from '../routes.ts';
 import { GatheredOutput, contentTypeOf, frame, frameHead, join, writeAll } from '../streams.ts';
 import { parseTimestamp } from '../times.ts';
 import { atLeast } from '../version.ts';
 
-export function attachRoutes(context: ApiContext): Route<Handler>[] {
-  return [
-    { method: 'POST', pattern: '/containers/{id}/attach', handler: (exchange) => attach(context, exchange) },
-    { method: 'GET', pattern: '/containers/{id}/attach/ws', handler: (exchange) => attachWebSocket(context, exchange) },
-    {
-      method: 'GET',
-      pattern: '/containers/{id}/logs',
-      role: 'read-only',
-      handler: (exchange) => logs(context, exchange),
-    },
-  ];
+export function attachRoutes(context: ApiContext): Routes {
+  return bindRoutes(context, {
+    'POST /containers/{id}/attach': attach,
+    'GET /containers/{id}/attach/ws': attachWebSocket,
+    'GET /containers/{id}/logs read-only': logs,
+  });
 }
 
 /** Clients before 1.42 know only one type for both ways of streaming. */
@@ -54,7 +48,7 @@ async function attach(context: ApiContext, exchange: Exchange): Promise<void> {
   const process = exchange.flag('stream') ? await context.runtime.attach(container.id) : undefined;
   const client = exchange.hijack(streamType(exchange, tty));
   if (exchange.flag('logs')) {
-    await sleep(headMs);
+    await sleep(context.clock, headMs);
     for await (const record of context.runtime.logs(container.id, { streams: streamsOf(wanted) })) {
       if (!(await writeAll(client, tty ? record.data : frame(record)))) break;
     }
@@ -116,8 +110,8 @@ function queryOf(context: ApiContext, exchange: Exchange, streams: LogQuery['str
     follow: exchange.flag('follow'),
     // Anything but a number means all of it.
     tail: /^\d+$/.test(tail) ? Number(tail) : undefined,
-    since: parseTimestamp(exchange.text('since'), context.now()),
-    until: parseTimestamp(exchange.text('until'), context.now()),
+    since: parseTimestamp(exchange.text('since'), context.clock.now()),
+    until: parseTimestamp(exchange.text('until'), context.clock.now()),
     streams,
     signal: exchange.signal,
   });

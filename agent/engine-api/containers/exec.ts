@@ -4,9 +4,8 @@ import type { ProcessStreams } from '../../runtime/index.ts';
 import type { ApiContext } from '../context.ts';
 import { defined } from '../defined.ts';
 import type { Exchange } from '../exchange.ts';
-import type { Route } from '../router.ts';
+import { bindRoutes, type Routes } from '../routes.ts';
 import { command, flag, nil, text, texts } from '../schema.ts';
-import type { Handler } from '../server.ts';
 import { frame, join } from '../streams.ts';
 import { streamType } from './attach.ts';
 
@@ -25,20 +24,16 @@ const createBody = z.object({
 
 const startBody = z.object({ Detach: flag, Tty: flag, ConsoleSize: nil(z.array(z.number())) });
 
-export function execRoutes(context: ApiContext): Route<Handler>[] {
-  return [
-    { method: 'POST', pattern: '/containers/{id}/exec', handler: (exchange) => create(context, exchange) },
-    { method: 'POST', pattern: '/exec/{id}/start', handler: (exchange) => start(context, exchange) },
-    {
-      method: 'POST',
-      pattern: '/exec/{id}/resize',
-      handler: async (exchange) => {
-        await context.runtime.resizeExec(exchange.parameter('id'), sizeOf(exchange));
-        exchange.send(200);
-      },
+export function execRoutes(context: ApiContext): Routes {
+  return bindRoutes(context, {
+    'POST /containers/{id}/exec': create,
+    'POST /exec/{id}/start': start,
+    'POST /exec/{id}/resize': async ({ runtime }, exchange) => {
+      await runtime.resizeExec(exchange.parameter('id'), sizeOf(exchange));
+      exchange.send(200);
     },
-    { method: 'GET', pattern: '/exec/{id}/json', handler: (exchange) => inspect(context, exchange) },
-  ];
+    'GET /exec/{id}/json': inspect,
+  });
 }
 
 /** Of a terminal. */

@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { upgradeConfig } from '../../legacy/container-config.ts';
 import { cgroupNamespace, maskedPaths, readonlyPaths } from '../../runtime/index.ts';
 import type { Container, ContainerConfig } from '../../runtime/index.ts';
 import type { ApiContext } from '../context.ts';
@@ -6,7 +7,6 @@ import { containerConfig } from '../mapping/container.ts';
 import { overlay, type Json } from '../mapping/mapping.ts';
 import { parseLink } from '../mapping/network.ts';
 import { showMounts, showNetworkSettings, showState } from './show.ts';
-import { upgradeConfig } from './upgrade-config.ts';
 
 /** `docker inspect`. `size` are the bytes of the container's layer and of all its files, when they were asked for. */
 export function showContainer(
@@ -15,7 +15,7 @@ export function showContainer(
   { size, version }: { readonly size?: { readonly own: number; readonly all: number }; readonly version: string },
 ): object {
   const { id, config } = container;
-  const { HostConfig, ...Config } = showConfig(upgradeConfig(config), container, context.host);
+  const { HostConfig, ...Config } = showConfig(upgradeConfig(config, containerConfig), container, context.host);
   const files = join(context.host.runDirectory, 'bundles', id, 'etc');
   return {
     Id: id,

@@ -140,7 +140,7 @@ export function showSummary(context: ApiContext, container: Container, sizes?: R
       : { SizeRw: own, SizeRootFs: own + (context.images.resolve(container.imageId)?.size ?? 0) }),
     Labels: config.labels ?? {},
     State: container.status,
-    Status: statusText(container, context.now()),
+    Status: statusText(container, context.clock.now()),
     HostConfig: { NetworkMode: showNetworkMode(config.network) },
     NetworkSettings: { Networks: showNetworks({ context, container }) },
     Mounts: showMounts(container),

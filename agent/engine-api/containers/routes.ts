@@ -4,9 +4,8 @@ import type { Container, Limits, StopOptions } from '../../runtime/index.ts';
 import { defined, isEmpty } from '../defined.ts';
 import { runtimeNames, type ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
-import type { Route } from '../router.ts';
+import { bindRoutes, type Routes } from '../routes.ts';
 import { object } from '../schema.ts';
-import type { Handler } from '../server.ts';
 import { atLeast } from '../version.ts';
 import { archiveRoutes } from './archive.ts';
 import { attachRoutes } from './attach.ts';
@@ -22,85 +21,56 @@ import { isRunning } from './show.ts';
 import { streamStats } from './stats.ts';
 
 /** Everything under `/containers` and `/exec`. */
-export function containerRoutes(context: ApiContext): Route<Handler>[] {
-  const { runtime } = context;
-  const act = (
-    method: string,
-    pattern: string,
-    status: number,
-    action: (id: string, exchange: Exchange) => Promise<void>,
-  ) => ({
-    method,
-    pattern,
-    handler: async (exchange: Exchange) => {
+export function containerRoutes(context: ApiContext): Routes {
+  const { runtime, events } = context;
+  const act =
+    (status: number, action: (id: string, exchange: Exchange) => Promise<void>) =>
+    async (_: ApiContext, exchange: Exchange): Promise<void> => {
       await action(exchange.parameter('id'), exchange);
       exchange.send(status);
+    };
+  const routes = bindRoutes(context, {
+    'GET /containers/json read-only': async (_, exchange) =>
+      exchange.send(200, await listContainers(context, exchange)),
+    'POST /containers/create': create,
+    'POST /containers/prune': prune,
+    'GET /containers/{id}/json read-only': async (_, exchange) =>
+      exchange.send(200, await inspectContainer(context, exchange)),
+    'GET /containers/{id}/top': top,
+    'GET /containers/{id}/changes': changes,
+    'GET /containers/{id}/stats read-only': streamStats,
+    'POST /containers/{id}/wait': wait,
+    'POST /containers/{id}/update': update,
+    'POST /containers/{id}/start': async (_, exchange) => {
+      const id = exchange.parameter('id');
+      const running = isRunning(runtime.get(id));
+      await runtime.start(id);
+      exchange.send(running ? 304 : 204);
     },
-  });
-  return [
-    {
-      method: 'GET',
-      pattern: '/containers/json',
-      role: 'read-only',
-      handler: async (exchange) => exchange.send(200, await listContainers(context, exchange)),
+    'POST /containers/{id}/stop': async (_, exchange) => {
+      const id = exchange.parameter('id');
+      const running = isRunning(runtime.get(id));
+      await runtime.stop(id, stopOptions(exchange));
+      exchange.send(running ? 204 : 304);
     },
-    { method: 'POST', pattern: '/containers/create', handler: (exchange) => create(context, exchange) },
-    { method: 'POST', pattern: '/containers/prune', handler: (exchange) => prune(context, exchange) },
-    {
-      method: 'GET',
-      pattern: '/containers/{id}/json',
-      role: 'read-only',
-      handler: async (exchange) => exchange.send(200, await inspectContainer(context, exchange)),
-    },
-    { method: 'GET', pattern: '/containers/{id}/top', handler: (exchange) => top(context, exchange) },
-    { method: 'GET', pattern: '/containers/{id}/changes', handler: (exchange) => changes(context, exchange) },
-    {
-      method: 'GET',
-      pattern: '/containers/{id}/stats',
-      role: 'read-only',
-      handler: (exchange) => streamStats(context, exchange),
-    },
-    { method: 'POST', pattern: '/containers/{id}/wait', handler: (exchange) => wait(context, exchange) },
-    { method: 'POST', pattern: '/containers/{id}/update', handler: (exchange) => update(context, exchange) },
-    {
-      method: 'POST',
-      pattern: '/containers/{id}/start',
-      handler: async (exchange) => {
-        const id = exchange.parameter('id');
-        const running = isRunning(runtime.get(id));
-        await runtime.start(id);
-        exchange.send(running ? 304 : 204);
-      },
-    },
-    {
-      method: 'POST',
-      pattern: '/containers/{id}/stop',
-      handler: async (exchange) => {
-        const id = exchange.parameter('id');
-        const running = isRunning(runtime.get(id));
-        await runtime.stop(id, stopOptions(exchange));
-        exchange.send(running ? 204 : 304);
-      },
-    },
-    act('POST', '/containers/{id}/restart', 204, (id, exchange) => runtime.restart(id, stopOptions(exchange))),
-    act('POST', '/containers/{id}/kill', 204, (id, exchange) => runtime.kill(id, exchange.text('signal') || 'SIGKILL')),
-    act('POST', '/containers/{id}/pause', 204, (id) => runtime.pause(id)),
-    act('POST', '/containers/{id}/unpause', 204, (id) => runtime.unpause(id)),
-    act('POST', '/containers/{id}/rename', 204, (id, exchange) => runtime.rename(id, exchange.text('name'))),
-    act('POST', '/containers/{id}/resize', 200, async (id, exchange) => {
+    'POST /containers/{id}/restart': act(204, (id, exchange) => runtime.restart(id, stopOptions(exchange))),
+    'POST /containers/{id}/kill': act(204, (id, exchange) => runtime.kill(id, exchange.text('signal') || 'SIGKILL')),
+    'POST /containers/{id}/pause': act(204, (id) => runtime.pause(id)),
+    'POST /containers/{id}/unpause': act(204, (id) => runtime.unpause(id)),
+    'POST /containers/{id}/rename': act(204, (id, exchange) => runtime.rename(id, exchange.text('name'))),
+    'POST /containers/{id}/resize': act(200, async (id, exchange) => {
       const size = sizeOf(exchange);
       await runtime.resize(id, size);
-      context.events.emitContainer(runtime.get(id), 'resize', {
-        height: String(size.rows),
-        width: String(size.columns),
-      });
+      events.emitContainer(runtime.get(id), 'resize', { height: String(size.rows), width: String(size.columns) });
     }),
-    // A link is named by its container and its own name.
-    act('DELETE', '/containers/{id...}', 204, remove(context)),
-    ...attachRoutes(context),
-    ...archiveRoutes(context),
-    ...execRoutes(context),
-  ];
+    // A link is named `container/alias`.
+    'DELETE /containers/{id...}': act(204, async (id, exchange) => {
+      if (exchange.flag('link'))
+        throw new AppError('unsupported', 'removing a link is not supported; recreate the container without it');
+      await runtime.remove(id, { force: exchange.flag('force'), volumes: exchange.flag('v') });
+    }),
+  });
+  return [...routes, ...attachRoutes(context), ...archiveRoutes(context), ...execRoutes(context)];
 }
 
 /** `t` are seconds; negative waits for ever. */
@@ -204,17 +174,9 @@ async function update(context: ApiContext, exchange: Exchange): Promise<void> {
   exchange.send(200, { Warnings: warnings.length === 0 ? null : warnings });
 }
 
-function remove({ runtime }: ApiContext) {
-  return async (id: string, exchange: Exchange): Promise<void> => {
-    if (exchange.flag('link'))
-      throw new AppError('unsupported', 'removing a link is not supported; recreate the container without it');
-    await runtime.remove(id, { force: exchange.flag('force'), volumes: exchange.flag('v') });
-  };
-}
-
 async function prune(context: ApiContext, exchange: Exchange): Promise<void> {
   const filters = exchange.filters(['label', 'label!', 'until']);
-  const before = filters.moment('until', context.now()) ?? Infinity;
+  const before = filters.moment('until', context.clock.now()) ?? Infinity;
   const stopped = context.runtime
     .list()
     .filter((container) => !isRunning(container) && filters.labels(container.config.labels ?? {}))

@@ -1,14 +1,15 @@
 import type { HealthcheckConfig } from '../../image/index.ts';
+import { upgradeConfig } from '../../legacy/container-config.ts';
 import type { AttachmentRequest, Endpoint } from '../../network/types.ts';
 import type { Container, Health, HealthCheck, MountPoint } from '../../runtime/index.ts';
 import type { ApiContext } from '../context.ts';
+import { containerConfig } from '../mapping/container.ts';
 import { healthCheck, probeTime } from '../mapping/host-config.ts';
 import type { Mapping } from '../mapping/mapping.ts';
 import { endpointSettings } from '../mapping/network.ts';
 import { humanDuration, zeroTime } from '../times.ts';
 import { apiVersion, atLeast } from '../version.ts';
 import { toPortMap } from './ports.ts';
-import { upgradeConfig } from './upgrade-config.ts';
 
 export function isRunning({ status }: Container): boolean {
   return status === 'running' || status === 'paused' || status === 'restarting';
@@ -52,7 +53,9 @@ export function showHealthCheck(check: HealthCheck): HealthcheckConfig {
 
 /** Docker does not list the mounts of `--tmpfs`. */
 export function showMounts({ config, mounts }: Container): object[] {
-  const options = new Map(upgradeConfig(config).mounts?.map(({ target, shortOptions }) => [target, shortOptions]));
+  const options = new Map(
+    upgradeConfig(config, containerConfig).mounts?.map(({ target, shortOptions }) => [target, shortOptions]),
+  );
   return mounts
     .filter(({ type, destination }) => type !== 'tmpfs' || options.get(destination) === undefined)
     .map((point) => showMount(point, options.get(point.destination) || (point.type === 'volume' ? 'z' : '')));

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep } from '../../../proto/base/index.ts';
 import type { Container, NetworkUsage, Usage } from '../../runtime/index.ts';
 import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
@@ -10,7 +10,7 @@ const periodMs = 1000;
 /** One sample a second, or a single one; each with the one before it, from which clients compute percentages. */
 export async function streamStats(context: ApiContext, exchange: Exchange): Promise<void> {
   const container = context.runtime.get(exchange.parameter('id'));
-  const pause = (): Promise<unknown> => sleep(periodMs, undefined, { signal: exchange.signal }).catch(() => undefined);
+  const pause = (): Promise<unknown> => sleep(context.clock, periodMs, exchange.signal).catch(() => undefined);
   const sample = async (): Promise<Usage | undefined> => {
     if (context.runtime.find(container.id)?.pid === 0) return undefined;
     return context.runtime.stats(container.id).catch(() => undefined);

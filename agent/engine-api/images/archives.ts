@@ -1,12 +1,10 @@
-import { PassThrough } from 'node:stream';
 import { applyInstructions } from '../../build/index.ts';
 import { download } from '../../host/index.ts';
 import type { ApiContext } from '../context.ts';
 import { defined } from '../defined.ts';
 import type { Exchange } from '../exchange.ts';
 import { streamProgress } from '../progress.ts';
-import { familiarName } from './names.ts';
-import { changesOf, emitImage, nameOf, platformOf, referenceOf } from './request.ts';
+import { changesOf, emitImage, platformOf, referenceOf } from './request.ts';
 
 export async function importImage(context: ApiContext, exchange: Exchange): Promise<void> {
   const source = exchange.text('fromSrc');
@@ -36,19 +34,8 @@ export async function load(context: ApiContext, exchange: Exchange): Promise<voi
   });
 }
 
-async function save(context: ApiContext, exchange: Exchange, names: readonly string[]): Promise<void> {
+export async function save(context: ApiContext, exchange: Exchange, names: readonly string[]): Promise<void> {
   for (const name of names) context.images.inspect(name);
-  const archive = new PassThrough();
-  const writing = context.images.save(names, archive).catch((error: Error) => archive.destroy(error));
-  await exchange.pipe(archive, 'application/x-tar');
-  await writing;
+  await exchange.pipeFrom((archive) => context.images.save(names, archive), 'application/x-tar');
   for (const name of names) emitImage(context, 'save', context.images.inspect(name));
-}
-
-export function saveOne(context: ApiContext, exchange: Exchange): Promise<void> {
-  return save(context, exchange, [nameOf(exchange)]);
-}
-
-export function saveSeveral(context: ApiContext, exchange: Exchange): Promise<void> {
-  return save(context, exchange, exchange.query.getAll('names').map(familiarName));
 }

@@ -27,7 +27,7 @@ function accepts(context: ApiContext, filters: Filters): (image: Image) => boole
     return reference === undefined ? undefined : Date.parse(context.images.inspect(reference).config.created ?? '');
   };
   const [before, since, dangling] = [createdOf('before'), createdOf('since'), filters.flag('dangling')];
-  const latest = filters.moment('until', context.now());
+  const latest = filters.moment('until', context.clock.now());
   return (image) => {
     const created = Date.parse(image.config.created ?? '');
     return (

@@ -1,3 +1,4 @@
+import { familiarName } from '../../../proto/model/registry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { parseRegistryAuth } from '../../image/index.ts';
 import type { Progress } from '../../image/index.ts';
@@ -5,7 +6,6 @@ import type { ApiContext } from '../context.ts';
 import { defined } from '../defined.ts';
 import type { Exchange } from '../exchange.ts';
 import { progressLine, streamProgress } from '../progress.ts';
-import { familiarName } from './names.ts';
 import { nameOf, platformOf } from './request.ts';
 
 /** What a registry answers. When it cannot be reached, Docker's clients expect 500: 503 tells them of a host without a swarm. */

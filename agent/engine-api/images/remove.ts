@@ -28,7 +28,7 @@ function showRemoved(one: Removed): object {
 
 export async function prune(context: ApiContext, exchange: Exchange): Promise<void> {
   const filters = exchange.filters(['dangling', 'label', 'label!', 'until']);
-  const latest = filters.moment('until', context.now()) ?? Infinity;
+  const latest = filters.moment('until', context.clock.now()) ?? Infinity;
   const known = new Set(context.images.list({ all: true }).map(({ id }) => id));
   const { removed, bytesReclaimed } = await context.images.prune({
     all: filters.flag('dangling') === false,

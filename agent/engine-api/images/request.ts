@@ -1,8 +1,8 @@
+import { familiarName } from '../../../proto/model/registry.ts';
 import { parsePlatform } from '../../build/index.ts';
 import type { Image, Platform } from '../../image/index.ts';
 import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
-import { familiarName } from './names.ts';
 
 export function nameOf(exchange: Exchange): string {
   return familiarName(exchange.parameter('name'));

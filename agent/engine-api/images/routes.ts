@@ -1,8 +1,8 @@
+import { familiarName } from '../../../proto/model/registry.ts';
 import type { ApiContext } from '../context.ts';
 import type { Exchange } from '../exchange.ts';
-import type { Route } from '../router.ts';
-import type { Handler } from '../server.ts';
-import { importImage, load, saveOne, saveSeveral } from './archives.ts';
+import { bindRoutes, type Routes } from '../routes.ts';
+import { importImage, load, save } from './archives.ts';
 import { commit } from './commit.ts';
 import { listImages } from './list.ts';
 import { pull, push, search } from './registry.ts';
@@ -10,32 +10,23 @@ import { prune, remove } from './remove.ts';
 import { emitTags, nameOf, referenceOf } from './request.ts';
 import { showImage } from './show.ts';
 
-/** Everything under `/images`, and `/commit`. Names hold slashes, so exact paths stand first. */
-export function imageRoutes(context: ApiContext): Route<Handler>[] {
-  const at = (
-    method: string,
-    pattern: string,
-    handler: (context: ApiContext, exchange: Exchange) => void | Promise<void>,
-  ) => ({
-    method,
-    pattern,
-    handler: (exchange: Exchange) => handler(context, exchange),
+/** Everything under `/images`, and `/commit`. Names contain slashes, so exact paths come first. */
+export function imageRoutes(context: ApiContext): Routes {
+  return bindRoutes(context, {
+    'GET /images/json read-only': listImages,
+    'POST /images/create': create,
+    'POST /images/load': load,
+    'POST /images/prune': prune,
+    'GET /images/search': search,
+    'GET /images/get': (_, exchange) => save(context, exchange, exchange.query.getAll('names').map(familiarName)),
+    'GET /images/{name...}/json read-only': inspect,
+    'GET /images/{name...}/history': history,
+    'GET /images/{name...}/get': (_, exchange) => save(context, exchange, [nameOf(exchange)]),
+    'POST /images/{name...}/push': push,
+    'POST /images/{name...}/tag': tag,
+    'DELETE /images/{name...}': remove,
+    'POST /commit': commit,
   });
-  return [
-    { ...at('GET', '/images/json', listImages), role: 'read-only' },
-    at('POST', '/images/create', create),
-    at('POST', '/images/load', load),
-    at('POST', '/images/prune', prune),
-    at('GET', '/images/search', search),
-    at('GET', '/images/get', saveSeveral),
-    { ...at('GET', '/images/{name...}/json', inspect), role: 'read-only' },
-    at('GET', '/images/{name...}/history', history),
-    at('GET', '/images/{name...}/get', saveOne),
-    at('POST', '/images/{name...}/push', push),
-    at('POST', '/images/{name...}/tag', tag),
-    at('DELETE', '/images/{name...}', remove),
-    at('POST', '/commit', commit),
-  ];
 }
 
 /** `docker pull` and `docker import` share one path. */

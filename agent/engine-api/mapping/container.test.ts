@@ -4,7 +4,7 @@ import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { ContainerConfig } from '../../runtime/index.ts';
 import { containerConfigOf } from '../../worker/container-config.ts';
 import { toContainerConfig } from '../containers/from-request.ts';
-import { upgradeConfig } from '../containers/upgrade-config.ts';
+import { upgradeConfig } from '../../legacy/container-config.ts';
 import { containerConfig } from './container.ts';
 
 const HostConfig = {
@@ -30,7 +30,7 @@ const HostConfig = {
 };
 
 function assertShown(config: ContainerConfig, expected: object): void {
-  const shown = containerConfig.write(upgradeConfig(config), {})['HostConfig'] ?? {};
+  const shown = containerConfig.write(upgradeConfig(config, containerConfig), {})['HostConfig'] ?? {};
   assert.deepEqual(Object.fromEntries(Object.entries(shown).filter(([name]) => name in expected)), expected);
 }
 

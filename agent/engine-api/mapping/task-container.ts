@@ -1,8 +1,8 @@
+import { familiarName } from '../../../proto/model/registry.ts';
 import type { ContainerSpec } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
 import type { DnsConfig } from '../../../proto/gen/tallship/v1/DnsConfig.ts';
 import type { FileReference } from '../../../proto/gen/tallship/v1/FileReference.ts';
 import { splitSecurityOption } from '../../runtime/security-options.ts';
-import { familiarName } from '../images/names.ts';
 import { convert, fields, key, list, since, sparse, type Computed, type Mapping } from './mapping.ts';
 import { choice, flag, invalid, text, texts, uint32, word } from './values.ts';
 

@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { Reconciler, sleep, systemClock, type Clock } from '../../../proto/base/index.ts';
 import type { ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
 import type { ListRequestInput } from '../../../proto/gen/tallship/v1/ListRequest.ts';
 import { fieldOfKind, type KnownKind, type ObjectOfKind } from '../../../proto/model/index.ts';
@@ -22,7 +22,8 @@ export interface ClusterOptions {
   readonly member: () => SwarmMember | undefined;
   /** Undefined unless the node is locked. */
   readonly lockReason?: () => string | undefined;
-  /** Path of the socket on which this host's manager answers. */
+  readonly clock?: Clock;
+  /** The socket of this host's manager. */
   readonly managerSocket: string;
 }
 
@@ -34,7 +35,7 @@ export interface TimeoutOptions {
   readonly timeoutMs?: number;
 }
 
-/** Docker's words for hosts on which the cluster cannot be seen. Clients show them as they are. */
+/** Docker's messages for hosts that cannot serve cluster requests. */
 const refusals = {
   outside:
     'This node is not a swarm manager. Use "docker swarm init" or "docker swarm join" to connect this node to swarm and try again.',
@@ -45,7 +46,7 @@ const refusals = {
     "This node is not a swarm manager. Worker nodes can't be used to view or modify cluster state. Please run this command on a manager node or promote the current node to a manager.",
 } as const;
 
-const words: Readonly<Record<KnownKind, string>> = {
+const nouns: Readonly<Record<KnownKind, string>> = {
   CLUSTER: 'swarm',
   NODE: 'node',
   SERVICE: 'service',
@@ -58,10 +59,12 @@ const words: Readonly<Record<KnownKind, string>> = {
 
 /** The cluster as this host's own manager shows it. Every method throws Docker's 503 on a host that has none. */
 export class Cluster {
+  readonly clock: Clock;
   readonly #options: ClusterOptions;
   #client: Client<'Control'> | undefined;
 
   constructor(options: ClusterOptions) {
+    this.clock = options.clock ?? systemClock;
     this.#options = options;
   }
 
@@ -88,23 +91,42 @@ export class Cluster {
     this.#client = undefined;
   }
 
-  /** Managers that are starting or choosing a leader are waited for. Only for questions: a change might be made twice. */
-  async #ask<T>(call: (control: Client<'Control'>) => Promise<T>, timeoutMs: number): Promise<T> {
-    const end = performance.now() + Math.min(timeoutMs, startTimeoutMs);
-    for (;;) {
-      try {
-        return await call(this.control);
-      } catch (error) {
+  /** Runs `watch` again `pauseMs` after each end or failure; a new watch catches up by itself. `signal` also closes the client. */
+  keepWatching(pauseMs: number, signal: AbortSignal, watch: (member: SwarmMember | undefined) => Promise<void>): void {
+    const reconciler = new Reconciler({
+      reconcile: () => watch(this.member),
+      clock: this.clock,
+      periodMs: pauseMs,
+      backoff: { firstMs: pauseMs, maxMs: pauseMs },
+      // Expected at every election and manager restart.
+      onError: () => undefined,
+    });
+    signal.addEventListener('abort', () => void reconciler.stop().then(() => this.close()), { once: true });
+    if (!signal.aborted) reconciler.markDirty();
+  }
+
+  /** Waits for a manager that is starting, or for an election. Only for reads: a change might be applied twice. */
+  async #read<T>(call: (control: Client<'Control'>) => Promise<T>, timeoutMs: number): Promise<T> {
+    // A timer, because the date may be stepped meanwhile.
+    let isOverdue = false;
+    const cancelTimer = this.clock.after(Math.min(timeoutMs, startTimeoutMs), () => (isOverdue = true));
+    const attempt = (): Promise<T> =>
+      call(this.control).catch(async (error: unknown) => {
         if (this.member?.role !== 'manager' || !(error instanceof AppError) || error.code !== 'unavailable')
           throw error;
         const refusal = error.reason === 'noLeader' ? refusals.leaderless : refusals.starting;
-        if (performance.now() > end) throw new AppError('unavailable', refusal, error);
-      }
-      await sleep(startPollMs);
+        if (isOverdue) throw new AppError('unavailable', refusal, error);
+        await sleep(this.clock, startPollMs);
+        return attempt();
+      });
+    try {
+      return await attempt();
+    } finally {
+      cancelTimer();
     }
   }
 
-  /** Before anything is made: a host without a manager says so whatever it is asked for, and one that starts gets its time. */
+  /** Call before validating a change, so that a missing manager is reported first and a starting one is waited for. */
   async ready(): Promise<void> {
     await this.find('CLUSTER', '');
   }
@@ -114,7 +136,7 @@ export class Cluster {
     narrow: Omit<ListRequestInput, 'kind'> = {},
     { timeoutMs = answerTimeoutMs }: TimeoutOptions = {},
   ): Promise<ObjectOfKind[K][]> {
-    const objects = await this.#ask(
+    const objects = await this.#read(
       (control) => listAll((page) => control.list(page, { timeoutMs }), { ...narrow, kind }),
       timeoutMs,
     );
@@ -123,7 +145,7 @@ export class Cluster {
 
   listCountedServices(narrow: ListRequestInput): Promise<CountedService[]> {
     const timeoutMs = answerTimeoutMs;
-    return this.#ask((control) => listCountedServices((page) => control.list(page, { timeoutMs }), narrow), timeoutMs);
+    return this.#read((control) => listCountedServices((page) => control.list(page, { timeoutMs }), narrow), timeoutMs);
   }
 
   /** By id, name or start of an id. */
@@ -132,8 +154,8 @@ export class Cluster {
     reference: string,
     { timeoutMs = answerTimeoutMs }: TimeoutOptions = {},
   ): Promise<ObjectOfKind[K]> {
-    const asked = this.#ask((control) => control.get({ kind, reference }, { timeoutMs }), timeoutMs);
-    const stored = await asked.catch((error: unknown) => {
+    const call = this.#read((control) => control.get({ kind, reference }, { timeoutMs }), timeoutMs);
+    const stored = await call.catch((error: unknown) => {
       throw error instanceof AppError && error.code === 'notFound' ? missing(kind, reference) : error;
     });
     const object = stored[fieldOfKind[kind]];
@@ -141,10 +163,10 @@ export class Cluster {
     return object as ObjectOfKind[K];
   }
 
-  /** One change; gives the object as it is afterwards. `name` stands in what clients are told of conflicts. */
+  /** Applies one change and returns the resulting object. `name` is for error messages. */
   async change<K extends KnownKind>(kind: K, name: string, change: ChangeInput): Promise<ObjectOfKind[K]> {
-    const asked = this.control.change({ changes: [change] }, { timeoutMs: answerTimeoutMs });
-    const { objects } = await asked.catch((error: unknown) => {
+    const call = this.control.change({ changes: [change] }, { timeoutMs: answerTimeoutMs });
+    const { objects } = await call.catch((error: unknown) => {
       throw toDocker(error, kind, name);
     });
     const object = objects[0]?.[fieldOfKind[kind]];
@@ -154,10 +176,10 @@ export class Cluster {
 }
 
 function missing(kind: KnownKind, reference: string): AppError {
-  return new AppError('notFound', `${words[kind]} ${reference} not found`);
+  return new AppError('notFound', `${nouns[kind]} ${reference} not found`);
 }
 
-/** Refusals with the codes and, where clients look at them, the words of Docker's own managers. */
+/** Translates an error to the code and, where clients match it, the text that Docker's managers send. */
 function toDocker(error: unknown, kind: KnownKind, name: string): unknown {
   if (!(error instanceof AppError)) return error;
   const say = (code: AppError['code'], grpc: string, text: string): AppError =>
@@ -184,5 +206,5 @@ function toDocker(error: unknown, kind: KnownKind, name: string): unknown {
 function describeTaken(kind: KnownKind, name: string): string {
   if (kind === 'SERVICE') return `name conflicts with an existing object: service ${name} already exists`;
   if (kind === 'NETWORK') return `network with name ${name} already exists`;
-  return `${words[kind]} ${name} already exists`;
+  return `${nouns[kind]} ${name} already exists`;
 }

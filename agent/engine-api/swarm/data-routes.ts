@@ -1,39 +1,38 @@
-import type { Config, Secret } from '../../../proto/model/index.ts';
+import type { Config, Secret, Service } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Filters } from '../filters.ts';
 import { dataSpec } from '../mapping/cluster.ts';
-import type { Route } from '../router.ts';
+import { bindRoutes, type Routes } from '../routes.ts';
 import { object } from '../schema.ts';
-import type { Handler } from '../server.ts';
 import type { Cluster } from './cluster.ts';
 import { versionOf } from './request.ts';
 import { showMeta } from './shape.ts';
 
-/** Secrets and configs: the same endpoints twice, but for the contents, which secrets keep to themselves. */
+/** Secrets and configs: the same endpoints, except that a secret's data is never returned. */
 
 type DataKind = 'SECRET' | 'CONFIG';
+type Context = { readonly cluster: Cluster; readonly kind: DataKind };
 
 const refused = {
   Driver: 'secrets are stored by the managers',
   'Templating.Options': 'the golang driver has no options',
 };
 
-export function dataRoutes(cluster: Cluster, kind: DataKind): Route<Handler>[] {
+export function dataRoutes(cluster: Cluster, kind: DataKind): Routes {
   const path = kind === 'SECRET' ? '/secrets' : '/configs';
-  return [
-    { method: 'GET', pattern: path, role: 'read-only', handler: (exchange) => list(cluster, kind, exchange) },
-    { method: 'POST', pattern: `${path}/create`, handler: (exchange) => create(cluster, kind, exchange) },
-    {
-      method: 'GET',
-      pattern: `${path}/{id}`,
-      role: 'read-only',
-      handler: async (exchange) =>
-        exchange.send(200, showData(kind, await cluster.find<DataKind>(kind, exchange.parameter('id')))),
-    },
-    { method: 'DELETE', pattern: `${path}/{id}`, handler: (exchange) => remove(cluster, kind, exchange) },
-    { method: 'POST', pattern: `${path}/{id}/update`, handler: (exchange) => update(cluster, kind, exchange) },
-  ];
+  const context = { cluster, kind };
+  return bindRoutes(context, {
+    [`GET ${path} read-only`]: list,
+    [`POST ${path}/create`]: create,
+    [`GET ${path}/{id} read-only`]: inspect,
+    [`DELETE ${path}/{id}`]: remove,
+    [`POST ${path}/{id}/update`]: update,
+  });
+}
+
+async function inspect({ cluster, kind }: Context, exchange: Exchange): Promise<void> {
+  exchange.send(200, showData(kind, await cluster.find<DataKind>(kind, exchange.parameter('id'))));
 }
 
 /** PURE: a secret without, a config with its contents. */
@@ -42,7 +41,7 @@ export function showData(kind: DataKind, object: Secret | Config): object {
   return { ...showMeta(object), Spec: dataSpec.write(spec, {}) };
 }
 
-async function list(cluster: Cluster, kind: DataKind, exchange: Exchange): Promise<void> {
+async function list({ cluster, kind }: Context, exchange: Exchange): Promise<void> {
   const filters = exchange.filters(['id', 'label', 'name', 'names']);
   const objects = await cluster.list<DataKind>(kind);
   exchange.send(
@@ -60,7 +59,7 @@ function fits({ id, spec }: Secret | Config, filters: Filters): boolean {
   );
 }
 
-async function create(cluster: Cluster, kind: DataKind, exchange: Exchange): Promise<void> {
+async function create({ cluster, kind }: Context, exchange: Exchange): Promise<void> {
   await cluster.ready();
   const spec = dataSpec.read(await exchange.json(object, refused), {});
   const { id } = await cluster.change<DataKind>(kind, spec.name, { action: 'CREATE', object: wrap(kind, { spec }) });
@@ -72,7 +71,7 @@ function wrap<T>(kind: DataKind, object: T): { secret: T } | { config: T } {
   return kind === 'SECRET' ? { secret: object } : { config: object };
 }
 
-async function update(cluster: Cluster, kind: DataKind, exchange: Exchange): Promise<void> {
+async function update({ cluster, kind }: Context, exchange: Exchange): Promise<void> {
   const { id, spec: present } = await cluster.find<DataKind>(kind, exchange.parameter('id'));
   const version = versionOf(exchange, kind.toLowerCase());
   const written: Partial<typeof present> = dataSpec.read(await exchange.json(object, refused), {});
@@ -83,27 +82,22 @@ async function update(cluster: Cluster, kind: DataKind, exchange: Exchange): Pro
   exchange.send(200);
 }
 
-async function remove(cluster: Cluster, kind: DataKind, exchange: Exchange): Promise<void> {
+async function remove({ cluster, kind }: Context, exchange: Exchange): Promise<void> {
   const { id, spec } = await cluster.find<DataKind>(kind, exchange.parameter('id'));
   const services = await cluster.list('SERVICE');
   const users = services.filter(({ removing, spec: { task } }) => {
     const files = kind === 'SECRET' ? task.container.secrets : task.container.configs;
     return !removing && files.some((file) => file.source === id);
   });
-  if (users.length > 0)
-    throw inUse(
-      kind,
-      spec.name,
-      users.map((service) => service.spec.name),
-    );
+  if (users.length > 0) throw inUse(kind, spec.name, users);
   await cluster.change<DataKind>(kind, spec.name, { action: 'DELETE', object: wrap(kind, { id }) });
   exchange.send(204);
 }
 
-function inUse(kind: DataKind, name: string, users: readonly string[]): AppError {
+function inUse(kind: DataKind, name: string, users: readonly Service[]): AppError {
   const services = users.length === 1 ? 'service' : 'services';
   return new AppError(
     'invalid',
-    `rpc error: code = InvalidArgument desc = ${kind.toLowerCase()} '${name}' is in use by the following ${services}: ${users.join(', ')}`,
+    `rpc error: code = InvalidArgument desc = ${kind.toLowerCase()} '${name}' is in use by the following ${services}: ${users.map(({ spec }) => spec.name).join(', ')}`,
   );
 }

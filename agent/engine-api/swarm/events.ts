@@ -1,33 +1,22 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import type { EventHub } from '../event-hub.ts';
+import type { OwnApi } from '../open-engine-api.ts';
 import type { Cluster } from './cluster.ts';
 import { EventLog, watchedKinds } from './event-log.ts';
 
-/** A manager that has gone, or a host that has none. */
-const pauseMs = 2000;
+const rewatchMs = 2000;
 
-/** Tells this host's events also what happens in the cluster, for as long as it is a manager; ends with the signal. */
-export async function publishEvents(cluster: Cluster, hub: EventHub, signal: AbortSignal): Promise<void> {
-  let cache = new EventLog();
+/** Adds the cluster's events to this host's while it is a manager. */
+export function publishEvents(cluster: Cluster, { context: { events, clock }, signal }: OwnApi): void {
+  let eventLog = new EventLog();
   let nodeId = '';
-  while (!signal.aborted) {
-    const { member } = cluster;
-    if (member?.role === 'manager') {
-      // Another cluster, another story.
-      if (member.nodeId !== nodeId) cache = new EventLog();
-      nodeId = member.nodeId;
-      // Whatever ends the watch, the next one tells what was missed.
-      await follow(cluster, cache, hub, signal).catch(() => undefined);
+  cluster.keepWatching(rewatchMs, signal, async (member) => {
+    if (member?.role !== 'manager') return;
+    // The host has joined another cluster.
+    if (member.nodeId !== nodeId) eventLog = new EventLog();
+    nodeId = member.nodeId;
+    eventLog.restart();
+    for await (const change of cluster.control.watch({ kinds: watchedKinds }, { signal })) {
+      for (const { type, action, id, attributes, timeMs } of eventLog.take(change, clock.now()))
+        events.emit(type, action, id, attributes, { timeMs, scope: 'swarm' });
     }
-    await sleep(pauseMs, undefined, { signal, ref: false }).catch(() => undefined);
-  }
-}
-
-async function follow(cluster: Cluster, cache: EventLog, hub: EventHub, signal: AbortSignal): Promise<void> {
-  cache.restart();
-  for await (const event of cluster.control.watch({ kinds: watchedKinds }, { signal })) {
-    for (const { type, action, id, attributes, timeMs } of cache.take(event, Date.now())) {
-      hub.emitSwarm(type, action, id, attributes, timeMs);
-    }
-  }
+  });
 }

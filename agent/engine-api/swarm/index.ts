@@ -2,8 +2,7 @@ import type { Availability } from '../../../proto/gen/tallship/v1/Availability.t
 import type { StateEncryption } from '../../encryption/index.ts';
 import { networkRoutes } from '../networks.ts';
 import type { OwnApi } from '../open-engine-api.ts';
-import type { Route } from '../router.ts';
-import type { Handler } from '../server.ts';
+import type { Routes } from '../routes.ts';
 import { Cluster, type ClusterOptions } from './cluster.ts';
 import { dataRoutes } from './data-routes.ts';
 import { publishEvents } from './events.ts';
@@ -19,10 +18,9 @@ export { object as swarmSpec } from '../schema.ts';
 export { refusedSwarmKeys, toClusterSpec } from './swarm-spec.ts';
 
 /** The swarm half of the Docker Engine API, over the cluster that this host is a manager of. */
-export function openSwarmApi(options: ClusterOptions, own: OwnApi, encryption: StateEncryption): Route<Handler>[] {
+export function openSwarmApi(options: ClusterOptions, own: OwnApi, encryption: StateEncryption): Routes {
   const cluster = new Cluster(options);
-  own.signal.addEventListener('abort', () => cluster.close(), { once: true });
-  void publishEvents(cluster, own.context.events, own.signal);
+  publishEvents(cluster, own);
   return [
     ...swarmRoutes(cluster, encryption),
     ...nodeRoutes(cluster),

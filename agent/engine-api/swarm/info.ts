@@ -1,33 +1,23 @@
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { ApiContext } from '../context.ts';
-import type { Route } from '../router.ts';
-import type { Handler } from '../server.ts';
+import { bindRoutes, type Routes } from '../routes.ts';
 import { ping, showInfo } from '../system.ts';
 import type { Cluster } from './cluster.ts';
 import { showCluster } from './swarm-spec.ts';
 import { describeRoot } from './trust.ts';
 
 /** What this host says of itself, with its place in the cluster. */
-export function infoRoutes(cluster: Cluster, context: ApiContext): Route<Handler>[] {
-  return [
-    { method: 'GET', pattern: '/_ping', role: 'read-only', handler: (exchange) => ping(exchange, stateOf(cluster)) },
-    { method: 'HEAD', pattern: '/_ping', handler: (exchange) => ping(exchange, stateOf(cluster)) },
-    {
-      // Unlike `/info`, this needs no leader, and workers answer it too.
-      method: 'GET',
-      pattern: '/tallship/cluster',
-      handler: (exchange) => exchange.send(200, { ID: cluster.member?.clusterId ?? '' }),
+export function infoRoutes(cluster: Cluster, context: ApiContext): Routes {
+  return bindRoutes(cluster, {
+    'GET /_ping read-only': (_, exchange) => ping(exchange, stateOf(cluster)),
+    'HEAD /_ping': (_, exchange) => ping(exchange, stateOf(cluster)),
+    // Unlike `/info`, this needs no leader, and workers answer it too.
+    'GET /tallship/cluster': ({ member }, exchange) => exchange.send(200, { ID: member?.clusterId ?? '' }),
+    'GET /info read-only': async (_, exchange) => {
+      const Swarm = await describe(cluster);
+      exchange.send(200, { ...showInfo(context, exchange.version), ...(Swarm && { Swarm }) });
     },
-    {
-      method: 'GET',
-      pattern: '/info',
-      role: 'read-only',
-      handler: async (exchange) => {
-        const Swarm = await describe(cluster);
-        exchange.send(200, { ...showInfo(context, exchange.version), ...(Swarm && { Swarm }) });
-      },
-    },
-  ];
+  });
 }
 
 function stateOf({ member, lockReason }: Cluster): string {

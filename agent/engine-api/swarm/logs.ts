@@ -18,7 +18,7 @@ export async function sendLogs(
     throw new AppError('invalid', 'Bad parameters: you must choose at least one stream');
   }
   const tail = exchange.text('tail');
-  const since = parseTimestamp(exchange.text('since'), Date.now());
+  const since = parseTimestamp(exchange.text('since'), cluster.clock.now());
   const records = resumeLogs(
     (request) => cluster.control.logs(request, { signal: exchange.signal }),
     {

@@ -1,15 +1,12 @@
 import type { Network } from '../../../proto/model/index.ts';
+import { showNetwork, showSubnets } from '../show-network.ts';
 import { ingressNetwork } from './ingress.ts';
 import { omitEmpty, showMeta, showTime } from './shape.ts';
 
 /** PURE: a cluster network, in the two forms that Docker has for it. */
 
-function showIpam({ subnets, spec }: Network): { Subnet: string; Gateway?: string; IPRange?: string }[] {
-  return (subnets.length > 0 ? subnets : spec.subnets).map(({ cidr, gateway, range }) => ({
-    Subnet: cidr,
-    ...(range === '' ? {} : { IPRange: range }),
-    ...(gateway === '' ? {} : { Gateway: gateway }),
-  }));
+function subnetsOf({ subnets, spec }: Network): Network['subnets'] {
+  return subnets.length > 0 ? subnets : spec.subnets;
 }
 
 function showOptions({ vni, spec }: Network): Record<string, string> {
@@ -36,29 +33,17 @@ export function showNetworkObject(network: Network): object {
       Scope: 'swarm',
     },
     DriverState: { Name: spec.driver, ...omitEmpty({ Options: showOptions(network) }) },
-    IPAMOptions: { Driver: { Name: 'default' }, ...omitEmpty({ Configs: showIpam(network) }) },
+    IPAMOptions: { Driver: { Name: 'default' }, ...omitEmpty({ Configs: showSubnets(subnetsOf(network)) }) },
   };
 }
 
 /** As `/networks` lists it. `containers` are those of this host. */
-export function showNetwork(network: Network, containers: object | null): object {
+export function showClusterNetwork(network: Network, containers: object | null): object {
   const { id, createdAtMs, spec } = network;
-  return {
-    Name: spec.name,
-    Id: id,
-    Created: showTime(createdAtMs),
-    Scope: 'swarm',
-    Driver: spec.driver,
-    EnableIPv4: true,
-    EnableIPv6: hasIpv6(network),
-    IPAM: { Driver: 'default', Options: null, Config: showIpam(network) },
-    Internal: spec.internal,
-    Attachable: spec.attachable,
-    Ingress: network === ingressNetwork,
-    ConfigFrom: { Network: '' },
-    ConfigOnly: false,
-    Containers: containers,
-    Options: showOptions(network),
-    Labels: spec.labels,
-  };
+  const addressing = { ipv4: true, ipv6: hasIpv6(network), subnets: subnetsOf(network), options: showOptions(network) };
+  const ingress = network === ingressNetwork;
+  return showNetwork(
+    { ...spec, ...addressing, id, created: showTime(createdAtMs), scope: 'swarm', ingress },
+    containers,
+  );
 }

@@ -1,11 +1,11 @@
 import type { Network } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Filters } from '../filters.ts';
-import type { ClusterNetworks, NetworkBody } from '../networks.ts';
+import { subnetsOf, type ClusterNetworks, type NetworkBody } from '../networks.ts';
 import { refuseKeys } from '../refuse.ts';
 import type { Cluster } from './cluster.ts';
 import { ingressNetwork } from './ingress.ts';
-import { showNetwork } from './network-object.ts';
+import { showClusterNetwork } from './network-object.ts';
 
 /** A host's own networks are not kept waiting by managers that do not answer. */
 const brief = { timeoutMs: 3000 };
@@ -17,7 +17,7 @@ export function clusterNetworks(cluster: Cluster): ClusterNetworks {
   return {
     isAvailable: () => cluster.member?.role === 'manager',
     list: (filters) => list(cluster, filters),
-    inspect: async (reference, containers) => showNetwork(await find(cluster, reference), containers),
+    inspect: async (reference, containers) => showClusterNetwork(await find(cluster, reference), containers),
     create: (body) => create(cluster, body),
     remove: async (reference) => removeNetwork(cluster, await find(cluster, reference)),
     prune: (filters) => prune(cluster, filters),
@@ -45,7 +45,7 @@ async function list(cluster: Cluster, filters: Filters): Promise<object[] | unde
   return networks
     ?.concat(hidesIngress ? [] : [ingressNetwork])
     .filter((network) => isShown(network) && fits(network, filters, used))
-    .map((network) => showNetwork(network, {}));
+    .map((network) => showClusterNetwork(network, {}));
 }
 
 function isShown({ spec, removing }: Network): boolean {
@@ -70,11 +70,6 @@ async function create(cluster: Cluster, body: NetworkBody): Promise<string> {
   await cluster.ready();
   refuseKeys(body, { 'IPAM.Config.AuxiliaryAddresses': 'exclude the addresses from IPRange instead' });
   const name = body.Name ?? '';
-  const subnets = (body.IPAM?.Config ?? []).map(({ Subnet, Gateway, IPRange }) => ({
-    cidr: Subnet ?? '',
-    gateway: Gateway ?? '',
-    range: IPRange ?? '',
-  }));
   const spec = {
     name,
     driver: body.Driver ?? '',
@@ -83,7 +78,7 @@ async function create(cluster: Cluster, body: NetworkBody): Promise<string> {
     internal: body.Internal ?? false,
     attachable: body.Attachable ?? false,
     ipv6: body.EnableIPv6 ?? false,
-    subnets: subnets.filter(({ cidr }) => cidr !== ''),
+    subnets: subnetsOf(body),
   };
   const { id } = await cluster.change('NETWORK', name, { action: 'CREATE', object: { network: { spec } } });
   return id;
@@ -95,13 +90,10 @@ async function removeNetwork(cluster: Cluster, { id, spec }: Network): Promise<v
 }
 
 async function prune(cluster: Cluster, filters: Filters): Promise<string[]> {
-  // Those whose age matters are left alone, and so is everything while the managers cannot decide.
-  const [networks, endpoints] = filters.has('until')
-    ? [[], []]
-    : await Promise.all([cluster.list('NETWORK', {}, brief), cluster.list('ENDPOINT', {}, brief)]).catch(() => [
-        [],
-        [],
-      ]);
+  // Nothing is pruned by age, or while the managers do not answer.
+  if (filters.has('until')) return [];
+  const listed = Promise.all([cluster.list('NETWORK', {}, brief), cluster.list('ENDPOINT', {}, brief)]);
+  const [networks, endpoints] = await listed.catch(() => [[], []]);
   const used = new Set(endpoints.filter(({ released }) => !released).map(({ networkId }) => networkId));
   const removed: string[] = [];
   for (const network of networks) {

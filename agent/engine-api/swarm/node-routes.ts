@@ -2,9 +2,8 @@ import type { Node } from '../../../proto/model/index.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Filters } from '../filters.ts';
 import { nodeSpec } from '../mapping/cluster.ts';
-import type { Route } from '../router.ts';
+import { bindRoutes, type Routes } from '../routes.ts';
 import { object } from '../schema.ts';
-import type { Handler } from '../server.ts';
 import type { Cluster } from './cluster.ts';
 import { showNode, showRole } from './node-object.ts';
 import { versionOf } from './request.ts';
@@ -12,43 +11,27 @@ import { describeRoot, type TlsInfo } from './trust.ts';
 
 const refused = { Name: 'a node is named by its hostname' };
 
-export function nodeRoutes(cluster: Cluster): Route<Handler>[] {
-  return [
-    {
-      method: 'GET',
-      pattern: '/nodes',
-      role: 'read-only',
-      handler: async (exchange) => {
-        const filters = exchange.filters(['id', 'label', 'membership', 'name', 'node.label', 'role']);
-        const nodes = (await cluster.list('NODE')).filter((node) => fits(node, filters));
-        const tls = await readTls(cluster);
-        exchange.send(
-          200,
-          nodes.map((node) => showNode(node, tls)),
-        );
-      },
+export function nodeRoutes(cluster: Cluster): Routes {
+  return bindRoutes(cluster, {
+    'GET /nodes read-only': async (_, exchange) => {
+      const filters = exchange.filters(['id', 'label', 'membership', 'name', 'node.label', 'role']);
+      const nodes = await cluster.list('NODE');
+      const tls = await readTls(cluster);
+      const shown = nodes.filter((node) => fits(node, filters)).map((node) => showNode(node, tls));
+      exchange.send(200, shown);
     },
-    {
-      method: 'GET',
-      pattern: '/nodes/{id}',
-      role: 'read-only',
-      handler: async (exchange) => {
-        const node = await cluster.find('NODE', exchange.parameter('id'));
-        exchange.send(200, showNode(node, await readTls(cluster)));
-      },
+    'GET /nodes/{id} read-only': async (_, exchange) => {
+      const node = await cluster.find('NODE', exchange.parameter('id'));
+      exchange.send(200, showNode(node, await readTls(cluster)));
     },
-    {
-      method: 'DELETE',
-      pattern: '/nodes/{id}',
-      handler: async (exchange) => {
-        const { id, description } = await cluster.find('NODE', exchange.parameter('id'));
-        const force = exchange.flag('force');
-        await cluster.change('NODE', description.hostname, { action: 'DELETE', object: { node: { id } }, force });
-        exchange.send(200);
-      },
+    'DELETE /nodes/{id}': async (_, exchange) => {
+      const { id, description } = await cluster.find('NODE', exchange.parameter('id'));
+      const force = exchange.flag('force');
+      await cluster.change('NODE', description.hostname, { action: 'DELETE', object: { node: { id } }, force });
+      exchange.send(200);
     },
-    { method: 'POST', pattern: '/nodes/{id}/update', handler: (exchange) => update(cluster, exchange) },
-  ];
+    'POST /nodes/{id}/update': update,
+  });
 }
 
 export async function readTls(cluster: Cluster): Promise<TlsInfo> {

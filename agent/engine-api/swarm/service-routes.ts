@@ -6,9 +6,8 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import { narrowByFilters } from '../../../proto/rpc/list.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Filters } from '../filters.ts';
-import type { Route } from '../router.ts';
+import { bindRoutes, type Routes } from '../routes.ts';
 import { object } from '../schema.ts';
-import type { Handler } from '../server.ts';
 import type { Cluster } from './cluster.ts';
 import { sendLogs } from './logs.ts';
 import { credentialsOf, versionOf } from './request.ts';
@@ -16,23 +15,18 @@ import { showService, showTaskCounts } from './service-object.ts';
 import { refusedKeys, toServiceSpec, updateServiceSpec } from './service-spec.ts';
 import { contextOf } from './context.ts';
 
-export function serviceRoutes(cluster: Cluster): Route<Handler>[] {
-  return [
-    { method: 'GET', pattern: '/services', role: 'read-only', handler: (exchange) => list(cluster, exchange) },
-    { method: 'POST', pattern: '/services/create', handler: (exchange) => create(cluster, exchange) },
-    { method: 'GET', pattern: '/services/{id}', role: 'read-only', handler: (exchange) => inspect(cluster, exchange) },
-    { method: 'DELETE', pattern: '/services/{id}', handler: (exchange) => remove(cluster, exchange) },
-    { method: 'POST', pattern: '/services/{id}/update', handler: (exchange) => update(cluster, exchange) },
-    {
-      method: 'GET',
-      pattern: '/services/{id}/logs',
-      role: 'read-only',
-      handler: async (exchange) => {
-        const { id, spec } = await cluster.find('SERVICE', exchange.parameter('id'));
-        await sendLogs(cluster, exchange, { serviceIds: [id] }, spec.task.container.tty);
-      },
+export function serviceRoutes(cluster: Cluster): Routes {
+  return bindRoutes(cluster, {
+    'GET /services read-only': list,
+    'POST /services/create': create,
+    'GET /services/{id} read-only': inspect,
+    'DELETE /services/{id}': remove,
+    'POST /services/{id}/update': update,
+    'GET /services/{id}/logs read-only': async (_, exchange) => {
+      const { id, spec } = await cluster.find('SERVICE', exchange.parameter('id'));
+      await sendLogs(cluster, exchange, { serviceIds: [id] }, spec.task.container.tty);
     },
-  ];
+  });
 }
 
 async function list(cluster: Cluster, exchange: Exchange): Promise<void> {

@@ -1,40 +1,44 @@
+import * as z from 'zod';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { StateEncryption } from '../../encryption/index.ts';
 import type { Exchange } from '../exchange.ts';
-import type { Route } from '../router.ts';
-import { object } from '../schema.ts';
-import type { Handler } from '../server.ts';
+import { bindRoutes, type Routes } from '../routes.ts';
+import { object, text } from '../schema.ts';
 import type { Cluster } from './cluster.ts';
-import { lockRoutes } from './lock-routes.ts';
 import { versionOf } from './request.ts';
 import { refusedSwarmKeys, showCluster, toClusterSpec } from './swarm-spec.ts';
 import { describeRoot } from './trust.ts';
 
 const metricsTimeoutMs = 5000;
 
-export function swarmRoutes(cluster: Cluster, encryption: StateEncryption): Route<Handler>[] {
-  return [
-    {
-      method: 'GET',
-      pattern: '/swarm',
-      handler: async (exchange) => {
-        const stored = await cluster.find('CLUSTER', '');
-        const tokens = { Worker: stored.workerToken, Manager: stored.managerToken };
-        exchange.send(200, { ...showCluster(stored, await describeRoot(stored.rootCertificate)), JoinTokens: tokens });
-      },
+export function swarmRoutes(cluster: Cluster, encryption: StateEncryption): Routes {
+  return bindRoutes(cluster, {
+    'GET /swarm': async (_, exchange) => {
+      const stored = await cluster.find('CLUSTER', '');
+      const tokens = { Worker: stored.workerToken, Manager: stored.managerToken };
+      exchange.send(200, { ...showCluster(stored, await describeRoot(stored.rootCertificate)), JoinTokens: tokens });
     },
-    {
-      method: 'GET',
-      pattern: '/metrics',
-      role: 'read-only',
-      handler: async (exchange) => {
-        const { text } = await cluster.control.metrics({}, { timeoutMs: metricsTimeoutMs });
-        exchange.stream('text/plain; version=0.0.4').end(text);
-      },
+    'GET /metrics read-only': async ({ control }, exchange) => {
+      const metrics = await control.metrics({}, { timeoutMs: metricsTimeoutMs });
+      exchange.stream('text/plain; version=0.0.4').end(metrics.text);
     },
-    { method: 'POST', pattern: '/swarm/update', handler: (exchange) => update(cluster, encryption, exchange) },
-    ...lockRoutes(cluster, encryption),
-  ];
+    'POST /swarm/update': (_, exchange) => update(cluster, encryption, exchange),
+    'GET /swarm/unlockkey': async (_, exchange) => {
+      await cluster.ready();
+      exchange.send(200, { UnlockKey: await encryption.unlockKey() });
+    },
+    'POST /swarm/unlock': async ({ member, lockReason }, exchange) => {
+      if (member === undefined && lockReason === undefined)
+        throw new AppError('unavailable', 'This node is not part of a swarm');
+      await encryption.unlock((await exchange.json(z.object({ UnlockKey: text }))).UnlockKey ?? '');
+      exchange.send(200);
+    },
+    'POST /tallship/rotate-keys': async (_, exchange) => {
+      await cluster.ready();
+      await encryption.rotate({ unlockKey: exchange.flag('unlockKey') });
+      exchange.send(200);
+    },
+  });
 }
 
 async function update(cluster: Cluster, encryption: StateEncryption, exchange: Exchange): Promise<void> {

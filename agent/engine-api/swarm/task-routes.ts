@@ -4,8 +4,7 @@ import { nodesByAnyId, withCurrentNode } from '../../../proto/model/node-ids.ts'
 import { narrowByFilters } from '../../../proto/rpc/list.ts';
 import type { Exchange } from '../exchange.ts';
 import type { Filters } from '../filters.ts';
-import type { Route } from '../router.ts';
-import type { Handler } from '../server.ts';
+import { bindRoutes, type Routes } from '../routes.ts';
 import type { Cluster } from './cluster.ts';
 import { sendLogs } from './logs.ts';
 import { contextOf } from './context.ts';
@@ -14,28 +13,18 @@ import { desiredStateOf, showTask, type ShownParts } from './task-object.ts';
 /** Longer lists are streamed, because all tasks together can exceed the maximum length of a string. */
 const batchTasksMax = 1000;
 
-export function taskRoutes(cluster: Cluster): Route<Handler>[] {
-  return [
-    { method: 'GET', pattern: '/tasks', role: 'read-only', handler: (exchange) => list(cluster, exchange) },
-    {
-      method: 'GET',
-      pattern: '/tasks/{id}',
-      role: 'read-only',
-      handler: async (exchange) => {
-        const [task] = await show(cluster, [await cluster.find('TASK', exchange.parameter('id'))]);
-        exchange.send(200, task);
-      },
+export function taskRoutes(cluster: Cluster): Routes {
+  return bindRoutes(cluster, {
+    'GET /tasks read-only': list,
+    'GET /tasks/{id} read-only': async (_, exchange) => {
+      const [task] = await show(cluster, [await cluster.find('TASK', exchange.parameter('id'))]);
+      exchange.send(200, task);
     },
-    {
-      method: 'GET',
-      pattern: '/tasks/{id}/logs',
-      role: 'read-only',
-      handler: async (exchange) => {
-        const { id, spec } = await cluster.find('TASK', exchange.parameter('id'));
-        await sendLogs(cluster, exchange, { taskIds: [id] }, spec.container.tty);
-      },
+    'GET /tasks/{id}/logs read-only': async (_, exchange) => {
+      const { id, spec } = await cluster.find('TASK', exchange.parameter('id'));
+      await sendLogs(cluster, exchange, { taskIds: [id] }, spec.container.tty);
     },
-  ];
+  });
 }
 
 async function list(cluster: Cluster, exchange: Exchange): Promise<void> {

@@ -1,14 +1,12 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { openTunnelStream } from '../../../proto/rpc/tunnel.ts';
-import type { ServerLog } from '../server.ts';
+import type { OwnApi } from '../open-engine-api.ts';
 import type { Cluster } from '../swarm/cluster.ts';
 import { NodeClient } from './node-client.ts';
 import { RemoteContainers, type RemoteContainersOptions } from './remote-containers.ts';
 
 /** How long requests wait for other nodes after the view starts. Containers that arrive later are announced by events. */
 const warmUpMs = 15_000;
-const warmUpPollMs = 50;
 const rewatchMs = 500;
 
 /** Keeps `containers` current while this node is a manager. It does nothing until a task first uses the socket. */
@@ -16,16 +14,15 @@ export class ClusterView {
   readonly nodes: NodeClient;
   readonly containers: RemoteContainers;
   readonly #cluster: Cluster;
-  readonly #signal: AbortSignal;
-  readonly #log: ServerLog;
+  readonly #own: OwnApi;
   #warmUp: Promise<void> | undefined;
 
-  constructor(cluster: Cluster, emit: RemoteContainersOptions['emit'], signal: AbortSignal, log: ServerLog) {
+  constructor(cluster: Cluster, emit: RemoteContainersOptions['emit'], own: OwnApi) {
+    const { clock } = own.context;
     this.#cluster = cluster;
-    this.#signal = signal;
-    this.#log = log;
-    this.nodes = new NodeClient((node) => openTunnelStream(cluster.control, { node }));
-    this.containers = new RemoteContainers({ fetch: (...args) => this.nodes.fetchContainer(...args), emit });
+    this.#own = own;
+    this.nodes = new NodeClient((node) => openTunnelStream(cluster.control, { node }), clock);
+    this.containers = new RemoteContainers({ fetch: (...args) => this.nodes.fetchContainer(...args), emit, clock });
   }
 
   start(): Promise<void> {
@@ -42,33 +39,22 @@ export class ClusterView {
   }
 
   async #start(): Promise<void> {
-    void this.#watch();
-    const deadline = performance.now() + warmUpMs;
-    while (!this.containers.isComplete && performance.now() < deadline) {
-      if (this.#cluster.member?.role === 'worker') {
-        this.#log.warn({}, "a task uses the Docker socket on a worker, where it sees only this node's containers");
-        return;
-      }
-      await sleep(warmUpPollMs);
-    }
-  }
-
-  /** Starting a call can throw as well, which must not reject `#watch`: nothing waits for it. */
-  async #follow(nodeId: string): Promise<void> {
-    const watch = this.#cluster.control.watch({ kinds: ['SERVICE', 'TASK'] }, { signal: this.#signal });
-    await this.containers.follow(watch, nodeId);
-  }
-
-  async #watch(): Promise<void> {
-    const signal = this.#signal;
-    while (!signal.aborted) {
-      const { member } = this.#cluster;
+    const { context, signal } = this.#own;
+    const { promise, resolve } = Promise.withResolvers<void>();
+    const cancelTimer = context.clock.after(warmUpMs, resolve);
+    const unsubscribe = this.containers.changes.subscribe(() => this.containers.isComplete && resolve());
+    this.#cluster.keepWatching(rewatchMs, signal, async (member) => {
       if (member?.role === 'manager') {
-        // Whatever ends a watch, the next one catches up.
-        await this.#follow(member.nodeId).catch(() => undefined);
-      } else this.containers.clear();
-      await sleep(rewatchMs, undefined, { signal }).catch(() => undefined);
-    }
-    this.#cluster.close();
+        const watch = this.#cluster.control.watch({ kinds: ['SERVICE', 'TASK'] }, { signal });
+        return this.containers.follow(watch, member.nodeId);
+      }
+      this.containers.clear();
+      if (member?.role === 'worker') resolve();
+    });
+    await promise;
+    cancelTimer();
+    unsubscribe();
+    if (this.#cluster.member?.role === 'worker')
+      context.log.warn({}, "a task uses the Docker socket on a worker, where it sees only this node's containers");
   }
 }

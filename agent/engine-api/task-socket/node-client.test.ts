@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Duplex } from 'node:stream';
 import { after, test } from 'node:test';
+import { systemClock } from '../../../proto/base/index.ts';
 import { Router } from '../router.ts';
 import { makeServer } from '../server.ts';
 import type { Handler } from '../server.ts';
@@ -51,7 +52,7 @@ const lose = (stream: Duplex): void => void stream.destroy(new Error('the node i
 
 for (const [what, answer] of Object.entries(answers)) {
   test(`a fetch fails when the node is lost after ${what}`, async () => {
-    const nodes = new NodeClient(() => tunnel(answer, lose));
+    const nodes = new NodeClient(() => tunnel(answer, lose), systemClock);
     await assert.rejects(nodes.fetchContainer('node', 'id', new AbortController().signal));
   });
 
@@ -64,7 +65,9 @@ for (const [what, answer] of Object.entries(answers)) {
         const ended = Promise.withResolvers<void>();
         const stream = tunnel(answer, lost === 'node' ? lose : () => void client.destroy()).on('close', closed.resolve);
         const handler: Handler = (exchange) =>
-          new NodeClient(() => stream).forward('node', 'POST', '/containers/id/exec', exchange).finally(ended.resolve);
+          new NodeClient(() => stream, systemClock)
+            .forward('node', 'POST', '/containers/id/exec', exchange)
+            .finally(ended.resolve);
         const server = makeServer(
           new Router([{ method: 'POST', pattern: '/', handler }]),
           { warn: () => undefined },

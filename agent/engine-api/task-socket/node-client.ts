@@ -3,6 +3,7 @@ import type { IncomingMessage, RequestOptions } from 'node:http';
 import type { Duplex, Readable } from 'node:stream';
 import { json } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
+import type { Clock } from '../../../proto/base/index.ts';
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Exchange } from '../exchange.ts';
@@ -21,10 +22,12 @@ interface NodeResponse {
 /** Calls the Engine API of other nodes. */
 export class NodeClient {
   readonly #dial: (nodeId: string) => Duplex;
+  readonly #clock: Clock;
   readonly #fetches = new KeyedLock();
   readonly #execNodes = new Map<string, string>();
 
-  constructor(dial: (nodeId: string) => Duplex) {
+  constructor(dial: (nodeId: string) => Duplex, clock: Clock) {
+    this.#clock = clock;
     this.#dial = dial;
   }
 
@@ -73,11 +76,16 @@ export class NodeClient {
   }
 
   async #get<T>(nodeId: string, path: string): Promise<T> {
-    const { response } = await this.#send(nodeId, { path, signal: AbortSignal.timeout(fetchTimeoutMs) });
-    const body = await json(response);
-    if (response.statusCode !== 200)
+    const timeout = new AbortController();
+    const cancelTimer = this.#clock.after(fetchTimeoutMs, () => timeout.abort());
+    try {
+      const { response } = await this.#send(nodeId, { path, signal: timeout.signal });
+      const body = await json(response);
+      if (response.statusCode === 200) return body as T;
       throw new AppError('unavailable', `node ${nodeId} returned HTTP ${response.statusCode} for ${path}`);
-    return body as T;
+    } finally {
+      cancelTimer();
+    }
   }
 
   #send(nodeId: string, options: RequestOptions, body?: Readable): Promise<NodeResponse> {

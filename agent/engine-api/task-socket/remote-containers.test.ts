@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as settle } from 'node:timers/promises';
+import { systemClock } from '../../../proto/base/index.ts';
 import type { TaskInput } from '../../../proto/gen/tallship/v1/Task.ts';
 import type { WatchEvent } from '../../../proto/gen/tallship/v1/WatchEvent.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
@@ -41,6 +42,7 @@ async function* watch(...tasks: TaskInput[]): AsyncGenerator<WatchEvent> {
 test('follows the running tasks of other nodes across watches, fetching each once', async () => {
   const log: string[] = [];
   const containers = new RemoteContainers({
+    clock: systemClock,
     fetch(nodeId, id) {
       log.push(`fetch ${id}`);
       return Promise.resolve(containerOf(nodeId, id));
@@ -64,6 +66,7 @@ test('a container appears once its node is reachable again', async () => {
   const { promise, resolve } = Promise.withResolvers<string>();
   let isReachable = false;
   const containers = new RemoteContainers({
+    clock: systemClock,
     fetch: (nodeId, id) =>
       isReachable ? Promise.resolve(containerOf(nodeId, id)) : Promise.reject(new Error('no session')),
     emit: resolve,

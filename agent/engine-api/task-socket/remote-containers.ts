@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { Notifier, Reconciler, type Clock } from '../../../proto/base/index.ts';
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { WatchEvent } from '../../../proto/gen/tallship/v1/WatchEvent.ts';
 import type { Task } from '../../../proto/model/index.ts';
@@ -9,22 +9,26 @@ export interface RemoteContainersOptions {
   /** Reads a container from its node. */
   readonly fetch: (nodeId: string, containerId: string, signal: AbortSignal) => Promise<RemoteContainer>;
   readonly emit: (action: string, container: RemoteContainer, attributes?: Labels) => void;
+  readonly clock: Clock;
 }
 
 interface Entry {
   /** The part of the task's status whose change requires another fetch. */
   readonly revision: string;
-  readonly cancel: AbortController;
+  /** Fetches the container until that succeeds. */
+  readonly reconciler: Reconciler;
   container: RemoteContainer | undefined;
 }
 
-const retryMs = 1000;
+const backoff = { firstMs: 1000, maxMs: 1000 };
 
 /**
  * The containers of the tasks that run on other nodes. The manager's watch says which exist, and each is fetched from its node once per
  * change. Reads come from memory, so a restarting agent or a leader election does not make a proxy drop its routes.
  */
 export class RemoteContainers {
+  /** Notified when `isComplete` may have changed. */
+  readonly changes = new Notifier();
   readonly #options: RemoteContainersOptions;
   readonly #byTask = new Map<string, Entry>();
   readonly #byId = new Map<string, RemoteContainer>();
@@ -74,6 +78,7 @@ export class RemoteContainers {
       } else if (action === 'REMOVED') this.#remove(id);
       else if (service !== undefined) this.#ports.set(id, service.spec.ports);
       else if (task !== undefined && task.nodeId !== localNodeId) this.#update(task);
+      this.changes.notify();
     }
   }
 
@@ -93,19 +98,16 @@ export class RemoteContainers {
     const known = this.#byTask.get(task.id);
     const revision = `${containerId} ${healthy}`;
     if (known?.revision === revision) return;
-    known?.cancel.abort();
-    const entry: Entry = { revision, cancel: new AbortController(), container: known?.container };
+    void known?.reconciler.stop();
+    const { fetch, clock } = this.#options;
+    const reconcile = async (signal: AbortSignal): Promise<void> => {
+      const container = await fetch(task.nodeId, containerId, signal);
+      if (!signal.aborted) this.#store(entry, container);
+    };
+    const reconciler = new Reconciler({ reconcile, clock, backoff, onError: () => undefined });
+    const entry: Entry = { revision, reconciler, container: known?.container };
     this.#byTask.set(task.id, entry);
-    void this.#load(task, entry);
-  }
-
-  async #load({ nodeId, status }: Task, entry: Entry): Promise<void> {
-    const { signal } = entry.cancel;
-    while (!signal.aborted) {
-      const container = await this.#options.fetch(nodeId, status.containerId, signal).catch(() => undefined);
-      if (container !== undefined && !signal.aborted) return this.#store(entry, container);
-      await sleep(retryMs, undefined, { signal }).catch(() => undefined);
-    }
+    reconciler.markDirty();
   }
 
   #store(entry: Entry, container: RemoteContainer): void {
@@ -113,6 +115,7 @@ export class RemoteContainers {
     entry.container = container;
     this.#byId.delete(previousId);
     this.#byId.set(container.summary.Id, container);
+    this.changes.notify();
     if (previousId !== container.summary.Id) this.#options.emit('start', container);
     const health = container.details.State.Health?.Status ?? 'starting';
     if (health !== 'starting') this.#options.emit(`health_status: ${health}`, container);
@@ -122,7 +125,7 @@ export class RemoteContainers {
     const entry = this.#byTask.get(id);
     this.#ports.delete(id);
     this.#byTask.delete(id);
-    entry?.cancel.abort();
+    void entry?.reconciler.stop();
     if (entry?.container === undefined) return;
     this.#byId.delete(entry.container.summary.Id);
     this.#options.emit('die', entry.container, exitCode === undefined ? {} : { exitCode: String(exitCode) });

@@ -1,10 +1,11 @@
 import { containerFilters, listContainers } from '../containers/list.ts';
 import { containerRoutes, inspectContainer } from '../containers/routes.ts';
-import { eventRoutes } from '../events.ts';
+import { streamEvents } from '../events.ts';
 import type { Exchange } from '../exchange.ts';
 import type { OwnApi } from '../index.ts';
 import type { Route } from '../router.ts';
-import type { Handler, ServerLog } from '../server.ts';
+import { bindRoutes, type Routes } from '../routes.ts';
+import type { Handler } from '../server.ts';
 import { Cluster, type ClusterOptions } from '../swarm/cluster.ts';
 import { humanDuration } from '../times.ts';
 import { ClusterView } from './cluster-view.ts';
@@ -23,35 +24,24 @@ interface Context {
 }
 
 /** The routes by which the tasks' socket differs from the node's own: it also shows the tasks that run on other nodes. */
-export function taskSocketRoutes(cluster: ClusterOptions, own: OwnApi, log: ServerLog): Route<Handler>[] {
-  const events = new TaskEvents(own.context.events);
-  const view = new ClusterView(new Cluster(cluster), events.emitRemote, own.signal, log);
+export function taskSocketRoutes(cluster: ClusterOptions, own: OwnApi, _log?: unknown): Routes {
+  const { clock } = own.context;
+  const events = new TaskEvents(own.context);
+  const view = new ClusterView(new Cluster(cluster), events.emitRemote, own);
   const context: Context = { own, view, listedAtMs: 0 };
-  const route = (
-    method: string,
-    pattern: string,
-    handle: (context: Context, exchange: Exchange) => Promise<void>,
-  ): Route<Handler> => ({
-    method,
-    pattern,
-    handler: (exchange) => handle(context, exchange),
+  const routes = bindRoutes(context, {
+    'GET /containers/json': list,
+    'GET /containers/{id}/json': inspect,
+    'GET /events': async ({ listedAtMs }, exchange) => {
+      void view.start();
+      const isLive = exchange.text('since') === '' && exchange.text('until') === '';
+      if (isLive && clock.now() - listedAtMs < replayWindowMs)
+        exchange.query.set('since', new Date(listedAtMs).toISOString());
+      await streamEvents({ events, clock }, exchange);
+    },
   });
-  return [
-    route('GET', '/containers/json', list),
-    route('GET', '/containers/{id}/json', inspect),
-    ...containerRoutes(own.context).map((local) =>
-      local.pattern.includes('{id') ? forwarding(context, local) : local,
-    ),
-    ...eventRoutes({ events, now: Date.now }).map(({ method, pattern, handler }) =>
-      route(method, pattern, async ({ listedAtMs }, exchange) => {
-        void view.start();
-        const isLive = exchange.text('since') === '' && exchange.text('until') === '';
-        if (isLive && Date.now() - listedAtMs < replayWindowMs)
-          exchange.query.set('since', new Date(listedAtMs).toISOString());
-        await handler(exchange);
-      }),
-    ),
-  ];
+  const forwarded = containerRoutes(own.context).filter(({ pattern }) => pattern.includes('{id'));
+  return [...routes, ...forwarded.map((local) => forwarding(context, local))];
 }
 
 async function list(context: Context, exchange: Exchange): Promise<void> {
@@ -61,7 +51,7 @@ async function list(context: Context, exchange: Exchange): Promise<void> {
   const isLocal = filters.has('before') || filters.has('since');
   const limit = exchange.number('limit') ?? 0;
   await view.requireSnapshot();
-  context.listedAtMs = Date.now();
+  context.listedAtMs = own.context.clock.now();
   // Labels and the limit are applied last, once Compose's labels and the remote containers are there.
   const early = containerFilters.filter((name) => name !== 'label' && filters.has(name));
   exchange.query.set('filters', JSON.stringify(Object.fromEntries(early.map((name) => [name, filters.get(name)]))));
@@ -69,15 +59,15 @@ async function list(context: Context, exchange: Exchange): Promise<void> {
   if (limit > 0) exchange.query.set('all', '1');
   const local = (await listContainers(own.context, exchange)) as ContainerSummary[];
   const remote = isLocal ? [] : view.containers.list().filter((container) => matchesFilters(container, filters));
-  const all = [...local, ...remote.map(currentSummary)]
+  const all = [...local, ...remote.map((container) => currentSummary(container, context.listedAtMs))]
     .map((summary) => presentSummary(summary, view.containers.portsOf))
     .filter(({ Labels }) => filters.labels(Labels))
     .toSorted((left, right) => right.Created - left.Created);
   exchange.send(200, limit > 0 ? all.slice(0, limit) : all);
 }
 
-function currentSummary({ summary, details }: RemoteContainer): ContainerSummary {
-  const uptime = humanDuration(Date.now() - Date.parse(details.State.StartedAt));
+function currentSummary({ summary, details }: RemoteContainer, nowMs: number): ContainerSummary {
+  const uptime = humanDuration(nowMs - Date.parse(details.State.StartedAt));
   return { ...summary, Status: `Up ${uptime}${/ \(.*\)$/.exec(summary.Status)?.[0] ?? ''}` };
 }
 

@@ -3,6 +3,7 @@ import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { Readable } from 'node:stream';
+import { systemClock } from '../../../proto/base/index.ts';
 import { openBuilder } from '../../build/index.ts';
 import { createNameServers } from '../../dns/index.ts';
 import { openImageStore, TarReader } from '../../image/index.ts';
@@ -71,6 +72,7 @@ export async function startEngine(cgroupVersion: '1' | '2' = '1'): Promise<TestE
     builder,
     host: description(directory, cgroupVersion),
     socketPath,
+    clock: systemClock,
     log,
   });
   await images.import(Readable.from([boxArchive(at('box'))]), {

@@ -1,11 +1,13 @@
-import type { ContainerConfig } from '../../runtime/index.ts';
-import { containerConfig } from '../mapping/container.ts';
+import type { ContainerConfig } from '../runtime/index.ts';
 
 /**
  * Fills in the fields that the records of earlier versions lack. Those kept the client's `HostConfig` under `request`, and only the
- * parsed security options of a task. The result is for display; the record is not rewritten.
+ * parsed security options of a task. The result is for display; the record is not rewritten. `mapping` reads Docker's JSON.
  */
-export function upgradeConfig(config: ContainerConfig): ContainerConfig {
+export function upgradeConfig(
+  config: ContainerConfig,
+  mapping: { read(json: unknown, context: object): ContainerConfig },
+): ContainerConfig {
   if (!('request' in config)) {
     const { seccomp, apparmor, noNewPrivileges } = config.security ?? {};
     const options = Object.entries({ seccomp, apparmor, 'no-new-privileges': noNewPrivileges }).filter(
@@ -13,7 +15,7 @@ export function upgradeConfig(config: ContainerConfig): ContainerConfig {
     );
     return options.length === 0 ? config : { securityOpt: options.map((pair) => pair.join('=')), ...config };
   }
-  const requested = containerConfig.read(config.request, {});
+  const requested = mapping.read(config.request, {});
   const { extraHosts: _withLinks, ...stored } = config.network ?? { mode: 'networks' };
   const network = { ...requested.network, ...stored, ports: requested.network?.ports ?? [] };
   return { ...requested, ...config, mounts: requested.mounts ?? [], network };

@@ -1,1 +1,0 @@
-export { familiarName, registryOf } from '../../../proto/model/registry.ts';
