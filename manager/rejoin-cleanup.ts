@@ -1,5 +1,6 @@
 import { follow, type Clock, type Log, type Running } from '../proto/base/index.ts';
 import type { Node } from '../proto/model/index.ts';
+import { hasLeft } from './legacy/status-messages.ts';
 import type { RaftNode } from './raft/index.ts';
 import type { Batch, Store, Transaction, View } from './store/index.ts';
 import { claimsFormerId } from './volumes/index.ts';
@@ -11,8 +12,6 @@ export interface RejoinCleanupOptions {
   readonly log: Log;
 }
 
-/** The status message that the dispatcher stores when a node itself reports that it leaves. */
-const leftMessage = 'it has left the cluster';
 /** A host can rejoin before the leader has marked its old node as down. */
 const detectionMsMax = 30_000;
 const recheckMs = 1000;
@@ -78,7 +77,7 @@ export function removeReplaced(tx: Transaction, old: Node): void {
 /** For two nodes with the same hostname, which alone proves nothing: removal locks a node out for good. */
 export function replaces(node: Node, old: Node): boolean {
   if (old.status.state !== 'DOWN' || node.status.state !== 'READY' || node.createdAtMs < old.createdAtMs) return false;
-  if (old.status.message === leftMessage) return true;
+  if (hasLeft(old)) return true;
   if (!claimsFormerId(node, old.id)) return false;
   // Former IDs are the new node's own claim, and a worker token must not be enough to evict a manager.
   if (old.spec.role === 'MANAGER' && node.spec.role !== 'MANAGER') return false;

@@ -1,9 +1,9 @@
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
-import { isEqual, isJob, problemsOfService, type Network, type Service } from '../../proto/model/index.ts';
+import { isEqual, isJob, optionsOf, problemsOfService, type Network, type Service } from '../../proto/model/index.ts';
 import { dockerHub, registryOf } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { problemsOfSchedule, rollbackTarget, scheduleOf } from '../orchestrator/index.ts';
+import { problemsOfSchedule, rollbackTarget } from '../orchestrator/index.ts';
 import type { Transaction } from '../store/index.ts';
 import { refuse, type ObjectChange } from './object-change.ts';
 import { problemsOfReloadLabel, reloadTasks } from './reload-tasks.ts';
@@ -57,7 +57,7 @@ export function createService(tx: Transaction, { object }: ObjectChange<'SERVICE
 /** A job with a schedule waits for its next time, also after each change. */
 function planRuns(tx: Transaction, spec: ServiceSpec): Pick<Service, 'scheduledAtMs' | 'waits'> {
   refuse(problemsOfSchedule(spec, tx.nowMs));
-  return { scheduledAtMs: tx.nowMs, waits: scheduleOf(spec) !== undefined };
+  return { scheduledAtMs: tx.nowMs, waits: optionsOf(spec).schedule !== undefined };
 }
 
 /**

@@ -14,7 +14,7 @@ function withoutCredentials(task: TaskSpec): TaskSpec {
   return task.container.registryAuth === '' ? task : { ...task, container: { ...task.container, registryAuth: '' } };
 }
 
-/** An object as it leaves the managers: without the cluster's key, secrets' contents and registry credentials; nodes with Raft's news. */
+/** An object as clients see it: without keys, secret data, registry credentials and derived fields. Managers get their Raft status. */
 export function present<K extends KnownKind>(kind: K, object: ObjectOfKind[K], raft: RaftStatus): StoredObject {
   const content = { kind, object } as { [Kind in KnownKind]: { kind: Kind; object: ObjectOfKind[Kind] } }[KnownKind];
   return { [fieldOfKind[kind]]: strip(content, raft) };
@@ -31,14 +31,14 @@ function strip(
     case 'SECRET':
       return { ...object, spec: { ...object.spec, data: nothing } };
     case 'TASK':
-      return { ...object, spec: withoutCredentials(object.spec) };
+      return { ...object, options: undefined, spec: withoutCredentials(object.spec) };
     case 'SERVICE': {
       const { previousSpec, spec } = object;
       const previous =
         previousSpec === undefined
           ? {}
           : { previousSpec: { ...previousSpec, task: withoutCredentials(previousSpec.task) } };
-      return { ...object, spec: { ...spec, task: withoutCredentials(spec.task) }, ...previous };
+      return { ...object, options: undefined, spec: { ...spec, task: withoutCredentials(spec.task) }, ...previous };
     }
     case 'NODE':
       return withRaftStatus(withDiskPressure(withoutStorage(object)), raft);

@@ -1,66 +1,54 @@
-import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import { Reconciler, type Clock, type Log } from '../../proto/base/index.ts';
 import type { TaskReport } from '../../proto/gen/tallship/v1/TaskReport.ts';
 import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
 import type { Store } from '../store/index.ts';
 import { acceptReport } from './report.ts';
 
-interface Waiting {
+const retryDelayMs = 200;
+
+interface Report {
   readonly nodeId: string;
   readonly taskId: string;
   readonly status: TaskStatus;
 }
 
-/** Writes what agents report, the newest status per task, as many in one transaction as came while the last one was on its way. */
+/** Stores the newest reported status of each task. Reports that arrive during one write are batched into the next. */
 export class StatusWriter {
   readonly #store: Store;
   readonly #clock: Clock;
-  readonly #waiting = new Map<string, Waiting>();
-  readonly #running: Running;
-  #wake: (() => void) | undefined;
-  #isStopped = false;
+  readonly #reports = new Map<string, Report>();
+  readonly #reconciler: Reconciler;
 
   constructor({ store, clock, log }: { readonly store: Store; readonly clock: Clock; readonly log: Log }) {
     this.#store = store;
     this.#clock = clock;
-    this.#running = follow({
-      source: { next: () => this.#next(), return: () => this.#end() },
+    this.#reconciler = new Reconciler({
+      reconcile: () => this.#write(),
       clock,
+      backoff: { firstMs: retryDelayMs, maxMs: retryDelayMs },
       onError: (error) => log.warn({ err: error }, 'failed to store task statuses; retrying'),
-      follower: { observe: () => undefined, work: () => this.#write() },
     });
   }
 
   add(nodeId: string, reports: readonly TaskReport[]): void {
     for (const { taskId, status } of reports) {
-      // Another node's word about the same task is told apart by its key and refused when it is written.
-      this.#waiting.set(`${nodeId} ${taskId}`, { nodeId, taskId, status });
+      // The key includes the node, so that another node's report, which will be refused, cannot displace this one.
+      this.#reports.set(`${nodeId} ${taskId}`, { nodeId, taskId, status });
     }
-    this.#wake?.();
+    this.#reconciler.markDirty();
   }
 
-  async stop(): Promise<void> {
-    await this.#running.stop();
+  stop(): Promise<void> {
+    return this.#reconciler.stop();
   }
 
-  async #next(): Promise<IteratorResult<undefined, undefined>> {
-    if (!this.#isStopped) await new Promise<void>((resolve) => (this.#wake = resolve));
-    return { done: this.#isStopped, value: undefined };
-  }
-
-  #end(): Promise<IteratorResult<undefined, undefined>> {
-    this.#isStopped = true;
-    this.#wake?.();
-    return Promise.resolve({ done: true, value: undefined });
-  }
-
-  async #write(): Promise<undefined> {
-    const batch = [...this.#waiting];
+  async #write(): Promise<void> {
+    const batch = [...this.#reports];
     await this.#store.updateMany(batch, (tx, [, { nodeId, taskId, status }]) => {
       const accepted = acceptReport(tx.get('TASK', taskId), nodeId, status, this.#clock.now());
       if (accepted !== undefined) tx.patch('TASK', taskId, { status: accepted });
     });
     // A status that came in the meantime stays.
-    for (const [key, waiting] of batch) if (this.#waiting.get(key) === waiting) this.#waiting.delete(key);
-    return undefined;
+    for (const [key, report] of batch) if (this.#reports.get(key) === report) this.#reports.delete(key);
   }
 }

@@ -1,5 +1,5 @@
 import { compareTaskStates, hostPortsOf, isFinal, type Service, type Task } from '../../proto/model/index.ts';
-import { holdsLease, isAdoptable, isFenced, outagePolicyLabel, outagePolicyOf } from '../../proto/model/outage.ts';
+import { holdsLease, isAdoptable, isFenced, outagePolicyLabel } from '../../proto/model/outage.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction } from '../store/index.ts';
 import type { Action } from './action.ts';
@@ -93,9 +93,10 @@ function orphanTask(tx: Transaction, task: Task, nowMs: number): void {
 }
 
 /** Whether a task is fenced belongs to the spec version that it runs. */
-function labelsOf({ spec }: Service, model: Task | undefined): Task['labels'] {
-  if (model === undefined || isFenced(model) === isFenced(spec)) return spec.labels;
-  return { ...spec.labels, [outagePolicyLabel]: outagePolicyOf(model) };
+function labelsOf(service: Service, model: Task | undefined): Task['labels'] {
+  const { spec } = service;
+  if (model === undefined || isFenced(model) === isFenced(service)) return spec.labels;
+  return { ...spec.labels, [outagePolicyLabel]: model.labels[outagePolicyLabel] ?? 'replace' };
 }
 
 function expectSameSpec(tx: Transaction, planned: Service): Service {
@@ -121,7 +122,7 @@ function startTask(tx: Transaction, planned: Service, action: Action & { type: '
     desiredState: action.waits ? 'TASK_READY' : 'RUNNING',
     notBeforeMs: action.notBeforeMs,
     attemptsAtMs: action.attemptsAtMs,
-    status: { state: 'NEW', message: 'created', atMs: nowMs },
+    status: { state: 'NEW', message: 'created', blocked: false, atMs: nowMs },
   });
 }
 

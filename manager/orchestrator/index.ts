@@ -1,3 +1,3 @@
-export { problemsOfSchedule, scheduleOf } from './schedule.ts';
+export { problemsOfSchedule } from './schedule.ts';
 export { startOrchestrator, type OrchestratorOptions } from './loop.ts';
 export { hasWorked, isScaledToZero, rollbackTarget } from './working-spec.ts';

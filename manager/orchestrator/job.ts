@@ -1,8 +1,8 @@
 import { pastTime } from '../../proto/base/index.ts';
-import type { Service, Task } from '../../proto/model/index.ts';
+import { optionsOf, type Service, type Task } from '../../proto/model/index.ts';
 import type { Plan } from './action.ts';
 import { attemptsUntil, restartTime } from './restart.ts';
-import { scheduleOf, timeAfter } from './schedule.ts';
+import { timeAfter } from './schedule.ts';
 import { isDrained, type FindNode, type Slot } from './slot.ts';
 
 interface Job {
@@ -34,7 +34,7 @@ export function planJob(slots: readonly Slot[], job: Job): void {
 
 /** Times that passed while nobody led are made up for by one run. */
 function keepSchedule(slots: readonly Slot[], { service, held, nowMs, plan }: Job): void {
-  const schedule = scheduleOf(service.spec);
+  const { schedule } = optionsOf(service);
   if (schedule === undefined) return;
   const nextMs = timeAfter(schedule, pastTime(service.scheduledAtMs, nowMs));
   const skips = held.size > 0 || slots.some(({ runners, stopping }) => runners.length + stopping.length > 0);

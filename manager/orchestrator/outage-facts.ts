@@ -1,7 +1,7 @@
 import type { Mount } from '../../proto/gen/tallship/v1/Mount.ts';
 import { managedPathOf } from '../../proto/model/content.ts';
 import { isWritableProjectFile } from '../../proto/model/data-mounts.ts';
-import { dataMountsOf, type Node, type Task, type Volume } from '../../proto/model/index.ts';
+import { dataMountsOf, optionsOf, type Node, type Task, type Volume } from '../../proto/model/index.ts';
 import { outageTimingsOf } from '../../proto/model/outage.ts';
 import type { View } from '../store/index.ts';
 
@@ -37,12 +37,15 @@ export class OutageFacts {
   }
 
   #volumesOf(task: Task): Volume[] {
-    const labels = this.#view.get('SERVICE', task.serviceId)?.spec.labels ?? task.labels;
+    const service = this.#view.get('SERVICE', task.serviceId);
+    const labels = service?.spec.labels ?? task.labels;
     const { container } = task.spec;
     const directory = this.#view.get('NODE', task.nodeId)?.description.storage?.projectsDirectory;
     const mounts = container.mounts.flatMap((mount) => asData(mount, directory));
     const spec = { ...task.spec, container: { ...container, mounts } };
-    return dataMountsOf({ ...task, labels, spec }).flatMap(({ source }) => this.#view.get('VOLUME', source) ?? []);
+    return dataMountsOf({ ...task, labels, spec }, optionsOf(service ?? task)).flatMap(
+      ({ source }) => this.#view.get('VOLUME', source) ?? [],
+    );
   }
 }
 

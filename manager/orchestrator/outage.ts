@@ -1,6 +1,13 @@
 import { pastTime } from '../../proto/base/index.ts';
-import { compareTaskStates, describeSource, type Node, type Service, type Task } from '../../proto/model/index.ts';
-import { holdsLease, isAdoptable, outagePolicyOf } from '../../proto/model/outage.ts';
+import {
+  compareTaskStates,
+  describeSource,
+  optionsOf,
+  type Node,
+  type Service,
+  type Task,
+} from '../../proto/model/index.ts';
+import { holdsLease, isAdoptable } from '../../proto/model/outage.ts';
 import type { Plan } from './action.ts';
 import type { OutageFacts } from './outage-facts.ts';
 import { isDrained, isDesired, type FindNode, type Slot } from './slot.ts';
@@ -91,7 +98,7 @@ function explainWait(task: Task, node: Node, context: Context): string | undefin
 function explainPolicy(task: Task, node: Node, context: Context): string | undefined {
   const { service, outage, nowMs } = context;
   // A task that predates its service's fence has no lease that could expire.
-  if (outagePolicyOf(service.spec) !== 'replace' && !holdsLease(task)) {
+  if (optionsOf(service).outagePolicy !== 'OUTAGE_REPLACE' && !holdsLease(task)) {
     return `bring it back, or replace the task with \`tsctl node update --availability drain ${node.description.hostname}\``;
   }
   if (holdsLease(task)) return "waiting for the task's lease to expire";

@@ -7,7 +7,6 @@ import type { IsDirty } from './dirty.ts';
 import { isGood, isDesired, type Slot } from './slot.ts';
 
 const monitorMsDefault = 5000;
-const completedMessage = 'update completed';
 
 /** What an update allows in this moment. */
 export interface Rollout {
@@ -75,11 +74,6 @@ export function currentTask(slot: Slot, isDirty: IsDirty): Task | undefined {
 export function needsUpdate(slot: Slot, isDirty: IsDirty): boolean {
   const basis = currentTask(slot, isDirty) ?? slot.tasks[0];
   return basis !== undefined && isDirty(basis);
-}
-
-/** Whether an update completed with working tasks and no failure. */
-export function hasSucceeded({ state, message }: UpdateStatus): boolean {
-  return state === 'UPDATE_COMPLETED' && message === completedMessage;
 }
 
 /** A start-first successor has exited by itself, and the old task still runs. */
@@ -187,8 +181,14 @@ function hasPassed(atMs: number, nowMs: number, plan: Plan): boolean {
 
 function complete(update: UpdateStatus, nowMs: number, caveat = ''): UpdateStatus {
   const isRollback = update.state === 'ROLLING_BACK' || update.state === 'ROLLBACK_PAUSED';
-  const message = (isRollback ? 'rollback completed' : completedMessage) + (caveat === '' ? '' : `; ${caveat}`);
-  return { ...update, state: isRollback ? 'ROLLBACK_COMPLETED' : 'UPDATE_COMPLETED', completedAtMs: nowMs, message };
+  const message = (isRollback ? 'rollback completed' : 'update completed') + (caveat === '' ? '' : `; ${caveat}`);
+  return {
+    ...update,
+    state: isRollback ? 'ROLLBACK_COMPLETED' : 'UPDATE_COMPLETED',
+    completedAtMs: nowMs,
+    message,
+    ...(!isRollback && { succeeded: caveat === '' }),
+  };
 }
 
 function describeFailures(failures: readonly Attempt[], total: number): string {

@@ -1,8 +1,9 @@
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isGlobal, isUpToDate, type Service, type Task } from '../../proto/model/index.ts';
+import { hasSucceeded } from '../legacy/status-messages.ts';
 import type { View } from '../store/index.ts';
 import { dirtyCheck } from './dirty.ts';
-import { hasSucceeded, monitorOf } from './rollout.ts';
+import { monitorOf } from './rollout.ts';
 import { groupSlots, isGood, isDesired, type FindNode } from './slot.ts';
 
 /** What `previousSpec` becomes when a service's spec is replaced. A spec that never worked does not displace one that did. */

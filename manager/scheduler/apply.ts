@@ -10,7 +10,7 @@ export function applyDecision(tx: Transaction, decision: Decision, nowMs: number
     throw new AppError('conflict', `task ${decision.task.id} is no longer pending`);
   }
   if (decision.type === 'explain') {
-    tx.patch('TASK', task.id, { status: { ...task.status, message: decision.message } });
+    tx.patch('TASK', task.id, { status: { ...task.status, message: decision.message, blocked: true } });
     if (decision.stopFirst === true)
       tx.patch('TASK', task.id, { storage: { required: [], adopted: [], warning: '', stopFirst: true } });
     return;
@@ -23,7 +23,13 @@ export function applyDecision(tx: Transaction, decision: Decision, nowMs: number
   tx.patch('TASK', task.id, {
     nodeId,
     genericResources: decision.task.genericResources,
-    status: { ...task.status, state: 'ASSIGNED', atMs: nowMs, message: reservation?.warning || 'assigned' },
+    status: {
+      ...task.status,
+      state: 'ASSIGNED',
+      atMs: nowMs,
+      message: reservation?.warning || 'assigned',
+      blocked: false,
+    },
   });
   reservation?.commit(tx);
   // Whoever sees the task on its node sees its addresses there, too.

@@ -1,5 +1,5 @@
-import { isDisposable, type Node, type Service, type Task } from '../../proto/model/index.ts';
-import type { DataConstraint, DataPass, View, VolumeUser } from '../store/index.ts';
+import { optionsOf, type Node, type Service, type Task, type VolumeUser } from '../../proto/model/index.ts';
+import type { DataConstraint, DataPass, View } from '../store/index.ts';
 import { failuresMax, findCandidates, takeFor, type Candidates } from './candidates.ts';
 import type { Decision } from './decision.ts';
 import { permanentRejection, temporaryRejection, type Requirements } from './filters.ts';
@@ -24,7 +24,7 @@ export class ConstrainedPlacer {
   constructor(service: Service, needs: Requirements, pass: Pass, data: DataPass) {
     this.#service = service;
     this.#user = {
-      id: service.id,
+      ...service,
       spec: { ...service.spec, task: { ...needs.task.spec, placement: needs.placement } },
     };
     this.#needs = needs;
@@ -98,7 +98,7 @@ export class ConstrainedPlacer {
   /** A pause or a shortage passes, and is no reason to start on empty anonymous volumes elsewhere. */
   #explainWaitFor(node: Node): string | undefined {
     const load = this.#pass.model.nodes.get(node.id);
-    if (load === undefined || node.spec.availability === 'DRAIN' || isDisposable(this.#service.spec.labels))
+    if (load === undefined || node.spec.availability === 'DRAIN' || optionsOf(this.#service).disposable)
       return undefined;
     const { diskPressure: _diskPressure, ...description } = node.description;
     const recovered: Node = { ...node, description, spec: { ...node.spec, availability: 'ACTIVE' } };

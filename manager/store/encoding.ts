@@ -1,8 +1,17 @@
 import { assert } from '../../proto/base/assert.ts';
 import type { ObjectInput } from '../../proto/gen/tallship/v1/Object.ts';
 import { markOf } from '../../proto/gate/marks.ts';
+import { isEqual } from '../../proto/model/equal.ts';
 import { formatVersion } from '../../proto/model/format.ts';
-import { fieldOfStoredKind, type ObjectOfKind, type StoredKind, type StoredObject } from '../../proto/model/objects.ts';
+import {
+  fieldOfStoredKind,
+  type ObjectOfKind,
+  type Service,
+  type StoredKind,
+  type StoredObject,
+  type Task,
+} from '../../proto/model/objects.ts';
+import { parseOptions } from '../../proto/model/service-options.ts';
 import { fromRecord, toRecord } from '../legacy/records.ts';
 import { kinds, type View } from './view.ts';
 
@@ -27,10 +36,20 @@ export function toStored(kind: StoredKind, object: AnyObject, version: number, i
 
 /** Reads what any version wrote. Undefined for an unknown kind. */
 export function fromStored(written: StoredObject): { kind: StoredKind; object: AnyObject } | undefined {
+  const { service } = written;
+  if (service !== undefined) return { kind: 'SERVICE', object: withOptions(service, service.spec.labels) };
   const stored = fromRecord(written);
   for (const kind of kinds) {
     const object = stored[fieldOfStoredKind[kind]];
     if (object !== undefined) return { kind, object };
   }
   return undefined;
+}
+
+/** Options are derived on every write, so they match the labels whichever version or component wrote the object. */
+function withOptions(object: Service | Task, labels: Task['labels']): Service | Task {
+  const options = parseOptions(labels);
+  if (isEqual(options, object.options)) return object;
+  const { options: _stale, ...rest } = object;
+  return Object.freeze({ ...rest, ...(options && { options }) });
 }

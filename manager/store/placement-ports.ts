@@ -1,11 +1,8 @@
 /** All that the scheduler and `manager/volumes` know of each other. */
-import type { Node, Service, Task } from '../../proto/model/index.ts';
+import type { Node, Service, Task, VolumeUser } from '../../proto/model/index.ts';
 import type { ChangeEvent } from './apply.ts';
 import type { Transaction } from './transaction.ts';
 import type { View } from './view.ts';
-
-/** A service that exists, or that a deploy is about to write. */
-export type VolumeUser = Pick<Service, 'id' | 'spec'>;
 
 export type Write = (tx: Transaction) => void;
 

@@ -1,6 +1,13 @@
 import { isDockerSocket } from '../../proto/model/docker-socket.ts';
-import { lackingPlacement, readOnlyPathsOf, type Node, type Task } from '../../proto/model/index.ts';
-import type { DataConstraint, VolumeUser } from '../store/index.ts';
+import {
+  lackingPlacement,
+  mountsOf,
+  readOnlyPathsOf,
+  type Node,
+  type Task,
+  type VolumeUser,
+} from '../../proto/model/index.ts';
+import type { DataConstraint } from '../store/index.ts';
 import { holdsSlot, pinsNothing, stateOn } from './inventory.ts';
 import { followersOf, joinTargetsOf, newestFirst } from './joins.ts';
 import type { Volumes } from './volumes.ts';
@@ -16,7 +23,7 @@ import {
 } from './messages.ts';
 import { commonNodes, isBinding, isEligible, pinOf, probePath, type DataContext, type Pin } from './pin.ts';
 import { readOnlyPreferences } from './read-only.ts';
-import { isSingle, mountsOf, mountsOfTask, slotsOf } from './users.ts';
+import { isSingle, mountsOfTask, slotsOf } from './users.ts';
 
 function wait(reason: string): DataConstraint {
   return { nodes: [], reason };

@@ -1,6 +1,12 @@
 import type { StorageState } from '../../proto/gen/tallship/v1/StorageState.ts';
-import { ancestorsOf, isBindSource, lackingPlacement, type DataMount, type Node } from '../../proto/model/index.ts';
-import type { VolumeUser } from '../store/index.ts';
+import {
+  ancestorsOf,
+  isBindSource,
+  lackingPlacement,
+  type DataMount,
+  type Node,
+  type VolumeUser,
+} from '../../proto/model/index.ts';
 import { stateOn } from './inventory.ts';
 import { copyOn, type Volumes } from './volumes.ts';
 import { isSingle, type Users } from './users.ts';

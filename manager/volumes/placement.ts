@@ -1,4 +1,4 @@
-import { isDisposable, joinedServicesOf, type Node, type Task } from '../../proto/model/index.ts';
+import { joinedServicesOf, optionsOf, type Node, type Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { DataPass, Reservation, Transaction, View } from '../store/index.ts';
 import { anonymousHomeOf, constraintOf, mountsDockerSocket } from './affinity.ts';
@@ -28,7 +28,7 @@ export function placementOf(context: DataContext): Omit<DataPass, 'finish'> {
     reusesAnonymous: (task, node) =>
       task.desiredState === 'RUNNING' &&
       holdsSlot(view, node, task) &&
-      !isDisposable(view.get('SERVICE', task.serviceId)?.spec.labels ?? {}),
+      !optionsOf(view.get('SERVICE', task.serviceId) ?? task).disposable,
     reserve: (task, node) => reserve(task, node, context),
   };
 }

@@ -1,13 +1,21 @@
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { VolumePlan } from '../../proto/gen/tallship/v1/VolumePlan.ts';
-import { describeSource, isBindSource, isEqual, isGlobal, type DataMount } from '../../proto/model/index.ts';
-import type { View, VolumeUser } from '../store/index.ts';
+import {
+  describeSource,
+  isBindSource,
+  isEqual,
+  isGlobal,
+  mountsOf,
+  type DataMount,
+  type VolumeUser,
+} from '../../proto/model/index.ts';
+import type { View } from '../store/index.ts';
 import { findContradiction, isLocal } from './affinity.ts';
 import { copiesOf } from './copies.ts';
 import { copyOn, Volumes } from './volumes.ts';
 import { explainAmbiguity, explainUnavailable, explainUnusable } from './messages.ts';
 import { isEligible, pinOf, type DataContext, type Pin } from './pin.ts';
-import { mountsOf, slotsOf, Users } from './users.ts';
+import { slotsOf, Users } from './users.ts';
 
 interface Use {
   readonly user: VolumeUser;

@@ -1,18 +1,20 @@
 import {
   ancestorsOf,
   compareTaskStates,
+  mountsOf,
   occupiesNode,
   type Copy,
   type Service,
   type Task,
   type Volume,
+  type VolumeUser,
 } from '../../proto/model/index.ts';
-import type { View, VolumeUser } from '../store/index.ts';
+import type { View } from '../store/index.ts';
 import { pinsNothing, stateOn, successorOf } from './inventory.ts';
 import { currentTasks, isLive } from './joins.ts';
 import { copyOn, discardCopy, emptyVolume, withCopy, withoutCopy, type Volumes } from './volumes.ts';
 import type { DataContext } from './pin.ts';
-import { isSingle, mountsOf, mountsOfTask } from './users.ts';
+import { isSingle, mountsOfTask } from './users.ts';
 
 /** Records the data of tasks that were placed without a claim: by an older leader, or while the data was disposable. */
 export function adoptTasks(services: readonly Service[], volumes: Volumes): void {

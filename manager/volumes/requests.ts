@@ -1,6 +1,6 @@
 import type { StorageRequest } from '../../proto/gen/tallship/v1/StorageRequest.ts';
-import { isEqual, type Node } from '../../proto/model/index.ts';
-import { storageOf, type VolumeUser } from '../store/index.ts';
+import { isEqual, type Node, type VolumeUser } from '../../proto/model/index.ts';
+import { storageOf } from '../store/index.ts';
 import { hasAnonymousVolumes, localSource } from './inventory.ts';
 import type { DataContext } from './pin.ts';
 

@@ -1,7 +1,7 @@
 import type { ServiceSpec, ServiceSpecInput } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { UpcomingService } from '../../proto/gen/tallship/v1/UpcomingService.ts';
-import { isEqual } from '../../proto/model/index.ts';
-import type { Transaction, View, VolumeUser } from '../store/index.ts';
+import { isEqual, type VolumeUser } from '../../proto/model/index.ts';
+import type { Transaction, View } from '../store/index.ts';
 
 const lifetimeMs = 60 * 60_000;
 

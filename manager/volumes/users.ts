@@ -1,24 +1,23 @@
 import {
   ancestorsOf,
   dataMountsOf,
-  disposableLabel,
+  defaultOptions,
   isGlobal,
   joinedServicesOf,
+  mountsOf,
+  optionsOf,
   type DataMount,
   type Task,
+  type VolumeUser,
 } from '../../proto/model/index.ts';
-import { claimedSlots, type View, type VolumeUser } from '../store/index.ts';
+import { claimedSlots, type View } from '../store/index.ts';
 import { writtenFilesOf } from './written-files.ts';
 
-export function mountsOf({ id, spec }: VolumeUser, slot: number): DataMount[] {
-  return dataMountsOf({ serviceId: id, serviceName: spec.name, labels: spec.labels, slot, spec: spec.task });
-}
-
-/** Marking data as disposable does not replace tasks, so the service's current label applies to them. */
+/** Marking data as disposable does not replace tasks, so the service's current options apply to them. */
 export function mountsOfTask(task: Task, view: View): DataMount[] {
   if (task.spec.container.mounts.length === 0) return [];
-  const label = view.get('SERVICE', task.serviceId)?.spec.labels[disposableLabel] ?? '';
-  const owner = { ...task, labels: { ...task.labels, [disposableLabel]: label } };
+  const service = view.get('SERVICE', task.serviceId);
+  const owner = { ...task, options: service === undefined ? defaultOptions : optionsOf(service) };
   return [...dataMountsOf(owner), ...writtenFilesOf(owner, view)];
 }
 

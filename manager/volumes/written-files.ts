@@ -4,7 +4,7 @@ import { dataMountsOf, type DataMount, type Task } from '../../proto/model/index
 import type { View } from '../store/index.ts';
 import { stateOn } from './inventory.ts';
 
-type Owner = Pick<Task, 'serviceId' | 'serviceName' | 'labels' | 'slot' | 'spec' | 'nodeId'>;
+type Owner = Pick<Task, 'serviceId' | 'serviceName' | 'labels' | 'slot' | 'spec' | 'options' | 'nodeId'>;
 
 const directories = new WeakMap<View, readonly string[]>();
 

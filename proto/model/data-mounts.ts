@@ -1,10 +1,11 @@
 import type { ContainerSpec } from '../gen/tallship/v1/ContainerSpec.ts';
 import type { Mount } from '../gen/tallship/v1/Mount.ts';
+import { isBindSource, normalizeSource } from './data-source.ts';
 import { isDockerSocket } from './docker-socket.ts';
-import type { Task } from './objects.ts';
+import type { Service, Task } from './objects.ts';
+import { disposableLabel, optionsOf } from './service-options.ts';
 
-/** On a volume: `true`. On a service: `true`, or a comma-separated list of mount sources or targets. */
-export const disposableLabel = 'tallship.disposable';
+export * from './data-source.ts';
 
 /** A mount that may hold data local to one node. Only the node can tell for sure: see `StorageState`. */
 export interface DataMount {
@@ -15,7 +16,10 @@ export interface DataMount {
   readonly mount: Mount;
 }
 
-type MountOwner = Pick<Task, 'serviceId' | 'serviceName' | 'labels' | 'slot' | 'spec'>;
+/** A service that exists, or that a deploy is about to write. */
+export type VolumeUser = Pick<Service, 'id' | 'spec' | 'options'>;
+
+type MountOwner = Pick<Task, 'serviceId' | 'serviceName' | 'labels' | 'slot' | 'spec' | 'options'>;
 
 const networkFileSystem =
   /^(nfs4?|cifs|smb3|smbfs|afs|lustre|beegfs|gpfs|gfs2|ocfs2|davfs|(fuse\.)?(ceph|ceph-fuse|glusterfs|sshfs|s3fs|rclone|juicefs|gcsfuse|seaweedfs|moosefs|mfs))$/;
@@ -30,19 +34,16 @@ export function isNetworkFileSystem(type: string): boolean {
   return networkFileSystem.test(type);
 }
 
-export function isBindSource(source: string): boolean {
-  return source.startsWith('/');
-}
-
+/** For the labels of a volume. */
 export function isDisposable(labels: Readonly<Record<string, string>>): boolean {
   return labels[disposableLabel] === 'true';
 }
 
 /** The mounts that tie a task to a node, one per source. */
-export function dataMountsOf(owner: MountOwner): DataMount[] {
+export function dataMountsOf(owner: MountOwner, options = optionsOf(owner)): DataMount[] {
   const { mounts } = owner.spec.container;
-  if (mounts.length === 0 || isDisposable(owner.labels)) return [];
-  const disposable = owner.labels[disposableLabel]?.split(',').map((item) => normalizeSource(item.trim())) ?? [];
+  if (mounts.length === 0 || options.disposable) return [];
+  const disposable = options.disposableMounts;
   const found = new Map<string, DataMount>();
   for (const mount of mounts) {
     const template = dataSourceOf(mount);
@@ -55,6 +56,12 @@ export function dataMountsOf(owner: MountOwner): DataMount[] {
     found.set(source, { source, perSlot: template.includes('.Task.Slot'), mount });
   }
   return [...found.values()];
+}
+
+/** The data mounts of one slot of a service. */
+export function mountsOf(service: VolumeUser, slot: number): DataMount[] {
+  const { name: serviceName, labels, task: spec } = service.spec;
+  return dataMountsOf({ serviceId: service.id, serviceName, labels, slot, spec }, optionsOf(service));
 }
 
 /** Host paths that a task only reads. They pin nothing, but not every node may have them. */
@@ -87,32 +94,6 @@ function expand(template: string, { serviceId, serviceName, labels, slot }: Moun
     const label = /^index \.Service\.Labels "([^"]*)"$/.exec(name)?.[1];
     return label === undefined ? `{{${name}}}` : (labels[label] ?? '');
   });
-}
-
-export function sourceOnNode(source: string, node: { readonly nodeId: string; readonly hostname: string }): string {
-  return source.replaceAll('{{.Node.ID}}', node.nodeId).replaceAll('{{.Node.Hostname}}', node.hostname);
-}
-
-/** Gives all spellings of a host path one form. Volume names are unchanged. */
-export function normalizeSource(source: string): string {
-  if (!isBindSource(source)) return source;
-  const parts: string[] = [];
-  for (const part of source.split('/')) {
-    if (part === '..') parts.pop();
-    else if (part !== '' && part !== '.') parts.push(part);
-  }
-  return `/${parts.join('/')}`;
-}
-
-/** The directories that contain a source, nearest first, without the root. */
-export function ancestorsOf(source: string): string[] {
-  const end = source.lastIndexOf('/');
-  return end <= 0 ? [] : [source.slice(0, end), ...ancestorsOf(source.slice(0, end))];
-}
-
-/** `volume shop_db` or `directory /srv/db`. */
-export function describeSource(source: string): string {
-  return `${isBindSource(source) ? 'directory' : 'volume'} ${source}`;
 }
 
 /** The services whose namespaces or volumes a container joins. Each needs a task on the container's node. */

@@ -6,8 +6,9 @@ export { compareTaskStates, isFinal, isWanted, occupiesNode } from './task-state
 export * from './cidr.ts';
 export { architectureOf, attributeOf, lackingPlacement, parseConstraint, unmetConstraints } from './constraint.ts';
 export { isEqual } from './equal.ts';
-export { isGlobal, isJob, scheduleLabel, serviceModes } from './service-mode.ts';
+export { isGlobal, isJob, serviceModes } from './service-mode.ts';
 export { hostPortsOf, isUpToDate } from './up-to-date.ts';
 export * from './validate.ts';
 export { addressPools, defaultIpv4Pool, ingressIpv4, ingressIpv6, meshNetworkId } from './address-plan.ts';
 export * from './data-mounts.ts';
+export { defaultOptions, disposableLabel, optionsOf, scheduleLabel } from './service-options.ts';

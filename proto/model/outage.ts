@@ -2,24 +2,17 @@ import type { ClusterSpec } from '../gen/tallship/v1/ClusterSpec.ts';
 import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
 import type { Task } from './objects.ts';
 import { isGlobal } from './service-mode.ts';
+import { optionsOf, outagePolicies, outagePolicyLabel, type WithOptions } from './service-options.ts';
 import { isFinal } from './task-state.ts';
 
-/** A service label, so that Docker's clients can set it and older managers preserve it. Tasks inherit it. */
-export const outagePolicyLabel = 'tallship.outage-policy';
+export { outagePolicyLabel };
+
 /** A task label: the longest lease that any leader has granted to the task. */
 export const leaseLabel = 'tallship.lease-ms';
 export const fenceCapability = 'fence';
 
-const policies = ['replace', 'wait', 'fence'] as const;
-type OutagePolicy = (typeof policies)[number];
-type Labeled = Pick<Task, 'labels'>;
-
-export function outagePolicyOf({ labels }: Labeled): OutagePolicy {
-  return policies.find((policy) => policy === labels[outagePolicyLabel]) ?? 'replace';
-}
-
-export function isFenced(object: Labeled): boolean {
-  return outagePolicyOf(object) === 'fence';
+export function isFenced(object: WithOptions): boolean {
+  return optionsOf(object).outagePolicy === 'OUTAGE_FENCE';
 }
 
 /** 0 for a task that was never granted a lease. */
@@ -61,7 +54,7 @@ export function problemsOfOutageTimings(spec: ClusterSpec): string[] {
 
 export function problemsOfOutagePolicy(spec: ServiceSpec): string[] {
   const value = spec.labels[outagePolicyLabel] ?? 'replace';
-  if (value !== outagePolicyOf(spec)) return [`invalid ${outagePolicyLabel} "${value}"; use replace, wait or fence`];
+  if (!outagePolicies.has(value)) return [`invalid ${outagePolicyLabel} "${value}"; use replace, wait or fence`];
   if (leaseLabel in spec.labels) return [`label ${leaseLabel} is reserved; use \`tsctl cluster update --fence-lease\``];
   if (outagePolicyLabel in spec.task.container.labels) {
     return [`${outagePolicyLabel} has no effect as a container label; use deploy.labels or --outage-policy`];

@@ -1,6 +1,6 @@
 import type { ServiceMode } from '../gen/tallship/v1/ServiceMode.ts';
 
-/** Docker's words. */
+/** Docker's names for the modes. */
 export const serviceModes = {
   replicated: 'REPLICATED',
   global: 'GLOBAL',
@@ -13,14 +13,7 @@ export function isGlobal(mode: ServiceMode): boolean {
   return mode === 'GLOBAL' || mode === 'GLOBAL_JOB';
 }
 
-/** Its tasks are to end well, not to run forever. */
+/** Its tasks run to completion. */
 export function isJob(mode: ServiceMode): boolean {
   return mode === 'REPLICATED_JOB' || mode === 'GLOBAL_JOB';
 }
-
-/**
- * Label of a service that says when its job runs, so that every client and every Compose file can set it: as in
- * crontab(5), also with seconds before the minutes, and with `CRON_TZ=Europe/Berlin` in front for another zone than
- * UTC.
- */
-export const scheduleLabel = 'tallship.schedule';

@@ -1,5 +1,6 @@
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import { describeSource, isBindSource, lackingPlacement, type Node } from '../../../proto/model/index.ts';
+import { versionOf } from '../../../proto/model/format.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
 import { copiesOf } from '../copies.ts';
@@ -79,10 +80,6 @@ function holderOf({ source, from }: MoveOrder, volumes: Volumes): Node {
   return node;
 }
 
-function isOutdated({ description }: Node): boolean {
-  return description.storage?.canMove !== true;
-}
-
 function nodeObstacle(node: Node, { sources }: MoveGroup, volumes: Volumes): string | undefined {
   const { hostname } = node.description;
   if (!isReady(node.id, volumes.view)) return `${hostname} is down`;
@@ -90,7 +87,7 @@ function nodeObstacle(node: Node, { sources }: MoveGroup, volumes: Volumes): str
   const managers = volumes.nodes.filter(
     ({ spec, description }) => spec.role === 'MANAGER' && description.version !== '',
   );
-  const old = [node, ...managers].find(isOutdated);
+  const old = [node, ...managers].find((one) => versionOf(one) < 2);
   if (old !== undefined) return `${old.description.hostname} is too old to move volumes; upgrade it`;
   const others = volumes.moves.filter((move) => sources.some((source) => involves(move, source)));
   if (others.some(isActive)) return 'it is already being moved';

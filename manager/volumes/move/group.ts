@@ -1,9 +1,17 @@
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import { isWithin } from '../../../proto/model/content.ts';
-import { occupiesNode, isGlobal, joinedServicesOf, readOnlyPathsOf, type Task } from '../../../proto/model/index.ts';
+import {
+  isGlobal,
+  joinedServicesOf,
+  mountsOf,
+  occupiesNode,
+  optionsOf,
+  readOnlyPathsOf,
+  type Task,
+} from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
 import { copyOn, type Volumes } from '../volumes.ts';
-import { mountsOfTask, mountsOf } from '../users.ts';
+import { mountsOfTask } from '../users.ts';
 import { writtenFilesOf } from '../written-files.ts';
 import { hasMember, involves } from './state.ts';
 
@@ -77,7 +85,7 @@ function claiming(sources: readonly string[], nodeId: string, volumes: Volumes):
       if (service === undefined)
         return { serviceId: serviceName, serviceName, slot, sources: [source], reads: [], joins: [] };
       const { labels, task: spec, mode } = service.spec;
-      const owner = { serviceId: service.id, serviceName, labels, slot, spec, nodeId };
+      const owner = { serviceId: service.id, serviceName, labels, slot, spec, nodeId, options: optionsOf(service) };
       const mounts = [...mountsOf(service, slot), ...writtenFilesOf(owner, view)];
       return !isGlobal(mode) && mounts.some((mount) => mount.source === source) ? residentOf(owner, [source]) : [];
     });

@@ -95,7 +95,7 @@ test('a move is refused for other data, a constraint, an old node, a second move
   await cluster.settle();
   await cluster.deploy('db', ['data']);
   assert.deepEqual(cluster.nodesOf('db'), [2]);
-  cluster.agent(1).disk.canMove = false;
+  cluster.agent(1).capabilities = ['vxlan'];
   await cluster.setDisk(1, 'data', 'STORAGE_USED');
   await assert.rejects(move(cluster, 'node1'), /node1 is too old/);
   await cluster.deploy('everywhere', ['data'], { mode: 'GLOBAL', replicas: 0 });

@@ -11,6 +11,10 @@ export interface NodeStatusInput {
    */
   'address'?: (string);
   /**
+   * The node is down because it reported that it leaves the cluster.
+   */
+  'hasLeft'?: (boolean);
+  /**
    * Set when the node went silent: the number of mass eviction intervals for which its tasks are not replaced.
    */
   'evictionPosition'?: (number);
@@ -23,6 +27,10 @@ export interface NodeStatus {
    * Address by which other nodes reach this one, without port.
    */
   'address': (string);
+  /**
+   * The node is down because it reported that it leaves the cluster.
+   */
+  'hasLeft'?: (boolean);
   /**
    * Set when the node went silent: the number of mass eviction intervals for which its tasks are not replaced.
    */

@@ -5,6 +5,7 @@ import type { ServiceSpecInput as _tallship_v1_ServiceSpecInput, ServiceSpec as 
 import type { UpdateStatusInput as _tallship_v1_UpdateStatusInput, UpdateStatus as _tallship_v1_UpdateStatus } from '../../tallship/v1/UpdateStatus.ts';
 import type { VirtualAddressInput as _tallship_v1_VirtualAddressInput, VirtualAddress as _tallship_v1_VirtualAddress } from '../../tallship/v1/VirtualAddress.ts';
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from '../../tallship/v1/PublishedPort.ts';
+import type { ServiceOptionsInput as _tallship_v1_ServiceOptionsInput, ServiceOptions as _tallship_v1_ServiceOptions } from '../../tallship/v1/ServiceOptions.ts';
 import type { TaskCountsInput as _tallship_v1_TaskCountsInput, TaskCounts as _tallship_v1_TaskCounts } from '../../tallship/v1/TaskCounts.ts';
 import type { Long } from '@grpc/proto-loader';
 
@@ -40,6 +41,10 @@ export interface ServiceInput {
    * The spec is newer than the last scheduled run, so none of its tasks has started.
    */
   'waits'?: (boolean);
+  /**
+   * Set by the store from `spec.labels`; absent if they set no option. The control API leaves it out.
+   */
+  'options'?: (_tallship_v1_ServiceOptionsInput);
   /**
    * Never stored; set in a list that asks for it.
    */
@@ -78,6 +83,10 @@ export interface Service {
    * The spec is newer than the last scheduled run, so none of its tasks has started.
    */
   'waits': (boolean);
+  /**
+   * Set by the store from `spec.labels`; absent if they set no option. The control API leaves it out.
+   */
+  'options'?: (_tallship_v1_ServiceOptions);
   /**
    * Never stored; set in a list that asks for it.
    */

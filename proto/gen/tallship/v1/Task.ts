@@ -6,6 +6,7 @@ import type { TaskStateInput as _tallship_v1_TaskStateInput, TaskState as _talls
 import type { TaskStatusInput as _tallship_v1_TaskStatusInput, TaskStatus as _tallship_v1_TaskStatus } from '../../tallship/v1/TaskStatus.ts';
 import type { PublishedPortInput as _tallship_v1_PublishedPortInput, PublishedPort as _tallship_v1_PublishedPort } from '../../tallship/v1/PublishedPort.ts';
 import type { TaskStorageInput as _tallship_v1_TaskStorageInput, TaskStorage as _tallship_v1_TaskStorage } from '../../tallship/v1/TaskStorage.ts';
+import type { ServiceOptionsInput as _tallship_v1_ServiceOptionsInput, ServiceOptions as _tallship_v1_ServiceOptions } from '../../tallship/v1/ServiceOptions.ts';
 import type { GenericResourceInput as _tallship_v1_GenericResourceInput, GenericResource as _tallship_v1_GenericResource } from '../../tallship/v1/GenericResource.ts';
 import type { TaskReloadInput as _tallship_v1_TaskReloadInput, TaskReload as _tallship_v1_TaskReload } from '../../tallship/v1/TaskReload.ts';
 import type { Long } from '@grpc/proto-loader';
@@ -57,6 +58,10 @@ export interface TaskInput {
    */
   'attemptsAtMs'?: (number | string | Long)[];
   'storage'?: (_tallship_v1_TaskStorageInput);
+  /**
+   * Like Service.options, from `labels`.
+   */
+  'options'?: (_tallship_v1_ServiceOptionsInput);
   /**
    * The node's generic resources that the scheduler assigned to this task.
    */
@@ -119,6 +124,10 @@ export interface Task {
    */
   'attemptsAtMs': (number)[];
   'storage'?: (_tallship_v1_TaskStorage);
+  /**
+   * Like Service.options, from `labels`.
+   */
+  'options'?: (_tallship_v1_ServiceOptions);
   /**
    * The node's generic resources that the scheduler assigned to this task.
    */

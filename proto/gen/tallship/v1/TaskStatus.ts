@@ -29,6 +29,10 @@ export interface TaskStatusInput {
    * When the leader first saw the task running and healthy; 0: never. Updates watch a task from then on.
    */
   'goodSinceMs'?: (number | string | Long);
+  /**
+   * Up to ASSIGNED: whether `message` says why the scheduler cannot place the task.
+   */
+  'blocked'?: (boolean);
   'reload'?: (_tallship_v1_ReloadStatusInput);
 }
 
@@ -55,5 +59,9 @@ export interface TaskStatus {
    * When the leader first saw the task running and healthy; 0: never. Updates watch a task from then on.
    */
   'goodSinceMs': (number);
+  /**
+   * Up to ASSIGNED: whether `message` says why the scheduler cannot place the task.
+   */
+  'blocked'?: (boolean);
   'reload'?: (_tallship_v1_ReloadStatus);
 }

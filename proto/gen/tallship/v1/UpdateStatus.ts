@@ -13,6 +13,10 @@ export interface UpdateStatusInput {
    * The Service.spec_version that this status describes. A newer spec starts a new update, even after a pause.
    */
   'specVersion'?: (number | string | Long);
+  /**
+   * Set on completion: tasks of the spec work, and none has failed.
+   */
+  'succeeded'?: (boolean);
 }
 
 export interface UpdateStatus {
@@ -24,4 +28,8 @@ export interface UpdateStatus {
    * The Service.spec_version that this status describes. A newer spec starts a new update, even after a pause.
    */
   'specVersion': (number);
+  /**
+   * Set on completion: tasks of the spec work, and none has failed.
+   */
+  'succeeded'?: (boolean);
 }

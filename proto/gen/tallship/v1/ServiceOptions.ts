@@ -1,0 +1,31 @@
+// @ts-nocheck
+// Original file: specs.proto
+
+import type { OutagePolicyInput as _tallship_v1_OutagePolicyInput, OutagePolicy as _tallship_v1_OutagePolicy } from '../../tallship/v1/OutagePolicy.ts';
+import type { JobScheduleInput as _tallship_v1_JobScheduleInput, JobSchedule as _tallship_v1_JobSchedule } from '../../tallship/v1/JobSchedule.ts';
+
+/**
+ * The `tallship.*` labels of a service or task, parsed. Users set the labels, which older nodes and Docker's clients preserve.
+ */
+export interface ServiceOptionsInput {
+  'outagePolicy'?: (_tallship_v1_OutagePolicyInput);
+  'schedule'?: (_tallship_v1_JobScheduleInput);
+  /**
+   * All of the service's data is disposable, or that of the mounts with these normalized sources or targets.
+   */
+  'disposable'?: (boolean);
+  'disposableMounts'?: (string)[];
+}
+
+/**
+ * The `tallship.*` labels of a service or task, parsed. Users set the labels, which older nodes and Docker's clients preserve.
+ */
+export interface ServiceOptions {
+  'outagePolicy': (_tallship_v1_OutagePolicy);
+  'schedule'?: (_tallship_v1_JobSchedule);
+  /**
+   * All of the service's data is disposable, or that of the mounts with these normalized sources or targets.
+   */
+  'disposable': (boolean);
+  'disposableMounts': (string)[];
+}

@@ -1,0 +1,47 @@
+/** The only place where the labels that set a service's options are read. The store keeps the result in services and tasks. */
+import type { OutagePolicy } from '../gen/tallship/v1/OutagePolicy.ts';
+import type { ServiceOptions } from '../gen/tallship/v1/ServiceOptions.ts';
+import type { ServiceSpec } from '../gen/tallship/v1/ServiceSpec.ts';
+import { normalizeSource } from './data-source.ts';
+import type { Task } from './objects.ts';
+
+export const outagePolicyLabel = 'tallship.outage-policy';
+/** When a job runs: as in crontab(5), optionally with seconds first, and with a prefix such as `CRON_TZ=Europe/Berlin`. */
+export const scheduleLabel = 'tallship.schedule';
+/** On a volume: `true`. On a service: `true`, or a comma-separated list of mount sources or targets. */
+export const disposableLabel = 'tallship.disposable';
+
+export const outagePolicies: ReadonlyMap<string, OutagePolicy> = new Map([
+  ['replace', 'OUTAGE_REPLACE'],
+  ['wait', 'OUTAGE_WAIT'],
+  ['fence', 'OUTAGE_FENCE'],
+]);
+
+export const defaultOptions: ServiceOptions = {
+  outagePolicy: 'OUTAGE_REPLACE',
+  disposable: false,
+  disposableMounts: [],
+};
+
+/** A service, a task or a spec. */
+export type WithOptions = Pick<Task, 'options'> &
+  (Pick<Task, 'labels'> | { readonly spec: Pick<ServiceSpec, 'labels'> });
+
+/** Falls back on the labels for what does not come from the store, such as a new spec or a task from an older leader. */
+export function optionsOf(object: WithOptions): ServiceOptions {
+  return object.options ?? parseOptions('labels' in object ? object.labels : object.spec.labels) ?? defaultOptions;
+}
+
+/** Undefined if no option is set. The API refuses invalid values; a release that ignored a label may have stored one. */
+export function parseOptions(labels: Task['labels']): ServiceOptions | undefined {
+  const { [outagePolicyLabel]: policy, [scheduleLabel]: cron, [disposableLabel]: disposable } = labels;
+  if ((policy ?? cron ?? disposable) === undefined) return undefined;
+  const [, timezone = 'UTC', pattern = cron] = /^CRON_TZ=(\S+)\s+(.+)$/.exec(cron ?? '') ?? [];
+  const mounts = disposable === 'true' ? [] : (disposable?.split(',') ?? []);
+  return {
+    outagePolicy: outagePolicies.get(policy ?? '') ?? 'OUTAGE_REPLACE',
+    ...(pattern !== undefined && { schedule: { pattern, timezone } }),
+    disposable: disposable === 'true',
+    disposableMounts: mounts.map((item) => normalizeSource(item.trim())),
+  };
+}
