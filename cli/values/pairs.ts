@@ -4,7 +4,12 @@ export function pairOf(text: string): Record<string, string> {
   return equals < 0 ? { [text]: '' } : { [text.slice(0, equals)]: text.slice(equals + 1) };
 }
 
-/** What a flag gives that may stand there several times. */
+/** The values of a repeated `key=value` flag, as a map. */
 export function pairsOf(texts: readonly string[] = []): Record<string, string> {
   return Object.assign({}, ...texts.map(pairOf)) as Record<string, string>;
+}
+
+/** The fields of a `--network` value: `front`, or `name=front,alias=web,alias=www`. */
+export function networkFields(text: string): [key: string, value: string][] {
+  return text.includes('=') ? text.split(',').flatMap((field) => Object.entries(pairOf(field))) : [['name', text]];
 }

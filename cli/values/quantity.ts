@@ -68,3 +68,9 @@ export function parseRatio(text: string): Parsed<number> {
   const value = Number(text);
   return text !== '' && value >= 0 && value <= 1 ? good(value) : bad(`'${text}' is not a number from 0 to 1`);
 }
+
+/** A duration in the Engine API's unit. */
+export function parseNanoseconds(text: string): Parsed<number> {
+  const duration = parseDuration(text);
+  return duration.ok ? good(duration.value * nanosecondsPerMs) : duration;
+}

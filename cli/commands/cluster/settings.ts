@@ -1,7 +1,6 @@
 import { Command } from 'commander';
-import { nanosecondsPerMs } from '../../../proto/base/duration.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { parseCount, parseDuration } from '../../values/quantity.ts';
+import { parseCount, parseNanoseconds } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { print } from '../../base/io.ts';
 import { confirmEncryption, encryptionFlag, keyRotationFlag, type DataPathSpec } from './encryption.ts';
@@ -27,9 +26,7 @@ function setting(
 ): Flag<SwarmSpec> {
   const name = longName(flags);
   const apply = (spec: SwarmSpec, text: string): void => {
-    const value = flags.endsWith('<duration>')
-      ? take(name, parseDuration(text)) * nanosecondsPerMs
-      : take(name, parseCount(text));
+    const value = take(name, flags.endsWith('<duration>') ? parseNanoseconds(text) : parseCount(text));
     // The API reads 0 as "unchanged".
     if (value < min) throw new AppError('invalid', `${name} must be greater than 0`);
     spec[section] = { ...spec[section], [key]: value };

@@ -1,5 +1,6 @@
 import type { Mount as MountSpec } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
+import { FieldFlags, type Flag } from '../shared/flags.ts';
 
 /** The body of `POST /containers/create`, as far as flags fill it (Docker Engine API 1.50). Durations are nanoseconds. */
 export interface CreateBody {
@@ -172,7 +173,7 @@ const mountTypes: Readonly<Record<MountSpec['type'], string>> = {
   IMAGE: 'image',
 };
 
-/** `--mount` in the API's words. */
+/** A `--mount` value in the Engine API's form. */
 export function mountBody(mount: MountInput): object {
   const type = typeof mount.type === 'string' ? mountTypes[mount.type] : 'volume';
   const front = { Type: type, Source: mount.source ?? '', Target: mount.target, ReadOnly: mount.readOnly ?? false };
@@ -191,3 +192,8 @@ export function mountBody(mount: MountInput): object {
     },
   };
 }
+
+export type ContainerFlag = Flag<CreateBody>;
+
+export const configFields = new FieldFlags((body: CreateBody) => body);
+export const hostFields = new FieldFlags((body: CreateBody) => body.HostConfig);

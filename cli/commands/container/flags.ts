@@ -3,84 +3,45 @@ import { decodeText } from '../../../proto/base/text.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { parseMount } from '../../values/mount.ts';
 import { pairOf } from '../../values/pairs.ts';
-import type { Parsed } from '../../values/parsed.ts';
+import { good } from '../../values/parsed.ts';
 import { parsePorts, parseRange } from '../../values/port.ts';
-import { parseCount, parseDuration, parseSize } from '../../values/quantity.ts';
+import { parseCount, parseNanoseconds, parseSize } from '../../values/quantity.ts';
 import { parseUlimit } from '../../values/ulimit.ts';
 import { readNamed } from '../../base/read-file.ts';
-import { longName, take, type Flag } from '../shared/flags.ts';
-import { mountBody, type CreateBody, type HealthBody } from './body.ts';
+import { FieldFlags, take } from '../shared/flags.ts';
+import { configFields, hostFields, mountBody, type ContainerFlag, type CreateBody, type HealthBody } from './body.ts';
 import { networkFlags } from './network-flags.ts';
 import { resourceFlags } from './resource-flags.ts';
-
-export type ContainerFlag = Flag<CreateBody>;
-
-/** A flag whose text is taken as it is. */
-function plain(flags: string, description: string, apply: (body: CreateBody, value: string) => void): ContainerFlag {
-  return { flags, description, apply };
-}
 
 function many(flags: string, description: string, apply: (body: CreateBody, value: string) => void): ContainerFlag {
   return { flags, description, many: true, apply };
 }
 
-/** A flag whose text is parsed; errors name the flag. */
-function parsed<T>(
-  flags: string,
-  description: string,
-  parse: (text: string) => Parsed<T>,
-  apply: (body: CreateBody, value: T) => void,
-): ContainerFlag {
-  return { flags, description, apply: (body, value) => apply(body, take(longName(flags), parse(value))) };
-}
-
-/** A flag without a value. */
-function toggle(flags: string, description: string, apply: (body: CreateBody) => void): ContainerFlag {
-  return { flags, description, apply: (body, value) => (value === 'false' ? undefined : apply(body)) };
-}
-
-const nanosPerMs = 1e6;
-
-function health(body: CreateBody): HealthBody {
-  body.Healthcheck ??= {};
-  return body.Healthcheck;
-}
+const healthFields = new FieldFlags((body: CreateBody): HealthBody => (body.Healthcheck ??= {}));
+const logFields = new FieldFlags((body: CreateBody) => body.HostConfig.LogConfig);
 
 const healthFlags: readonly ContainerFlag[] = [
-  plain('--health-cmd <command>', 'health check command', (body, value) => {
-    health(body).Test = ['CMD-SHELL', value];
-  }),
-  parsed('--health-interval <duration>', 'time between health checks', parseDuration, (body, ms) => {
-    health(body).Interval = ms * nanosPerMs;
-  }),
-  parsed('--health-timeout <duration>', 'time limit for one health check', parseDuration, (body, ms) => {
-    health(body).Timeout = ms * nanosPerMs;
-  }),
-  parsed(
+  healthFields.parsed('--health-cmd <command>', 'health check command', 'Test', (text) => good(['CMD-SHELL', text])),
+  healthFields.parsed('--health-interval <duration>', 'time between health checks', 'Interval', parseNanoseconds),
+  healthFields.parsed('--health-timeout <duration>', 'time limit for one health check', 'Timeout', parseNanoseconds),
+  healthFields.parsed(
     '--health-retries <count>',
     'consecutive failures before the container is unhealthy',
+    'Retries',
     parseCount,
-    (body, value) => {
-      health(body).Retries = value;
-    },
   ),
-  parsed(
+  healthFields.parsed(
     '--health-start-period <duration>',
     'startup period during which failed checks are not counted',
-    parseDuration,
-    (body, ms) => {
-      health(body).StartPeriod = ms * nanosPerMs;
-    },
+    'StartPeriod',
+    parseNanoseconds,
   ),
-  parsed(
+  healthFields.parsed(
     '--health-start-interval <duration>',
     'time between health checks during the start period',
-    parseDuration,
-    (body, ms) => {
-      health(body).StartInterval = ms * nanosPerMs;
-    },
+    'StartInterval',
+    parseNanoseconds,
   ),
-  // Commander hands `false` in for `--no-healthcheck`.
   {
     flags: '--no-healthcheck',
     description: "disable the image's health check",
@@ -88,7 +49,7 @@ const healthFlags: readonly ContainerFlag[] = [
   },
 ];
 
-/** `NAME=value` lines; a name alone takes the value from our own environment. */
+/** A name without a value takes it from the client's environment. */
 function setEnv(body: CreateBody, line: string): void {
   if (line.includes('=')) body.Env.push(line);
   else if (process.env[line] !== undefined) body.Env.push(`${line}=${process.env[line]}`);
@@ -107,88 +68,46 @@ const processFlags: readonly ContainerFlag[] = [
   many('--label-file <file>', 'read labels from a file', (body, path) => {
     for (const line of linesOfFile(path)) Object.assign(body.Labels, pairOf(line));
   }),
-  many('-l, --label <key=value>', 'set a label', (body, value) => void Object.assign(body.Labels, pairOf(value))),
-  many(
-    '--annotation <key=value>',
-    'set an OCI runtime annotation',
-    (body, value) => void Object.assign(body.HostConfig.Annotations, pairOf(value)),
+  configFields.pairs('-l, --label <key=value>', 'set a label', 'Labels'),
+  hostFields.pairs('--annotation <key=value>', 'set an OCI runtime annotation', 'Annotations'),
+  configFields.parsed('--entrypoint <program>', "override the image's entrypoint", 'Entrypoint', (text) =>
+    good([text]),
   ),
-  plain('--entrypoint <program>', "override the image's entrypoint", (body, value) => {
-    body.Entrypoint = [value];
-  }),
-  plain('-u, --user <user>', 'user to run as: name or UID, optionally followed by :group', (body, value) => {
-    body.User = value;
-  }),
-  many('--group-add <group>', 'add a supplementary group', (body, value) => void body.HostConfig.GroupAdd.push(value)),
-  plain('-w, --workdir <path>', 'working directory', (body, value) => {
-    body.WorkingDir = value;
-  }),
-  plain('--stop-signal <signal>', 'signal used to stop the container', (body, value) => {
-    body.StopSignal = value;
-  }),
-  parsed(
+  configFields.text('-u, --user <user>', 'user to run as: name or UID, optionally followed by :group', 'User'),
+  hostFields.list('--group-add <group>', 'add a supplementary group', 'GroupAdd'),
+  configFields.text('-w, --workdir <path>', 'working directory', 'WorkingDir'),
+  configFields.text('--stop-signal <signal>', 'signal used to stop the container', 'StopSignal'),
+  configFields.parsed(
     '--stop-timeout <seconds>',
     'seconds to wait after the stop signal before killing the container',
+    'StopTimeout',
     (text) => parseCount(text, { min: -1 }),
-    (body, value) => {
-      body.StopTimeout = value;
-    },
   ),
-  toggle('-t, --tty', 'allocate a pseudo-terminal', (body) => {
-    body.Tty = true;
-  }),
-  toggle('-i, --interactive', 'keep stdin open', (body) => {
-    body.OpenStdin = true;
-  }),
-  toggle('--init', 'run an init process that forwards signals and reaps zombies', (body) => {
-    body.HostConfig.Init = true;
-  }),
+  configFields.boolean('-t, --tty', 'allocate a pseudo-terminal', 'Tty'),
+  configFields.boolean('-i, --interactive', 'keep stdin open', 'OpenStdin'),
+  hostFields.boolean('--init', 'run an init process that forwards signals and reaps zombies', 'Init'),
 ];
 
 const isolationFlags: readonly ContainerFlag[] = [
-  toggle('--privileged', 'grant all capabilities and access to host devices', (body) => {
-    body.HostConfig.Privileged = true;
-  }),
-  toggle('--read-only', 'mount the root file system read-only', (body) => {
-    body.HostConfig.ReadonlyRootfs = true;
-  }),
-  many(
-    '--cap-add <capability>',
-    'add a Linux capability, e.g. NET_ADMIN',
-    (body, value) => void body.HostConfig.CapAdd.push(value),
-  ),
-  many('--cap-drop <capability>', 'drop a Linux capability', (body, value) => void body.HostConfig.CapDrop.push(value)),
+  hostFields.boolean('--privileged', 'grant all capabilities and access to host devices', 'Privileged'),
+  hostFields.boolean('--read-only', 'mount the root file system read-only', 'ReadonlyRootfs'),
+  hostFields.list('--cap-add <capability>', 'add a Linux capability, e.g. NET_ADMIN', 'CapAdd'),
+  hostFields.list('--cap-drop <capability>', 'drop a Linux capability', 'CapDrop'),
   many(
     '--security-opt <option>',
     'security option, e.g. no-new-privileges or seccomp=profile.json',
     (body, value) => void body.HostConfig.SecurityOpt.push(securityOption(value)),
   ),
-  plain('--cgroupns <mode>', 'cgroup namespace: host or private', (body, value) => {
-    body.HostConfig.CgroupnsMode = value;
-  }),
-  plain('--ipc <mode>', 'IPC namespace: private, shareable, host, none or container:NAME', (body, value) => {
-    body.HostConfig.IpcMode = value;
-  }),
-  plain('--pid <mode>', 'PID namespace: host or container:NAME', (body, value) => {
-    body.HostConfig.PidMode = value;
-  }),
-  plain('--uts <mode>', 'UTS namespace: host shares the hostname with the host', (body, value) => {
-    body.HostConfig.UTSMode = value;
-  }),
-  plain('--userns <mode>', 'user namespace: host disables user remapping', (body, value) => {
-    body.HostConfig.UsernsMode = value;
-  }),
-  plain('--runtime <name>', 'OCI runtime', (body, value) => {
-    body.HostConfig.Runtime = value;
-  }),
-  many(
-    '--sysctl <name=value>',
-    'set a namespaced kernel parameter',
-    (body, value) => void Object.assign(body.HostConfig.Sysctls, pairOf(value)),
-  ),
+  hostFields.text('--cgroupns <mode>', 'cgroup namespace: host or private', 'CgroupnsMode'),
+  hostFields.text('--ipc <mode>', 'IPC namespace: private, shareable, host, none or container:NAME', 'IpcMode'),
+  hostFields.text('--pid <mode>', 'PID namespace: host or container:NAME', 'PidMode'),
+  hostFields.text('--uts <mode>', 'UTS namespace: host shares the hostname with the host', 'UTSMode'),
+  hostFields.text('--userns <mode>', 'user namespace: host disables user remapping', 'UsernsMode'),
+  hostFields.text('--runtime <name>', 'OCI runtime', 'Runtime'),
+  hostFields.pairs('--sysctl <name=value>', 'set a namespaced kernel parameter', 'Sysctls'),
 ];
 
-/** A seccomp profile travels as its content: the agent may be on another host. */
+/** Sends a seccomp profile's content, because the agent may be on another host. */
 function securityOption(value: string): string {
   const [name = '', path = ''] = value.split(/[=:](.*)/s);
   if (name !== 'seccomp' || path === 'unconfined' || path === 'builtin') return value;
@@ -210,7 +129,7 @@ const storageFlags: readonly ContainerFlag[] = [
     'mount a volume or host path, e.g. data:/data, /host:/path:ro or /path',
     (body, value) => {
       if (!value.includes(':')) body.Volumes[value] = {};
-      // The agent knows nothing of our working directory.
+      // The agent does not know the client's working directory.
       else
         body.HostConfig.Binds.push(
           /^\.{1,2}(\/|:)/.test(value) ? resolve(value.split(':')[0] ?? '') + value.slice(value.indexOf(':')) : value,
@@ -218,50 +137,30 @@ const storageFlags: readonly ContainerFlag[] = [
     },
   ),
   many('--mount <mount>', 'add a mount, e.g. type=volume,source=data,target=/data', (body, value) => {
-    body.HostConfig.Mounts.push(
-      mountBody(
-        take(
-          '--mount',
-          parseMount(value, (path) => resolve(path)),
-        ),
-      ),
-    );
+    body.HostConfig.Mounts.push(mountBody(take('--mount', parseMount(value, resolve))));
   }),
   many('--tmpfs <path>', 'mount a tmpfs, e.g. /run:size=64m', (body, value) => {
     const [path = '', options = ''] = value.split(':');
     body.HostConfig.Tmpfs[path] = options;
   }),
-  many(
-    '--volumes-from <container>',
-    'mount the volumes of another container',
-    (body, value) => void body.HostConfig.VolumesFrom.push(value),
-  ),
-  plain('--volume-driver <driver>', 'driver for new volumes', (body, value) => {
-    body.HostConfig.VolumeDriver = value;
-  }),
-  many(
-    '--storage-opt <key=value>',
-    'storage driver option',
-    (body, value) => void Object.assign(body.HostConfig.StorageOpt, pairOf(value)),
-  ),
-  parsed('--shm-size <size>', 'size of /dev/shm', parseSize, (body, value) => {
-    body.HostConfig.ShmSize = value;
-  }),
+  hostFields.list('--volumes-from <container>', 'mount the volumes of another container', 'VolumesFrom'),
+  hostFields.text('--volume-driver <driver>', 'driver for new volumes', 'VolumeDriver'),
+  hostFields.pairs('--storage-opt <key=value>', 'storage driver option', 'StorageOpt'),
+  hostFields.parsed('--shm-size <size>', 'size of /dev/shm', 'ShmSize', parseSize),
 ];
 
 const otherFlags: readonly ContainerFlag[] = [
-  plain('--restart <policy>', 'restart policy: no, always, unless-stopped or on-failure[:count]', (body, value) => {
-    const [name = '', count = '0'] = value.split(':');
-    body.HostConfig.RestartPolicy = { Name: name, MaximumRetryCount: take('--restart', parseCount(count)) };
-  }),
-  plain('--log-driver <driver>', 'logging driver', (body, value) => {
-    body.HostConfig.LogConfig.Type = value;
-  }),
-  many(
-    '--log-opt <key=value>',
-    'logging driver option',
-    (body, value) => void Object.assign(body.HostConfig.LogConfig.Config, pairOf(value)),
+  hostFields.parsed(
+    '--restart <policy>',
+    'restart policy: no, always, unless-stopped or on-failure[:count]',
+    'RestartPolicy',
+    (text) => {
+      const [name = '', count = '0'] = text.split(':');
+      return good({ Name: name, MaximumRetryCount: take('--restart', parseCount(count)) });
+    },
   ),
+  logFields.text('--log-driver <driver>', 'logging driver', 'Type'),
+  logFields.pairs('--log-opt <key=value>', 'logging driver option', 'Config'),
   many('--ulimit <name=soft:hard>', 'set a ulimit, e.g. nofile=1024:4096', (body, value) => {
     const { name, soft, hard } = take('--ulimit', parseUlimit(value));
     body.HostConfig.Ulimits.push({ Name: name, Soft: soft, Hard: hard });
@@ -288,9 +187,7 @@ export const containerFlags: readonly ContainerFlag[] = [
   ...processFlags,
   many('-p, --publish <port>', 'publish a container port on the host, e.g. 8080:80', publish),
   many('--expose <port>', 'expose a port without publishing it', expose),
-  toggle('-P, --publish-all', 'publish all exposed ports on free host ports', (body) => {
-    body.HostConfig.PublishAllPorts = true;
-  }),
+  hostFields.boolean('-P, --publish-all', 'publish all exposed ports on free host ports', 'PublishAllPorts'),
   ...networkFlags,
   ...storageFlags,
   ...resourceFlags,

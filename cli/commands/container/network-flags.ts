@@ -1,26 +1,20 @@
 import { AppError } from '../../../proto/rpc/error.ts';
-import { pairOf } from '../../values/pairs.ts';
-import type { Flag } from '../shared/flags.ts';
-import type { CreateBody, EndpointBody } from './body.ts';
+import { networkFields, pairOf } from '../../values/pairs.ts';
+import { FieldFlags } from '../shared/flags.ts';
+import { configFields, hostFields, type ContainerFlag, type CreateBody, type EndpointBody } from './body.ts';
 
-type ContainerFlag = Flag<CreateBody>;
-
-/** The network that flags like `--ip` speak of: the one that `--network` names, or the default one. */
+/** The endpoint that flags like `--ip` apply to: on the first `--network`, or on the default network. */
 function endpoint(body: CreateBody): EndpointBody {
   const name = body.HostConfig.NetworkMode ?? 'default';
   const endpoints = body.NetworkingConfig.EndpointsConfig;
-  endpoints[name] ??= {};
-  return endpoints[name];
+  return (endpoints[name] ??= {});
 }
 
 /** `front`, or `name=front,alias=web,ip=10.0.0.7,…`. The first network is the container's mode, as in Docker. */
 function joinNetwork(body: CreateBody, value: string): void {
-  const fields = value.includes('=')
-    ? value.split(',').map((field) => Object.entries(pairOf(field))[0])
-    : [['name', value]];
   const settings: EndpointBody = {};
   let name = '';
-  for (const [key = '', text = ''] of fields.map((field) => field ?? [])) {
+  for (const [key, text] of networkFields(value)) {
     if (key === 'name') name = text;
     else setField(settings, key, text, value);
   }
@@ -58,9 +52,7 @@ function setField(settings: EndpointBody, key: string, text: string, whole: stri
   }
 }
 
-function list(flags: string, description: string, listOf: (body: CreateBody) => string[]): ContainerFlag {
-  return { flags, description, many: true, apply: (body, value) => void listOf(body).push(value) };
-}
+const addressFields = new FieldFlags((body: CreateBody) => (endpoint(body).IPAMConfig ??= {}));
 
 export const networkFlags: readonly ContainerFlag[] = [
   {
@@ -70,29 +62,9 @@ export const networkFlags: readonly ContainerFlag[] = [
     apply: joinNetwork,
   },
   { flags: '--net <network>', description: 'alias for --network', many: true, apply: joinNetwork },
-  {
-    flags: '--network-alias <name>',
-    description: 'add a DNS alias on the network',
-    many: true,
-    apply: (body, value) => {
-      const settings = endpoint(body);
-      settings.Aliases = [...(settings.Aliases ?? []), value];
-    },
-  },
-  {
-    flags: '--ip <address>',
-    description: 'static IPv4 address',
-    apply: (body, value) => {
-      endpoint(body).IPAMConfig = { ...endpoint(body).IPAMConfig, IPv4Address: value };
-    },
-  },
-  {
-    flags: '--ip6 <address>',
-    description: 'static IPv6 address',
-    apply: (body, value) => {
-      endpoint(body).IPAMConfig = { ...endpoint(body).IPAMConfig, IPv6Address: value };
-    },
-  },
+  new FieldFlags(endpoint).list('--network-alias <name>', 'add a DNS alias on the network', 'Aliases'),
+  addressFields.text('--ip <address>', 'static IPv4 address', 'IPv4Address'),
+  addressFields.text('--ip6 <address>', 'static IPv6 address', 'IPv6Address'),
   {
     flags: '--mac-address <address>',
     description: 'MAC address, e.g. 02:42:ac:11:00:02',
@@ -101,23 +73,11 @@ export const networkFlags: readonly ContainerFlag[] = [
       body.MacAddress = value;
     },
   },
-  {
-    flags: '-h, --hostname <name>',
-    description: 'container hostname',
-    apply: (body, value) => {
-      body.Hostname = value;
-    },
-  },
-  {
-    flags: '--domainname <name>',
-    description: 'NIS domain name of the container',
-    apply: (body, value) => {
-      body.Domainname = value;
-    },
-  },
-  list('--add-host <name:address>', 'add an entry to /etc/hosts', (body) => body.HostConfig.ExtraHosts),
-  list('--dns <address>', 'DNS server', (body) => body.HostConfig.Dns),
-  list('--dns-search <domain>', 'DNS search domain', (body) => body.HostConfig.DnsSearch),
-  list('--dns-option <option>', 'DNS resolver option', (body) => body.HostConfig.DnsOptions),
-  list('--link <container:alias>', 'link to another container under an alias', (body) => body.HostConfig.Links),
+  configFields.text('-h, --hostname <name>', 'container hostname', 'Hostname'),
+  configFields.text('--domainname <name>', 'NIS domain name of the container', 'Domainname'),
+  hostFields.list('--add-host <name:address>', 'add an entry to /etc/hosts', 'ExtraHosts'),
+  hostFields.list('--dns <address>', 'DNS server', 'Dns'),
+  hostFields.list('--dns-search <domain>', 'DNS search domain', 'DnsSearch'),
+  hostFields.list('--dns-option <option>', 'DNS resolver option', 'DnsOptions'),
+  hostFields.list('--link <container:alias>', 'link to another container under an alias', 'Links'),
 ];

@@ -1,66 +1,38 @@
 import { AppError } from '../../../proto/rpc/error.ts';
 import { bad, good, type Parsed } from '../../values/parsed.ts';
 import { parseCount, parseCpus, parseSize } from '../../values/quantity.ts';
-import { longName, take, type Flag } from '../shared/flags.ts';
-import type { CreateBody, DeviceRate, HostBody } from './body.ts';
-
-type ContainerFlag = Flag<CreateBody>;
-type NumberField = {
-  [K in keyof HostBody]-?: NonNullable<HostBody[K]> extends number ? K : never;
-}[keyof HostBody];
-
-/** The limits that `tsctl update` changes on a running container, too. */
-function limit(
-  flags: string,
-  description: string,
-  field: NumberField,
-  parse: (text: string) => Parsed<number>,
-): ContainerFlag {
-  return {
-    flags,
-    description,
-    apply: ({ HostConfig }, value) => {
-      HostConfig[field] = take(longName(flags), parse(value));
-    },
-  };
-}
+import { parsedFlag, take } from '../shared/flags.ts';
+import { hostFields, type ContainerFlag, type CreateBody, type DeviceRate } from './body.ts';
 
 const signed = (text: string): Parsed<number> => parseCount(text, { min: -1, max: Number.MAX_SAFE_INTEGER });
-const count = (text: string): Parsed<number> => parseCount(text);
 
+/** The limits that `tsctl update` can change on a running container. */
 export const updatableFlags: readonly ContainerFlag[] = [
-  limit('-m, --memory <size>', 'memory limit', 'Memory', parseSize),
-  limit(
+  hostFields.parsed('-m, --memory <size>', 'memory limit', 'Memory', parseSize),
+  hostFields.parsed(
     '--memory-reservation <size>',
     'soft memory limit, enforced under memory pressure',
     'MemoryReservation',
     parseSize,
   ),
-  limit('--memory-swap <size>', 'limit on memory plus swap (-1: unlimited)', 'MemorySwap', (text) =>
+  hostFields.parsed('--memory-swap <size>', 'limit on memory plus swap (-1: unlimited)', 'MemorySwap', (text) =>
     text === '-1' ? good(-1) : parseSize(text),
   ),
-  limit('--cpus <cores>', 'CPU limit in cores, e.g. 1.5', 'NanoCpus', parseCpus),
-  limit('-c, --cpu-shares <weight>', 'relative CPU weight', 'CpuShares', count),
-  limit('--cpu-period <microseconds>', 'CFS scheduler period', 'CpuPeriod', count),
-  limit('--cpu-quota <microseconds>', 'CPU time allowed per CFS period', 'CpuQuota', signed),
-  limit('--cpu-rt-period <microseconds>', 'real-time scheduler period', 'CpuRealtimePeriod', count),
-  limit('--cpu-rt-runtime <microseconds>', 'real-time CPU time allowed per period', 'CpuRealtimeRuntime', count),
-  limit('--pids-limit <count>', 'maximum number of processes (-1: unlimited)', 'PidsLimit', signed),
-  limit('--blkio-weight <weight>', 'relative block I/O weight, 10 to 1000', 'BlkioWeight', count),
-  {
-    flags: '--cpuset-cpus <cores>',
-    description: 'allowed CPUs, e.g. 0-2,4',
-    apply: ({ HostConfig }, value) => {
-      HostConfig.CpusetCpus = value;
-    },
-  },
-  {
-    flags: '--cpuset-mems <nodes>',
-    description: 'allowed NUMA memory nodes',
-    apply: ({ HostConfig }, value) => {
-      HostConfig.CpusetMems = value;
-    },
-  },
+  hostFields.parsed('--cpus <cores>', 'CPU limit in cores, e.g. 1.5', 'NanoCpus', parseCpus),
+  hostFields.parsed('-c, --cpu-shares <weight>', 'relative CPU weight', 'CpuShares', parseCount),
+  hostFields.parsed('--cpu-period <microseconds>', 'CFS scheduler period', 'CpuPeriod', parseCount),
+  hostFields.parsed('--cpu-quota <microseconds>', 'CPU time allowed per CFS period', 'CpuQuota', signed),
+  hostFields.parsed('--cpu-rt-period <microseconds>', 'real-time scheduler period', 'CpuRealtimePeriod', parseCount),
+  hostFields.parsed(
+    '--cpu-rt-runtime <microseconds>',
+    'real-time CPU time allowed per period',
+    'CpuRealtimeRuntime',
+    parseCount,
+  ),
+  hostFields.parsed('--pids-limit <count>', 'maximum number of processes (-1: unlimited)', 'PidsLimit', signed),
+  hostFields.parsed('--blkio-weight <weight>', 'relative block I/O weight, 10 to 1000', 'BlkioWeight', parseCount),
+  hostFields.text('--cpuset-cpus <cores>', 'allowed CPUs, e.g. 0-2,4', 'CpusetCpus'),
+  hostFields.text('--cpuset-mems <nodes>', 'allowed NUMA memory nodes', 'CpusetMems'),
 ];
 
 type RateField = 'BlkioDeviceReadBps' | 'BlkioDeviceWriteBps' | 'BlkioDeviceReadIOps' | 'BlkioDeviceWriteIOps';
@@ -78,12 +50,8 @@ function rate(
       ? good({ Path: path, Rate: parsed.value })
       : bad(`'${text}': expected device:rate, such as /dev/sda:10m`);
   };
-  return {
-    flags,
-    description,
-    many: true,
-    apply: ({ HostConfig }, value) => void HostConfig[field].push(take(longName(flags), parseRate(value))),
-  };
+  const add = ({ HostConfig }: CreateBody, value: DeviceRate): unknown => HostConfig[field].push(value);
+  return { ...parsedFlag(flags, description, parseRate, add), many: true };
 }
 
 /** `/dev/x[:/dev/y[:rwm]]`; the middle part may be the permissions alone. */
@@ -115,31 +83,14 @@ function addGpus({ HostConfig }: CreateBody, value: string): void {
 
 export const resourceFlags: readonly ContainerFlag[] = [
   ...updatableFlags,
-  limit('--memory-swappiness <percent>', 'memory swappiness, 0 to 100', 'MemorySwappiness', signed),
-  limit('--oom-score-adj <number>', 'OOM score adjustment, -1000 to 1000', 'OomScoreAdj', (text) =>
+  hostFields.parsed('--memory-swappiness <percent>', 'memory swappiness, 0 to 100', 'MemorySwappiness', signed),
+  hostFields.parsed('--oom-score-adj <number>', 'OOM score adjustment, -1000 to 1000', 'OomScoreAdj', (text) =>
     parseCount(text, { min: -1000, max: 1000 }),
   ),
-  {
-    flags: '--oom-kill-disable',
-    description: 'disable the OOM killer for the container',
-    apply: ({ HostConfig }) => {
-      HostConfig.OomKillDisable = true;
-    },
-  },
-  {
-    flags: '--cgroup-parent <path>',
-    description: 'parent cgroup',
-    apply: ({ HostConfig }, value) => {
-      HostConfig.CgroupParent = value;
-    },
-  },
+  hostFields.boolean('--oom-kill-disable', 'disable the OOM killer for the container', 'OomKillDisable'),
+  hostFields.text('--cgroup-parent <path>', 'parent cgroup', 'CgroupParent'),
   { flags: '--device <device>', description: 'add a host device, e.g. /dev/x:/dev/y:rw', many: true, apply: addDevice },
-  {
-    flags: '--device-cgroup-rule <rule>',
-    description: "add a device cgroup rule, e.g. 'c 10:200 rwm'",
-    many: true,
-    apply: ({ HostConfig }, value) => void HostConfig.DeviceCgroupRules.push(value),
-  },
+  hostFields.list('--device-cgroup-rule <rule>', "add a device cgroup rule, e.g. 'c 10:200 rwm'", 'DeviceCgroupRules'),
   { flags: '--gpus <gpus>', description: 'GPUs to add: all, a count or device=0,1', apply: addGpus },
   {
     flags: '--blkio-weight-device <device:weight>',
@@ -152,6 +103,6 @@ export const resourceFlags: readonly ContainerFlag[] = [
   },
   rate('--device-read-bps <device:rate>', 'read limit in bytes per second', 'BlkioDeviceReadBps', parseSize),
   rate('--device-write-bps <device:rate>', 'write limit in bytes per second', 'BlkioDeviceWriteBps', parseSize),
-  rate('--device-read-iops <device:rate>', 'read limit in operations per second', 'BlkioDeviceReadIOps', count),
-  rate('--device-write-iops <device:rate>', 'write limit in operations per second', 'BlkioDeviceWriteIOps', count),
+  rate('--device-read-iops <device:rate>', 'read limit in operations per second', 'BlkioDeviceReadIOps', parseCount),
+  rate('--device-write-iops <device:rate>', 'write limit in operations per second', 'BlkioDeviceWriteIOps', parseCount),
 ];

@@ -1,8 +1,9 @@
 import { Command, Option } from 'commander';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { isEqual, isGlobal, serviceModes, type Service } from '../../../proto/model/index.ts';
-import { AppError, decode, encode } from '../../../proto/rpc/index.ts';
+import { AppError } from '../../../proto/rpc/index.ts';
 import { objectOfKind, type Control } from '../../client/control.ts';
+import { withDefaults } from '../../client/defaults.ts';
 import { parseDuration } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { defaultWait, waitForServices } from '../../converge/wait.ts';
@@ -90,7 +91,7 @@ export function createCommand(context: Context): Command {
 }
 
 function emptySpec(name: string, mode: ServiceSpec['mode']): ServiceSpec {
-  const spec = decode('ServiceSpec', encode('ServiceSpec', { name, mode }));
+  const spec = withDefaults('ServiceSpec', { name, mode });
   return { ...spec, replicas: isGlobal(mode) ? 0 : 1, update: emptyPolicy() };
 }
 

@@ -1,274 +1,155 @@
-import type { HealthCheck } from '../../../proto/gen/tallship/v1/HealthCheck.ts';
-import type { LogDriver } from '../../../proto/gen/tallship/v1/LogDriver.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { UpdatePolicy } from '../../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import { isGlobal, scheduleLabel } from '../../../proto/model/index.ts';
 import { outagePolicyLabel } from '../../../proto/model/outage.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import type { Parsed } from '../../values/parsed.ts';
-import { pairOf } from '../../values/pairs.ts';
+import { withDefaults } from '../../client/defaults.ts';
+import { bad, good } from '../../values/parsed.ts';
 import { parseCount, parseCpus, parseDuration, parseRatio, parseSize } from '../../values/quantity.ts';
 import { splitWords } from '../../values/words.ts';
-import { longName, take } from '../shared/flags.ts';
+import { FieldFlags, longName, parsedFlag } from '../shared/flags.ts';
 import { listFlags, type ServiceFlag } from './list-flags.ts';
 import type { UnsupportedFlag } from '../shared/unsupported.ts';
 
-type Setter<T> = (spec: ServiceSpec, value: T) => void;
-
-function plain(flags: string, description: string, apply: Setter<string>, on: ServiceFlag['on'] = 'both'): ServiceFlag {
-  return { flags, description, on, apply };
-}
-
-/** A flag whose text is parsed; errors name the flag. */
-function parsed<T>(
-  flags: string,
-  description: string,
-  parse: (text: string) => Parsed<T>,
-  apply: Setter<T>,
-): ServiceFlag {
-  const name = longName(flags);
-  return { flags, description, on: 'both', apply: (spec, value) => apply(spec, take(name, parse(value))) };
-}
+const service = new FieldFlags((spec: ServiceSpec) => spec);
+const labels = new FieldFlags((spec: ServiceSpec) => spec.labels);
+const container = new FieldFlags(({ task }: ServiceSpec) => task.container);
+const limits = new FieldFlags(({ task }: ServiceSpec) => task.limits);
+const reservations = new FieldFlags(({ task }: ServiceSpec) => task.reservations);
+const restart = new FieldFlags(({ task }: ServiceSpec) => task.restart);
+const placement = new FieldFlags(({ task }: ServiceSpec) => task.placement);
+const logDriver = new FieldFlags(({ task }: ServiceSpec) => (task.logDriver ??= withDefaults('LogDriver', {})));
+const health = new FieldFlags(
+  ({ task }: ServiceSpec) => (task.container.healthCheck ??= withDefaults('HealthCheck', {})),
+);
 
 /** `--x` and `--no-x`. */
-function toggle(name: string, description: string, apply: Setter<boolean>, short?: string): ServiceFlag[] {
-  const set = (spec: ServiceSpec, value: string): void => apply(spec, value === 'true');
+function toggle(flags: string, description: string, key: 'init' | 'readOnly' | 'tty'): ServiceFlag[] {
+  const negated = longName(flags).replace('--', '--no-');
   return [
-    {
-      flags: short === undefined ? `--${name}` : `${short}, --${name}`,
-      description: `${description} (disable with --no-${name})`,
-      on: 'both',
-      apply: set,
-    },
-    { flags: `--no-${name}`, description: '', hidden: true, on: 'both', apply: set },
+    container.boolean(flags, `${description} (disable with ${negated})`, key),
+    { ...container.boolean(negated, '', key), hidden: true },
   ];
-}
-
-function choice<T>(
-  flags: string,
-  description: string,
-  choices: Readonly<Record<string, T>>,
-  apply: Setter<T>,
-): ServiceFlag {
-  const set = (spec: ServiceSpec, value: string): void => {
-    const chosen = choices[value];
-    if (chosen !== undefined) apply(spec, chosen);
-  };
-  return { flags, description, on: 'both', choices: Object.keys(choices), apply: set };
 }
 
 const orders = { 'stop-first': 'STOP_FIRST', 'start-first': 'START_FIRST' } as const;
 
 function policyFlags(prefix: 'update' | 'rollback', policyOf: (spec: ServiceSpec) => UpdatePolicy): ServiceFlag[] {
+  const policy = new FieldFlags(policyOf);
   const failures: Readonly<Record<string, UpdatePolicy['failureAction']>> = {
     pause: 'FAILURE_PAUSE',
     continue: 'FAILURE_CONTINUE',
     ...(prefix === 'update' ? { rollback: 'FAILURE_ROLLBACK' } : {}),
   };
   return [
-    parsed(`--${prefix}-parallelism <count>`, 'tasks to replace at a time; 0 means all', parseCount, (spec, value) => {
-      policyOf(spec).parallelism = value;
-    }),
-    parsed(`--${prefix}-delay <duration>`, 'delay between batches of tasks', parseDuration, (spec, value) => {
-      policyOf(spec).delayMs = value;
-    }),
-    parsed(
+    policy.parsed(
+      `--${prefix}-parallelism <count>`,
+      'tasks to replace at a time; 0 means all',
+      'parallelism',
+      parseCount,
+    ),
+    policy.parsed(`--${prefix}-delay <duration>`, 'delay between batches of tasks', 'delayMs', parseDuration),
+    policy.parsed(
       `--${prefix}-monitor <duration>`,
       'how long to monitor each new task for failure',
+      'monitorMs',
       parseDuration,
-      (spec, value) => {
-        policyOf(spec).monitorMs = value;
-      },
     ),
-    parsed(
+    policy.parsed(
       `--${prefix}-max-failure-ratio <ratio>`,
       'fraction of tasks that may fail, from 0 to 1',
+      'maxFailureRatio',
       parseRatio,
-      (spec, value) => {
-        policyOf(spec).maxFailureRatio = value;
-      },
     ),
-    choice(
+    policy.choice(
       `--${prefix}-failure-action <action>`,
       `action to take when the ${prefix} fails`,
+      'failureAction',
       failures,
-      (spec, value) => {
-        policyOf(spec).failureAction = value;
-      },
     ),
-    choice(
-      `--${prefix}-order <order>`,
-      'whether the new task starts before the old one stops',
-      orders,
-      (spec, value) => {
-        policyOf(spec).order = value;
-      },
-    ),
+    policy.choice(`--${prefix}-order <order>`, 'whether the new task starts before the old one stops', 'order', orders),
   ];
 }
 
 export function emptyPolicy(): UpdatePolicy {
-  return {
-    parallelism: 1,
-    delayMs: 0,
-    failureAction: 'FAILURE_PAUSE',
-    maxFailureRatio: 0,
-    order: 'STOP_FIRST',
-  };
-}
-
-function rollbackOf(spec: ServiceSpec): UpdatePolicy {
-  spec.rollback ??= emptyPolicy();
-  return spec.rollback;
-}
-
-function healthOf({ task: { container } }: ServiceSpec): HealthCheck {
-  container.healthCheck ??= {
-    test: [],
-    intervalMs: 0,
-    timeoutMs: 0,
-    retries: 0,
-    startPeriodMs: 0,
-    startIntervalMs: 0,
-  };
-  return container.healthCheck;
-}
-
-function logDriverOf({ task }: ServiceSpec): LogDriver {
-  task.logDriver ??= { name: '', options: {} };
-  return task.logDriver;
+  return withDefaults('UpdatePolicy', { parallelism: 1 });
 }
 
 const healthFlags: readonly ServiceFlag[] = [
-  plain('--health-cmd <command>', 'health check command, run by the shell', (spec, value) => {
-    healthOf(spec).test = ['CMD-SHELL', value];
-  }),
-  plain('--no-healthcheck', "disable the image's health check", (spec) => {
-    healthOf(spec).test = ['NONE'];
-  }),
-  parsed('--health-interval <duration>', 'interval between health checks', parseDuration, (spec, value) => {
-    healthOf(spec).intervalMs = value;
-  }),
-  parsed('--health-timeout <duration>', 'time limit for one health check', parseDuration, (spec, value) => {
-    healthOf(spec).timeoutMs = value;
-  }),
-  parsed('--health-retries <count>', 'consecutive failures that mark a task unhealthy', parseCount, (spec, value) => {
-    healthOf(spec).retries = value;
-  }),
-  parsed(
+  health.parsed('--health-cmd <command>', 'health check command, run by the shell', 'test', (text) =>
+    good(['CMD-SHELL', text]),
+  ),
+  health.parsed('--no-healthcheck', "disable the image's health check", 'test', () => good(['NONE'])),
+  health.parsed('--health-interval <duration>', 'interval between health checks', 'intervalMs', parseDuration),
+  health.parsed('--health-timeout <duration>', 'time limit for one health check', 'timeoutMs', parseDuration),
+  health.parsed('--health-retries <count>', 'consecutive failures that mark a task unhealthy', 'retries', parseCount),
+  health.parsed(
     '--health-start-period <duration>',
     'startup time during which failed checks do not count',
+    'startPeriodMs',
     parseDuration,
-    (spec, value) => {
-      healthOf(spec).startPeriodMs = value;
-    },
   ),
-  parsed(
+  health.parsed(
     '--health-start-interval <duration>',
     'interval between health checks during the start period',
+    'startIntervalMs',
     parseDuration,
-    (spec, value) => {
-      healthOf(spec).startIntervalMs = value;
-    },
   ),
 ];
 
 const resourceFlags: readonly ServiceFlag[] = [
-  parsed('--limit-cpu <cores>', 'CPU limit per task', parseCpus, (spec, value) => {
-    spec.task.limits.nanoCpus = value;
-  }),
-  parsed('--limit-memory <size>', 'memory limit per task', parseSize, (spec, value) => {
-    spec.task.limits.memoryBytes = value;
-  }),
-  parsed('--limit-pids <count>', 'process limit per task', parseCount, (spec, value) => {
-    spec.task.limits.pids = value;
-  }),
-  parsed('--reserve-cpu <cores>', 'CPUs to reserve per task', parseCpus, (spec, value) => {
-    spec.task.reservations.nanoCpus = value;
-  }),
-  parsed('--reserve-memory <size>', 'memory to reserve per task', parseSize, (spec, value) => {
-    spec.task.reservations.memoryBytes = value;
-  }),
+  limits.parsed('--limit-cpu <cores>', 'CPU limit per task', 'nanoCpus', parseCpus),
+  limits.parsed('--limit-memory <size>', 'memory limit per task', 'memoryBytes', parseSize),
+  limits.parsed('--limit-pids <count>', 'process limit per task', 'pids', parseCount),
+  reservations.parsed('--reserve-cpu <cores>', 'CPUs to reserve per task', 'nanoCpus', parseCpus),
+  reservations.parsed('--reserve-memory <size>', 'memory to reserve per task', 'memoryBytes', parseSize),
 ];
 
 const restartFlags: readonly ServiceFlag[] = [
-  choice(
-    '--restart-condition <when>',
-    'when to restart a task that exits',
-    { any: 'RESTART_ANY', 'on-failure': 'RESTART_ON_FAILURE', none: 'RESTART_NONE' } as const,
-    (spec, value) => {
-      spec.task.restart.condition = value;
-    },
-  ),
-  parsed('--restart-delay <duration>', 'delay before a restart', parseDuration, (spec, value) => {
-    spec.task.restart.delayMs = value;
+  restart.choice('--restart-condition <when>', 'when to restart a task that exits', 'condition', {
+    any: 'RESTART_ANY',
+    'on-failure': 'RESTART_ON_FAILURE',
+    none: 'RESTART_NONE',
   }),
-  parsed(
+  restart.parsed('--restart-delay <duration>', 'delay before a restart', 'delayMs', parseDuration),
+  restart.parsed(
     '--restart-max-attempts <count>',
     'maximum number of restarts; 0 means unlimited',
+    'maxAttempts',
     parseCount,
-    (spec, value) => {
-      spec.task.restart.maxAttempts = value;
-    },
   ),
-  parsed('--restart-window <duration>', 'period over which restarts are counted', parseDuration, (spec, value) => {
-    spec.task.restart.windowMs = value;
-  }),
+  restart.parsed('--restart-window <duration>', 'period over which restarts are counted', 'windowMs', parseDuration),
 ];
 
 const processFlags: readonly ServiceFlag[] = [
-  plain('--entrypoint <command>', "override the image's entrypoint", (spec, value) => {
-    const words = splitWords(value);
-    if (words === undefined) throw new AppError('invalid', `--entrypoint: unterminated quote in ${value}`);
-    spec.task.container.command = words;
+  container.parsed('--entrypoint <command>', "override the image's entrypoint", 'command', (text) => {
+    const words = splitWords(text);
+    return words === undefined ? bad(`unterminated quote in ${text}`) : good(words);
   }),
-  plain('-u, --user <user>', 'user to run as: name or UID, with an optional :group', (spec, value) => {
-    spec.task.container.user = value;
-  }),
-  plain('-w, --workdir <path>', 'working directory', (spec, value) => {
-    spec.task.container.workingDir = value;
-  }),
-  plain('--hostname <name>', 'container hostname', (spec, value) => {
-    spec.task.container.hostname = value;
-  }),
-  plain('--stop-signal <signal>', 'signal that stops the container', (spec, value) => {
-    spec.task.container.stopSignal = value;
-  }),
-  parsed(
+  container.text('-u, --user <user>', 'user to run as: name or UID, with an optional :group', 'user'),
+  container.text('-w, --workdir <path>', 'working directory', 'workingDir'),
+  container.text('--hostname <name>', 'container hostname', 'hostname'),
+  container.text('--stop-signal <signal>', 'signal that stops the container', 'stopSignal'),
+  container.parsed(
     '--stop-grace-period <duration>',
     'time to wait after the stop signal before SIGKILL',
+    'stopGraceMs',
     parseDuration,
-    (spec, value) => {
-      spec.task.container.stopGraceMs = value;
-    },
   ),
-  parsed(
+  container.parsed(
     '--oom-score-adj <number>',
     'OOM killer score adjustment, from -1000 to 1000',
+    'oomScoreAdj',
     (text) => parseCount(text, { min: -1000, max: 1000 }),
-    (spec, value) => {
-      spec.task.container.oomScoreAdj = value;
-    },
   ),
-  ...toggle('init', 'run an init process that forwards signals and reaps zombies', (spec, value) => {
-    spec.task.container.init = value;
-  }),
-  ...toggle('read-only', 'make the root file system read-only', (spec, value) => {
-    spec.task.container.readOnly = value;
-  }),
-  ...toggle(
-    'tty',
-    'allocate a terminal',
-    (spec, value) => {
-      spec.task.container.tty = value;
-    },
-    '-t',
-  ),
+  ...toggle('--init', 'run an init process that forwards signals and reaps zombies', 'init'),
+  ...toggle('--read-only', 'make the root file system read-only', 'readOnly'),
+  ...toggle('-t, --tty', 'allocate a terminal', 'tty'),
   capability('--cap-add', 'add a Linux capability, such as NET_ADMIN', 'capDrop', 'capAdd'),
   capability('--cap-drop', 'drop a Linux capability', 'capAdd', 'capDrop'),
 ];
 
-/** A capability is added or dropped, never both: the last word counts. */
+/** A capability is added or dropped, never both: the flag that is applied last wins. */
 function capability(
   name: string,
   description: string,
@@ -278,91 +159,67 @@ function capability(
   return {
     flags: `${name} <capability>`,
     description,
-    on: 'both',
     many: true,
-    apply: ({ task: { container } }, value) => {
-      container[from] = container[from].filter((one) => one !== value);
-      if (!container[to].includes(value)) container[to].push(value);
+    apply: ({ task }, value) => {
+      task.container[from] = task.container[from].filter((one) => one !== value);
+      if (!task.container[to].includes(value)) task.container[to].push(value);
     },
   };
 }
 
 const serviceFlags: readonly ServiceFlag[] = [
-  parsed('--replicas <count>', 'number of tasks', parseCount, (spec, value) => {
+  parsedFlag('--replicas <count>', 'number of tasks', parseCount, (spec: ServiceSpec, value) => {
     if (isGlobal(spec.mode)) throw new AppError('invalid', '--replicas: a global service has one task on every node');
     spec.replicas = value;
   }),
-  parsed('--max-concurrent <count>', 'maximum job tasks that run at once; 0 means all', parseCount, (spec, value) => {
-    spec.maxConcurrent = value;
-  }),
-  plain('--schedule <times>', 'cron schedule of a job in UTC, such as "0 3 * * *"', (spec, value) => {
-    spec.labels[scheduleLabel] = value;
-  }),
-  choice(
-    '--outage-policy <policy>',
-    'what happens to a task whose node is unreachable',
-    { replace: 'replace', wait: 'wait', fence: 'fence' },
-    (spec, value) => {
-      spec.labels[outagePolicyLabel] = value;
-    },
+  service.parsed(
+    '--max-concurrent <count>',
+    'maximum job tasks that run at once; 0 means all',
+    'maxConcurrent',
+    parseCount,
   ),
-  parsed('--replicas-max-per-node <count>', 'maximum tasks per node; 0 means unlimited', parseCount, (spec, value) => {
-    spec.task.placement.maxReplicasPerNode = value;
+  labels.text('--schedule <times>', 'cron schedule of a job in UTC, such as "0 3 * * *"', scheduleLabel),
+  labels.choice('--outage-policy <policy>', 'what happens to a task whose node is unreachable', outagePolicyLabel, {
+    replace: 'replace',
+    wait: 'wait',
+    fence: 'fence',
   }),
-  choice(
-    '--endpoint-mode <mode>',
-    'service discovery by virtual IP or DNS round robin',
-    { vip: 'VIP', dnsrr: 'DNSRR' } as const,
-    (spec, value) => {
-      spec.endpointMode = value;
-    },
+  placement.parsed(
+    '--replicas-max-per-node <count>',
+    'maximum tasks per node; 0 means unlimited',
+    'maxReplicasPerNode',
+    parseCount,
   ),
+  service.choice('--endpoint-mode <mode>', 'service discovery by virtual IP or DNS round robin', 'endpointMode', {
+    vip: 'VIP',
+    dnsrr: 'DNSRR',
+  }),
   ...processFlags,
   ...resourceFlags,
   ...restartFlags,
   ...healthFlags,
   ...policyFlags('update', (spec) => spec.update),
-  ...policyFlags('rollback', rollbackOf),
-  plain('--log-driver <driver>', 'logging driver', (spec, value) => {
-    logDriverOf(spec).name = value;
-  }),
-  {
-    flags: '--log-opt <key=value>',
-    description: 'set a logging driver option',
-    on: 'both',
-    many: true,
-    apply: (spec, value) => void Object.assign(logDriverOf(spec).options, pairOf(value)),
-  },
+  ...policyFlags('rollback', (spec) => (spec.rollback ??= emptyPolicy())),
+  logDriver.text('--log-driver <driver>', 'logging driver', 'name'),
+  logDriver.pairs('--log-opt <key=value>', 'set a logging driver option', 'options'),
   ...listFlags,
-  plain(
-    '--image <image>',
-    'new image',
-    (spec, value) => {
-      spec.task.container.image = value;
-    },
-    'update',
-  ),
-  plain(
-    '--args <command>',
-    "override the image's default command",
-    (spec, value) => {
-      spec.task.container.args = splitWords(value) ?? [value];
-    },
-    'update',
-  ),
-  plain(
-    '--force',
-    'replace all tasks even if nothing changed',
-    (spec) => {
-      spec.task.forceUpdate += 1;
-    },
-    'update',
-  ),
 ];
 
-/** In the order in which they are applied: what is taken away goes before what is added. */
+const updateFlags: readonly ServiceFlag[] = [
+  container.text('--image <image>', 'new image', 'image'),
+  container.parsed('--args <command>', "override the image's default command", 'args', (text) =>
+    good(splitWords(text) ?? [text]),
+  ),
+  {
+    flags: '--force',
+    description: 'replace all tasks even if nothing changed',
+    apply: ({ task }) => void (task.forceUpdate += 1),
+  },
+];
+
+/** In the order in which they are applied: removals come before additions. */
 export function flagsOn(command: 'create' | 'update'): readonly ServiceFlag[] {
-  return serviceFlags.filter(({ on }) => on === command || on === 'both');
+  return [...serviceFlags.filter(({ on = command }) => on === command), ...(command === 'update' ? updateFlags : [])];
 }
 
 export const windowsFlags: readonly UnsupportedFlag[] = [

@@ -1,11 +1,11 @@
 import type { ContainerSpec } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
 import type { FileReference } from '../../../proto/gen/tallship/v1/FileReference.ts';
-import type { Mount } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { withDefaults } from '../../client/defaults.ts';
 import { parseMount } from '../../values/mount.ts';
-import { pairOf } from '../../values/pairs.ts';
+import { networkFields, pairOf } from '../../values/pairs.ts';
 import { parsePublish } from '../../values/publish.ts';
 import { parseFileReference } from '../../values/file-reference.ts';
 import { parseUlimit } from '../../values/ulimit.ts';
@@ -13,14 +13,14 @@ import { take, type Flag } from '../shared/flags.ts';
 import { readEnvFile } from '../shared/env-file.ts';
 import { isEqual } from '../../../proto/model/index.ts';
 
-/** A flag of `service create`, of `service update`, or of both. */
 export interface ServiceFlag extends Flag<ServiceSpec> {
-  readonly on: 'create' | 'update' | 'both';
+  /** Absent for a flag of both `service create` and `service update`. */
+  readonly on?: 'create' | 'update';
 }
 
 interface ListFlag {
   readonly name: string;
-  readonly short?: string;
+  readonly short?: string | undefined;
   readonly value: string;
   /** What `--x-rm` takes, if not a whole value. */
   readonly key?: string;
@@ -47,16 +47,10 @@ function listFlag({ name, short, value, key = value, description, add, remove }:
 
 const container = (spec: ServiceSpec): ContainerSpec => spec.task.container;
 
-/** Adds a value to a list of plain texts, once. */
-function textList(
-  name: string,
-  description: string,
-  listOf: (spec: ServiceSpec) => string[],
-  short?: string,
-): ServiceFlag[] {
+/** A list of strings without duplicates. */
+function textList(name: string, description: string, listOf: (spec: ServiceSpec) => string[]): ServiceFlag[] {
   return listFlag({
     name,
-    ...(short === undefined ? {} : { short }),
     value: 'value',
     description,
     add: (spec, value) => {
@@ -66,7 +60,7 @@ function textList(
   });
 }
 
-/** Sets `a=b` in a table. */
+/** A map of `key=value` pairs. */
 function pairList(
   name: string,
   description: string,
@@ -75,7 +69,7 @@ function pairList(
 ): ServiceFlag[] {
   return listFlag({
     name,
-    ...(short === undefined ? {} : { short }),
+    short,
     value: 'key=value',
     key: 'key',
     description,
@@ -87,10 +81,7 @@ function pairList(
 }
 
 function removeWhere<T>(list: T[], matches: (item: T) => boolean): void {
-  for (let index = list.length - 1; index >= 0; index -= 1) {
-    const item = list[index];
-    if (item !== undefined && matches(item)) list.splice(index, 1);
-  }
+  list.splice(0, list.length, ...list.filter((item) => !matches(item)));
 }
 
 function setEnv({ env }: ContainerSpec, value: string): void {
@@ -101,9 +92,16 @@ function setEnv({ env }: ContainerSpec, value: string): void {
   env.push(line);
 }
 
-function addFile(list: FileReference[], kind: string, value: string): void {
-  const reference = take(`--${kind}`, parseFileReference(value, kind));
-  list.push({ source: '', target: '', uid: 0, gid: 0, mode: 0, ...reference });
+function fileList(name: 'secret' | 'config', example: string): ServiceFlag[] {
+  const listOf = (spec: ServiceSpec): FileReference[] => container(spec)[`${name}s`];
+  return listFlag({
+    name,
+    value: name,
+    description: `a ${name}, such as ${example}`,
+    add: (spec, value) =>
+      listOf(spec).push(withDefaults('FileReference', take(`--${name}`, parseFileReference(value, name)))),
+    remove: (spec, value) => removeWhere(listOf(spec), ({ source }) => source === value),
+  });
 }
 
 function addMount({ mounts }: ContainerSpec, value: string): void {
@@ -112,25 +110,8 @@ function addMount({ mounts }: ContainerSpec, value: string): void {
     parseMount(value, (path) => path),
   );
   removeWhere(mounts, ({ target }) => target === mount.target);
-  mounts.push({ ...emptyMount, ...mount, tmpfsSizeBytes: Number(mount.tmpfsSizeBytes ?? 0) } as Mount);
+  mounts.push(withDefaults('Mount', mount));
 }
-
-const emptyMount: Omit<Mount, 'target'> = {
-  type: 'VOLUME',
-  source: '',
-  readOnly: false,
-  propagation: '',
-  createHostPath: false,
-  noCopy: false,
-  subpath: '',
-  volumeDriver: '',
-  volumeOptions: {},
-  volumeLabels: {},
-  tmpfsSizeBytes: 0,
-  tmpfsMode: 0,
-  tmpfsOptions: [],
-  nonRecursive: false,
-};
 
 /** Adding a mapping that exists already is not an error, so scripts can run twice. */
 function addPort(ports: PublishedPort[], value: string): void {
@@ -162,18 +143,8 @@ function addGenericResource({ task: { reservations } }: ServiceSpec, value: stri
 }
 
 function addNetwork(spec: ServiceSpec, value: string): void {
-  const fields = value.includes('=') ? value.split(',').map((field) => pairOf(field)) : [{ name: value }];
-  const attachment = {
-    network: '',
-    aliases: [] as string[],
-    driverOptions: {} as Record<string, string>,
-    ipv4: '',
-    ipv6: '',
-    links: {},
-    mac: '',
-    gatewayPriority: 0,
-  };
-  for (const [key, text] of fields.flatMap((field) => Object.entries(field))) {
+  const attachment = withDefaults('NetworkWish', {});
+  for (const [key, text] of networkFields(value)) {
     if (key === 'name') attachment.network = text;
     else if (key === 'alias') attachment.aliases.push(text);
     else if (key === 'ip') attachment.ipv4 = text;
@@ -228,20 +199,8 @@ export const listFlags: readonly ServiceFlag[] = [
     add: addNetwork,
     remove: (spec, name) => removeWhere(spec.task.networks, ({ network }) => network === name),
   }),
-  ...listFlag({
-    name: 'secret',
-    value: 'secret',
-    description: 'a secret, such as key or source=key,target=/run/key,mode=0400',
-    add: (spec, value) => addFile(container(spec).secrets, 'secret', value),
-    remove: (spec, name) => removeWhere(container(spec).secrets, ({ source }) => source === name),
-  }),
-  ...listFlag({
-    name: 'config',
-    value: 'config',
-    description: 'a config, such as site or source=site,target=/etc/site',
-    add: (spec, value) => addFile(container(spec).configs, 'config', value),
-    remove: (spec, name) => removeWhere(container(spec).configs, ({ source }) => source === name),
-  }),
+  ...fileList('secret', 'key or source=key,target=/run/key,mode=0400'),
+  ...fileList('config', 'site or source=site,target=/etc/site'),
   ...listFlag({
     name: 'ulimit',
     value: 'name=soft:hard',

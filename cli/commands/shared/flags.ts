@@ -1,19 +1,20 @@
 import { Option, type Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { pairOf } from '../../values/pairs.ts';
 import type { Parsed } from '../../values/parsed.ts';
 import { repeated } from './repeated.ts';
 
-/** One flag of a command that describes a thing, and what the flag does to the description. */
+/** A flag, and its effect on the spec or request body that the command builds. */
 export interface Flag<Target> {
-  /** In commander's words: `--env-add <NAME=value>`. */
+  /** In commander's syntax: `--env-add <NAME=value>`. */
   readonly flags: string;
   readonly description: string;
   /** May be given several times; `apply` is called for each. */
   readonly many?: true;
   readonly choices?: readonly string[];
-  /** Another flag's description speaks of it. */
+  /** Left out of the help, because another flag's description mentions it. */
   readonly hidden?: true;
-  /** Edits the target. A flag without a value hands in `true`, its `--no-` form `false`. */
+  /** Edits the target. A flag without a value passes `true`, and its `--no-` form `false`. */
   readonly apply: (target: Target, value: string) => void;
 }
 
@@ -26,6 +27,74 @@ export function take<T>(flag: string, parsed: Parsed<T>): T {
 /** The long name of a flag, for messages: `-p, --publish <port>` -> `--publish`. */
 export function longName(flags: string): string {
   return new Option(flags).long ?? flags;
+}
+
+/** A flag whose text is parsed; errors name the flag. */
+export function parsedFlag<Target, Value>(
+  flags: string,
+  description: string,
+  parse: (text: string) => Parsed<Value>,
+  apply: (target: Target, value: Value) => void,
+): Flag<Target> {
+  return { flags, description, apply: (target, text) => apply(target, take(longName(flags), parse(text))) };
+}
+
+/** The keys of `Section` whose fields can hold a `Value`. */
+type KeyFor<Section, Value> = { [Key in keyof Section]-?: Value extends Section[Key] ? Key : never }[keyof Section];
+
+/** Makes flags that each set one field of a section of the target, such as a service's restart policy. */
+export class FieldFlags<Target, Section extends object> {
+  readonly #sectionOf: (target: Target) => Section;
+
+  constructor(sectionOf: (target: Target) => Section) {
+    this.#sectionOf = sectionOf;
+  }
+
+  parsed<Key extends keyof Section>(
+    flags: string,
+    description: string,
+    key: Key,
+    parse: (text: string) => Parsed<Section[Key]>,
+  ): Flag<Target> {
+    return parsedFlag(flags, description, parse, (target, value) => this.#set(target, key, value));
+  }
+
+  text(flags: string, description: string, key: KeyFor<Section, string>): Flag<Target> {
+    return { flags, description, apply: (target, text) => this.#set(target, key, text) };
+  }
+
+  boolean(flags: string, description: string, key: KeyFor<Section, boolean>): Flag<Target> {
+    return { flags, description, apply: (target, text) => this.#set(target, key, text === 'true') };
+  }
+
+  /** `choices` maps each accepted word to the field's value. */
+  choice<Key extends keyof Section>(
+    flags: string,
+    description: string,
+    key: Key,
+    choices: Readonly<Record<string, Section[Key]>>,
+  ): Flag<Target> {
+    const apply = (target: Target, text: string): void => this.#set(target, key, choices[text]);
+    return { flags, description, choices: Object.keys(choices), apply };
+  }
+
+  /** Appends each value to a list. */
+  list(flags: string, description: string, key: KeyFor<Section, string[]>): Flag<Target> {
+    const apply = (target: Target, text: string): unknown =>
+      ((this.#sectionOf(target)[key] as string[] | undefined) ??= []).push(text);
+    return { flags, description, many: true, apply };
+  }
+
+  /** Adds each `key=value` to a map. */
+  pairs(flags: string, description: string, key: KeyFor<Section, Record<string, string>>): Flag<Target> {
+    const apply = (target: Target, text: string): unknown =>
+      Object.assign(this.#sectionOf(target)[key] as object, pairOf(text));
+    return { flags, description, many: true, apply };
+  }
+
+  #set(target: Target, key: keyof Section, value: unknown): void {
+    Reflect.set(this.#sectionOf(target), key, value);
+  }
 }
 
 export function addFlags<Target>(command: Command, flags: readonly Flag<Target>[]): Command {
@@ -42,7 +111,7 @@ export function addFlags<Target>(command: Command, flags: readonly Flag<Target>[
 export function applyFlags<Target>(target: Target, flags: readonly Flag<Target>[], given: Command): void {
   for (const flag of flags) {
     const name = new Option(flag.flags).attributeName();
-    // `--no-x` alone makes commander believe that `x` is the default.
+    // Declaring only `--no-x` makes commander default `x` to true.
     if (given.getOptionValueSource(name) === 'default') continue;
     const value: unknown = given.getOptionValue(name);
     if (value === undefined) continue;

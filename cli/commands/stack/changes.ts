@@ -1,7 +1,7 @@
-import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import type { Control } from '../../client/control.ts';
+import { withDefaults } from '../../client/defaults.ts';
 import type { StackPlan, StackSpecs, Step, StoredStack } from '../../compose/diff.ts';
 import { stackLabel, type Project } from '../../compose/project.ts';
 import { withNames } from '../../../proto/model/stack.ts';
@@ -9,10 +9,10 @@ import { withNames } from '../../../proto/model/stack.ts';
 /** Specs with every default in place, as the managers store them. */
 export function specsOf({ services, networks, secrets, configs }: Project): StackSpecs {
   return {
-    services: services.map(({ spec }) => decode('ServiceSpec', encode('ServiceSpec', spec))),
-    networks: networks.map((spec) => decode('NetworkSpec', encode('NetworkSpec', spec))),
-    secrets: secrets.map((spec) => decode('DataSpec', encode('DataSpec', spec))),
-    configs: configs.map((spec) => decode('DataSpec', encode('DataSpec', spec))),
+    services: services.map(({ spec }) => withDefaults('ServiceSpec', spec)),
+    networks: networks.map((spec) => withDefaults('NetworkSpec', spec)),
+    secrets: secrets.map((spec) => withDefaults('DataSpec', spec)),
+    configs: configs.map((spec) => withDefaults('DataSpec', spec)),
   };
 }
 
