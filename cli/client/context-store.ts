@@ -1,7 +1,8 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Io } from '../base/io.ts';
+import { replaceFile } from '../base/replace-file.ts';
 import { parseEndpoint } from './endpoint.ts';
 import { readKnownCluster, type KnownCluster } from './known-cluster.ts';
 
@@ -113,11 +114,7 @@ export class ContextStore {
   }
 
   #write(file: string, text: string): void {
-    const path = this.#path(file);
-    const temporary = `${path}.${process.pid}.tmp`;
-    mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-    writeFileSync(temporary, `${text}\n`, { mode: 0o600, flush: true });
-    renameSync(temporary, path);
+    replaceFile(this.#path(file), `${text}\n`);
   }
 }
 

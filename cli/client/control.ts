@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { newFeatures, upgradeRefusal } from '../../proto/model/feature-gate.ts';
 import type { ChangeInput } from '../../proto/gen/tallship/v1/Change.ts';
 import type { ListRequestInput } from '../../proto/gen/tallship/v1/ListRequest.ts';
 import {
@@ -10,11 +9,14 @@ import {
   type ObjectOfKind,
   type StoredObject,
 } from '../../proto/model/index.ts';
+import { toAppError } from '../../proto/rpc/error.ts';
 import { AppError, connect, type Client, type ConnectOptions, type Credentials } from '../../proto/rpc/index.ts';
 import { listAll } from '../../proto/rpc/list.ts';
 import { note, type Io } from '../base/io.ts';
+import { requireUpgraded } from '../legacy/change-gate.ts';
+import { isLeaderless, isUnexplained } from '../legacy/reasons.ts';
 import type { Relay } from './remote/relay.ts';
-import { isTransient, withRetries } from './retry.ts';
+import { isTransient, retry } from './retry.ts';
 import { hasManager, lockReasonOf, settingsOf, type Settings } from './settings.ts';
 
 /** A manager that knows no leader for longer than an election takes may be cut off from the others. */
@@ -66,7 +68,7 @@ export class Control {
 
   /** Switches to the next endpoint when calls keep failing for lack of a leader. */
   reportFailure(error: unknown): void {
-    if (!(error instanceof AppError && error.message.includes('no leader'))) return;
+    if (toAppError(error).reason !== 'noLeader' && !isUnexplained(error)) return;
     this.#leaderlessSinceMs ??= Date.now();
     if (Date.now() - this.#leaderlessSinceMs < leaderlessMsMax) return;
     this.#leaderlessSinceMs = undefined;
@@ -83,10 +85,7 @@ export class Control {
 
   /** By id, unambiguous start of an id, or name. Throws `notFound`. */
   async get<K extends KnownKind>(kind: K, reference: string): Promise<ObjectOfKind[K]> {
-    return objectOfKind(
-      kind,
-      await this.#withRetries(() => this.api.get({ kind, reference }, { signal: this.signal })),
-    );
+    return objectOfKind(kind, await this.call((api, options) => api.get({ kind, reference }, options)));
   }
 
   /**
@@ -97,7 +96,7 @@ export class Control {
     return this.#withRetries(async (attempt) => {
       const changes = await plan(attempt > 0);
       if (changes.length === 0) return [];
-      await this.#requireUpgraded(changes);
+      await requireUpgraded(changes, () => this.list('NODE'));
       const { objects } = await this.api.change({ changes }, { signal: this.signal });
       this.#isNodeListDue ||= changes.some(({ object }) => object?.node !== undefined);
       return objects;
@@ -117,13 +116,6 @@ export class Control {
     return this.#withRetries(() => send(this.api, { signal: this.signal }));
   }
 
-  /** The managers check this too, but not those that are too old to know of it. */
-  async #requireUpgraded(changes: readonly ChangeInput[]): Promise<void> {
-    const change = changes.find((one) => newFeatures(one).length > 0);
-    const refusal = change && upgradeRefusal(change, await this.list('NODE'), () => false);
-    if (refusal !== undefined) throw new AppError('failedPrecondition', refusal);
-  }
-
   /** Never throws: the next command tries again. */
   async #reportNodes(): Promise<void> {
     if (!this.#isNodeListDue || this.#observer === undefined) return;
@@ -134,22 +126,23 @@ export class Control {
   }
 
   async #withRetries<T>(call: (attempt: number) => Promise<T>): Promise<T> {
-    const onWait = (reason: string): void => note(this.#io, `waiting for a manager: ${reason}`);
+    const shouldRetry = (error: AppError, attempt: number): boolean => {
+      if (error.code !== 'conflict' && !isTransient(error, this.signal)) return false;
+      this.reportFailure(error);
+      if (attempt === 3) note(this.#io, `waiting for a manager: ${error.message}`);
+      return true;
+    };
     try {
       // Sent together with the call, so that it adds no round trip.
       const reported = this.#reportNodes();
-      const result = await withRetries(call, {
-        signal: this.signal,
-        onWait,
-        onRetry: (error) => this.reportFailure(error),
-      });
+      const result = await retry(call, shouldRetry, this.signal);
       await reported;
       // The call may have changed a node.
       await this.#reportNodes();
       return result;
     } catch (error) {
-      // Said only now: an election looks the same for a moment.
-      if (error instanceof AppError && error.message.includes('no leader')) note(this.#io, lostMajority);
+      // Reported only now, because an election looks the same for a moment.
+      if (toAppError(error).reason === 'noLeader' || (await isLeaderless(this, error))) note(this.#io, lostMajority);
       throw isTransient(error, this.signal) ? (this.#relay?.failure() ?? error) : error;
     }
   }

@@ -2,15 +2,16 @@ import { request as httpRequest, type IncomingMessage } from 'node:http';
 import { connect as connectSocket } from 'node:net';
 import { createInterface } from 'node:readline';
 import type { Duplex, Readable } from 'node:stream';
+import { text as textOf } from 'node:stream/consumers';
 import { actorHeader } from '../../proto/rpc/actor.ts';
 import { AppError, errorCodes, type ErrorCode } from '../../proto/rpc/error.ts';
 import type { Io } from '../base/io.ts';
 import { requireAccess, settingsOf } from './settings.ts';
 
-type QueryValue = string | number | boolean | readonly string[] | undefined;
+export type Query = Readonly<Record<string, string | number | boolean | readonly string[] | undefined>>;
 
 export interface EngineRequest {
-  readonly query?: Readonly<Record<string, QueryValue>>;
+  readonly query?: Query;
   /** Sent as JSON; streams go as they are. */
   readonly body?: unknown;
   readonly stream?: Readable;
@@ -22,7 +23,7 @@ export interface Dialer {
   /** Opens a fresh byte stream to the API. */
   dial(): Duplex | Promise<Duplex>;
   /** Repeats a request for as long as it is refused before it reaches the host. */
-  readonly retry?: <T>(send: () => Promise<T>) => Promise<T>;
+  readonly retry?: <T>(send: () => Promise<T>, method: string) => Promise<T>;
   /** Names the other end in errors. */
   readonly name: string;
 }
@@ -73,7 +74,7 @@ export class Engine {
     const send = (): Promise<Answer> => this.#sendOnce(method, path, request, extra);
     const { retry } = this.#dialer;
     // A stream cannot be sent twice.
-    const answer = await (retry === undefined || request.stream !== undefined ? send() : retry(send));
+    const answer = await (retry === undefined || request.stream !== undefined ? send() : retry(send, method));
     if ((answer.response.statusCode ?? 500) >= 400) throw await errorOf(answer.response);
     return answer;
   }
@@ -146,17 +147,11 @@ export function localDialer(io: Io): Dialer {
   return { name: 'this host', dial: () => connectSocket(agentSocket) };
 }
 
-export async function textOf(stream: Readable): Promise<string> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of stream) chunks.push(chunk as Buffer);
-  return Buffer.concat(chunks).toString('utf8');
-}
-
 function unreadable(error: Error): AppError {
   return error instanceof AppError ? error : new AppError('invalid', `cannot read the input (${error.message})`, error);
 }
 
-function queryOf(query: EngineRequest['query'] = {}): string {
+function queryOf(query: Query = {}): string {
   const parameters = new URLSearchParams();
   for (const [name, value] of Object.entries(query)) {
     if (value === undefined) continue;

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep, systemClock } from '../../proto/base/clock.ts';
 import type { WatchEvent } from '../../proto/gen/tallship/v1/WatchEvent.ts';
 import type { WatchRequestInput } from '../../proto/gen/tallship/v1/WatchRequest.ts';
 import { fieldOfKind, unwrap, type KnownKind, type ObjectOfKind } from '../../proto/model/index.ts';
@@ -38,7 +38,7 @@ export async function* watchLive(
       if (!isTransient(error, signal) || now - lostAt > waitLimitMs) throw error;
       control.reportFailure(error);
     }
-    await sleep(pauseMs, undefined, { signal }).catch(() => undefined);
+    await sleep(systemClock, pauseMs, signal).catch(() => undefined);
   }
 }
 
@@ -47,7 +47,7 @@ async function* applyEvents(stream: AsyncIterable<WatchEvent>): AsyncGenerator<L
   const events = stream[Symbol.asyncIterator]();
   let isCaughtUp = false;
   let pending: Promise<IteratorResult<WatchEvent>> | undefined;
-  let due: Promise<undefined> | undefined;
+  let due: Promise<void> | undefined;
   try {
     for (;;) {
       pending ??= events.next();
@@ -64,7 +64,7 @@ async function* applyEvents(stream: AsyncIterable<WatchEvent>): AsyncGenerator<L
       if (!isCaughtUp) continue;
       const size = Object.values(tables).reduce((sum, table) => sum + table.size, 0);
       if (size < throttle.objectsMin || next.value.action === 'CAUGHT_UP') yield tables;
-      else due ??= sleep(Math.min(size / throttle.objectsPerMs, throttle.delayMsMax), undefined);
+      else due ??= sleep(systemClock, Math.min(size / throttle.objectsPerMs, throttle.delayMsMax));
     }
   } finally {
     await events.return?.();

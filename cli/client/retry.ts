@@ -1,39 +1,33 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { AppError, toAppError, UntrustedError } from '../../proto/rpc/index.ts';
+import { backoffMs, type BackoffOptions } from '../../proto/base/backoff.ts';
+import { sleep, systemClock } from '../../proto/base/clock.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import { UntrustedError } from '../../proto/rpc/status.ts';
 
 /** An election takes about a second; after this long something else is wrong. */
 export const waitLimitMs = 30_000;
-const firstPauseMs = 50;
-const pauseMaxMs = 1000;
 
-/** The manager went away, or ended our call because it is being stopped: another one, or the same one anew, will answer. */
+const backoff: BackoffOptions = { firstMs: 50, maxMs: 1000 };
+
+/** The manager is unreachable, or cancelled the call because it is stopping. It or another one will answer soon. */
 export function isTransient(error: unknown, signal: AbortSignal): boolean {
   if (signal.aborted || error instanceof UntrustedError) return false;
   return error instanceof AppError && ['unavailable', 'cancelled'].includes(error.code);
 }
 
-/**
- * Calls again while no manager can answer, as during the election of a leader. Only for calls that may run twice.
- * `onWait` hears once that this takes longer.
- */
-export async function withRetries<T>(
+/** Repeats a call with backoff while `shouldRetry` agrees, for up to `limitMs`. Attempts count from 0. */
+export async function retry<T>(
   call: (attempt: number) => Promise<T>,
-  {
-    signal,
-    onWait,
-    onRetry,
-  }: { signal: AbortSignal; onWait?: (reason: string) => void; onRetry?: (error: unknown) => void },
+  shouldRetry: (error: AppError, attempt: number) => boolean | Promise<boolean>,
+  signal: AbortSignal,
+  limitMs = waitLimitMs,
 ): Promise<T> {
-  const giveUpAt = Date.now() + waitLimitMs;
-  for (let attempt = 0, pauseMs = firstPauseMs; ; attempt += 1, pauseMs = Math.min(2 * pauseMs, pauseMaxMs)) {
+  const deadlineMs = Date.now() + limitMs;
+  for (let attempt = 0; ; attempt += 1) {
     try {
       return await call(attempt);
     } catch (error) {
-      const isConflict = error instanceof AppError && error.code === 'conflict' && !signal.aborted;
-      if (!(isTransient(error, signal) || isConflict) || Date.now() > giveUpAt) throw error;
-      onRetry?.(error);
-      if (attempt === 3) onWait?.(toAppError(error).message);
+      if (signal.aborted || Date.now() > deadlineMs || !(await shouldRetry(toAppError(error), attempt))) throw error;
     }
-    await sleep(pauseMs, undefined, { signal });
+    await sleep(systemClock, backoffMs(backoff, attempt), signal);
   }
 }

@@ -1,8 +1,8 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep, systemClock } from '../../proto/base/clock.ts';
 import type { ReportBatch } from '../../proto/gen/tallship/v1/ReportBatch.ts';
 import { reportPeriodMs } from '../../proto/model/telemetry.ts';
 import type { NetworkOutage, NodeReport, ReportKind, TopologySnapshot } from '../../proto/model/telemetry.ts';
-import { AppError } from '../../proto/rpc/error.ts';
+import { explainTelemetryError } from '../legacy/managers.ts';
 import type { Control } from './control.ts';
 import { isTransient } from './retry.ts';
 
@@ -30,7 +30,7 @@ export async function* streamReports(
   const read = kind === 'flow' ? control.telemetry.readFlows : control.telemetry.readStats;
   const sequences = new Map<string, number>();
   let isCaughtUp = false;
-  for (let workedMs = Date.now(); ; await sleep(retryDelayMs, undefined, { signal })) {
+  for (let workedMs = Date.now(); ; await sleep(systemClock, retryDelayMs, signal)) {
     const seen = new Map(sequences);
     const resumed: TimeRange = isCaughtUp ? { sinceMs: workedMs - 2 * reportPeriodMs } : {};
     try {
@@ -45,7 +45,7 @@ export async function* streamReports(
     } catch (error) {
       // Stored reports are unordered, so there is no position among them to resume from.
       const canResume = (isCaughtUp || sequences.size === 0) && Date.now() - workedMs < interruptionMsMax;
-      if (!canResume || !isTransient(error, signal)) explainUnsupported(error);
+      if (!canResume || !isTransient(error, signal)) await explainTelemetryError(control, error);
       control.reportFailure(error);
     }
   }
@@ -64,16 +64,13 @@ export async function readReports(
 
 /** The present if `atMs` is 0. Throws `notFound` for a time that the history does not cover. */
 export function topologyAt(control: Control, atMs: number): Promise<TopologySnapshot> {
-  return control.call((_, options) => control.telemetry.getTopology({ atMs }, options)).catch(explainUnsupported);
+  return control
+    .call((_, options) => control.telemetry.getTopology({ atMs }, options))
+    .catch((error: unknown) => explainTelemetryError(control, error));
 }
 
 /** Oldest first; by default, all that the history holds. */
 export async function listOutages(control: Control, range: TimeRange = {}): Promise<NetworkOutage[]> {
   const list = control.call((_, options) => control.telemetry.listOutages(range, options));
-  return (await list.catch(explainUnsupported)).outages;
-}
-
-export function explainUnsupported(error: unknown): never {
-  if (!(error instanceof AppError && error.code === 'unsupported')) throw error;
-  throw new AppError('unsupported', 'this manager is too old to record flows and history; upgrade it', error);
+  return (await list.catch((error: unknown) => explainTelemetryError(control, error))).outages;
 }

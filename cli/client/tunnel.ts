@@ -1,35 +1,39 @@
 import type { Duplex } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { toAppError } from '../../proto/rpc/error.ts';
+import type { AppError } from '../../proto/rpc/error.ts';
 import { openTunnelStream } from '../../proto/rpc/tunnel.ts';
+import { isUnexplained, sendsReasons } from '../legacy/reasons.ts';
 import type { Control } from './control.ts';
-import type { Dialer } from './engine.ts';
+import { Engine, type Dialer } from './engine.ts';
+import { retry } from './retry.ts';
 
-const attemptsMax = 10;
-const retryMs = 500;
-/** A manager reports these before it passes anything on to the node. */
-const refusals = /the managers have no leader|is not connected; wait/;
+/** With backoff, these take about five seconds. */
+const retriesMax = 9;
 
 /** Reaches another node's Engine API through a manager; nodes need no open port for it. */
 export function tunnelDialer(control: Control, node: string): Dialer {
+  const dialer = { name: `node ${node}`, dial: () => openTunnel(control, { node }) };
+  // Waits out an election, and the moment after it in which a ready node has yet to find the new leader.
+  const retryIf = <T>(isRetryable: (error: AppError) => boolean, send: () => Promise<T>): Promise<T> => {
+    const shouldRetry = async (error: AppError, attempt: number): Promise<boolean> =>
+      attempt < retriesMax && isRetryable(error) && (await control.get('NODE', node)).status.state === 'READY';
+    return retry(send, shouldRetry, control.signal, Infinity);
+  };
+  const ping = async (): Promise<unknown> =>
+    (await new Engine(dialer, control.signal).stream('GET', '/_ping')).resume();
   return {
-    name: `node ${node}`,
-    dial: () => openTunnel(control, { node }),
-    retry: (send) => retry(control, node, send),
+    ...dialer,
+    retry: async (send, method) => {
+      if (method === 'GET') return retryIf((error) => isRefusal(error) || isUnexplained(error), send);
+      // An older manager's error does not tell whether the request arrived, so only a ping can be repeated safely.
+      if (!(await sendsReasons(control))) await retryIf(isUnexplained, ping).catch(() => undefined);
+      return retryIf(isRefusal, send);
+    },
   };
 }
 
-/** Waits out an election, and the moment after it in which a ready node has yet to find the new leader. */
-async function retry<T>(control: Control, node: string, send: () => Promise<T>): Promise<T> {
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      return await send();
-    } catch (error) {
-      if (attempt === attemptsMax || !refusals.test(toAppError(error).message)) throw error;
-      if ((await control.get('NODE', node)).status.state !== 'READY') throw error;
-    }
-    await sleep(retryMs, undefined, { signal: control.signal });
-  }
+/** A manager gives these reasons before it passes anything on to the node. */
+function isRefusal({ reason }: AppError): boolean {
+  return reason === 'noLeader' || reason === 'nodeDisconnected';
 }
 
 /** A byte stream to a node: its Engine API, or with `address` what TunnelTarget says. */

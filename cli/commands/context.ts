@@ -12,7 +12,7 @@ import { note, print, type Io } from '../base/io.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../output/list.ts';
 import { readNamed } from '../base/read-file.ts';
 import { forEachArgument } from './shared/for-each.ts';
-import { inspectCommand } from './shared/inspect.ts';
+import { printInspected, withInspectFlags, type InspectFlags } from './shared/inspect.ts';
 import { repeated } from './shared/repeated.ts';
 
 export function contextCommand(context: Context): Command {
@@ -29,12 +29,12 @@ export function contextCommand(context: Context): Command {
         .action(() => print(context.io, selected())),
     )
     .addCommand(
-      inspectCommand(context, {
-        name: 'inspect',
-        description: 'Show details of contexts, without their keys',
-        argument: '[context...]',
-        load: async (names) => (names.length > 0 ? names : [selected()]).map((name) => describe(context, name)),
-      }),
+      withInspectFlags(new Command('inspect').description('Show details of contexts, without their keys'))
+        .argument('[context...]')
+        .action((names: string[], flags: InspectFlags) => {
+          const contexts = (names.length > 0 ? names : [selected()]).map((name) => describe(context, name));
+          return printInspected(context, contexts, flags);
+        }),
     )
     .addCommand(removeCommand(context));
 }

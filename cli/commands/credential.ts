@@ -2,11 +2,12 @@ import { Command, Option } from 'commander';
 import { nanosecondsPerMs, parseDuration } from '../../proto/base/duration.ts';
 import type { ClientCredential } from '../../proto/gen/tallship/v1/ClientCredential.ts';
 import { createClientCertificate } from '../../proto/rpc/certificates.ts';
-import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import { AppError } from '../../proto/rpc/error.ts';
 import { encodeCredential } from '../client/credential.ts';
 import { formatEndpoint, parseEndpoint } from '../client/endpoint.ts';
 import type { Context } from '../context.ts';
 import { note, print } from '../base/io.ts';
+import { callOrRefuse } from '../legacy/managers.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../output/list.ts';
 import { forEachArgument } from './shared/for-each.ts';
 import { repeated } from './shared/repeated.ts';
@@ -50,9 +51,7 @@ async function create(context: Context, name: string, { role, expires, endpoint 
   );
   const { rootCertificate: root } = await control.get('CLUSTER', '');
   const { key, certificate } = await createClientCertificate(Date.now(), lifetimeMs);
-  const { expiresAtMs } = await control
-    .call((api, options) => api.createCredential({ name, role, lifetimeMs, certificate }, options))
-    .catch(explainUnsupported);
+  const { expiresAtMs } = await callOrRefuse(control, 'createCredential', { name, role, lifetimeMs, certificate });
   print(context.io, encodeCredential({ name, certificate, key, root, endpoints }));
   note(context.io, `Created ${role} credential ${name}, which expires at ${formatTime(expiresAtMs)}.`);
   note(context.io, 'Store it securely: it contains a private key and cannot be shown again.');
@@ -79,8 +78,7 @@ const listing: Listing<ClientCredential> = {
 function listCommand(context: Context): Command {
   const command = new Command('ls').alias('list').description('List credentials');
   return withListFlags(command).action(async (flags: ListFlags) => {
-    const control = await context.control();
-    const list = await control.call((api, options) => api.listCredentials({}, options)).catch(explainUnsupported);
+    const list = await callOrRefuse(await context.control(), 'listCredentials', {});
     await printList(context.io, listing, list.credentials, flags);
   });
 }
@@ -92,16 +90,10 @@ function revokeCommand(context: Context): Command {
     .argument('<name...>')
     .action((names: string[]) =>
       forEachArgument(context.io, names, async (name) => {
-        const control = await context.control();
-        await control.call((api, options) => api.revokeCredential({ name }, options)).catch(explainUnsupported);
+        await callOrRefuse(await context.control(), 'revokeCredential', { name });
         print(context.io, name);
       }),
     );
-}
-
-function explainUnsupported(error: unknown): never {
-  if (toAppError(error).code !== 'unsupported') throw error;
-  throw new AppError('unsupported', 'this manager or the leader does not support credentials; upgrade it', error);
 }
 
 function formatTime(atMs: number): string {

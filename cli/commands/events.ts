@@ -5,6 +5,7 @@ import { print } from '../base/io.ts';
 import { withoutBytes } from '../../proto/template/bytes.ts';
 import type { Listing } from '../output/list.ts';
 import { matcherOf } from '../output/match.ts';
+import { pairLines } from '../output/units.ts';
 import { filtersOf, withFilters, type FilterFlags } from './shared/filters.ts';
 import { taskName } from './service/show.ts';
 
@@ -59,7 +60,7 @@ async function hostEvents(context: Context, flags: EventsFlags): Promise<void> {
   const query = { since: flags.since, until: flags.until, ...filtersOf(flags) };
   for await (const event of (await context.engine()).lines<HostEvent>('GET', '/events', { query })) {
     const { Type: type, Action: action, Actor: actor, timeNano } = event;
-    const attributes = Object.entries(actor.Attributes).map(([key, value]) => `${key}=${value}`);
+    const attributes = pairLines(actor.Attributes);
     const time = new Date(timeNano / 1e6).toISOString();
     await printEvent(context, event, `${time} ${type} ${action} ${actor.ID} (${attributes.join(', ')})`, flags);
   }

@@ -7,15 +7,15 @@ import { pairsOf } from '../values/pairs.ts';
 import type { Context } from '../context.ts';
 import { print } from '../base/io.ts';
 import type { Listing } from '../output/list.ts';
-import { binarySize, labelText, shortId, timestamp } from '../output/units.ts';
+import { binarySize, labelText, pairLines, shortId, timestamp } from '../output/units.ts';
 import { dockerObject, inspectObjectCommand } from './shared/inspect-object.ts';
+import { removeObjectCommand } from './shared/remove-object.ts';
 import { repeated } from './shared/repeated.ts';
 import { showTasks, withTaskFlags, type TaskFlags } from './service/show.ts';
 import { showList, withShowFlags, type ShowFlags } from './shared/show-list.ts';
 import { nodeStatsCommand } from './stats/index.ts';
-import { forEachArgument } from './shared/for-each.ts';
 import { hasLabel } from '../output/match.ts';
-import { pairLines, renderOutline } from '../output/outline.ts';
+import { renderOutline } from '../output/outline.ts';
 import { findNode, localNodeId } from './shared/find-node.ts';
 import { moveVolumesOff, reportVolumesOn } from './volume/move.ts';
 
@@ -211,19 +211,9 @@ function roleCommand(context: Context, name: string, role: 'MANAGER' | 'WORKER')
 }
 
 function removeCommand(context: Context): Command {
-  return new Command('rm')
-    .alias('remove')
+  return removeObjectCommand(context, 'NODE')
     .description('Remove nodes that have left or are down')
-    .argument('<node...>')
-    .option('-f, --force', 'remove a running worker or a permanently lost manager')
-    .action(async (references: string[], { force = false }: { force?: boolean }) => {
-      const control = await context.control();
-      await forEachArgument(context.io, references, async (reference) => {
-        const { id, description } = await control.get('NODE', reference);
-        await control.remove('NODE', id, force);
-        print(context.io, description.hostname);
-      });
-    });
+    .option('-f, --force', 'remove a running worker or a permanently lost manager');
 }
 
 function tasksCommand(context: Context): Command {

@@ -4,10 +4,7 @@ import { FatalProblem, formatPosition, type SourcePosition, type Problem, type R
 import type { Parsed } from '../values/parsed.ts';
 
 /** Reads a Compose or env file. It may stop reading once the content is longer than `limits.fileBytes`. */
-export type ReadFile = (path: string) => Parsed<Uint8Array>;
-
-/** Part of the reason that `ReadFile` gives for a missing file, the only failure that an optional file may have. */
-export const fileNotFound = 'no such file';
+export type ReadFile = (path: string) => Parsed<Uint8Array> & { readonly isMissing?: boolean };
 
 export type LoadResult<T> =
   | ({ readonly ok: true; readonly warnings: readonly Problem[] } & T)
@@ -17,7 +14,7 @@ export type LoadResult<T> =
 export class LoadContext {
   readonly budget = new Budget();
   readonly #read: ReadFile;
-  readonly #files = new Map<string, Parsed<Uint8Array>>();
+  readonly #files = new Map<string, ReturnType<ReadFile>>();
   readonly #problems = new Map<string, Problem>();
   readonly #warnings = new Map<string, Problem>();
 
@@ -56,7 +53,7 @@ export class LoadContext {
     const file = this.#files.get(path) ?? this.#read(path);
     this.#files.set(path, file);
     if (file.ok) return this.#decode(path, file.value);
-    if (!required && file.reason.includes(fileNotFound)) return '';
+    if (!required && file.isMissing) return '';
     if (from === undefined) throw new FatalProblem({ file: path, line: 0, column: 0 }, file.reason);
     throw new FatalProblem(from, `cannot read ${path}: ${file.reason}`);
   }

@@ -2,9 +2,6 @@ import type { Variables } from './interpolate.ts';
 import type { Entry, SourcePosition, Report, Table, Tree } from './tree.ts';
 import type { Parsed } from '../values/parsed.ts';
 
-/** Why a valid key is refused, and what to do instead. */
-export type Refusals = Readonly<Record<string, string>>;
-
 /**
  * Reads a table key by key and remembers which were read: `finish` refuses the rest. So no key is ever ignored, also not one that the
  * schema learns tomorrow.
@@ -123,6 +120,14 @@ export class Fields {
     return value?.kind === 'table' ? new Fields(value, `${this.path}.${key}`, this.#report) : undefined;
   }
 
+  /** Converts the mapping at `key`, if there is one, and refuses the keys that `convert` did not read. */
+  section<T>(key: string, convert: (fields: Fields) => T): T | undefined {
+    const fields = this.table(key);
+    const result = fields && convert(fields);
+    fields?.finish();
+    return result;
+  }
+
   /** Converts each mapping in a list and refuses the keys that `convert` did not read. */
   tables<T>(key: string, convert: (fields: Fields) => T): T[] {
     return this.list(key).flatMap((item) => {
@@ -145,7 +150,7 @@ export class Fields {
   }
 
   /** Refuses every key that was not read. */
-  finish(refusals: Refusals = {}): void {
-    for (const key of this.unread()) this.refuse(key, refusals[key] ?? 'not supported here');
+  finish(): void {
+    for (const key of this.unread()) this.refuse(key, 'not supported here');
   }
 }

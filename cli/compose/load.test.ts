@@ -18,7 +18,9 @@ function load(files: Readonly<Record<string, string>> | string, more: Partial<Co
     digest: (data) => String(data.length),
     read: (path) => {
       const text = all[path] ?? all[path.replace('/project/', '')];
-      return text === undefined ? bad('there is no such file') : good(new TextEncoder().encode(text));
+      return text === undefined
+        ? { ...bad('there is no such file'), isMissing: true }
+        : good(new TextEncoder().encode(text));
     },
     ...more,
   });

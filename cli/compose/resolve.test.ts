@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { fileNotFound, LoadContext, type LoadResult } from './context.ts';
+import { LoadContext, type LoadResult } from './context.ts';
 import { renderProject } from './render.ts';
 import { resolveProject, type ResolvedProject } from './resolve.ts';
 import { findProject, type Invocation } from './settings.ts';
@@ -16,7 +16,7 @@ function resolve(input: Files, more: Partial<Invocation> = {}): Result {
   const find = (path: string): string | Uint8Array | undefined => files[path.replace('/app/', '')];
   const context = new LoadContext((path) => {
     const content = find(path);
-    return content === undefined ? bad(fileNotFound) : good(Buffer.from(content));
+    return content === undefined ? { ...bad('no such file'), isMissing: true } : good(Buffer.from(content));
   });
   const invocation: Invocation = {
     files: [],

@@ -1,20 +1,21 @@
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { batchBytes } from '../../proto/base/batch-bytes.ts';
+import { sleep, systemClock } from '../../proto/base/clock.ts';
 import type { ReplicationStatus } from '../../proto/gen/tallship/v1/ReplicationStatus.ts';
 import { blobsOf, type ContentHost, type SyncPreview } from '../../proto/model/content.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import type { Engine } from '../client/engine.ts';
+import { retry } from '../client/retry.ts';
 import { settingsOf } from '../client/settings.ts';
 import type { Context } from '../context.ts';
+import { ifRouteExists, isVersion1 } from '../legacy/agents.ts';
 import type { Snapshot } from './snapshot.ts';
 
 const bootIdPath = '/proc/sys/kernel/random/boot_id';
 const pollMs = 100;
-const reconnectMs = 30_000;
 
 /** Hands built images and project files to the cluster, through the Engine API of one node. */
 export class ContentClient {
@@ -41,25 +42,13 @@ export class ContentClient {
       const local = await describe().catch(() => undefined);
       if (!nodes.some(({ id }) => id === local?.nodeId)) context.node = managerOf(nodes);
     }
-    try {
-      return new ContentClient(context, await describe(), nodes, directory);
-    } catch (error) {
-      if (toAppError(error).code === 'notFound') return undefined;
-      throw error;
-    }
+    const host = await ifRouteExists(describe());
+    return host && new ContentClient(context, host, nodes, directory);
   }
 
   /** False during an upgrade, while the leader would drop the spec fields that refer to content. */
-  async isSupportedByLeader(): Promise<boolean> {
-    try {
-      await this.#replicate([]);
-      return true;
-    } catch (error) {
-      // Only a leader that stores content has read-only credentials.
-      if (toAppError(error).code === 'forbidden') return true;
-      if (['unsupported', 'notFound'].includes(toAppError(error).code)) return false;
-      throw error;
-    }
+  get isSupportedByLeader(): boolean {
+    return !this.nodes.some((node) => (node.manager?.leader || node.id === this.#replicatorId) && isVersion1(node));
   }
 
   /** Returns the digest of the image's content manifest. */
@@ -103,22 +92,20 @@ export class ContentClient {
         const cause = missing.length > 0 ? 'the node that has them is not connected' : 'timed out (see --timeout)';
         throw new AppError('timeout', `${subject}: ${cause}`);
       }
-      await sleep(pollMs, undefined, { signal: this.#context.io.signal });
+      await sleep(systemClock, pollMs, this.#context.io.signal);
     }
   }
 
-  async #replicate(digests: readonly string[]): Promise<ReplicationStatus> {
+  /** The manager whose agent passes replication requests on to the leader. */
+  get #replicatorId(): string | undefined {
     const isManager = this.nodes.find(({ id }) => id === this.host.nodeId)?.spec.role === 'MANAGER';
-    const engine = await this.#engineOf(isManager ? this.host.nodeId : managerOf(this.nodes));
-    const deadlineMs = Date.now() + reconnectMs;
-    for (;;) {
-      try {
-        return await engine.json('POST', '/content/replicate', { body: { digests } });
-      } catch (error) {
-        if (!['unavailable', 'timeout'].includes(toAppError(error).code) || Date.now() > deadlineMs) throw error;
-        await sleep(pollMs, undefined, { signal: this.#context.io.signal });
-      }
-    }
+    return isManager ? this.host.nodeId : managerOf(this.nodes);
+  }
+
+  async #replicate(digests: readonly string[]): Promise<ReplicationStatus> {
+    const engine = await this.#engineOf(this.#replicatorId);
+    const send = (): Promise<ReplicationStatus> => engine.json('POST', '/content/replicate', { body: { digests } });
+    return retry(send, ({ code }) => code === 'unavailable' || code === 'timeout', this.#context.io.signal);
   }
 
   #engineOf(nodeId: string | undefined): Promise<Engine> {

@@ -1,12 +1,5 @@
-import {
-  compareTaskStates,
-  isFinal,
-  isGlobal,
-  isJob,
-  isUpToDate,
-  type Service,
-  type Task,
-} from '../../proto/model/index.ts';
+import { isFinal, isGlobal, isJob, isUpToDate, type Service, type Task } from '../../proto/model/index.ts';
+import { hasFailed, isActive, isUnplaced, slotOf } from '../base/tasks.ts';
 import { stackLabel } from '../compose/project.ts';
 
 /** How far a service has come on its way to what its spec says. */
@@ -18,7 +11,9 @@ export interface Progress {
   /** Why it waits or failed, in the words of the task concerned. */
   readonly detail: string;
   /** The task whose end tells most about a failure. */
-  readonly culprit?: Task;
+  readonly failedTask?: Task;
+  /** The task that `detail` describes has no address or no node yet. */
+  readonly isUnplaced?: boolean;
 }
 
 /** `started`: the tasks run; `healthy`: and their health checks pass; `completed`: they have ended well. */
@@ -38,7 +33,7 @@ export function judge(service: Service, tasks: readonly Task[], before: Service,
   if (service.waits) return { state: 'done', running: 0, wanted: replicas, detail: '' };
   const goal = isJob(mode) ? 'completed' : until;
   const own = tasks.filter((task) => task.serviceId === service.id);
-  const live = own.filter(isWanted);
+  const live = own.filter(isActive);
   const current = live.filter((task) => isUpToDate(task, service) && !task.leaving);
   // `docker compose up` succeeds with a one-shot service, so a stack does not wait for one to stay up.
   const isOneShot = stackLabel in service.spec.labels && service.spec.task.container.healthCheck === undefined;
@@ -47,20 +42,16 @@ export function judge(service: Service, tasks: readonly Task[], before: Service,
   const ended = completedTasks(service, own);
   const running = good.length + ended.length;
   const wanted = isGlobal(mode) ? Math.max(1, live.length + ended.length) : replicas;
-  const failures = own.filter((task) => isFailure(task) && task.version > before.version && isUpToDate(task, service));
-  const culprit = failures.toSorted((a, b) => b.status.atMs - a.status.atMs)[0];
-  const trouble =
-    troubleOfUpdate(service, before) ?? troubleOfTasks(service, failures, culprit) ?? failedReload(current);
-  if (trouble !== undefined)
-    return { state: 'failed', running, wanted, detail: trouble, ...(culprit === undefined ? {} : { culprit }) };
+  const failures = own.filter((task) => hasFailed(task) && task.version > before.version && isUpToDate(task, service));
+  const failedTask = failures.toSorted((a, b) => b.status.atMs - a.status.atMs)[0];
+  const failure = updateFailure(service, before) ?? taskFailure(service, failures, failedTask) ?? failedReload(current);
+  if (failure !== undefined)
+    return { state: 'failed', running, wanted, detail: failure, ...(failedTask === undefined ? {} : { failedTask }) };
   const settled = !['UPDATING', 'ROLLING_BACK'].includes(service.update.state);
   const done = settled && running >= wanted && live.length === current.length && live.length <= wanted;
-  return { state: done ? 'done' : 'working', running, wanted, detail: done ? '' : waitingFor(current, goal) };
-}
-
-/** The system still wants it to run. */
-function isWanted(task: Task): boolean {
-  return compareTaskStates(task.desiredState, 'RUNNING') <= 0 && !isFinal(task.status.state);
+  const waiting = done ? undefined : current.find((task) => !isGood(task, goal));
+  if (waiting === undefined) return { state: done ? 'done' : 'working', running, wanted, detail: '' };
+  return { state: 'working', running, wanted, detail: waitingFor(waiting), isUnplaced: isUnplaced(waiting) };
 }
 
 function isReloading({ reload, status }: Task): boolean {
@@ -95,7 +86,7 @@ export function restartingAfterSuccess(service: Service, own: readonly Task[]): 
 
 /** Nothing of the service runs or is about to, and its last attempt failed. */
 export function hasStoppedByFailure(own: readonly Task[]): boolean {
-  return !own.some(isWanted) && lastFinished(own).some(isFailure);
+  return !own.some(isActive) && lastFinished(own).some(hasFailed);
 }
 
 /** Tasks that have done their work, in services whose tasks are meant to end. */
@@ -107,7 +98,7 @@ export function completedTasks(service: Service, own: readonly Task[]): readonly
   return ended.filter((task) => isUpToDate(task, service));
 }
 
-function troubleOfUpdate({ update, specVersion }: Service, before: Service): string | undefined {
+function updateFailure({ update, specVersion }: Service, before: Service): string | undefined {
   if (update.specVersion === specVersion && ['UPDATE_PAUSED', 'ROLLBACK_PAUSED'].includes(update.state)) {
     return update.message;
   }
@@ -115,22 +106,13 @@ function troubleOfUpdate({ update, specVersion }: Service, before: Service): str
   return isBack ? `the update failed and was rolled back (${update.message})` : undefined;
 }
 
-function troubleOfTasks(service: Service, failures: readonly Task[], latest: Task | undefined): string | undefined {
+function taskFailure(service: Service, failures: readonly Task[], latest: Task | undefined): string | undefined {
   if (latest === undefined) return undefined;
   const inSlot = failures.filter((task) => slotOf(task) === slotOf(latest)).length;
   const { condition, maxAttempts } = service.spec.task.restart;
   const timeouts = latest.status.state === 'REJECTED' ? rejectionsMax : failuresMax;
   const attempts = condition === 'RESTART_NONE' ? 1 : maxAttempts === 0 ? timeouts : maxAttempts + 1;
   return inSlot >= Math.min(timeouts, attempts) ? reasonOf(latest) : undefined;
-}
-
-/** Replicas move between nodes; for global services the node is the slot. */
-function slotOf({ slot, nodeId }: Task): string | number {
-  return slot === 0 ? nodeId : slot;
-}
-
-function isFailure({ status }: Task): boolean {
-  return status.state === 'FAILED' || status.state === 'REJECTED';
 }
 
 /** `task shop_web.1 (abc) failed: exited with code 1`. */
@@ -142,10 +124,7 @@ function reasonOf({ id, serviceName, slot, status }: Task): string {
   return `task ${name} (${id.slice(0, 12)}) ${status.state.toLowerCase()}: ${why === '' ? 'no reason given' : why}${exit}`;
 }
 
-/** What most tasks that do not run yet are waiting for. */
-function waitingFor(current: readonly Task[], goal: Goal): string {
-  const waiting = current.find((task) => !isGood(task, goal));
-  if (waiting === undefined) return '';
+function waitingFor(waiting: Task): string {
   const { state, message, error } = waiting.status;
   if (state === 'RUNNING' && isReloading(waiting)) return 'reloading';
   const words = state === 'RUNNING' ? 'waiting until healthy' : state.toLowerCase().replace('task_', '');

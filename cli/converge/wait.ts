@@ -1,3 +1,4 @@
+import { systemClock } from '../../proto/base/clock.ts';
 import { isJob, type Service, type Task } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Control } from '../client/control.ts';
@@ -32,9 +33,9 @@ export async function waitForServices(
   if (services.length === 0) return;
   const outcome = new Outcome(io.signal, options.timeoutMs);
   let lines = new LiveLines(io);
-  const request = { kinds: ['SERVICE', 'TASK'] as const, serviceIds: services.map(({ id }) => id) };
+  const serviceIds = services.map(({ id }) => id);
   try {
-    for await (const live of watchLive(control, { ...request, kinds: [...request.kinds] }, outcome.signal)) {
+    for await (const live of watchLive(control, { kinds: ['SERVICE', 'TASK'], serviceIds }, outcome.signal)) {
       const tasks = Map.groupBy(live.TASK.values(), ({ serviceId }) => serviceId);
       const progress = services.map((service) => judgeIn(live, service, tasks.get(service.id) ?? [], options.until));
       for (const service of services) {
@@ -44,7 +45,7 @@ export async function waitForServices(
       if (!options.quiet) lines.show(services.map((service, index) => lineOf(service, progress[index], lines.isLive)));
       outcome.consider(services, progress, options.settleMs);
     }
-    if (outcome.culprit !== undefined) await showLastWords(io, control, outcome.culprit);
+    if (outcome.failedTask !== undefined) await showLastLogLines(io, control, outcome.failedTask);
     outcome.throwIfFailed();
   } finally {
     outcome.end();
@@ -86,7 +87,7 @@ const lastLinesMax = 10;
 const logsMsMax = 3000;
 
 /** A task's last log lines usually explain its failure. */
-async function showLastWords(io: Io, control: Control, { id, serviceName }: Task): Promise<void> {
+async function showLastLogLines(io: Io, control: Control, { id, serviceName }: Task): Promise<void> {
   const signal = AbortSignal.any([io.signal, AbortSignal.timeout(logsMsMax)]);
   try {
     let title = `last log lines of ${serviceName}:\n`;
@@ -101,51 +102,50 @@ async function showLastWords(io: Io, control: Control, { id, serviceName }: Task
 
 /** Ends the wait when the services have settled, one has failed, progress has stalled or the timeout expires. */
 class Outcome {
-  readonly #over = new AbortController();
+  readonly #finished = new AbortController();
   readonly #interrupted: AbortSignal;
-  readonly #timeout: NodeJS.Timeout;
-  #timer: NodeJS.Timeout | undefined;
-  #situation = '';
+  readonly #cancelTimeout: () => void;
+  #cancelTimer: (() => void) | undefined;
+  #summary = '';
   #failure: AppError | undefined;
   /** Set when a failed task is the reason. */
-  culprit: Task | undefined;
+  failedTask: Task | undefined;
 
   constructor(interrupted: AbortSignal, timeoutMs: number) {
     this.#interrupted = interrupted;
-    this.#timeout = setTimeout(() => this.#fail('timeout', `not converged: ${this.#situation}`), timeoutMs);
+    this.#cancelTimeout = systemClock.after(timeoutMs, () => this.#fail('timeout', `not converged: ${this.#summary}`));
   }
 
   get signal(): AbortSignal {
-    return AbortSignal.any([this.#over.signal, this.#interrupted]);
+    return AbortSignal.any([this.#finished.signal, this.#interrupted]);
   }
 
   consider(services: readonly Service[], progress: readonly Progress[], settleMs: number): void {
-    const open = progress.flatMap(({ state, detail, running, wanted }, index) => {
+    const open = progress.flatMap(({ state, detail, running, wanted, isUnplaced }, index) => {
       const name = services[index]?.spec.name ?? '';
       const text = `${name} has ${running} of ${wanted} tasks running; ${detail}`;
-      return state === 'done' ? [] : [{ state, text, lacksRoom: /^(new|pending): (?!waits for a node)/.test(detail) }];
+      return state === 'done' ? [] : [{ state, text, isUnplaced }];
     });
     const failed = open.find(({ state }) => state === 'failed');
     if (failed !== undefined) {
-      this.culprit = progress.find(({ state }) => state === 'failed')?.culprit;
+      this.failedTask = progress.find(({ state }) => state === 'failed')?.failedTask;
       this.#fail('failedPrecondition', failed.text);
       return;
     }
-    const situation = open.map(({ text }) => text).join('; ');
+    const summary = open.map(({ text }) => text).join('; ');
     // The timer for this state is already running.
-    if (situation === this.#situation && this.#timer !== undefined) return;
-    this.#situation = situation;
-    clearTimeout(this.#timer);
-    this.#timer = undefined;
-    if (open.length === 0) this.#timer = setTimeout(() => this.#over.abort(), settleMs);
-    else if (open.every(({ lacksRoom }) => lacksRoom)) {
-      this.#timer = setTimeout(() => this.#fail('failedPrecondition', situation), stuckMs);
-    }
+    if (summary === this.#summary && this.#cancelTimer !== undefined) return;
+    this.#summary = summary;
+    this.#cancelTimer?.();
+    this.#cancelTimer = undefined;
+    if (open.length === 0) this.#cancelTimer = systemClock.after(settleMs, () => this.#finished.abort());
+    else if (open.every(({ isUnplaced }) => isUnplaced))
+      this.#cancelTimer = systemClock.after(stuckMs, () => this.#fail('failedPrecondition', summary));
   }
 
   #fail(code: 'timeout' | 'failedPrecondition', text: string): void {
     this.#failure = new AppError(code, text);
-    this.#over.abort();
+    this.#finished.abort();
   }
 
   throwIfFailed(): void {
@@ -156,7 +156,7 @@ class Outcome {
   }
 
   end(): void {
-    clearTimeout(this.#timer);
-    clearTimeout(this.#timeout);
+    this.#cancelTimer?.();
+    this.#cancelTimeout();
   }
 }

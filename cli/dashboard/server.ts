@@ -101,10 +101,10 @@ function isSame(a: Buffer, b: Buffer): boolean {
 }
 
 function errorReply(error: unknown): Reply {
-  const { code, message } = toAppError(error);
+  const { code, message, cause } = toAppError(error);
   return {
     status: errorCodes[code].http,
-    body: message.replace(/^Deadline exceeded.*/, 'the manager did not answer in time'),
+    body: code === 'timeout' && cause !== undefined ? 'the manager did not answer in time' : message,
   };
 }
 

@@ -1,6 +1,7 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep, systemClock } from '../../proto/base/clock.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { isTerminal, note, rowsOf, type Io } from '../base/io.ts';
+import { mapLimited } from '../base/map-limited.ts';
 import { LiveLines } from '../output/live-lines.ts';
 import { Host, type Login } from './host.ts';
 
@@ -41,14 +42,10 @@ export async function attemptAll<Item>(
   width = parallelHostsMax,
 ): Promise<Map<Item, AppError>> {
   const failures = new Map<Item, AppError>();
-  const queue = items.values();
-  const worker = async (): Promise<void> => {
-    for (const item of queue) {
-      await work(item).catch((error: unknown) => failures.set(item, toAppError(error)));
-      if (failures.get(item)?.code === 'cancelled') throw failures.get(item);
-    }
-  };
-  await Promise.all(Array.from({ length: width }, worker));
+  await mapLimited(items, width, async (item) => {
+    await work(item).catch((error: unknown) => failures.set(item, toAppError(error)));
+    if (failures.get(item)?.code === 'cancelled') throw failures.get(item);
+  });
   return failures;
 }
 
@@ -96,6 +93,6 @@ export async function waitUntilClear(
     clearSinceMs = problem === undefined ? (clearSinceMs ?? nowMs) : undefined;
     if (clearSinceMs !== undefined && nowMs - clearSinceMs >= stableMs) return;
     if (problem !== undefined && nowMs >= deadlineMs) throw new AppError('timeout', `timed out: ${problem}`);
-    await sleep(pollMs, undefined, { signal });
+    await sleep(systemClock, pollMs, signal);
   }
 }

@@ -1,13 +1,10 @@
 import type { Node, Task } from '../../proto/model/index.ts';
+import { isServing } from '../base/tasks.ts';
 
 export function nodeProblem({ description: { hostname }, status, spec, manager }: Node): string | undefined {
   if (status.state !== 'READY') return `${hostname} is not ready${status.message && ` (${status.message})`}`;
   const isVoting = manager?.voter === true && manager.reachability !== 'UNREACHABLE';
   return spec.role === 'MANAGER' && !isVoting ? `the manager on ${hostname} is not voting` : undefined;
-}
-
-export function isServing({ status, desiredState }: Task): boolean {
-  return status.state === 'RUNNING' && status.healthy && desiredState === 'RUNNING';
 }
 
 /** Names a task that was serving and has neither continued, been replaced, completed nor been removed. */

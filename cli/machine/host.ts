@@ -1,6 +1,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
-import { createInterface } from 'node:readline/promises';
 import { AppError } from '../../proto/rpc/error.ts';
+import { readSecret } from '../base/prompt.ts';
 import { formatEndpoint, type SshEndpoint } from '../client/endpoint.ts';
 import { sshArguments } from '../client/ssh-arguments.ts';
 import { withDefaultTimeouts } from '../client/ssh-timeouts.ts';
@@ -101,7 +101,8 @@ export class Host {
     // With -k sudo always consumes the password, which would otherwise be read as the script's first line.
     this.#sudo = ['sudo', '-k', '-S', '-p', ''];
     for (let attempt = 1; ; attempt += 1) {
-      this.#password = given ?? (await askPassword(this.#io, `[sudo] password for ${this.name}: `));
+      this.#password =
+        given ?? (await readSecret(this.#io, `[sudo] password for ${this.name}: `, 'no password was entered'));
       const command = this.#command([...this.#sudo, 'bash', '-c', 'true']);
       const result = await tryProgram(this.#io, command, [`${this.#password}\n`]);
       if (result.code === 0) return;
@@ -128,18 +129,5 @@ export class Host {
         ? []
         : ['-oControlMaster=auto', '-oControlPersist=600', `-oControlPath=${this.#controlDirectory}/ssh`];
     return ['ssh', ...sshArguments(this.login.endpoint, words, [...options, ...sharing, ...this.#sshOptions])];
-  }
-}
-
-async function askPassword(io: Io, prompt: string): Promise<string> {
-  // Without an output stream, readline echoes nothing.
-  const reader = createInterface({ input: io.stdin, terminal: true, signal: io.signal });
-  io.stderr.write(prompt);
-  try {
-    for await (const line of reader) return line;
-    throw new AppError('cancelled', 'no password was entered');
-  } finally {
-    reader.close();
-    io.stderr.write('\n');
   }
 }

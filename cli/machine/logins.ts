@@ -1,7 +1,8 @@
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { Node } from '../../proto/model/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import { replaceFile } from '../base/replace-file.ts';
 import { configDirectory } from '../client/context-store.ts';
 import { formatEndpoint, parseSshEndpoint } from '../client/endpoint.ts';
 import type { Io } from '../base/io.ts';
@@ -70,11 +71,7 @@ export class LoginStore {
 
   /** Replaces any earlier node of the same hostname in the context. */
   save(login: SavedLogin): void {
-    const path = this.#path(login.nodeId);
-    const temporary = `${path}.${process.pid}.tmp`;
-    mkdirSync(clientPath(this.#io, 'machines'), { recursive: true, mode: 0o700 });
-    writeFileSync(temporary, JSON.stringify({ ...login, endpoint: formatEndpoint(login.endpoint) }), { flush: true });
-    renameSync(temporary, path);
+    replaceFile(this.#path(login.nodeId), JSON.stringify({ ...login, endpoint: formatEndpoint(login.endpoint) }));
     for (const { nodeId, hostname } of this.inContext(login.context)) {
       if (hostname === login.hostname && nodeId !== login.nodeId) this.remove(nodeId);
     }

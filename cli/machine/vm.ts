@@ -1,9 +1,10 @@
 import { once } from 'node:events';
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { AppError } from '../../proto/rpc/error.ts';
+import { replaceFile } from '../base/replace-file.ts';
 import { sshArguments } from '../client/ssh-arguments.ts';
 import { withDefaultTimeouts } from '../client/ssh-timeouts.ts';
 import type { Io } from '../base/io.ts';
@@ -178,8 +179,7 @@ export class Vm {
   }
 
   #write(file: string, content: string | Buffer): void {
-    writeFileSync(this.#path('partial'), content, { mode: 0o600, flush: true });
-    renameSync(this.#path('partial'), this.#path(file));
+    replaceFile(this.#path(file), content);
   }
 }
 

@@ -24,7 +24,3 @@ function linesOf(outline: Outline, indent: string): string[] {
 function isList(value: readonly string[] | Outline): value is readonly string[] {
   return Array.isArray(value);
 }
-
-export function pairLines(pairs: Readonly<Record<string, string>>): string[] {
-  return Object.entries(pairs).map(([key, value]) => `${key}=${value}`);
-}

@@ -60,7 +60,7 @@ export function alignColumns(header: readonly string[], rows: readonly (readonly
   );
 }
 
-function pad(cell: string, width: number): string {
+export function pad(cell: string, width: number): string {
   return cell + ' '.repeat(Math.max(0, width - visibleLength(cell)));
 }
 

@@ -51,11 +51,13 @@ export function shorten(text: string, length: number, full = false): string {
   return full || text.length <= length ? text : `${text.slice(0, length - 1)}…`;
 }
 
+export function pairLines(pairs: Readonly<Record<string, string>>): string[] {
+  return Object.entries(pairs).map(([key, value]) => `${key}=${value}`);
+}
+
 /** `disk=ssd,zone=a`. */
 export function labelText(labels: Readonly<Record<string, string>>): string {
-  return Object.entries(labels)
-    .map(([key, value]) => `${key}=${value}`)
-    .join(',');
+  return pairLines(labels).join(',');
 }
 
 /** `2026-01-02 10:00:00 +0000 UTC`, the form of Docker's `.CreatedAt`. */

@@ -1,5 +1,6 @@
 import { randomInt } from 'node:crypto';
 import { PassThrough } from 'node:stream';
+import { json } from 'node:stream/consumers';
 import type {
   CaptureResult,
   HopObservation,
@@ -11,8 +12,9 @@ import type {
   TracerRequest,
 } from '../../proto/model/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
-import { textOf, type Engine } from '../client/engine.ts';
+import type { Engine } from '../client/engine.ts';
 import type { Context } from '../context.ts';
+import { captureResultOf } from '../legacy/observations.ts';
 import { hostNamed, supportsDiagnosis, type Topology } from './model.ts';
 import type { TraceEndpoint } from './trace-path.ts';
 
@@ -116,8 +118,7 @@ export class Agents {
     ).stream('POST', '/tallship/network/watch', { query, headers, stream });
     return async (port) => {
       if (!stream.writableEnded) stream.end(JSON.stringify({ port }));
-      const result = JSON.parse(await textOf(response)) as CaptureResult | HopObservation[];
-      return [host, Array.isArray(result) ? { hops: result, drops: [] } : result];
+      return [host, captureResultOf((await json(response)) as CaptureResult | HopObservation[])];
     };
   }
 

@@ -1,7 +1,8 @@
 import type { Node, Observation } from '../../proto/model/index.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
-import { mapLimited } from './map-limited.ts';
+import { mapLimited } from '../base/map-limited.ts';
+import { isVersion1Observer } from '../legacy/observations.ts';
 import type { Host, Topology } from './model.ts';
 import type { Workloads } from './workloads.ts';
 
@@ -9,7 +10,7 @@ const concurrentHosts = 128;
 
 /** What all hosts see of the network in their kernels; this host alone outside of a cluster. */
 export async function collectTopology(context: Context): Promise<Topology> {
-  if (!context.hasManager) return { hosts: [await observeHost(context, 'this host', '', undefined)], services: {} };
+  if (!context.hasManager) return { hosts: [await observeHost(context, undefined)], services: {} };
   const control = await context.control();
   const [nodes, services] = await Promise.all([control.list('NODE'), control.list('SERVICE')]);
   const hosts = present(nodes).toSorted((a, b) => a.description.hostname.localeCompare(b.description.hostname));
@@ -20,7 +21,7 @@ export async function collectTopology(context: Context): Promise<Topology> {
   );
   return {
     hosts: await mapLimited(hosts, concurrentHosts, async (node) => ({
-      ...(await observeNode(context, node)),
+      ...(await observeHost(context, node)),
       nodeId: node.id,
     })),
     services: Object.fromEntries(names) as Record<string, string>,
@@ -45,18 +46,14 @@ function present(nodes: readonly Node[]): Node[] {
   return nodes.filter((node) => isUp(node) || !up.has(node.description.hostname));
 }
 
-async function observeNode(context: Context, { id, description, status }: Node): Promise<Host> {
-  const { hostname: name } = description;
-  if (status.state === 'DOWN') return { name, address: status.address, seen: { error: 'the node is down' } };
-  return observeHost(context, name, status.address, id);
-}
-
-/** A host that does not answer is part of the picture, not a reason to show none. */
-async function observeHost(context: Context, name: string, address: string, node: string | undefined): Promise<Host> {
+/** Without a node, observes the target host. A host that does not answer is reported with its error. */
+async function observeHost(context: Context, node: Node | undefined): Promise<Host> {
+  const host = { name: node?.description.hostname ?? 'this host', address: node?.status.address ?? '' };
+  if (node?.status.state === 'DOWN') return { ...host, seen: { error: 'the node is down' } };
   try {
-    const engine = await context.engine(node);
-    return { name, address, seen: await engine.json<Observation>('GET', '/tallship/network') };
+    const seen = await (await context.engine(node?.id)).json<Observation>('GET', '/tallship/network');
+    return { ...host, seen, ...(isVersion1Observer(node, seen) && { isVersion1: true }) };
   } catch (error) {
-    return { name, address, seen: { error: toAppError(error).message } };
+    return { ...host, seen: { error: toAppError(error).message } };
   }
 }

@@ -8,6 +8,8 @@ export interface Host {
   /** Absent outside of a cluster. */
   readonly nodeId?: string;
   readonly address: string;
+  /** The agent cannot measure paths or take part in a diagnosis. */
+  readonly isVersion1?: true;
   /** `error` says why the agent did not answer. */
   readonly seen: Observation | { readonly error: string };
 }
@@ -46,9 +48,10 @@ export function hostNamed({ hosts }: Topology, name: string): Observation | unde
   return host && observationOf(host);
 }
 
-/** False for an agent that did not answer, or that predates path measurements, tokens and audits. */
-export function supportsDiagnosis(topology: Topology, host: string): boolean {
-  return hostNamed(topology, host)?.paths !== undefined;
+/** False for an agent that did not answer or is too old. */
+export function supportsDiagnosis({ hosts }: Topology, name: string): boolean {
+  const host = hosts.find((each) => each.name === name);
+  return host !== undefined && observationOf(host) !== undefined && !host.isVersion1;
 }
 
 export function isEncrypted({ hosts }: Topology, networkId: string): boolean {

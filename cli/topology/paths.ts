@@ -1,5 +1,6 @@
 import { wireguardPortOf } from '../../proto/model/encryption.ts';
 import type { PathHealth, PathQuality } from '../../proto/model/index.ts';
+import { version1Paths } from '../legacy/observations.ts';
 import { dataPathPortOf, hostNamed, observationOf, type Topology } from './model.ts';
 
 /** PURE. Describes the measured paths between hosts. */
@@ -15,28 +16,17 @@ export interface HostPath extends PathHealth, Tunnel {}
 
 /** The paths between hosts whose agents answered. */
 export function pathsOf({ hosts }: Topology): HostPath[] {
-  const reachable = hosts.flatMap(({ name, seen }) => ('error' in seen ? [] : [{ name, ...seen }]));
+  const reachable = hosts.flatMap(({ seen, ...host }) => ('error' in seen ? [] : [{ ...host, ...seen }]));
   // A worker knows its peers only by address.
   const isLocalView = hosts.length === 1 && hosts[0]?.nodeId === undefined;
   const byId = new Map(reachable.map((host) => [host.nodeId, host]));
   const byVtep = new Map(reachable.map((host) => [host.vtep, host]));
-  return reachable.flatMap(({ name: from, nodeId, paths, poorPaths = [] }) => {
-    // An older agent reports only failures, and its ICMP probe also fails against a firewall. The peer's own result is better evidence.
-    const failures = poorPaths.flatMap(({ vtep, mtu }): PathHealth[] => {
-      const peer = byVtep.get(vtep);
-      if (
-        mtu > 0 ||
-        peer === undefined ||
-        peer.paths?.some((path) => path.nodeId === nodeId && path.rttMs !== undefined)
-      )
-        return [];
-      return [{ nodeId: peer.nodeId, vtep, encrypted: false, state: 'down', sinceMs: 0, sent: 1, loss: 1 }];
-    });
-    return (paths ?? failures).flatMap((path) => {
+  return reachable.flatMap((host) =>
+    (host.isVersion1 ? version1Paths(host, byVtep) : (host.paths ?? [])).flatMap((path) => {
       const to = byId.get(path.nodeId)?.name ?? (isLocalView ? path.vtep : undefined);
-      return to === undefined ? [] : [{ from, to, ...path }];
-    });
-  });
+      return to === undefined ? [] : [{ from: host.name, to, ...path }];
+    }),
+  );
 }
 
 /** What the measurement shows, without a guess at the cause. Undefined if it shows no fault. */

@@ -1,5 +1,5 @@
 import type { Observation } from '../../proto/model/index.ts';
-import { visibleLength } from '../output/table.ts';
+import { pad, visibleLength } from '../output/table.ts';
 import type { Paint } from '../output/paint.ts';
 import {
   isEncrypted,
@@ -108,7 +108,7 @@ function drawRow(boxes: readonly Box[], widths: readonly number[]): string[] {
     return `┌─ ${title} ${'─'.repeat(Math.max(0, width - visibleLength(title) - 5))}┐`;
   });
   const body = Array.from({ length: height }, (_, at) =>
-    join(boxes.map(({ lines }, index) => `│ ${padTo(lines[at] ?? '', (widths[index] ?? 0) - 4)} │`)),
+    join(boxes.map(({ lines }, index) => `│ ${pad(lines[at] ?? '', (widths[index] ?? 0) - 4)} │`)),
   );
   return [
     line.join('═'.repeat(gap)),
@@ -118,10 +118,6 @@ function drawRow(boxes: readonly Box[], widths: readonly number[]): string[] {
     join(widths.map((width) => `└${'─'.repeat(width - 2)}┘`)),
     '',
   ];
-}
-
-function padTo(text: string, width: number): string {
-  return text + ' '.repeat(Math.max(0, width - visibleLength(text)));
 }
 
 function drawNetwork(network: ClusterNetwork, topology: Topology, paint: Paint): string[] {

@@ -12,7 +12,8 @@ const host = (
   more: Partial<Observation> = {},
 ): Host => {
   const empty = { networks: [], containers: [], publishedPorts: [], differences: [] };
-  return { name, address: vtep, seen: { nodeId: name, vtep, poorPaths, ...empty, ...more } };
+  const seen = { nodeId: name, vtep, poorPaths, ...empty, ...more };
+  return { name, address: vtep, seen, ...(more.paths === undefined && { isVersion1: true }) };
 };
 
 test('a closed tunnel is a problem of the hosts at its ends, a narrow one is told, and a dead host is named once', () => {

@@ -1,6 +1,7 @@
+import { isServing } from '../base/tasks.ts';
 import { shortName } from './model.ts';
 import type { TraceEndpoint } from './trace-path.ts';
-import { isRollingOut, isServing, type Workloads } from './workloads.ts';
+import { isRollingOut, type Workloads } from './workloads.ts';
 
 /** PURE. Which of a service's tasks a trace starts from. */
 

@@ -1,4 +1,5 @@
 import { isFinal, type Network, type Service, type Task } from '../../proto/model/index.ts';
+import { hasFailed, isServing } from '../base/tasks.ts';
 
 /** PURE. What the managers know about services, which tells a fault from a rollout. All lists are empty outside of a cluster. */
 export interface Workloads {
@@ -13,9 +14,6 @@ const startupMs = 15_000;
 /** For pulling an image and starting its container. */
 const launchMs = 120_000;
 const healthDefaults = { intervalMs: 30_000, retries: 3 };
-
-export const isServing = ({ status, desiredState }: Task): boolean =>
-  desiredState === 'RUNNING' && status.state === 'RUNNING' && status.healthy;
 
 /** Returns a test of whether a container, by name, belongs to a task that is stopping or gone. */
 export function retirementTest({ tasks }: Workloads): (container: string) => boolean {
@@ -68,7 +66,7 @@ function replacementMsMax({ spec }: Service): number {
 /** The task that ended last, if it failed. */
 function lastFailure(tasks: readonly Task[]): Task | undefined {
   const [last] = tasks.filter(({ status }) => isFinal(status.state)).toSorted((a, b) => b.createdAtMs - a.createdAtMs);
-  return last?.status.state === 'FAILED' || last?.status.state === 'REJECTED' ? last : undefined;
+  return last !== undefined && hasFailed(last) ? last : undefined;
 }
 
 /** Why nothing serves the service. Undefined if a task does. */

@@ -8,11 +8,11 @@ const propagations = new Set(['private', 'rprivate', 'shared', 'rshared', 'slave
 /** What the short form says of a path that starts with `.` or `~`. */
 export type ResolvePath = (path: string) => string;
 
-/** Receives each option that does not apply. Without it such an option is an error. */
+/** Receives each option that does not apply. */
 type IgnoreOption = (option: string) => void;
 
 /** Docker's short form `[source:]target[:options]`: a path makes a bind, a name a volume, nothing an anonymous volume. */
-export function parseVolume(text: string, resolve: ResolvePath, ignore?: IgnoreOption): Parsed<MountInput> {
+export function parseVolume(text: string, resolve: ResolvePath, ignore: IgnoreOption): Parsed<MountInput> {
   const parts = text.split(':');
   if (parts.length > 3 || parts.includes('')) {
     return bad(`invalid volume '${text}': use name:/path, ./directory:/path or /path, with :ro for read-only`);
@@ -23,26 +23,13 @@ export function parseVolume(text: string, resolve: ResolvePath, ignore?: IgnoreO
   const mount: MountInput = isPath
     ? { type: 'BIND', source: resolve(source), target, createHostPath: true }
     : { type: 'VOLUME', source: source ?? '', target };
-  return withOptions(mount, options, text, ignore);
-}
-
-function withOptions(mount: MountInput, options: string, text: string, ignore?: IgnoreOption): Parsed<MountInput> {
-  const result = { ...mount };
-  for (const option of options.split(',').filter((part) => part !== '')) {
-    if (option === 'ro') result.readOnly = true;
-    else if (option === 'nocopy' && mount.type === 'VOLUME') result.noCopy = true;
-    else if (propagations.has(option) && mount.type === 'BIND') result.propagation = option;
-    else if (ignore !== undefined && option !== 'rw') ignore(option);
-    else if (option === 'z' || option === 'Z')
-      return bad(`'${text}': SELinux labels (${option}) are not supported; remove the option`);
-    // `rw` is the default; the others only say how Docker Desktop keeps a copy on a Mac.
-    else if (!['rw', 'cached', 'delegated', 'consistent'].includes(option)) {
-      return bad(
-        `'${text}': invalid option '${option}' for a ${mount.type === 'BIND' ? 'bind' : 'volume'}; use ro or rw`,
-      );
-    }
+  for (const option of options.split(',')) {
+    if (option === 'ro') mount.readOnly = true;
+    else if (option === 'nocopy' && !isPath) mount.noCopy = true;
+    else if (propagations.has(option) && isPath) mount.propagation = option;
+    else if (option !== 'rw' && option !== '') ignore(option);
   }
-  return good(result);
+  return good(mount);
 }
 
 /** Docker's `--mount type=volume,source=data,target=/data,readonly`. */

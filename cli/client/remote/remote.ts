@@ -1,9 +1,10 @@
 import type { Duplex } from 'node:stream';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { note, type Io } from '../../base/io.ts';
+import { clusterIdFromInfo, ifRouteExists } from '../../legacy/agents.ts';
 import { formatEndpoint, type Endpoint } from '../endpoint.ts';
+import { Engine } from '../engine.ts';
 import { saveRotatedRoot, type Target } from '../target.ts';
-import { clusterIdOf } from './host-cluster.ts';
 import type { Link } from './link.ts';
 import { openSocketLink } from './socket-link.ts';
 import { openSshLink } from './ssh-link.ts';
@@ -163,4 +164,12 @@ export class Remote {
 function endpointError(endpoint: Endpoint, error: unknown): AppError {
   const { code, message } = toAppError(error);
   return new AppError(code, `${formatEndpoint(endpoint)}: ${message}`, error);
+}
+
+/** The ID of the cluster that an agent's host belongs to. Empty if it is in none, is locked, or cannot tell. */
+async function clusterIdOf(dial: () => Promise<Duplex>, signal: AbortSignal): Promise<string> {
+  const engine = new Engine({ name: 'the remote host', dial }, signal);
+  return (
+    (await ifRouteExists(engine.json<{ ID: string }>('GET', '/tallship/cluster')))?.ID ?? clusterIdFromInfo(engine)
+  );
 }

@@ -1,14 +1,12 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import type { Duplex } from 'node:stream';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { ifRouteExists, noControlRelay } from '../../legacy/agents.ts';
 import { Engine } from '../engine.ts';
-import { waitLimitMs } from '../retry.ts';
+import { retry } from '../retry.ts';
 import { requireAccess } from '../settings.ts';
 import type { Link } from './link.ts';
-
-const retryMs = 200;
 
 export async function dialAgent(path: string): Promise<Duplex> {
   requireAccess(path);
@@ -24,24 +22,22 @@ export async function openSocketLink(path: string, signal: AbortSignal): Promise
   const agent = (): Promise<Duplex> => dialAgent(path);
   (await agent()).destroy();
   const engine = new Engine({ name: path, dial: agent }, signal);
-  const manager = (): Promise<Duplex> => dialManager(engine, Date.now() + waitLimitMs);
-  const hasManager = await dialManager(engine, 0).then(
+  // The agent may be restarting its manager.
+  const manager = (): Promise<Duplex> =>
+    retry(
+      () => dialManager(engine),
+      ({ code }) => code === 'unavailable',
+      signal,
+    );
+  const hasManager = await dialManager(engine).then(
     (stream) => stream.destroy().destroyed,
     (error: unknown) => toAppError(error).code === 'unavailable',
   );
   return { hasManager, agent, manager, sendFile: async (file) => file, isClosed: () => false, close: () => undefined };
 }
 
-/** Waits for a manager that its agent is restarting. */
-async function dialManager(engine: Engine, deadlineMs: number): Promise<Duplex> {
-  for (;;) {
-    try {
-      return (await engine.hijack('POST', '/tallship/control')).socket;
-    } catch (error) {
-      const { code } = toAppError(error);
-      if (code === 'notFound') throw new AppError('unsupported', 'tsagent is too old; upgrade and restart it', error);
-      if (code !== 'unavailable' || Date.now() > deadlineMs) throw error;
-    }
-    await sleep(retryMs);
-  }
+async function dialManager(engine: Engine): Promise<Duplex> {
+  const stream = await ifRouteExists(engine.hijack('POST', '/tallship/control'));
+  if (stream === undefined) throw noControlRelay();
+  return stream.socket;
 }

@@ -2,7 +2,9 @@ import { spawn, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
 import { Duplex } from 'node:stream';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { exitCodes } from '../../base/exit-codes.ts';
 import type { Io } from '../../base/io.ts';
+import { noSshAccess } from '../../legacy/agents.ts';
 import type { SshEndpoint } from '../endpoint.ts';
 import { sshArguments } from '../ssh-arguments.ts';
 import { withDefaultTimeouts } from '../ssh-timeouts.ts';
@@ -56,11 +58,11 @@ function spawnSsh(args: readonly string[], env: Io['env']): ChildProcessWithoutN
 }
 
 function loginError(stderr: string, exitCode: number | null): AppError {
-  const message = /^tsctl: (.*)/m.exec(stderr)?.[1] ?? stderr;
-  if (message.startsWith('permission denied on')) return new AppError('forbidden', message);
-  if (message.startsWith('unknown command')) {
-    return new AppError('unsupported', "the host's version of Tallship does not support SSH access; upgrade it");
-  }
+  const remote = /^tsctl: (.*)/m.exec(stderr)?.[1];
+  // ssh passes on the remote tsctl's exit code. Before its greeting, that fails with 1 only for lack of access to the socket.
+  if (remote !== undefined && exitCode === exitCodes.failed) return new AppError('forbidden', remote);
+  if (remote !== undefined && exitCode === exitCodes.usage) return noSshAccess();
+  const message = remote ?? stderr;
   const missing = stderr.includes('tsctl') ? 'Tallship on the host' : 'an OpenSSH client';
   const hint = exitCode === 127 ? `; install ${missing}` : '';
   return new AppError('unavailable', message === '' ? `ssh exited with code ${exitCode}` : message + hint);

@@ -24,7 +24,7 @@ export const keyRotationFlag: Flag<DataPathSpec> = {
   apply: (spec) => void (spec.DataPath = { ...spec.DataPath, KeyGeneration: (spec.DataPath?.KeyGeneration ?? 0) + 1 }),
 };
 
-/** An earlier agent accepts the setting and drops it. */
+/** Reads the setting back, so that the user is never told that unencrypted traffic is encrypted. */
 export async function confirmEncryption(context: Context, command: Command): Promise<void> {
   if (command.getOptionValue('dataPathEncryption') !== 'on') return;
   const [cluster] = await (await context.control()).list('CLUSTER');

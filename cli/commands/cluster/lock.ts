@@ -3,7 +3,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import type { Engine } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
-import { readSecret } from '../../base/read-secret.ts';
+import { readSecret } from '../../base/prompt.ts';
 
 export function unlockCommand(context: Context): Command {
   return new Command('unlock')

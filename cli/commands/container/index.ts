@@ -40,15 +40,5 @@ export function containerCommand(context: Context): Command {
   return command
     .addCommand(listCommand(context, 'ls'))
     .addCommand(pruneCommand(context, 'containers'))
-    .addCommand(
-      inspectCommand(context, {
-        name: 'inspect',
-        description: 'Show details of containers as JSON',
-        argument: '<container...>',
-        load: async (references) => {
-          const engine = await context.engine();
-          return Promise.all(references.map((id) => engine.json('GET', `/containers/${id}/json`)));
-        },
-      }),
-    );
+    .addCommand(inspectCommand(context, 'container', (engine, id) => engine.json('GET', `/containers/${id}/json`)));
 }

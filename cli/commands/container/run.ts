@@ -1,4 +1,5 @@
 import { writeFileSync } from 'node:fs';
+import { json } from 'node:stream/consumers';
 import { Command, Option } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { joinConsole } from '../../client/console.ts';
@@ -165,9 +166,7 @@ export function joinContainer(
 }
 
 async function exitCodeOf(answer: AsyncIterable<Buffer>): Promise<number> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of answer) chunks.push(chunk);
-  const { StatusCode: code, Error: error } = JSON.parse(Buffer.concat(chunks).toString()) as {
+  const { StatusCode: code, Error: error } = (await json(answer)) as {
     StatusCode: number;
     Error?: { Message: string } | null;
   };

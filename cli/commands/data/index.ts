@@ -4,15 +4,15 @@ import { pairsOf } from '../../values/pairs.ts';
 import type { Context } from '../../context.ts';
 import { print } from '../../base/io.ts';
 import type { Listing } from '../../output/list.ts';
-import { ago, labelText, shortId, timestamp } from '../../output/units.ts';
+import { ago, labelText, pairLines, shortId, timestamp } from '../../output/units.ts';
+import { removeObjectCommand } from '../shared/remove-object.ts';
 import { readData } from './input.ts';
 import { rotateCommand } from './rotate.ts';
 import { importDockerCommand } from './import-docker.ts';
 import { dockerObject, inspectObjectCommand } from '../shared/inspect-object.ts';
 import { repeated } from '../shared/repeated.ts';
 import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts';
-import { forEachArgument } from '../shared/for-each.ts';
-import { pairLines, renderOutline } from '../../output/outline.ts';
+import { renderOutline } from '../../output/outline.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
 
 /** `secret` and `config` are alike, but for what the managers give back. */
@@ -73,7 +73,7 @@ function dataCommand(context: Context, kind: Kind): Command {
     .addCommand(listCommand(context, kind))
     .addCommand(inspect)
     .addCommand(rotateCommand(context, kind))
-    .addCommand(removeCommand(context, kind));
+    .addCommand(removeObjectCommand(context, kind).description(`Remove ${word}s that no service uses`));
 }
 
 export function secretCommand(context: Context): Command {
@@ -127,19 +127,4 @@ function listCommand(context: Context, kind: Kind): Command {
   return withShowFlags(command).action((flags: ShowFlags) =>
     showList(context, { listing, load, from: 'cluster' }, flags),
   );
-}
-
-function removeCommand(context: Context, kind: Kind): Command {
-  return new Command('rm')
-    .alias('remove')
-    .description(`Remove ${words[kind]}s that no service uses`)
-    .argument(`<${words[kind]}...>`)
-    .action(async (references: string[]) => {
-      const control = await context.control();
-      await forEachArgument(context.io, references, async (reference) => {
-        const { id, spec } = await control.get(kind, reference);
-        await control.remove(kind, id);
-        print(context.io, spec.name);
-      });
-    });
 }

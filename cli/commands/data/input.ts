@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { isTerminal, type Io } from '../../base/io.ts';
 import { readNamed } from '../../base/read-file.ts';
@@ -8,7 +8,5 @@ import { readNamed } from '../../base/read-file.ts';
 export async function readData({ cwd, stdin }: Io, file: string): Promise<Buffer> {
   if (file !== '-') return readNamed(resolve(cwd, file));
   if (isTerminal(stdin)) throw new AppError('invalid', 'specify a file, or pipe the content to standard input');
-  const chunks: Buffer[] = [];
-  for await (const chunk of Readable.from(stdin)) chunks.push(Buffer.from(chunk as Buffer));
-  return Buffer.concat(chunks);
+  return buffer(stdin);
 }

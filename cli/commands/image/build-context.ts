@@ -2,6 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, w
 import { tmpdir } from 'node:os';
 import { join, relative, resolve, sep } from 'node:path';
 import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import dockerignore from '@balena/dockerignore';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { packFiles } from '../../client/tar.ts';
@@ -28,7 +29,7 @@ export async function openBuildContext(
   folder: string,
   file: string | Uint8Array | undefined,
 ): Promise<BuildContext> {
-  if (folder === '-') return contextFromInput(await readAll(io));
+  if (folder === '-') return contextFromInput(await buffer(io.stdin));
   const root = resolve(io.cwd, folder);
   requireDirectory(root);
   if (file instanceof Uint8Array) return withOwnDockerfile(root, file);
@@ -38,7 +39,7 @@ export async function openBuildContext(
   if (isInside && statSync(path, { throwIfNoEntry: false }) === undefined) {
     throw new AppError('notFound', `Dockerfile ${path} does not exist; set its path with -f or build.dockerfile`);
   }
-  if (!isInside) return withOwnDockerfile(root, file === '-' ? await readAll(io) : readNamed(path));
+  if (!isInside) return withOwnDockerfile(root, file === '-' ? await buffer(io.stdin) : readNamed(path));
   const archive = packFiles({ folder: root, names: filesOf(root, inside), exact: true });
   return { archive, dockerfile: inside, dispose: () => undefined };
 }
@@ -71,12 +72,6 @@ function withAddedFile(text: Uint8Array, pack: (extra: { folder: string; name: s
   writeFileSync(join(folder, addedName), text);
   const dispose = (): void => rmSync(folder, { recursive: true, force: true });
   return { archive: pack({ folder, name: addedName }), dockerfile: addedName, dispose };
-}
-
-async function readAll({ stdin }: Io): Promise<Buffer> {
-  const chunks: Buffer[] = [];
-  for await (const chunk of stdin) chunks.push(Buffer.from(chunk));
-  return Buffer.concat(chunks);
 }
 
 /** Beginnings of gzip, bzip2, xz and zstd; tar has its mark at byte 257. */

@@ -1,7 +1,7 @@
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import {
   canonicalRegistry,
   credentialsKey,
@@ -12,6 +12,7 @@ import {
 } from '../../../proto/model/registry.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { note, type Io } from '../../base/io.ts';
+import { replaceFile } from '../../base/replace-file.ts';
 
 /** Docker's own file, so that a login counts for both. */
 interface ConfigFile {
@@ -47,10 +48,7 @@ function readConfig(io: Io): ConfigFile {
 
 /** Replaced in one step: a half-written file would lose every login. */
 function writeConfig(io: Io, config: ConfigFile): void {
-  const path = pathOf(io);
-  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
-  writeFileSync(`${path}.new`, `${JSON.stringify(config, undefined, 2)}\n`, { mode: 0o600 });
-  renameSync(`${path}.new`, path);
+  replaceFile(pathOf(io), `${JSON.stringify(config, undefined, 2)}\n`);
 }
 
 function helperOf(config: ConfigFile, registry: string): string | undefined {

@@ -8,15 +8,7 @@ import { pullCommand } from './pull.ts';
 import { importCommand, loadCommand, pushCommand, removeCommand, saveCommand, tagCommand } from './transfer.ts';
 
 export function imageCommand(context: Context): Command {
-  const inspect = inspectCommand(context, {
-    name: 'inspect',
-    description: 'Show details of images as JSON',
-    argument: '<image...>',
-    load: async (references) => {
-      const engine = await context.engine();
-      return Promise.all(references.map((name) => engine.json('GET', `/images/${name}/json`)));
-    },
-  });
+  const inspect = inspectCommand(context, 'image', (engine, name) => engine.json('GET', `/images/${name}/json`));
   return new Command('image')
     .description('Manage images')
     .addCommand(listCommand(context, 'ls'))

@@ -1,14 +1,13 @@
 import { createReadStream } from 'node:fs';
 import { resolve } from 'node:path';
-import { createInterface } from 'node:readline/promises';
 import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
 import { Command } from 'commander';
 import { canonicalRegistry, defaultRegistryKey, dockerHub } from '../../../proto/model/registry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { textOf } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { isTerminal, print, type Io } from '../../base/io.ts';
-import { readSecret } from '../../base/read-secret.ts';
+import { readLine, readSecret } from '../../base/prompt.ts';
 import { repeated } from '../shared/repeated.ts';
 import { writeArchive } from '../shared/write-archive.ts';
 import { authHeader, encodeAuth, eraseCredentials, storeCredentials } from './credentials.ts';
@@ -146,7 +145,7 @@ export function loginCommand(context: Context): Command {
       const name = registry === undefined ? await defaultLoginKey(context) : canonicalRegistry(registry);
       const username = flags.username ?? (await ask(io, 'Username: ', false));
       const password = flags.passwordStdin
-        ? (await textOf(Readable.from(io.stdin))).replace(/\r?\n$/, '')
+        ? (await buffer(io.stdin)).toString().replace(/\r?\n$/, '')
         : (flags.password ?? (await ask(io, 'Password: ', true)));
       const body = { username, password, serveraddress: name === defaultRegistryKey ? '' : name };
       const { Status: status } = await (await context.engine()).json<{ Status: string }>('POST', '/auth', { body });
@@ -166,11 +165,7 @@ async function defaultLoginKey(context: Context): Promise<string> {
 async function ask(io: Io, question: string, isSecret: boolean): Promise<string> {
   if (!isTerminal(io.stdin))
     throw new AppError('invalid', 'specify the username with -u and the password with --password-stdin');
-  if (isSecret) return readSecret(io, question);
-  const reader = createInterface({ input: io.stdin, output: io.stderr, terminal: true });
-  const answer = await reader.question(question, { signal: io.signal });
-  reader.close();
-  return answer;
+  return (isSecret ? readSecret : readLine)(io, question);
 }
 
 export function logoutCommand(context: Context): Command {

@@ -1,6 +1,5 @@
 import { Command } from 'commander';
 import type { ReplicationStatus } from '../../../proto/gen/tallship/v1/ReplicationStatus.ts';
-import { canFetchContent } from '../../../proto/model/content.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { ContextStore } from '../../client/context-store.ts';
@@ -8,6 +7,8 @@ import type { Control } from '../../client/control.ts';
 import { formatEndpoint } from '../../client/endpoint.ts';
 import { reopen, type Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
+import { isVersion1 } from '../../legacy/agents.ts';
+import { callIfSupported } from '../../legacy/managers.ts';
 import { sshContextOf, withManager } from './endpoints.ts';
 import { collectFacts, nodeIdOf, requireUnlocked } from '../../machine/facts.ts';
 import { Fleet, waitUntilClear, withProgress } from '../../machine/fleet.ts';
@@ -15,7 +16,6 @@ import { nodeProblem } from '../../machine/health.ts';
 import { destinationOf, type Host } from '../../machine/host.ts';
 import { LoginStore, noLoginFor } from '../../machine/logins.ts';
 import { localNodeId } from '../shared/find-node.ts';
-import { ifSupported } from '../volume/cluster.ts';
 import { requireCluster } from './add.ts';
 import { durationOption } from './options.ts';
 
@@ -103,7 +103,7 @@ async function otherManagers(context: Context, node: Node): Promise<Node[]> {
 /** Lists the data that only this node has. Throws if there is any, unless the user has accepted leaving it. */
 async function checkData(context: Context, node: Node, { leaveData = false }: RemoveFlags): Promise<string[]> {
   const control = await context.control();
-  const tracked = await ifSupported(control.call((api, options) => api.listVolumes({}, options)));
+  const tracked = await callIfSupported(control, 'listVolumes', {});
   const copies = (tracked?.copies ?? []).filter(({ nodeId }) => nodeId === node.id);
   const data = copies
     .filter(({ status }) => !['unpinned', 'missing', 'stale'].includes(status))
@@ -165,7 +165,7 @@ async function updateNode(control: Control, { id }: Node, change: Partial<Node['
 }
 
 async function uncopiedContent(context: Context, node: Node): Promise<string | undefined> {
-  if (!canFetchContent(node)) return undefined;
+  if (isVersion1(node)) return undefined;
   const request = { query: { leaving: node.id }, body: { digests: [] } };
   const { pending, error } = await (
     await context.managerEngine()

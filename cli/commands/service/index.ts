@@ -1,11 +1,12 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
 import { dockerObject, inspectObjectCommand } from '../shared/inspect-object.ts';
+import { removeObjectCommand } from '../shared/remove-object.ts';
 import { serviceStatsCommand } from '../stats/index.ts';
 import { createCommand } from './create.ts';
 import { logsCommand } from './logs.ts';
 import { rebalanceCommand } from './rebalance.ts';
-import { listCommand, removeCommand, tasksCommand } from './show.ts';
+import { listCommand, tasksCommand } from './show.ts';
 import { rollbackCommand, scaleCommand, updateCommand } from './update.ts';
 import { prettyService } from './pretty.ts';
 
@@ -30,5 +31,5 @@ export function serviceCommand(context: Context): Command {
     .addCommand(rebalanceCommand(context))
     .addCommand(logsCommand(context))
     .addCommand(serviceStatsCommand(context))
-    .addCommand(removeCommand(context));
+    .addCommand(removeObjectCommand(context, 'SERVICE').description('Remove services and their tasks'));
 }

@@ -4,8 +4,8 @@ import type { UpdatePolicy } from '../../../proto/gen/tallship/v1/UpdatePolicy.t
 import { isGlobal, type Service } from '../../../proto/model/index.ts';
 import type { Control } from '../../client/control.ts';
 import { withNames } from '../../../proto/model/stack.ts';
-import { pairLines, renderOutline, type Outline } from '../../output/outline.ts';
-import { binarySize } from '../../output/units.ts';
+import { renderOutline, type Outline } from '../../output/outline.ts';
+import { binarySize, pairLines } from '../../output/units.ts';
 import { portsOf } from './show.ts';
 import { referenceNames } from './update.ts';
 

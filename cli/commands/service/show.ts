@@ -15,12 +15,10 @@ import { nodesByAnyId } from '../../../proto/model/node-ids.ts';
 import { isAdoptable } from '../../../proto/model/outage.ts';
 import { listCountedServices, narrowByFilters, type CountedService } from '../../../proto/rpc/list.ts';
 import type { Context } from '../../context.ts';
-import { print } from '../../base/io.ts';
 import type { Listing } from '../../output/list.ts';
 import { withoutDigest } from '../image/names.ts';
 import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts';
 import { ago, shortId, shorten } from '../../output/units.ts';
-import { forEachArgument } from '../shared/for-each.ts';
 import { findNode } from '../shared/find-node.ts';
 
 /** Tables of services and of their tasks. */
@@ -233,19 +231,4 @@ export function tasksCommand(context: Context): Command {
     const serviceIds = services.map(({ id }) => id);
     await showTasks(context, (narrow) => control.list('TASK', { ...narrow, serviceIds }), flags);
   });
-}
-
-export function removeCommand(context: Context): Command {
-  return new Command('rm')
-    .alias('remove')
-    .description('Remove services and their tasks')
-    .argument('<service...>')
-    .action(async (references: string[]) => {
-      const control = await context.control();
-      await forEachArgument(context.io, references, async (reference) => {
-        const { id, spec } = await control.get('SERVICE', reference);
-        await control.remove('SERVICE', id);
-        print(context.io, spec.name);
-      });
-    });
 }

@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { decryptBackup, encryptBackup } from '../../../proto/rpc/encrypted-backup.ts';
 import type { Io } from '../../base/io.ts';
-import { readSecret } from '../../base/read-secret.ts';
+import { readSecret } from '../../base/prompt.ts';
 import { runTsctl } from '../../testing/run-tsctl.ts';
 import { backupSecret } from './backup-key.ts';
 

@@ -6,7 +6,7 @@ import { decodeText } from '../../../proto/base/text.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { isTerminal, type Io } from '../../base/io.ts';
 import { readNamed } from '../../base/read-file.ts';
-import { readSecret } from '../../base/read-secret.ts';
+import { readSecret } from '../../base/prompt.ts';
 
 export interface KeyFlags {
   readonly passphrase?: boolean;

@@ -1,4 +1,5 @@
 import { Command, Option } from 'commander';
+import type { Engine } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { print } from '../../base/io.ts';
 import { withoutBytes } from '../../../proto/template/bytes.ts';
@@ -9,25 +10,18 @@ export interface InspectFlags {
   readonly format?: string;
 }
 
-export interface InspectOptions {
-  readonly name: string;
-  readonly description: string;
-  /** `<service...>`; absent for things of which there is one. */
-  readonly argument?: string;
-  readonly load: (references: readonly string[]) => Promise<readonly unknown[]>;
-}
-
-/** A command that shows things whole: as JSON, YAML or through a template. */
-export function inspectCommand(context: Context, { name, description, argument, load }: InspectOptions): Command {
-  const command = withInspectFlags(new Command(name).description(description));
-  if (argument === undefined) {
-    return command.action(async (flags: InspectFlags) => printInspected(context, await load([]), flags));
-  }
-  return command
-    .argument(argument)
-    .action(async (references: string[], flags: InspectFlags) =>
-      printInspected(context, await load(references), flags),
-    );
+/** The `inspect` command of a host's objects. `load` reads one of them from the Engine API. */
+export function inspectCommand(
+  context: Context,
+  noun: string,
+  load: (engine: Engine, reference: string) => Promise<unknown>,
+): Command {
+  return withInspectFlags(new Command('inspect').description(`Show details of ${noun}s as JSON`))
+    .argument(`<${noun}...>`)
+    .action(async (references: string[], flags: InspectFlags) => {
+      const engine = await context.engine();
+      await printInspected(context, await Promise.all(references.map((reference) => load(engine, reference))), flags);
+    });
 }
 
 export function withInspectFlags(command: Command, outputs: readonly string[] = ['json', 'yaml']): Command {
@@ -36,13 +30,17 @@ export function withInspectFlags(command: Command, outputs: readonly string[] = 
     .option('-f, --format <template>', "format the output with a Go template, or as one-line 'json'");
 }
 
-export async function printInspected(context: Context, things: readonly unknown[], flags: InspectFlags): Promise<void> {
+export async function printInspected(
+  context: Context,
+  objects: readonly unknown[],
+  flags: InspectFlags,
+): Promise<void> {
   if (flags.format !== undefined && flags.format !== 'json') {
     const { printTemplate } = await import('../../output/format.ts');
-    for (const thing of things) printTemplate(context.io, flags.format, thing);
+    for (const object of objects) printTemplate(context.io, flags.format, object);
   } else if (flags.output === 'yaml') {
-    print(context.io, await yamlOf(things));
+    print(context.io, await yamlOf(objects));
   } else {
-    print(context.io, JSON.stringify(things, withoutBytes, flags.format === 'json' ? 0 : 4));
+    print(context.io, JSON.stringify(objects, withoutBytes, flags.format === 'json' ? 0 : 4));
   }
 }

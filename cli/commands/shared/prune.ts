@@ -1,6 +1,6 @@
-import { createInterface } from 'node:readline/promises';
 import { Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { readLine } from '../../base/prompt.ts';
 import type { Engine } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { isTerminal, print, type Io } from '../../base/io.ts';
@@ -49,9 +49,7 @@ type KindName = keyof typeof kinds;
 /** Confirms a deletion. Without a terminal, `--force` is required. */
 async function confirm(io: Io, what: string): Promise<void> {
   if (!isTerminal(io.stdin)) throw new AppError('invalid', `this removes ${what}: confirm with --force`);
-  const reader = createInterface({ input: io.stdin, output: io.stderr });
-  const answer = await reader.question(`This removes ${what}. Continue? [y/N] `, { signal: io.signal });
-  reader.close();
+  const answer = await readLine(io, `This removes ${what}. Continue? [y/N] `);
   if (!/^y(es)?$/i.test(answer.trim())) throw new AppError('cancelled', 'nothing was removed');
 }
 

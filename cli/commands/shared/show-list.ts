@@ -1,5 +1,6 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
+import { sleep, systemClock } from '../../../proto/base/clock.ts';
+import { Reconciler } from '../../../proto/base/reconciler.ts';
 import type { Context } from '../../context.ts';
 import { columnsOf, isTerminal } from '../../base/io.ts';
 import { listLines, printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
@@ -10,7 +11,7 @@ import { withFilters, type FilterFlags } from './filters.ts';
 export interface View<Row> {
   readonly listing: Listing<Row>;
   readonly load: () => Promise<readonly Row[]>;
-  /** Whose news make it worth to look again. Rows of the cluster are filtered here, a host filters its own. */
+  /** Whose events trigger a refresh. The cluster's rows are filtered here; a host filters its own. */
   readonly from: 'cluster' | 'host';
 }
 
@@ -20,7 +21,7 @@ export function withShowFlags(command: Command): Command {
   return withFilters(withListFlags(command)).option('-w, --watch', 'refresh the list when it changes');
 }
 
-/** Prints a list once, or with `--watch` until the user has seen enough. */
+/** Prints a list once, or with `--watch` until it is interrupted. */
 export async function showList<Row>(context: Context, view: View<Row>, flags: ShowFlags): Promise<void> {
   const { io } = context;
   const load = async (): Promise<readonly Row[]> => {
@@ -32,39 +33,38 @@ export async function showList<Row>(context: Context, view: View<Row>, flags: Sh
     return;
   }
   const screen = new Screen(io);
+  const failure = Promise.withResolvers<never>();
   let before = '';
-  for await (const _ of newsOf(context, view.from)) {
-    const lines = await listLines(view.listing, await load(), flags, columnsOf(io.stdout));
-    // Most news do not concern what is shown.
-    if (lines.join('\n') !== before) screen.show(lines, isTerminal(io.stdout));
-    before = lines.join('\n');
-  }
-}
-
-/** News come in swarms: one look is enough for all of them. */
-const swarmMs = 200;
-
-/** Yields at once, and after everything that happens. */
-async function* newsOf(context: Context, from: 'cluster' | 'host'): AsyncGenerator<void> {
-  const { signal } = context.io;
-  let wake = Promise.withResolvers<void>();
-  const listen = async (): Promise<void> => {
-    const source = from === 'cluster' ? await clusterNews(context) : (await context.engine()).lines('GET', '/events');
-    for await (const _ of source) wake.resolve();
+  const reconciler = new Reconciler({
+    clock: systemClock,
+    onError: failure.reject,
+    reconcile: async (signal) => {
+      const lines = await listLines(view.listing, await load(), flags, columnsOf(io.stdout));
+      // Most events do not change what is shown.
+      if (lines.join('\n') !== before) screen.show(lines, isTerminal(io.stdout));
+      before = lines.join('\n');
+      await sleep(systemClock, refreshMsMin, signal).catch(() => undefined);
+    },
+  });
+  const follow = async (): Promise<void> => {
+    for await (const _ of await eventsOf(context, view.from)) reconciler.markDirty();
+    // A host has ended its event stream. Polling either keeps the list current or reports why it cannot.
+    while (!io.signal.aborted) await reconciler.run();
   };
-  const listening = listen();
-  // Rejections reach the reader below.
-  listening.catch(() => undefined);
-  while (!signal.aborted) {
-    yield;
-    await Promise.race([wake.promise, listening]);
-    await sleep(swarmMs, undefined, { signal }).catch(() => undefined);
-    wake = Promise.withResolvers();
+  reconciler.markDirty();
+  try {
+    await Promise.race([follow(), failure.promise]);
+  } finally {
+    await reconciler.stop();
   }
 }
 
-/** Loaded only now: lists of this host alone never pay for gRPC. */
-async function clusterNews(context: Context): Promise<AsyncIterable<unknown>> {
+/** Events come in bursts, and one refresh covers a whole burst. */
+const refreshMsMin = 200;
+
+async function eventsOf(context: Context, from: 'cluster' | 'host'): Promise<AsyncIterable<unknown>> {
+  if (from === 'host') return (await context.engine()).lines('GET', '/events');
+  // Imported here, so that a host's lists never load gRPC.
   const { watchLive } = await import('../../client/live.ts');
   return watchLive(await context.control(), { changesOnly: true }, context.io.signal);
 }

@@ -1,4 +1,4 @@
-import { Command, Option } from 'commander';
+import { Option, type Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
 
 /** Docker flags that Tallship does not implement: commander's flag syntax, the reason, and a value that asks for nothing. */
@@ -14,16 +14,6 @@ export function withUnsupported(command: Command, ...unsupported: readonly Unsup
     });
   }
   return command;
-}
-
-export function unsupportedCommand(name: string, reason: string): Command {
-  return new Command(name)
-    .description(`not supported: ${reason}`)
-    .allowUnknownOption()
-    .action(() => {
-      throw notSupported(name, reason);
-    })
-    .allowExcessArguments();
 }
 
 export function notSupported(what: string, reason: string): AppError {

@@ -1,5 +1,4 @@
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { canFetchContent } from '../../../proto/model/content.ts';
 import { compareTaskStates, type Service } from '../../../proto/model/index.ts';
 import type { Control } from '../../client/control.ts';
 import type { LoadedCompose } from '../../compose/load.ts';
@@ -11,6 +10,7 @@ import type { Snapshot } from '../../content/snapshot.ts';
 import { findSources, type Source } from '../../content/sources.ts';
 import type { Context } from '../../context.ts';
 import { note } from '../../base/io.ts';
+import { isVersion1 } from '../../legacy/agents.ts';
 import { listVolumeCopies } from '../volume/cluster.ts';
 import { prepareImages, type ImageFlags } from './images.ts';
 
@@ -29,7 +29,7 @@ export async function prepareContent(
   const sources = findSources(project.name, directory, services);
   const isNeeded = sources.length > 0 || project.services.some(({ build }) => build !== undefined);
   const opened = isNeeded ? await ContentClient.open(context, directory) : undefined;
-  const client = (await opened?.isSupportedByLeader()) === true ? opened : undefined;
+  const client = opened?.isSupportedByLeader ? opened : undefined;
   const history = sources.length > 0 ? await loadHistory(control, deployed) : { services: [], copies: [] };
   // Before the builds, so that a missing file is reported at once.
   const uploads = await planFiles(context, client, { directory, sources, history });
@@ -58,7 +58,7 @@ async function planFiles(
       originId,
       host: { projectsDirectory },
     } = client;
-    const outdated = nodes.filter((node) => !canFetchContent(node)).map(({ description }) => description.hostname);
+    const outdated = nodes.filter(isVersion1).map(({ description }) => description.hostname);
     if (outdated.length > 0)
       warn(`built images and project files cannot reach these nodes until they are upgraded: ${outdated.join(', ')}`);
     return new FilePlanner({

@@ -3,15 +3,14 @@ import type { StackRevision } from '../../../proto/gen/tallship/v1/StackRevision
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { note } from '../../base/io.ts';
-import { ifSupported } from '../volume/cluster.ts';
+import { callIfSupported, noStackHistory } from '../../legacy/managers.ts';
 
 /** Oldest first. */
 export type Revisions = readonly StackRevision[];
 
 /** Undefined when the managers predate stack history. */
 export async function listRevisions(context: Context, stack: string): Promise<Revisions | undefined> {
-  const control = await context.control();
-  return (await ifSupported(control.call((api, options) => api.listStackRevisions({ stack }, options))))?.revisions;
+  return (await callIfSupported(await context.control(), 'listStackRevisions', { stack }))?.revisions;
 }
 
 /** Returns the new history; undefined when the managers predate it. */
@@ -19,8 +18,7 @@ export async function recordRevision(
   context: Context,
   request: RecordStackRevisionRequestInput,
 ): Promise<Revisions | undefined> {
-  const control = await context.control();
-  return (await ifSupported(control.call((api, options) => api.recordStackRevision(request, options))))?.revisions;
+  return (await callIfSupported(await context.control(), 'recordStackRevision', request))?.revisions;
 }
 
 /** Only warns of a failure, which must not hide the outcome that was to be recorded. */
@@ -39,7 +37,7 @@ export async function tryRecordRevision(
 
 export function requireHistory(revisions: Revisions | undefined): Revisions {
   if (revisions !== undefined) return revisions;
-  throw new AppError('failedPrecondition', 'the managers are too old to keep stack history; upgrade all of them');
+  throw new AppError('failedPrecondition', noStackHistory);
 }
 
 /** The newest healthy revision, or else the newest that is not known to have failed. */

@@ -1,18 +1,18 @@
 import { closeSync, openSync, readSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { addAbortSignal, PassThrough } from 'node:stream';
-import { fileNotFound, type ReadFile } from '../../compose/context.ts';
+import type { ReadFile } from '../../compose/context.ts';
 import { limits } from '../../compose/limits.ts';
 import { isRemote, remoteUnsupported } from '../../compose/paths.ts';
 import { bad, good } from '../../values/parsed.ts';
 import type { Io } from '../../base/io.ts';
 
-const reasons: Readonly<Record<string, string>> = {
-  ENOENT: fileNotFound,
-  ENOTDIR: fileNotFound,
+const failures: Readonly<Record<string, ReturnType<ReadFile>>> = {
+  ENOENT: { ...bad('no such file'), isMissing: true },
+  ENOTDIR: { ...bad('no such file'), isMissing: true },
   // Python projects often have a virtual environment called .env.
-  EISDIR: `${fileNotFound} (it is a directory)`,
-  EACCES: 'permission denied',
+  EISDIR: { ...bad('no such file (it is a directory)'), isMissing: true },
+  EACCES: bad('permission denied'),
 };
 
 /** Reads Compose and env files, stopping just past the size limit: a pipe may never end. `-` is `input`. */
@@ -24,7 +24,7 @@ export function sourceReader(cwd: string, input?: Uint8Array): ReadFile {
     try {
       return good(Buffer.from(buffer.subarray(0, readInto(buffer, resolve(cwd, path)))));
     } catch (error) {
-      return bad(reasons[(error as NodeJS.ErrnoException).code ?? ''] ?? String(error));
+      return failures[(error as NodeJS.ErrnoException).code ?? ''] ?? bad(String(error));
     }
   };
 }

@@ -4,7 +4,7 @@ import { describeSource, joinedServicesOf } from '../../../proto/model/index.ts'
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
-import { ifSupported, upgradeManagers } from '../volume/cluster.ts';
+import { callIfSupported, noVolumeTracking } from '../../legacy/managers.ts';
 
 /**
  * Prints where a stack's data lives, and throws if the deploy would separate a service from it. Unless `dryRun`, it also
@@ -20,8 +20,8 @@ export async function planVolumes(
     return;
   const control = await context.control();
   const request = { stack, services: [...specs], dryRun };
-  const plan = await ifSupported(control.call((api, options) => api.planVolumes(request, options)));
-  if (plan === undefined) return note(context.io, `warning: ${upgradeManagers}`);
+  const plan = await callIfSupported(control, 'planVolumes', request);
+  if (plan === undefined) return note(context.io, `warning: ${noVolumeTracking}`);
   for (const volume of plan.volumes) print(context.io, volumeLine(volume));
   for (const warning of plan.warnings) note(context.io, `warning: ${warning}`);
   if (plan.errors.length > 0) throw new AppError('invalid', plan.errors.join('\n'));

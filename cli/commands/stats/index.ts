@@ -1,5 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
+import { sleep, systemClock } from '../../../proto/base/clock.ts';
 import type { Service } from '../../../proto/model/index.ts';
 import { reportPeriodMs } from '../../../proto/model/telemetry.ts';
 import { readReports } from '../../client/telemetry.ts';
@@ -77,7 +77,7 @@ async function show<Row extends UsageRow>(context: Context, flags: StatsFlags, v
   const isLive = flags.stream && isTerminal(io.stdout) && flags.output !== 'json' && flags.output !== 'yaml';
   const weight = orders[flags.sort];
   const names = new Intl.Collator('en', { numeric: true });
-  for (const screen = new Screen(io); ; await sleep(reportPeriodMs, undefined, { signal: io.signal })) {
+  for (const screen = new Screen(io); ; await sleep(systemClock, reportPeriodMs, io.signal)) {
     const [nodes, reports] = await Promise.all([control.list('NODE'), readReports(control, 'stat')]);
     const usage = usageOf(select(nodes, view.nodes), reports);
     const rows = (await view.rows(usage)).toSorted((a, b) => weight(b) - weight(a) || names.compare(a.name, b.name));

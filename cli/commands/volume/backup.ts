@@ -9,11 +9,13 @@ import { Command } from 'commander';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import { normalizeSource } from '../../../proto/model/data-mounts.ts';
 import { decryptBackup, encryptBackup } from '../../../proto/rpc/encrypted-backup.ts';
-import { AppError } from '../../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { EngineRequest } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
+import { requireVolumeData } from '../../legacy/agents.ts';
 import { backupSecret, refuseOverwritingKey, withKeyFlags, type KeyFlags } from '../shared/backup-key.ts';
+import { findNode } from '../shared/find-node.ts';
 import { listVolumeCopies } from './cluster.ts';
 
 const sourceHelp = 'volume name, or absolute path of a bind directory';
@@ -106,12 +108,12 @@ async function request(
   action: string,
   options: EngineRequest,
 ): Promise<IncomingMessage> {
-  try {
-    return await (await context.engine(node)).stream('POST', `/volume-data/${action}`, options);
-  } catch (error) {
-    if (!(error instanceof AppError) || !error.message.includes('page not found')) throw error;
-    throw new AppError('unsupported', `the volume's node is too old for \`volume ${action}\`; upgrade it`);
-  }
+  const engine = await context.engine(node);
+  return engine.stream('POST', `/volume-data/${action}`, options).catch(async (error: unknown) => {
+    if (toAppError(error).code === 'notFound')
+      await requireVolumeData(engine, node === undefined ? undefined : await findNode(context, node), action);
+    throw error;
+  });
 }
 
 /** A failed backup leaves the previous one in place. */

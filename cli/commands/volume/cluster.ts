@@ -4,6 +4,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
+import { callIfSupported, callOrRefuse } from '../../legacy/managers.ts';
 import { printList, type ListFlags, type Listing } from '../../output/list.ts';
 import { matcherOf } from '../../output/match.ts';
 import type { FilterFlags } from '../shared/filters.ts';
@@ -23,34 +24,15 @@ const listing: Listing<VolumeCopy> = {
   },
 };
 
-export const upgradeManagers = 'the managers are too old to track where volumes are; upgrade all of them';
-
-/** Undefined when the manager predates the call. */
-export async function ifSupported<Answer>(call: Promise<Answer>): Promise<Answer | undefined> {
-  try {
-    return await call;
-  } catch (error) {
-    if (error instanceof AppError && error.code === 'unsupported') return undefined;
-    throw error;
-  }
-}
-
-async function requireSupport<Answer>(call: Promise<Answer>): Promise<Answer> {
-  const answer = await ifSupported(call);
-  if (answer === undefined) throw new AppError('unsupported', upgradeManagers);
-  return answer;
-}
-
 /** Empty when the managers do not track volumes yet. */
 export async function listVolumeCopies(control: Control): Promise<VolumeCopy[]> {
-  return (await ifSupported(control.call((api, options) => api.listVolumes({}, options))))?.copies ?? [];
+  return (await callIfSupported(control, 'listVolumes', {}))?.copies ?? [];
 }
 
 export async function printClusterVolumes(context: Context, flags: ListFlags & FilterFlags): Promise<void> {
   const node = context.node === undefined ? [] : [`node=${context.node}`];
   const matches = matcherOf(listing, [...(flags.filter ?? []), ...node]);
-  const control = await context.control();
-  const { copies } = await requireSupport(control.call((api, options) => api.listVolumes({}, options)));
+  const { copies } = await callOrRefuse(await context.control(), 'listVolumes', {});
   await printList(context.io, listing, copies.filter(matches), flags);
 }
 
@@ -92,10 +74,7 @@ function copyCommand(context: Context, name: 'forget' | 'adopt'): Command {
     .argument('<volume>', 'volume name, or absolute path of a bind directory')
     .argument('<node>', 'hostname or ID of the node that holds the copy')
     .action(async (source: string, node: string) => {
-      const control = await context.control();
-      const { copies } = await requireSupport(
-        control.call((api, options) => api[`${name}Volume`]({ source, node }, options)),
-      );
+      const { copies } = await callOrRefuse(await context.control(), `${name}Volume`, { source, node });
       print(context.io, source);
       for (const { hostname } of copies.filter(({ status }) => status === 'stale')) {
         note(context.io, `any data on ${hostname} was left in place, but no task will use it`);

@@ -36,17 +36,9 @@ const listing: Listing<Volume> = {
 };
 
 export function volumeCommand(context: Context): Command {
-  const inspect = inspectCommand(context, {
-    name: 'inspect',
-    description: 'Show details of volumes as JSON',
-    argument: '<volume...>',
-    load: async (references) => {
-      const engine = await context.engine();
-      return Promise.all(
-        references.map((name) => withLocationHint(context, name, engine.json('GET', `/volumes/${name}`))),
-      );
-    },
-  });
+  const inspect = inspectCommand(context, 'volume', (engine, name) =>
+    withLocationHint(context, name, engine.json('GET', `/volumes/${name}`)),
+  );
   return new Command('volume')
     .description('Manage volumes')
     .addCommand(createCommand(context))

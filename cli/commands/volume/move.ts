@@ -1,14 +1,14 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
+import { sleep, systemClock } from '../../../proto/base/clock.ts';
 import { newId } from '../../../proto/base/id.ts';
-import type { MoveVolumeRequestInput } from '../../../proto/gen/tallship/v1/MoveVolumeRequest.ts';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
 import type { VolumeMoveStatus } from '../../../proto/gen/tallship/v1/VolumeMoveStatus.ts';
 import type { Node } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { note, print } from '../../base/io.ts';
-import { ifSupported, listVolumeCopies } from './cluster.ts';
+import { callIfSupported, callOrRefuse, noVolumeMoves } from '../../legacy/managers.ts';
+import { listVolumeCopies } from './cluster.ts';
 
 interface MoveFlags {
   readonly from?: string;
@@ -20,7 +20,6 @@ interface MoveFlags {
 const pollPeriodMs = 200;
 /** The leader goes on cleaning up after the command has returned. */
 const cleanUpPollsMax = 100;
-const tooOld = 'the managers are too old to move volumes; upgrade all of them';
 
 export function moveCommand(context: Context): Command {
   return new Command('move')
@@ -34,18 +33,17 @@ export function moveCommand(context: Context): Command {
     .action(async (source: string, node: string | undefined, { detach, ...flags }: MoveFlags) => {
       if (source === '' || (!node && !flags.cancel))
         throw new AppError('invalid', 'usage: tsctl volume move VOLUME NODE');
-      const move = await ask(context, { from: context.node ?? '', ...flags, id: newId(), source, node: node ?? '' });
+      const move = await callOrRefuse(await context.control(), 'moveVolume', {
+        from: context.node ?? '',
+        ...flags,
+        id: newId(),
+        source,
+        node: node ?? '',
+      });
       if (move.phase === 'done' && move.from === move.to) note(context.io, `${source} is already on ${move.to}`);
       else if (!detach && !flags.cancel) await follow(context, move, flags);
       print(context.io, source);
     });
-}
-
-async function ask(context: Context, request: MoveVolumeRequestInput): Promise<VolumeMoveStatus> {
-  const control = await context.control();
-  const move = await ifSupported(control.call((api, options) => api.moveVolume(request, options)));
-  if (move === undefined) throw new AppError('unsupported', tooOld);
-  return move;
 }
 
 async function follow(context: Context, started: VolumeMoveStatus, { force }: MoveFlags): Promise<void> {
@@ -79,9 +77,9 @@ async function follow(context: Context, started: VolumeMoveStatus, { force }: Mo
 async function outcomeOf(context: Context, started: VolumeMoveStatus): Promise<VolumeMoveStatus> {
   let move = started;
   for (let cleanUpPolls = 0; !move.settled && cleanUpPolls < cleanUpPollsMax;) {
-    await sleep(pollPeriodMs, undefined, { signal: context.io.signal });
+    await sleep(systemClock, pollPeriodMs, context.io.signal);
     const { id, phase: before } = move;
-    move = await ask(context, { id });
+    move = await callOrRefuse(await context.control(), 'moveVolume', { id });
     if (move.phase === 'done' || move.phase === 'failed') cleanUpPolls += 1;
     else if (move.phase !== before && move.services.length > 0) {
       note(context.io, `stopping ${move.services.join(', ')} to copy the last changes`);
@@ -98,14 +96,14 @@ async function copiesOn(context: Context, { id }: Node): Promise<VolumeCopy[]> {
 /** Runs before the drain, so that the services stay up during the copy, and can come back if a move fails. */
 export async function moveVolumesOff(context: Context, node: Node): Promise<void> {
   const control = await context.control();
-  if ((await ifSupported(control.call((api, options) => api.listVolumes({}, options)))) === undefined) {
-    throw new AppError('unsupported', tooOld);
+  if ((await callIfSupported(control, 'listVolumes', {})) === undefined) {
+    throw new AppError('unsupported', noVolumeMoves);
   }
   const moved = new Set<string>();
   try {
     for (const { source, services } of await copiesOn(context, node)) {
       if (services.length === 0 || moved.has(source)) continue;
-      const move = await ask(context, { id: newId(), source, from: node.id });
+      const move = await callOrRefuse(await context.control(), 'moveVolume', { id: newId(), source, from: node.id });
       await follow(context, move, {});
       for (const one of move.sources) moved.add(one);
     }

@@ -17,7 +17,7 @@ export function convertCgroupLimits(service: Fields): CgroupLimitsInput | undefi
     cpuRealtimePeriodUs: service.optional('cpu_rt_period', parseMicroseconds),
     cpuRealtimeRuntimeUs: service.optional('cpu_rt_runtime', parseMicroseconds),
     cpusetCpus: service.text('cpuset'),
-    ...blockIoLimits(service.table('blkio_config')),
+    ...service.section('blkio_config', blockIoLimits),
   } satisfies { [Key in keyof CgroupLimitsInput]: CgroupLimitsInput[Key] | undefined };
   const given = Object.entries(limits).filter(([, value]) => value !== undefined);
   return given.length === 0 ? undefined : Object.fromEntries(given);
@@ -29,12 +29,11 @@ function parseMicroseconds(text: string): Parsed<number> {
   return nanoseconds === undefined ? parseCount(text, { min: -1 }) : good(Math.round(nanoseconds / 1000));
 }
 
-function blockIoLimits(fields: Fields | undefined): CgroupLimitsInput {
-  if (fields === undefined) return {};
+function blockIoLimits(fields: Fields): CgroupLimitsInput {
   const weightOf = (item: Fields): number => item.parsed('weight', (text) => parseCount(text, { max: 1000 })) ?? 0;
   const rates = (key: string): DeviceRate[] =>
     fields.tables(key, (item) => ({ path: item.text('path') ?? '', rate: item.parsed('rate', parseSize) ?? 0 }));
-  const limits = {
+  return {
     blkioWeight: weightOf(fields),
     blkioWeightDevices: fields.tables('weight_device', (item) => ({
       path: item.text('path') ?? '',
@@ -45,6 +44,4 @@ function blockIoLimits(fields: Fields | undefined): CgroupLimitsInput {
     blkioReadIops: rates('device_read_iops'),
     blkioWriteIops: rates('device_write_iops'),
   };
-  fields.finish();
-  return limits;
 }

@@ -16,7 +16,7 @@ export function convertContainer(service: Fields, key: string, conversion: Conve
   const init = service.parsed('init', parseFlag);
   const stopGraceMs = service.parsed('stop_grace_period', parseDuration);
   const oomScoreAdj = service.parsed('oom_score_adj', (text) => parseCount(text, { min: -1000, max: 1000 }));
-  const healthCheck = convertHealthCheck(service.table('healthcheck'));
+  const healthCheck = service.section('healthcheck', convertHealthCheck);
   return {
     env: environmentOf(service),
     workingDir: service.text('working_dir') ?? '',
@@ -94,8 +94,7 @@ function environmentOf(service: Fields): string[] {
     .flatMap(([name, { value }]) => (value.kind === 'scalar' && value.value !== null ? [`${name}=${value.text}`] : []));
 }
 
-function convertHealthCheck(fields: Fields | undefined): HealthCheckInput | undefined {
-  if (fields === undefined) return undefined;
+function convertHealthCheck(fields: Fields): HealthCheckInput {
   const isOff = fields.parsed('disable', parseFlag) ?? false;
   const test = fields.take('test');
   const check = {
@@ -110,7 +109,6 @@ function convertHealthCheck(fields: Fields | undefined): HealthCheckInput | unde
   if (kind !== undefined && !['CMD', 'CMD-SHELL', 'NONE'].includes(kind)) {
     fields.refuse('test', `the list must start with CMD, CMD-SHELL or NONE, not '${kind}'`);
   }
-  fields.finish();
   return isOff ? { test: ['NONE'] } : check;
 }
 

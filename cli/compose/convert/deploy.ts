@@ -43,8 +43,8 @@ export function convertDeployment(service: Fields, conversion: Conversion): Depl
     replicas: isGlobal(mode) ? 0 : (replicas ?? 1),
     endpointMode: deploy?.choice('endpoint_mode', { vip: 'VIP', dnsrr: 'DNSRR' } as const) ?? 'VIP',
     labels: deploy?.pairs('labels') ?? {},
-    update: policyOf(deploy?.table('update_config')) ?? { parallelism: 1 },
-    rollback: policyOf(deploy?.table('rollback_config')),
+    update: deploy?.section('update_config', policyOf) ?? { parallelism: 1 },
+    rollback: deploy?.section('rollback_config', policyOf),
     limits: limitsOf(service, resources?.table('limits')),
     reservations: {
       nanoCpus: reservations?.optional('cpus', parseCpus) ?? 0,
@@ -61,11 +61,10 @@ export function convertDeployment(service: Fields, conversion: Conversion): Depl
   return deployment;
 }
 
-function policyOf(fields: Fields | undefined): UpdatePolicyInput | undefined {
-  if (fields === undefined) return undefined;
+function policyOf(fields: Fields): UpdatePolicyInput {
   const monitorMs = fields.parsed('monitor', parseDuration);
   const failures = { pause: 'FAILURE_PAUSE', continue: 'FAILURE_CONTINUE', rollback: 'FAILURE_ROLLBACK' } as const;
-  const policy: UpdatePolicyInput = {
+  return {
     parallelism: fields.parsed('parallelism', parseCount) ?? 1,
     delayMs: fields.parsed('delay', parseDuration) ?? 0,
     failureAction: fields.choice('failure_action', failures) ?? 'FAILURE_PAUSE',
@@ -74,8 +73,6 @@ function policyOf(fields: Fields | undefined): UpdatePolicyInput | undefined {
     order:
       fields.choice('order', { 'stop-first': 'STOP_FIRST', 'start-first': 'START_FIRST' } as const) ?? 'STOP_FIRST',
   };
-  fields.finish();
-  return policy;
 }
 
 /** A value that can be set on the service or under `deploy`. As in Compose, the two must agree. */

@@ -5,12 +5,7 @@ import { parseFlag } from '../../values/quantity.ts';
 /** The name of a thing that exists already: `external: true`, or the old `external: {name: x}`. Undefined: the stack makes it. */
 export function externalName(fields: Fields, name: string): string | undefined {
   const value = fields.take('external');
-  if (value?.kind === 'table') {
-    const inner = fields.table('external');
-    const given = inner?.text('name');
-    inner?.finish();
-    return given ?? name;
-  }
+  if (value?.kind === 'table') return fields.section('external', (inner) => inner.text('name')) ?? name;
   return fields.parsed('external', parseFlag) ? name : undefined;
 }
 

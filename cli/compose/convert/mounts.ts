@@ -133,59 +133,43 @@ function longForm(service: Fields, table: Table, conversion: Conversion): MountI
     target,
     readOnly: fields.parsed('read_only', parseFlag) ?? false,
     ...(type === 'BIND' && !/^[/~]/.test(source) ? { project: {} } : {}),
-    ...bindOptions(fields.table('bind'), conversion),
-    ...volumeOptions(fields.table('volume')),
-    ...(type === 'IMAGE' ? imageOptions(fields.table('image')) : {}),
-    ...tmpfsOptions(fields.table('tmpfs')),
+    ...fields.section('bind', (bind) => bindOptions(bind, conversion)),
+    ...fields.section('volume', volumeOptions),
+    ...(type === 'IMAGE' ? fields.section('image', (image) => ({ subpath: image.text('subpath') ?? '' })) : {}),
+    ...fields.section('tmpfs', tmpfsOptions),
   };
   fields.finish();
   return mount;
 }
 
-function bindOptions(fields: Fields | undefined, { warn }: Conversion): Partial<MountInput> {
-  if (fields === undefined) return {};
+function bindOptions(fields: Fields, { warn }: Conversion): Partial<MountInput> {
   const recursive = fields.text('recursive') ?? 'enabled';
   if (!['enabled', 'disabled'].includes(recursive)) {
     warn(fields.positionOf('recursive'), `bind.recursive: ${recursive} has no effect; it is treated as enabled`);
   }
-  const options = {
+  return {
     propagation: fields.text('propagation') ?? '',
     createHostPath: fields.parsed('create_host_path', parseFlag) ?? true,
     nonRecursive: recursive === 'disabled',
   };
-  fields.finish();
-  return options;
 }
 
-function volumeOptions(fields: Fields | undefined): Partial<MountInput> {
-  if (fields === undefined) return {};
-  const options = {
+function volumeOptions(fields: Fields): Partial<MountInput> {
+  return {
     noCopy: fields.parsed('nocopy', parseFlag) ?? false,
     subpath: fields.text('subpath') ?? '',
     volumeLabels: fields.pairs('labels'),
   };
-  fields.finish();
-  return options;
 }
 
-function imageOptions(fields: Fields | undefined): Partial<MountInput> {
-  if (fields === undefined) return {};
-  const options = { subpath: fields.text('subpath') ?? '' };
-  fields.finish();
-  return options;
-}
-
-function tmpfsOptions(fields: Fields | undefined): Partial<MountInput> {
-  if (fields === undefined) return {};
-  const options = {
+function tmpfsOptions(fields: Fields): Partial<MountInput> {
+  return {
     tmpfsSizeBytes: fields.parsed('size', parseSize) ?? 0,
     // A YAML number is decimal, but 1777 and 755 are only useful as octal.
     tmpfsMode: /^1?7[0-7]{2}$/.test(fields.text('mode') ?? '')
       ? (fields.parsed('mode', parseMode) ?? 0)
       : modeOf(fields),
   };
-  fields.finish();
-  return options;
 }
 
 /** `/run` or `/run:size=64m,mode=1777`. */

@@ -2,8 +2,8 @@ import type { NetworkOutage, NodeReport, ReportKind, TopologySnapshot } from '..
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { objectOfKind, type Control } from '../../client/control.ts';
 import { watchLive, type Live } from '../../client/live.ts';
-import { explainUnsupported } from '../../client/telemetry.ts';
 import type { Context } from '../../context.ts';
+import { explainTelemetryError } from '../../legacy/managers.ts';
 import type { History, LogLine, Outage, Snapshot, TracedPath, TraceRequest, UsageSample } from '../api.ts';
 import type { Query, Source } from '../routes.ts';
 import { byName } from '../view/text.ts';
@@ -69,14 +69,14 @@ export class ClusterSource implements Source {
     return {
       context: this.#context.isRemote ? (this.#context.target.name ?? '') : '',
       atMs: atMs ?? this.#nowMs(),
-      ...describeObjects(objects),
+      ...describeObjects(objects, atMs ?? this.#nowMs()),
       ...traffic,
       warnings: warnings.length > 0 ? warnings : traffic.warnings,
     };
   }
 
   async history(): Promise<History> {
-    const { outages } = await this.#control.telemetry.listOutages({}, callOptions).catch(explainUnsupported);
+    const { outages } = await this.#control.telemetry.listOutages({}, callOptions).catch(this.#explain);
     if (this.#clock.oldestMs === 0 || Date.now() - this.#clock.readAtMs > clockAgeMsMax) await this.#managersCopy();
     const nowMs = this.#nowMs();
     return { nowMs, oldestMs: this.#clock.oldestMs || nowMs, outages: outages.map(describeOutage).reverse() };
@@ -97,6 +97,8 @@ export class ClusterSource implements Source {
   trace(request: TraceRequest): Promise<TracedPath[]> {
     return trace(this.#context, request);
   }
+
+  readonly #explain = (error: unknown): Promise<never> => explainTelemetryError(this.#control, error);
 
   #nowMs(): number {
     return Date.now() + this.#clock.offsetMs;
@@ -140,7 +142,7 @@ export class ClusterSource implements Source {
   }
 
   async #readReports(kind: ReportKind, { atMs, signal }: Query): Promise<NodeReport[]> {
-    if (atMs === undefined) return (await this.#reports[kind].read().catch(explainUnsupported))();
+    if (atMs === undefined) return (await this.#reports[kind].read().catch(this.#explain))();
     const window = { endMs: atMs, spanMs: spansMs[kind], follow: false };
     return (await Array.fromAsync(recentReports(this.#control, kind, window, signal))).flatMap((read) => read());
   }

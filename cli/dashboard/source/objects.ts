@@ -1,8 +1,9 @@
 import { isEncrypted } from '../../../proto/model/encryption.ts';
-import { compareTaskStates, isFinal, isGlobal, isJob } from '../../../proto/model/index.ts';
+import { isFinal, isGlobal, isJob } from '../../../proto/model/index.ts';
 import type { Cluster, Endpoint, Network, Node, Service, Task } from '../../../proto/model/index.ts';
 import { stackLabel } from '../../../proto/model/stack.ts';
-import { shortId } from '../../output/units.ts';
+import { hasFailed, isActive, isUnplaced, slotOf } from '../../base/tasks.ts';
+import { pairLines, shortId } from '../../output/units.ts';
 import type * as api from '../api.ts';
 import { isFaulty } from '../view/health.ts';
 
@@ -15,12 +16,13 @@ export interface StoredObjects {
   readonly endpoints: readonly Endpoint[];
 }
 
-/** What an unassigned task says when nothing is in its way. */
-const routineWait = /^($|created|waits for a node|waiting for the previous task)/;
+/** A task that has no address or node after this long is blocked. */
+const placementMsMax = 5000;
 
 /** Selects the fields that the page shows, and rates each object's health. */
 export function describeObjects(
   objects: StoredObjects,
+  nowMs: number,
 ): Pick<api.Snapshot, 'hosts' | 'networks' | 'services' | 'tasks'> {
   const downIds = new Set(objects.nodes.filter(({ status }) => status.state === 'DOWN').map(({ id }) => id));
   const endpoints = Map.groupBy(objects.endpoints, ({ taskId }) => taskId);
@@ -35,7 +37,7 @@ export function describeObjects(
         serviceId: service.id,
         hostId: task.nodeId,
         addresses: (endpoints.get(task.id) ?? []).flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]).filter(Boolean),
-        ...taskStatus(task, previous, downIds),
+        ...taskStatus(task, previous, downIds, nowMs),
       })),
     }));
   return {
@@ -66,7 +68,7 @@ function describeNode({ id, description, spec, status, manager }: Node): api.Hos
     name: description.hostname || id,
     address: status.address,
     role,
-    labels: labelsOf(spec),
+    labels: pairLines(spec.labels),
     ...condition(),
   };
 }
@@ -76,9 +78,7 @@ function currentTasks({ spec }: Service, tasks: readonly Task[]): { task: Task; 
   const newestFirst = tasks
     .filter(({ desiredState }) => desiredState !== 'REMOVE')
     .sort((a, b) => b.createdAtMs - a.createdAtMs);
-  const slots = [...Map.groupBy(newestFirst, ({ slot, nodeId }) => slot || nodeId).values()];
-  const isActive = (task: Task): boolean =>
-    compareTaskStates(task.desiredState, 'RUNNING') <= 0 && !isFinal(task.status.state);
+  const slots = [...Map.groupBy(newestFirst, slotOf).values()];
   const active = slots.flatMap((slot) => {
     const previous = slot.find(({ status }) => isFinal(status.state));
     return slot.filter(isActive).map((task) => ({ task, previous }));
@@ -90,14 +90,11 @@ function currentTasks({ spec }: Service, tasks: readonly Task[]): { task: Task; 
   return [...active, ...ended.map((task) => ({ task, previous: undefined }))];
 }
 
-function hasFailed({ status }: Task): boolean {
-  return status.state === 'FAILED' || status.state === 'REJECTED';
-}
-
 function taskStatus(
   task: Task,
   previous: Task | undefined,
   downIds: ReadonlySet<string>,
+  nowMs: number,
 ): Pick<api.Task, 'state' | 'health' | 'message'> {
   const { status } = task;
   const state = words(status.state);
@@ -107,7 +104,8 @@ function taskStatus(
   if (status.state === 'RUNNING' && status.healthy) return { state, health: 'ok', message: '' };
   if (previous && hasFailed(previous))
     return { state: 'restarting', health: 'failed', message: previous.status.error || previous.status.message };
-  const isBlocked = compareTaskStates(status.state, 'PENDING') <= 0 && !routineWait.test(status.message);
+  // With `stopFirst`, it waits only for its predecessor to stop.
+  const isBlocked = isUnplaced(task) && !task.storage?.stopFirst && nowMs - task.createdAtMs > placementMsMax;
   return { state, health: isBlocked ? 'degraded' : 'unknown', message: status.error || status.message };
 }
 
@@ -136,7 +134,7 @@ function describeService(service: Service, tasks: readonly api.Task[]): api.Serv
       .map((port) => `${port.publishedPort || 'any'} → ${port.targetPort}/${words(port.protocol)}`)
       .join(', '),
     networkIds: spec.task.networks.map(({ network }) => network),
-    labels: labelsOf(spec),
+    labels: pairLines(spec.labels),
   };
 }
 
@@ -145,8 +143,4 @@ function words(constant: string): string {
     .replace(/^TASK_/, '')
     .replaceAll('_', ' ')
     .toLowerCase();
-}
-
-function labelsOf({ labels }: { readonly labels: Readonly<Record<string, string>> }): string[] {
-  return Object.entries(labels).map(([key, value]) => `${key}=${value}`);
 }

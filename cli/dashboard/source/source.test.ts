@@ -42,20 +42,21 @@ const running: TaskInput = { status: { state: 'RUNNING', healthy: true } };
 
 test('a starting service is no fault, but a crashing or unschedulable one is', () => {
   const rate = (...tasks: TaskInput[]): string =>
-    describeObjects(objectsWith({ ...running, slot: 1 }, ...tasks))
+    describeObjects(objectsWith({ ...running, slot: 1 }, ...tasks), 60_000)
       .services.map(({ state, health }) => `${state} ${health}`)
       .join();
   const failed: TaskInput = { desiredState: 'SHUTDOWN', status: { state: 'FAILED' } };
   assert.equal(rate(failed, running), '2/2 running ok');
   assert.equal(rate(running, { ...failed, slot: 3 }), '2/2 running ok');
-  assert.equal(rate({ status: { state: 'PENDING', message: 'waits for a node' } }), '1/2 running unknown');
+  assert.equal(rate({ createdAtMs: 59_000, status: { state: 'PENDING' } }), '1/2 running unknown');
   assert.equal(rate({ status: { state: 'PENDING', message: 'no suitable node' } }), '1/2 running degraded');
+  assert.equal(rate({ status: { state: 'PENDING' }, storage: { stopFirst: true } }), '1/2 running unknown');
   assert.equal(rate(failed, { status: { state: 'STARTING' } }), '1/2 running degraded');
   assert.equal(rate(failed), '1/2 running degraded');
 });
 
 test('environment variables do not reach the page', () => {
-  assert.doesNotMatch(JSON.stringify(describeObjects(objectsWith(running))), /PASSWORD|hidden/);
+  assert.doesNotMatch(JSON.stringify(describeObjects(objectsWith(running), 0)), /PASSWORD|hidden/);
 });
 
 test('a tunnel has the worse state of its two ends, as of the selected time', () => {

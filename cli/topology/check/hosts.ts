@@ -1,7 +1,7 @@
 import { hasInactiveEncryption, inactiveEncryptionMessage } from '../../../proto/model/encryption.ts';
 import type { ResolverTest } from '../../../proto/model/index.ts';
 import { describeResolver } from '../explain-name.ts';
-import { mapLimited } from '../map-limited.ts';
+import { mapLimited } from '../../base/map-limited.ts';
 import { observationOf, shortName } from '../model.ts';
 import { hostProblemsOf } from '../problems.ts';
 import { hostEndpoint } from '../trace-path.ts';
@@ -28,9 +28,7 @@ export async function checkHosts({ agents, hosts }: CheckContext): Promise<Secti
       return [];
     }
   });
-  const older = topology.hosts
-    .filter((host) => observationOf(host) !== undefined && !hosts.includes(host.name))
-    .map(({ name }) => name);
+  const older = topology.hosts.filter(({ isVersion1 }) => isVersion1).map(({ name }) => name);
   if (older.length > 0)
     findings.push({
       level: 'untested',

@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import type { Node, ProbeTarget } from '../../../proto/model/index.ts';
 import { explainUnknownName } from '../explain-name.ts';
 import { follow } from '../follow.ts';
-import { mapLimited } from '../map-limited.ts';
+import { mapLimited } from '../../base/map-limited.ts';
 import { hostNamed, shortName } from '../model.ts';
 import { preferIpv4 } from '../resolve.ts';
 import { hostEndpoint, parseTarget, pathTo, type TraceEndpoint } from '../trace-path.ts';

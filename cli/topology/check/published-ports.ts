@@ -1,7 +1,7 @@
 import type { ObservedPort } from '../../../proto/model/index.ts';
 import type { Trace } from '../draw-trace.ts';
 import { followAll } from '../follow.ts';
-import { mapLimited } from '../map-limited.ts';
+import { mapLimited } from '../../base/map-limited.ts';
 import { hostNamed } from '../model.ts';
 import { hostEndpoint, pathTo } from '../trace-path.ts';
 import { concurrentHosts, failedToTest, tracesMax, type CheckContext, type Finding, type Section } from './section.ts';

@@ -1,7 +1,7 @@
 import type { Context } from '../../context.ts';
 import { Agents } from '../agents.ts';
 import { collectTopology, collectWorkloads } from '../collect.ts';
-import { hostNamed, observationOf, type Topology } from '../model.ts';
+import { hostNamed, observationOf, supportsDiagnosis, type Topology } from '../model.ts';
 import type { HostPath } from '../paths.ts';
 import { isChanging, retirementTest, startingTaskIds, type Workloads } from '../workloads.ts';
 import { isConfirmed } from './confirm.ts';
@@ -42,7 +42,7 @@ async function checkOnce(
   const workloads = await collectWorkloads(context);
   const nodes = context.hasManager ? await (await context.control()).list('NODE') : [];
   const startedAtMs = Date.now();
-  const hosts = topology.hosts.filter((host) => observationOf(host)?.paths !== undefined).map(({ name }) => name);
+  const hosts = topology.hosts.map(({ name }) => name).filter((name) => supportsDiagnosis(topology, name));
   const check = { agents: new Agents(context, topology), workloads, hosts };
   const [{ paths, ...nodePaths }, containers, ...others] = await Promise.all([
     checkNodePaths(check),

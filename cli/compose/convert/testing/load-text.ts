@@ -13,7 +13,7 @@ export function loadText(text: string, more: Partial<ComposeRequest> = {}): Comp
     digest: (data) => String(data.length),
     read: (path) =>
       path.endsWith('missing')
-        ? bad('no such file')
+        ? { ...bad('no such file'), isMissing: true }
         : good(new TextEncoder().encode(path.endsWith('c.yaml') ? text : 'A=b')),
     ...more,
   });

@@ -5,18 +5,24 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { isTerminal, note, type Io } from './io.ts';
 
 /** Prompts without echo on a terminal; otherwise reads standard input. */
-export async function readSecret(io: Io, prompt: string): Promise<string> {
+export async function readSecret(io: Io, prompt: string, cancelled = 'cancelled'): Promise<string> {
   if (!isTerminal(io.stdin)) return decodeText(await buffer(io.stdin)).replace(/\r?\n$/, '');
   // Readline echoes through its output, so it gets none.
   const reader = createInterface({ input: io.stdin, terminal: true });
   io.stderr.write(prompt);
   try {
     return await new Promise<string>((resolve, reject) => {
-      reader.once('close', () => reject(new AppError('cancelled', 'cancelled')));
+      reader.once('close', () => reject(new AppError('cancelled', cancelled)));
       reader.question('', { signal: io.signal }).then(resolve, reject);
     });
   } finally {
     reader.close();
     note(io, '');
   }
+}
+
+/** Prompts for one line on a terminal. */
+export async function readLine(io: Io, prompt: string): Promise<string> {
+  const reader = createInterface({ input: io.stdin, output: io.stderr });
+  return reader.question(prompt, { signal: io.signal }).finally(() => reader.close());
 }

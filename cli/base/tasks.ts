@@ -1,0 +1,24 @@
+import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.ts';
+
+/** Whether the task has not ended, and the orchestrator still wants it to run. */
+export function isActive({ desiredState, status }: Task): boolean {
+  return compareTaskStates(desiredState, 'RUNNING') <= 0 && !isFinal(status.state);
+}
+
+export function isServing({ desiredState, status }: Task): boolean {
+  return desiredState === 'RUNNING' && status.state === 'RUNNING' && status.healthy;
+}
+
+export function hasFailed({ status }: Task): boolean {
+  return status.state === 'FAILED' || status.state === 'REJECTED';
+}
+
+/** Whether the task waits for an address or a node. The leader provides both at once unless something prevents it. */
+export function isUnplaced({ status }: Task): boolean {
+  return compareTaskStates(status.state, 'PENDING') <= 0;
+}
+
+/** Replicas move between nodes; for global services the node is the slot. */
+export function slotOf({ slot, nodeId }: Task): string | number {
+  return slot || nodeId;
+}

@@ -1,0 +1,20 @@
+import { Command } from 'commander';
+import { fieldOfKind } from '../../../proto/model/index.ts';
+import { print } from '../../base/io.ts';
+import type { Context } from '../../context.ts';
+import { forEachArgument } from './for-each.ts';
+
+/** The `rm` command of a kind of cluster object. It passes `--force` on if the caller declares that flag. */
+export function removeObjectCommand(context: Context, kind: 'NODE' | 'SERVICE' | 'SECRET' | 'CONFIG'): Command {
+  return new Command('rm')
+    .alias('remove')
+    .argument(`<${fieldOfKind[kind]}...>`)
+    .action(async (references: string[], { force }: { force?: boolean }) => {
+      const control = await context.control();
+      await forEachArgument(context.io, references, async (reference) => {
+        const object = await control.get(kind, reference);
+        await control.remove(kind, object.id, force);
+        print(context.io, 'description' in object ? object.description.hostname : object.spec.name);
+      });
+    });
+}

@@ -1,0 +1,88 @@
+import { versionOf } from '../../proto/model/format.ts';
+import type { Client } from '../../proto/rpc/client.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import { listAll } from '../../proto/rpc/list.ts';
+
+type Api = Client<'Control'>;
+
+/** The part of `Control` that is needed here. */
+export interface Managers {
+  readonly api: Api;
+  call<T>(send: (api: Api, options: { signal: AbortSignal }) => Promise<T>): Promise<T>;
+}
+
+const noCredentials = 'this manager or the leader does not support credentials; upgrade it';
+const noTelemetry = 'this manager is too old to record flows and history; upgrade it';
+export const noVolumeTracking = 'the managers are too old to track where volumes are; upgrade all of them';
+export const noVolumeMoves = 'the managers are too old to move volumes; upgrade all of them';
+export const noStackHistory = 'the managers are too old to keep stack history; upgrade all of them';
+
+/** The Control methods that some released managers lack, and what the user is told then. */
+const refusals = {
+  createCredential: noCredentials,
+  listCredentials: noCredentials,
+  revokeCredential: noCredentials,
+  listStackRevisions: noStackHistory,
+  recordStackRevision: noStackHistory,
+  listVolumes: noVolumeTracking,
+  planVolumes: noVolumeTracking,
+  forgetVolume: noVolumeTracking,
+  adoptVolume: noVolumeTracking,
+  moveVolume: noVolumeMoves,
+} as const;
+
+type Method = keyof typeof refusals;
+type Request<Name extends Method> = Parameters<Api[Name]>[0];
+type Response<Name extends Method> = Awaited<ReturnType<Api[Name]>>;
+
+const nodeListTimeoutMs = 2000;
+
+/** Whether a manager's version explains why it refused a method. Asked only after a failure, so it costs other clusters nothing. */
+async function isTooOld(
+  { api }: Managers,
+  service: 'Control' | 'Telemetry',
+  method: string,
+  error: unknown,
+): Promise<boolean> {
+  if (toAppError(error).code !== 'unsupported') return false;
+  const { methodRefusal } = await import('../../proto/gate/feature-gate.ts');
+  const objects = await listAll((page) => api.list(page, { timeoutMs: nodeListTimeoutMs }), { kind: 'NODE' }).catch(
+    () => [],
+  );
+  const nodes = objects.flatMap(({ node }) => node ?? []);
+  // Without a quorum the versions are unknown, and the refusal is all there is.
+  if (!nodes.some((node) => versionOf(node) > 0)) return true;
+  return methodRefusal(service, method.charAt(0).toUpperCase() + method.slice(1), nodes) !== undefined;
+}
+
+/** Undefined if the managers are too old for the method. */
+export async function callIfSupported<Name extends Method>(
+  managers: Managers,
+  method: Name,
+  request: Request<Name>,
+): Promise<Response<Name> | undefined> {
+  try {
+    return (await managers.call<unknown>((api, options) => api[method](request, options))) as Response<Name>;
+  } catch (error) {
+    if (await isTooOld(managers, 'Control', method, error)) return undefined;
+    throw error;
+  }
+}
+
+/** Asks for an upgrade if the managers are too old for the method. */
+export async function callOrRefuse<Name extends Method>(
+  managers: Managers,
+  method: Name,
+  request: Request<Name>,
+): Promise<Response<Name>> {
+  const response = await callIfSupported(managers, method, request);
+  if (response === undefined) throw new AppError('unsupported', refusals[method]);
+  return response;
+}
+
+/** Throws the error of a Telemetry call, or asks for an upgrade. All its methods have the same version. */
+export async function explainTelemetryError(managers: Managers, error: unknown): Promise<never> {
+  throw (await isTooOld(managers, 'Telemetry', 'readFlows', error))
+    ? new AppError('unsupported', noTelemetry, error)
+    : error;
+}

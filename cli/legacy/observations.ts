@@ -1,0 +1,26 @@
+import type { CaptureResult } from '../../proto/model/diagnosis.ts';
+import type { HopObservation, Node, Observation, PathHealth } from '../../proto/model/index.ts';
+import { isVersion1 } from './agents.ts';
+
+/** Whether the agent predates path measurements, tokens and audits. Without a manager there is no `node` to give the version. */
+export function isVersion1Observer(node: Node | undefined, observation: Observation): boolean {
+  return node === undefined ? observation.paths === undefined : isVersion1(node);
+}
+
+/** A version 1 agent reports only failures, and its ICMP probe also fails against a firewall, so the peer's own result takes precedence. */
+export function version1Paths(
+  { nodeId, poorPaths = [] }: Observation,
+  byVtep: ReadonlyMap<string, Observation>,
+): PathHealth[] {
+  return poorPaths.flatMap(({ vtep, mtu }): PathHealth[] => {
+    const peer = byVtep.get(vtep);
+    const hasAnswered = peer?.paths?.some((path) => path.nodeId === nodeId && path.rttMs !== undefined);
+    if (mtu > 0 || peer === undefined || hasAnswered) return [];
+    return [{ nodeId: peer.nodeId, vtep, encrypted: false, state: 'down', sinceMs: 0, sent: 1, loss: 1 }];
+  });
+}
+
+/** A capture without a token returns only its hops, as on version 1 agents. */
+export function captureResultOf(response: CaptureResult | HopObservation[]): CaptureResult {
+  return Array.isArray(response) ? { hops: response, drops: [] } : response;
+}
