@@ -23,8 +23,8 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
     ['api'],
   ],
   agent: [
-    ['host', 'legacy'],
-    ['runtime', 'image', 'build', 'network', 'dns', 'volume', 'logs', 'content'],
+    ['host'],
+    ['runtime', 'image', 'build', 'network', 'dns', 'volume', 'logs', 'content', 'legacy'],
     ['worker', 'engine-api', 'session', 'telemetry', 'metrics', 'membership', 'encryption'],
     ['routes'],
   ],
