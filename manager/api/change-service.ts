@@ -12,7 +12,7 @@ import type { References } from './resolve.ts';
 /** Drivers whose containers cannot be reached from the outside by ports of the host. */
 const unpublishable = ['macvlan', 'host', 'none'];
 
-/** The spec as it is stored: names of networks, secrets and configs have become ids. Throws `invalid` for everything that cannot work. */
+/** The spec as it is stored: names of networks, secrets and configs have become ids. Throws `invalid` if validation fails. */
 function prepare(spec: ServiceSpec, references: References): ServiceSpec {
   refuse([...problemsOfService(spec), ...problemsOfReloadLabel(spec)]);
   const user = `service ${spec.name}`;
@@ -40,8 +40,8 @@ function problemsOfNetworks(spec: ServiceSpec, networks: readonly Network[]): st
   const isReachable = networks.length === 0 || networks.some(({ spec: { driver } }) => !unpublishable.includes(driver));
   if (!isReachable && spec.ports.length > 0) {
     const names = networks.map((network) => `${network.spec.name} (${network.spec.driver})`).join(', ');
-    const way = alone === undefined ? 'add an overlay network' : 'remove the ports';
-    problems.push(`service ${spec.name} publishes ports, which network ${names} does not support; ${way}`);
+    const advice = alone === undefined ? 'add an overlay network' : 'remove the ports';
+    problems.push(`service ${spec.name} publishes ports, which network ${names} does not support; ${advice}`);
   }
   if (new Set(networks.map((network) => network.id)).size < networks.length) {
     problems.push(`service ${spec.name} lists the same network twice`);
@@ -131,7 +131,7 @@ export function replaceSpec(tx: Transaction, service: Service, { spec, update, s
   });
 }
 
-/** Credentials are never given back, so a spec that was read and edited comes without them. They go to the same registry only. */
+/** The API never returns credentials, so a spec that was read and edited lacks them. They are kept only for the same registry. */
 function keepCredentials(spec: ServiceSpec, before: ServiceSpec): ServiceSpec {
   const hostOf = (image: string): string => registryOf(image) || dockerHub.name;
   const { image, registryAuth } = spec.task.container;

@@ -50,7 +50,7 @@ function strip(
 }
 
 /** An inventory can be large, and `ListVolumes` presents it. */
-export function withoutStorage({ storageRequest: _request, ...node }: Node): Node {
+export function withoutStorage({ storageRequest: _request, host: _host, ...node }: Node): Node {
   const { storage: _storage, ...description } = node.description;
   return { ...node, description };
 }

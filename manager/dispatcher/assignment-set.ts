@@ -14,7 +14,7 @@ import type { View } from '../store/index.ts';
 
 /** What one node has to know to run its tasks, and nothing more: secrets never reach a node that does not need them. */
 export interface AssignmentSet {
-  /** Also finished ones: their containers stay for as long as the tasks are remembered. */
+  /** Includes finished tasks, whose containers stay for as long as the tasks are stored. */
   readonly tasks: ReadonlyMap<string, Task>;
   readonly secrets: ReadonlyMap<string, Secret>;
   readonly configs: ReadonlyMap<string, Config>;
@@ -31,8 +31,8 @@ export const emptyAssignmentSet: AssignmentSet = {
 };
 
 /**
- * `isHeld` says which tasks the agent must not stop yet. Nor must it start a task while the former one of its slot
- * still stops there: of a host that was taken for dead and comes back, both are wished at once, and both containers
+ * `isHeld` says which tasks the agent must not stop yet. Nor must it start a task while the previous one of its slot
+ * still stops there: a host that returns after an outage gets both changes at once, and both containers
  * would write to one volume.
  */
 export function assignmentSetOf(
@@ -50,14 +50,14 @@ export function assignmentSetOf(
   const networks = live.flatMap((task) => task.spec.networks.map((attachment) => attachment.network));
   const endpoints = live.flatMap((task) => task.endpointIds);
   const occupied = new Set(live.filter((task) => compareTaskStates(task.desiredState, 'RUNNING') > 0).map(slotOf));
-  const orderOf = (task: Task): Task => {
+  const assignmentOf = (task: Task): Task => {
     if (isAdoptable(task) || isHeld(task)) return { ...task, desiredState: 'RUNNING' };
     return isToStart(task) && occupied.size > 0 && occupied.has(slotOf(task))
       ? { ...task, desiredState: 'TASK_READY' }
       : task;
   };
   return {
-    tasks: new Map(tasks.map((task) => [task.id, orderOf(task)])),
+    tasks: new Map(tasks.map((task) => [task.id, assignmentOf(task)])),
     secrets: found(files('secrets'), (id) => view.get('SECRET', id)),
     configs: found(files('configs'), (id) => view.get('CONFIG', id)),
     networks: found(networks, (id) => view.get('NETWORK', id)),
@@ -83,10 +83,10 @@ function found<T>(ids: readonly string[], get: (id: string) => T | undefined): M
   return objects;
 }
 
-/** What an agent that knows `before` has to be told; undefined when that is nothing. */
+/** The changes to send to an agent that has `before`; undefined when there are none. */
 export function diffAssignmentSets(before: AssignmentSet, now: AssignmentSet): AssignmentsInput | undefined {
   const changes: AssignmentsInput = {
-    tasks: changed(before.tasks, now.tasks, isSameOrder),
+    tasks: changed(before.tasks, now.tasks, isSameAssignment),
     removedTaskIds: missing(before.tasks, now.tasks),
     secrets: changed(before.secrets, now.secrets),
     configs: changed(before.configs, now.configs),
@@ -97,8 +97,8 @@ export function diffAssignmentSets(before: AssignmentSet, now: AssignmentSet): A
   return Object.values(changes).some((list: readonly unknown[]) => list.length > 0) ? changes : undefined;
 }
 
-/** The statuses of tasks come from the agent itself: it need not hear them again. */
-function isSameOrder(a: Task, b: Task): boolean {
+/** Ignores the status, which comes from the agent itself. */
+function isSameAssignment(a: Task, b: Task): boolean {
   if (a === b) return true;
   if (a.reload?.sequence !== b.reload?.sequence) return false;
   return a.desiredState === b.desiredState && isEqual(a.endpointIds, b.endpointIds) && isEqual(a.spec, b.spec);

@@ -2,7 +2,7 @@ import type { TaskStatus } from '../../proto/gen/tallship/v1/TaskStatus.ts';
 import { compareTaskStates, isEqual, isFinal, type Task } from '../../proto/model/index.ts';
 import { encode } from '../../proto/rpc/index.ts';
 
-/** All managers keep each status in memory: explanations are cut, and what is far larger all the same comes from no honest agent. */
+/** All managers keep each status in memory: texts are truncated, and a status that is still this large is refused. */
 const textCharactersMax = 4096;
 const statusBytesMax = 64 * 1024;
 

@@ -9,7 +9,7 @@ export type Action =
       readonly nodeId: string;
       readonly waits: boolean;
       readonly notBeforeMs: number;
-      /** Id of the task whose spec is used again; empty: the service's present one. */
+      /** Id of the task whose spec is used again; empty: the service's current one. */
       readonly likeTaskId: string;
       /** As in the new task. */
       readonly attemptsAtMs: number[];
@@ -20,24 +20,30 @@ export type Action =
   | { readonly type: 'stop'; readonly taskId: string; readonly desiredState: 'SHUTDOWN' | 'REMOVE' }
   /** Shuts down a task whose node is down. An evicted task can be adopted again; one that is written off cannot. */
   | { readonly type: 'evict' | 'writeOff'; readonly taskId: string; readonly reason: string }
-  /** An evicted task runs on, and its replacements are removed. */
+  /** An evicted task keeps running, and its replacements are removed. */
   | { readonly type: 'adopt'; readonly taskId: string; readonly replacementIds: readonly string[] }
   | { readonly type: 'orphan'; readonly taskId: string }
   | { readonly type: 'forget'; readonly taskId: string }
   | { readonly type: 'progress'; readonly update: UpdateStatus }
   /** Back to the previous spec. */
   | { readonly type: 'rollBack'; readonly update: UpdateStatus }
-  /** A time of a job's schedule has come. `skips`: the run before it is still at work. */
+  /** A scheduled run is due. `skips`: the previous run is still active. */
   | { readonly type: 'run'; readonly skips: boolean }
   | { readonly type: 'removeService' };
 
-/** Collects a service's actions and the time at which it has to be looked at again though nothing changed. */
+/** Collects a service's actions and the time at which to plan it again even without a change. */
 export class Plan {
   readonly actions: Action[] = [];
   wakeAtMs: number | undefined;
 
   add(action: Action): void {
     this.actions.push(action);
+  }
+
+  /** Whether the time has come. If not, the service is planned again then. */
+  isDue(atMs: number, nowMs: number): boolean {
+    if (atMs > nowMs) this.wakeAt(atMs);
+    return atMs <= nowMs;
   }
 
   wakeAt(atMs: number): void {

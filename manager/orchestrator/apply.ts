@@ -1,15 +1,15 @@
-import { compareTaskStates, hostPortsOf, isFinal, type Service, type Task } from '../../proto/model/index.ts';
+import { compareTaskStates, hostPortsOf, isFinal, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import { holdsLease, isAdoptable, isFenced, outagePolicyLabel } from '../../proto/model/outage.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { Transaction } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { findRollbackConflict } from './rollback-conflict.ts';
 import { OutageFacts } from './outage-facts.ts';
-import { isAssigned, isDesired } from './slot.ts';
+import { isAssigned } from './slot.ts';
 
 /**
- * Carries out one action on the newest state. The plan was made on an older one, so each action looks again whether it still makes sense;
- * where it does not, the change that came between leads to a new plan.
+ * Applies one action to the latest state. The plan was made on an older one, so each action checks its precondition again.
+ * If that fails, the intervening change causes a new plan.
  */
 export function applyAction(tx: Transaction, planned: Service, action: Action, nowMs: number): void {
   switch (action.type) {
@@ -42,7 +42,7 @@ export function applyAction(tx: Transaction, planned: Service, action: Action, n
       return rollBack(tx, planned, action.update, nowMs);
     case 'run':
       expectSameSpec(tx, planned);
-      // A job runs anew with each number of its spec.
+      // A job runs once for each spec version.
       tx.patch('SERVICE', planned.id, {
         scheduledAtMs: nowMs,
         ...(action.skips ? {} : { specVersion: 0, waits: false }),
@@ -66,7 +66,7 @@ function stopTask(tx: Transaction, task: Task, desiredState: 'SHUTDOWN' | 'REMOV
 }
 
 function evictTask(tx: Transaction, task: Task, error: string, nowMs: number): void {
-  if (isFinal(task.status.state) || !(isDesired(task) || isAdoptable(task))) return;
+  if (isFinal(task.status.state) || !(isWanted(task) || isAdoptable(task))) return;
   const evictedAtMs = task.evictedAtMs ?? nowMs;
   tx.patch('TASK', task.id, { desiredState: 'SHUTDOWN', evictedAtMs, status: { ...task.status, error } });
 }
@@ -135,7 +135,7 @@ function rollBack(tx: Transaction, planned: Service, update: Service['update'], 
     tx.patch('SERVICE', service.id, { update: { ...update, state: 'UPDATE_PAUSED', message } });
     return;
   }
-  // A new number, though the spec is an old one: tasks of the failed spec must not seem newer than their service.
+  // A new version for the old spec: tasks of the failed spec must not seem newer than their service.
   const begun = { ...update, startedAtMs: nowMs, specVersion: 0 };
   tx.update('SERVICE', { ...service, spec: previousSpec, specVersion: 0, update: begun });
 }

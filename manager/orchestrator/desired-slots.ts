@@ -1,4 +1,4 @@
-import { architectureOf, unmetConstraints, type Node, type Service } from '../../proto/model/index.ts';
+import { lackingPlacement, type Node, type Service } from '../../proto/model/index.ts';
 import { emptySlot, isGood, type FindNode, type Slot } from './slot.ts';
 
 /** Which slots a service should have now, and which are too many. */
@@ -14,7 +14,7 @@ export interface DesiredSlots {
  */
 export function replicatedSlots(service: Service, slots: readonly Slot[], claimed?: readonly number[]): DesiredSlots {
   const { replicas } = service.spec;
-  // A slot whose tasks were all told to go is no longer one of the service's.
+  // A slot whose tasks are all being removed is no longer one of the service's.
   const { present = [], leaving = [] } = Object.groupBy(slots, (slot) =>
     slot.tasks.some((task) => task.desiredState !== 'REMOVE') ? 'present' : 'leaving',
   );
@@ -61,7 +61,7 @@ function rankForKeeping(slots: readonly Slot[]): Slot[] {
 }
 
 /**
- * One slot per eligible node. A node that is down keeps its slot as it is: when it comes back its task goes on. A paused one keeps what it
+ * One slot per eligible node. A node that is down keeps its slot as it is: its task continues when it returns. A paused one keeps what it
  * has and gets nothing new.
  */
 export function globalSlots(
@@ -86,12 +86,5 @@ export function globalSlots(
 }
 
 function isEligible(node: Node, { spec }: Service): boolean {
-  if (node.spec.availability === 'DRAIN') return false;
-  const { constraints, platforms } = spec.task.placement;
-  const { os, architecture } = node.description.platform;
-  const fits = platforms.some(
-    (one) =>
-      (one.os === '' || one.os === os) && ['', architectureOf(architecture)].includes(architectureOf(one.architecture)),
-  );
-  return (platforms.length === 0 || fits) && unmetConstraints(node, constraints).length === 0;
+  return node.spec.availability !== 'DRAIN' && lackingPlacement(node, spec.task) === undefined;
 }

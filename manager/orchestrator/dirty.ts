@@ -1,7 +1,7 @@
 import { isGlobal, isUpToDate, unmetConstraints, type Service, type Task } from '../../proto/model/index.ts';
 import type { FindNode } from './slot.ts';
 
-/** Whether a task is not what its service asks for now, so that an update has to replace it. */
+/** Whether a task differs from its service's current spec, so that an update has to replace it. */
 export type IsDirty = (task: Task) => boolean;
 
 /** Tasks of one `specVersion` are alike: each version is compared once. */

@@ -14,7 +14,7 @@ interface Job {
   readonly plan: Plan;
 }
 
-/** Gives each slot a task until one has ended well under the present spec, never more at once than the service allows. */
+/** Gives each slot a task until one has completed under the current spec, with at most `maxConcurrent` running. */
 export function planJob(slots: readonly Slot[], job: Job): void {
   keepSchedule(slots, job);
   if (job.service.waits) return;
@@ -32,18 +32,16 @@ export function planJob(slots: readonly Slot[], job: Job): void {
   }
 }
 
-/** Times that passed while nobody led are made up for by one run. */
+/** Times that were missed without a leader result in one run. */
 function keepSchedule(slots: readonly Slot[], { service, held, nowMs, plan }: Job): void {
   const { schedule } = optionsOf(service);
   if (schedule === undefined) return;
   const nextMs = timeAfter(schedule, pastTime(service.scheduledAtMs, nowMs));
   const skips = held.size > 0 || slots.some(({ runners, stopping }) => runners.length + stopping.length > 0);
-  if (nextMs === undefined) return;
-  if (nextMs > nowMs) plan.wakeAt(nextMs);
-  else plan.add({ type: 'run', skips });
+  if (nextMs !== undefined && plan.isDue(nextMs, nowMs)) plan.add({ type: 'run', skips });
 }
 
-/** Each spec runs the job once, also one that only says so again. */
+/** Each spec version runs the job once, even if the content is unchanged. */
 function isOld(task: Task, { service }: Job): boolean {
   return task.specVersion !== service.specVersion;
 }
@@ -52,7 +50,7 @@ function hasCompleted(slot: Slot, job: Job): boolean {
   return slot.ended.some((task) => task.status.state === 'COMPLETE' && !isOld(task, job));
 }
 
-/** A slot needs one task of the present spec, and none once it has completed. */
+/** A slot needs one task of the current spec, and none once it has completed. */
 function stopOthers(slot: Slot, job: Job): void {
   const mayStay = (task: Task): boolean => !isOld(task, job) && !isDrained(task, job.findNode);
   const current = hasCompleted(slot, job) ? undefined : slot.runners.find(mayStay);
@@ -61,11 +59,10 @@ function stopOthers(slot: Slot, job: Job): void {
   }
 }
 
-/** A slot that failed waits for the delay of its policy, or is given up; what an older spec did does not count. */
+/** A failed slot waits for the restart delay, or is given up. Failures under an older spec do not count. */
 function isDue(slot: Slot, job: Job): boolean {
   const { service, nowMs, plan } = job;
   const last = slot.ended[0];
   const dueMs = last === undefined || isOld(last, job) ? 0 : restartTime(slot, service.spec.task.restart);
-  if (dueMs !== undefined && dueMs > nowMs) plan.wakeAt(dueMs);
-  return dueMs !== undefined && dueMs <= nowMs;
+  return dueMs !== undefined && plan.isDue(dueMs, nowMs);
 }

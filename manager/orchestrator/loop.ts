@@ -1,5 +1,5 @@
 import { follow, type Clock, type Log, type Running } from '../../proto/base/index.ts';
-import { isEqual, isFinal, isJob, type Node, type Task } from '../../proto/model/index.ts';
+import { isEqual, isFinal, isJob, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { claimedSlots, type Batch, type ChangeEvent, type Store, type View } from '../store/index.ts';
 import type { Action } from './action.ts';
 import { applyAction } from './apply.ts';
@@ -8,10 +8,10 @@ import { planService } from './plan.ts';
 import { isGood } from './slot.ts';
 
 const taskHistoryDefault = 5;
-/** A large service is planned less often, so that thousands of tasks that report one by one cost no more than they must. */
+/** A large service is planned less often, so that thousands of status reports do not each cause a plan. */
 const tasksPlannedPerMs = 100;
-/** On a slow or busy leader, a service also rests for a multiple of the time that planning it took. */
-const slowRest = { factor: 10, msMax: 2000 };
+/** On a slow or busy leader, a service is also throttled for a multiple of the time that planning it took. */
+const slowThrottle = { factor: 10, msMax: 2000 };
 /** In a cluster this large, a task that merely starts leads to a plan only after the delay. */
 const routine = { tasksMin: 1000, delayMs: 10_000 };
 /** Further services wait for the next pass: a longer one would block the event loop and overflow the watch. */
@@ -23,7 +23,7 @@ export interface OrchestratorOptions {
   readonly log: Log;
 }
 
-/** Makes and retires tasks so that services are as their specs say. Runs on the leader, for one term. */
+/** Creates and stops tasks so that services match their specs. Runs on the leader, for one term. */
 export function startOrchestrator({ store, clock, log }: OrchestratorOptions): Running {
   const watcher = store.watch();
   const services = new DirtyServices();
@@ -53,12 +53,8 @@ export function startOrchestrator({ store, clock, log }: OrchestratorOptions): R
 }
 
 interface Step {
-  readonly service: NonNullable<ReturnType<typeof serviceOf>>;
+  readonly service: Service;
   readonly action: Action;
-}
-
-function serviceOf(view: View, id: string): ReturnType<typeof view.get<'SERVICE'>> {
-  return view.get('SERVICE', id);
 }
 
 function planAll(ids: readonly string[], view: View, clock: Clock, services: DirtyServices): Step[] {
@@ -72,7 +68,7 @@ function planAll(ids: readonly string[], view: View, clock: Clock, services: Dir
       services.wakeAt(id, nowMs);
       return [];
     }
-    const service = serviceOf(view, id);
+    const service = view.get('SERVICE', id);
     if (service === undefined) return [];
     const tasks = view.tasksOfService(id);
     const claimed = claimedSlots(view, service);
@@ -80,9 +76,9 @@ function planAll(ids: readonly string[], view: View, clock: Clock, services: Dir
       { service, tasks, findNode, nodes: () => view.list('NODE'), historyMax, claimed, outage },
       nowMs,
     );
-    const restMs = Math.floor(tasks.length / tasksPlannedPerMs);
-    const slowMs = Math.min(slowRest.factor * (clock.now() - nowMs), slowRest.msMax);
-    if (restMs > 0) services.rest(id, nowMs + Math.max(restMs, slowMs));
+    const throttleMs = Math.floor(tasks.length / tasksPlannedPerMs);
+    const slowMs = Math.min(slowThrottle.factor * (clock.now() - nowMs), slowThrottle.msMax);
+    if (throttleMs > 0) services.throttle(id, nowMs + Math.max(throttleMs, slowMs));
     planned += tasks.length + plan.actions.length;
     if (plan.wakeAtMs !== undefined) services.wakeAt(id, plan.wakeAtMs);
     return plan.actions.map((action) => ({ service, action }));
@@ -94,7 +90,7 @@ class DirtyServices {
   readonly #now = new Set<string>();
   readonly #routine = new Set<string>();
   readonly #later = new Map<string, number>();
-  readonly #resting = new Map<string, number>();
+  readonly #throttled = new Map<string, number>();
   #lastMs = 0;
 
   add(id: string): void {
@@ -109,9 +105,9 @@ class DirtyServices {
     this.#later.set(id, atMs);
   }
 
-  /** Not to be planned again before that time, whatever happens. */
-  rest(id: string, untilMs: number): void {
-    this.#resting.set(id, untilMs);
+  /** The service is not planned before that time, even if it changes. */
+  throttle(id: string, untilMs: number): void {
+    this.#throttled.set(id, untilMs);
   }
 
   nextWake(): number | undefined {
@@ -122,9 +118,9 @@ class DirtyServices {
 
   takeDue(nowMs: number): string[] {
     if (nowMs < this.#lastMs) {
-      // The date was set back: none of these times means what it did.
+      // The clock was set back, which invalidates the stored times.
       for (const id of this.#later.keys()) this.#now.add(id);
-      this.#resting.clear();
+      this.#throttled.clear();
     }
     this.#lastMs = nowMs;
     for (const id of this.#routine) this.wakeAt(id, Math.min(this.#later.get(id) ?? Infinity, nowMs + routine.delayMs));
@@ -133,11 +129,11 @@ class DirtyServices {
     const woken = [...this.#later].filter(([, atMs]) => atMs <= nowMs).map(([id]) => id);
     const due: string[] = [];
     for (const id of new Set([...woken, ...this.#now])) {
-      const untilMs = this.#resting.get(id) ?? 0;
+      const untilMs = this.#throttled.get(id) ?? 0;
       if (untilMs > nowMs) {
         this.#later.set(id, untilMs);
       } else {
-        this.#resting.delete(id);
+        this.#throttled.delete(id);
         this.#later.delete(id);
         due.push(id);
       }
@@ -151,6 +147,10 @@ class DirtyServices {
     else for (const event of batch.events) this.#observeOne(event, view);
   }
 
+  #addNode(nodeId: string, view: View): void {
+    for (const task of view.tasksOfNode(nodeId)) this.#now.add(task.serviceId);
+  }
+
   #observeOne(event: ChangeEvent, view: View): void {
     if (event.kind === 'SERVICE') this.#now.add(event.object.id);
     if (event.kind === 'TASK' && matters(event.previous, event.object)) {
@@ -158,15 +158,19 @@ class DirtyServices {
       if (event.action === 'removed' || !isRoutineStart(event.object, view)) this.#now.add(serviceId);
       else this.#routine.add(serviceId);
     }
+    // A task on a node that is down may wait for its volume to be given up.
+    for (const { nodeId } of event.kind === 'VOLUME' ? (event.previous ?? event.object).copies : []) {
+      if (view.get('NODE', nodeId)?.status.state !== 'READY') this.#addNode(nodeId, view);
+    }
     if (event.kind === 'CLUSTER') this.addAll(view);
     if (event.kind === 'NODE' && (event.action !== 'updated' || nodeChanged(event.previous, event.object))) {
-      for (const task of view.tasksOfNode(event.object.id)) this.#now.add(task.serviceId);
+      this.#addNode(event.object.id, view);
       for (const service of view.globalServices()) this.#now.add(service.id);
     }
   }
 }
 
-/** Most steps of a task on its way up change nothing for its service. */
+/** Most state changes of a starting task change nothing for its service. */
 function matters(previous: Task | undefined, task: Task): boolean {
   if (previous === undefined || previous === task) return true;
   return (

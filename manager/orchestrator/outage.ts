@@ -2,6 +2,7 @@ import { pastTime } from '../../proto/base/index.ts';
 import {
   compareTaskStates,
   describeSource,
+  isWanted,
   optionsOf,
   type Node,
   type Service,
@@ -10,14 +11,12 @@ import {
 import { holdsLease, isAdoptable } from '../../proto/model/outage.ts';
 import type { Plan } from './action.ts';
 import type { OutageFacts } from './outage-facts.ts';
-import { isDrained, isDesired, type FindNode, type Slot } from './slot.ts';
+import { isDrained, type FindNode, type Slot } from './slot.ts';
 
 /** A replaced task on a node that stays down is given up after this time, which frees its addresses. */
 const orphanAfterMs = 5 * 60_000;
 /** An agent reports every task when it connects, but a report that overtakes the eviction leaves no trace. */
 const reportMsMax = 5000;
-/** Changes of volume locations do not wake the orchestrator. */
-const pinCheckMs = 5000;
 
 interface Context {
   readonly service: Service;
@@ -58,7 +57,7 @@ function planLost(task: Task, slot: Slot, context: Context): boolean {
     return wait !== undefined;
   }
   const reason = holdsLease(task) ? 'its node is unreachable; waiting for its lease to expire' : '';
-  if (isDesired(task) || isAdoptable(task)) plan.add({ type: 'writeOff', taskId: task.id, reason });
+  if (isWanted(task) || isAdoptable(task)) plan.add({ type: 'writeOff', taskId: task.id, reason });
   else if (!holdsLease(task) && hasPassed(node === undefined ? nowMs : task.updatedAtMs + orphanAfterMs, context))
     plan.add({ type: 'orphan', taskId: task.id });
   return holdsLease(task);
@@ -89,7 +88,6 @@ function explainWait(task: Task, node: Node, context: Context): string | undefin
   if (source === undefined) return wait === undefined ? undefined : `node ${hostname} is down; ${wait}`;
   // A replacement would take a fixed address from the task, and could not run anywhere else with it.
   if (wait === undefined && task.spec.networks.every(({ ipv4, ipv6 }) => ipv4 === '' && ipv6 === '')) return undefined;
-  context.plan.wakeAt(context.nowMs + pinCheckMs);
   const word = /^[\w./@:=+-]+$/.test(source) ? source : 'SOURCE';
   const advice = `bring it back, or give up the data with \`tsctl volume forget ${word} ${hostname}\``;
   return `${describeSource(source)} is on ${hostname}, which is down; ${advice}`;
@@ -109,6 +107,5 @@ function explainPolicy(task: Task, node: Node, context: Context): string | undef
 }
 
 function hasPassed(atMs: number, { nowMs, plan }: Context): boolean {
-  if (atMs > nowMs) plan.wakeAt(atMs);
-  return atMs <= nowMs;
+  return plan.isDue(atMs, nowMs);
 }

@@ -1,5 +1,5 @@
 import { pastTime } from '../../proto/base/index.ts';
-import { isGlobal, isJob, type Node, type Service, type Task } from '../../proto/model/index.ts';
+import { isGlobal, isJob, isWanted, type Node, type Service, type Task } from '../../proto/model/index.ts';
 import { Plan } from './action.ts';
 import { dirtyCheck, type IsDirty } from './dirty.ts';
 import { planJob } from './job.ts';
@@ -7,14 +7,14 @@ import type { OutageFacts } from './outage-facts.ts';
 import { planOutage } from './outage.ts';
 import { attemptsUntil, delayOf, restartTime } from './restart.ts';
 import { assessRollout, currentTask, type Rollout } from './rollout.ts';
-import { groupSlots, isAssigned, isDrained, isGood, isDesired, type FindNode, type Slot } from './slot.ts';
+import { groupSlots, isAssigned, isDrained, isGood, type FindNode, type Slot } from './slot.ts';
 import { settleTimes } from './times.ts';
 import { globalSlots, replicatedSlots } from './desired-slots.ts';
 
-/** Everything that decides about one service. */
+/** The input for planning one service. */
 export interface ServiceSnapshot {
   readonly service: Service;
-  /** All its tasks, finished ones too. */
+  /** Includes finished tasks. */
   readonly tasks: readonly Task[];
   readonly findNode: FindNode;
   /** All nodes; only read for global services. */
@@ -26,7 +26,7 @@ export interface ServiceSnapshot {
   readonly claimed?: readonly number[] | undefined;
 }
 
-interface Basis {
+interface PlanContext {
   readonly service: Service;
   readonly findNode: FindNode;
   readonly nowMs: number;
@@ -35,16 +35,15 @@ interface Basis {
   readonly held: ReadonlySet<Slot>;
 }
 
-interface Context extends Basis {
+interface Context extends PlanContext {
   readonly isDirty: IsDirty;
   readonly rollout: Rollout;
-  /** A task may leave for a better node: one after the other, while all others are well. */
+  /** A task may move to a better node: one at a time, while all others are healthy. */
   mayMove: boolean;
 }
 
 /**
- * What has to change so that a service is as its spec says. A plan that was carried out in full is followed by an empty one, until time
- * passes or something happens.
+ * The actions that make a service match its spec. Once a plan is fully applied, the next one is empty until time passes or the state changes.
  */
 export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
   const { findNode } = snapshot;
@@ -52,67 +51,63 @@ export function planService(snapshot: ServiceSnapshot, nowMs: number): Plan {
   const plan = new Plan();
   const slots = groupSlots(tasks, findNode);
   if (service.removing) {
-    for (const slot of slots) dismiss(slot, 'REMOVE', plan);
+    for (const slot of slots) removeSlot(slot, 'REMOVE', plan);
     // The allocator first puts the addresses into quarantine, which outlives the service.
     if (slots.length === 0 && service.virtualAddresses.length === 0) plan.add({ type: 'removeService' });
     return plan;
   }
-  const hasNodes = isGlobal(service.spec.mode);
-  const strays = slots.filter((slot) => (slot.number === 0) !== hasNodes);
-  const own = slots.filter((slot) => (slot.number === 0) === hasNodes);
-  const wanted = hasNodes
+  const isPerNode = isGlobal(service.spec.mode);
+  const strays = slots.filter((slot) => (slot.number === 0) !== isPerNode);
+  const own = slots.filter((slot) => (slot.number === 0) === isPerNode);
+  const wanted = isPerNode
     ? globalSlots(service, own, snapshot.nodes(), findNode)
     : replicatedSlots(service, own, snapshot.claimed);
-  for (const slot of strays) dismiss(slot, 'REMOVE', plan);
+  for (const slot of strays) removeSlot(slot, 'REMOVE', plan);
   for (const slot of wanted.surplus) {
-    const mayReturn = hasNodes && findNode(slot.nodeId) !== undefined;
-    dismiss(slot, mayReturn ? 'SHUTDOWN' : 'REMOVE', plan);
+    const mayReturn = isPerNode && findNode(slot.nodeId) !== undefined;
+    removeSlot(slot, mayReturn ? 'SHUTDOWN' : 'REMOVE', plan);
   }
 
   const common = { service, findNode, nowMs, plan, outage: snapshot.outage };
-  const basis = { ...common, held: new Set(wanted.slots.filter((slot) => planOutage(slot, common))) };
-  if (isJob(service.spec.mode)) planJob(wanted.slots, basis);
-  else keepRunning(wanted.slots, basis);
+  const context = { ...common, held: new Set(wanted.slots.filter((slot) => planOutage(slot, common))) };
+  if (isJob(service.spec.mode)) planJob(wanted.slots, context);
+  else keepRunning(wanted.slots, context);
   for (const slot of wanted.slots) forgetOld(slot, Math.max(snapshot.historyMax, 1), plan);
   return plan;
 }
 
-function keepRunning(slots: readonly Slot[], basis: Basis): void {
-  const { service, findNode, nowMs, plan } = basis;
+function keepRunning(slots: readonly Slot[], base: PlanContext): void {
+  const { service, findNode, nowMs, plan } = base;
   const isDirty = dirtyCheck(service, findNode);
   const rollout = assessRollout(service, slots, isDirty, nowMs, plan);
-  const context = { ...basis, isDirty, rollout, mayMove: slots.every(isCalm) };
+  const context = { ...base, isDirty, rollout, mayMove: slots.every(isStable) };
   let { allowance } = rollout;
-  for (const slot of updateOrder(slots)) if (keepSlot(slot, allowance > 0, context)) allowance -= 1;
+  for (const slot of updateOrder(slots)) if (reconcileSlot(slot, allowance > 0, context)) allowance -= 1;
 }
 
-/** Slots that serve nobody are updated first: that costs nothing. */
+/** Slots without a healthy task are updated first, which costs no capacity. */
 function updateOrder(slots: readonly Slot[]): readonly Slot[] {
-  const [serving, idle] = [
-    slots.filter((slot) => slot.runners.some(isGood)),
-    slots.filter((slot) => !slot.runners.some(isGood)),
-  ];
+  const { serving = [], idle = [] } = Object.groupBy(slots, (slot) => (slot.runners.some(isGood) ? 'serving' : 'idle'));
   return [...idle, ...serving];
 }
 
-/** One task that is well, and nothing else going on. */
-function isCalm({ runners: [task, other], stopping }: Slot): boolean {
+/** Exactly one task, which is healthy. */
+function isStable({ runners: [task, other], stopping }: Slot): boolean {
   return task !== undefined && isGood(task) && other === undefined && stopping.length === 0;
 }
 
-/** Takes a slot away with all its tasks. */
-function dismiss(slot: Slot, desiredState: 'SHUTDOWN' | 'REMOVE', plan: Plan): void {
+function removeSlot(slot: Slot, desiredState: 'SHUTDOWN' | 'REMOVE', plan: Plan): void {
   for (const task of [...slot.runners, ...slot.stopping]) {
-    if (isDesired(task) || (desiredState === 'REMOVE' && task.desiredState !== 'REMOVE'))
+    if (isWanted(task) || (desiredState === 'REMOVE' && task.desiredState !== 'REMOVE'))
       plan.add({ type: 'stop', taskId: task.id, desiredState });
   }
-  // An agent takes away what its manager does not name, so a task on a dead node can be forgotten at once.
+  // An agent removes tasks that are not assigned to it, so a task on a dead node can be deleted at once.
   if (desiredState === 'REMOVE')
     for (const task of [...slot.lost, ...slot.ended]) plan.add({ type: 'forget', taskId: task.id });
 }
 
-/** Sees to it that the slot has the right task. Returns whether it used up one of the replacements that the update allows. */
-function keepSlot(slot: Slot, mayUpdate: boolean, context: Context): boolean {
+/** Ensures that the slot has the right task. Returns whether it used up one of the replacements that the update allows. */
+function reconcileSlot(slot: Slot, mayUpdate: boolean, context: Context): boolean {
   const { plan, rollout, isDirty } = context;
   if (context.held.has(slot)) return false;
   const mayStay = slot.runners.find((task) => !isDirty(task) && !isDrained(task, context.findNode));
@@ -140,23 +135,16 @@ function replace(slot: Slot, current: Task, context: Context): boolean {
     last.createdAtMs > current.createdAtMs &&
     (rollout.keepsOldSpec || !context.isDirty(last))
   ) {
-    const againMs = restartTime(slot, service.spec.task.restart);
-    if (againMs === undefined && isDrained(current, context.findNode)) stopAll(slot.runners, plan);
-    if (againMs !== undefined && againMs > nowMs) plan.wakeAt(againMs);
-    if (againMs === undefined || againMs > nowMs) return false;
+    const restartMs = restartTime(slot, service.spec.task.restart);
+    if (restartMs === undefined && isDrained(current, context.findNode)) stopAll(slot.runners, plan);
+    if (restartMs === undefined || !plan.isDue(restartMs, nowMs)) return false;
   }
-  if (rollout.startFirst) {
-    // Whoever serves goes on serving; a replacement that never came to that is replaced itself.
-    const serving = slot.runners.find(isGood);
-    stopAll(
-      slot.runners.filter((task) => task !== serving),
-      plan,
-    );
-  } else {
-    stopAll(slot.runners, plan);
-  }
+  // With start-first, the healthy task keeps serving; a replacement that never became healthy is replaced itself.
+  const serving = rollout.startFirst ? slot.runners.find(isGood) : undefined;
+  const outgoing = slot.runners.filter((task) => task !== serving);
+  stopAll(outgoing, plan);
   const waits = !rollout.startFirst && slot.runners.some(isAssigned);
-  start(slot, { waits, notBeforeMs: 0, basis: current }, context);
+  start(slot, { waits, notBeforeMs: 0, predecessor: current }, context);
   return true;
 }
 
@@ -170,22 +158,19 @@ function fillSlot(slot: Slot, mayUpdate: boolean, context: Context): boolean {
   const newest = slot.tasks[0];
   const waits = slot.stopping.length > 0;
   if (newest === undefined || !slot.ended.includes(newest)) {
-    start(slot, { waits, notBeforeMs: 0, basis: newest }, context);
+    start(slot, { waits, notBeforeMs: 0, predecessor: newest }, context);
     return false;
   }
-  const againMs = restartTime(slot, service.spec.task.restart);
+  const restartMs = restartTime(slot, service.spec.task.restart);
   const isOutdated = isDirty(newest);
-  if (againMs === undefined) {
+  if (restartMs === undefined) {
     // The old spec was given up; the new one gets its chance when its turn comes.
-    if (isOutdated && mayUpdate) start(slot, { waits, notBeforeMs: 0, basis: newest }, context);
+    if (isOutdated && mayUpdate) start(slot, { waits, notBeforeMs: 0, predecessor: newest }, context);
     return isOutdated && mayUpdate;
   }
-  if (againMs > nowMs && newest.desiredState === 'TASK_READY') {
-    // It failed while it only prepared, as for an image that does not exist: the next one would fail as fast, without end.
-    context.plan.wakeAt(againMs);
-    return false;
-  }
-  start(slot, { waits: waits || againMs > nowMs, notBeforeMs: againMs, basis: newest }, context);
+  // It failed while preparing, as on a missing image. A successor that prepared at once would fail in a tight loop.
+  if (newest.desiredState === 'TASK_READY' && !context.plan.isDue(restartMs, nowMs)) return false;
+  start(slot, { waits: waits || restartMs > nowMs, notBeforeMs: restartMs, predecessor: newest }, context);
   return false;
 }
 
@@ -194,14 +179,14 @@ interface Start {
   readonly waits: boolean;
   readonly notBeforeMs: number;
   /** The task that it follows in the slot. */
-  readonly basis: Task | undefined;
+  readonly predecessor: Task | undefined;
 }
 
-function start(slot: Slot, { basis, ...how }: Start, { plan, isDirty, rollout, service }: Context): void {
-  const isOutdated = basis !== undefined && isDirty(basis);
-  // While an update is paused nobody knows whether the new spec is any good: what ran before runs again.
-  const likeTaskId = isOutdated && rollout.keepsOldSpec ? basis.id : '';
-  // Not always the basis: where new tasks start first, that may be one which serves on while its successors fail.
+function start(slot: Slot, { predecessor, ...how }: Start, { plan, isDirty, rollout, service }: Context): void {
+  const isOutdated = predecessor !== undefined && isDirty(predecessor);
+  // While an update is paused the new spec is suspect, so the task restarts with its old one.
+  const likeTaskId = isOutdated && rollout.keepsOldSpec ? predecessor.id : '';
+  // Not always the predecessor, which under start-first may keep serving while its successors fail.
   const newest = slot.tasks[0];
   const isRepeated = newest !== undefined && isDirty(newest) === (likeTaskId !== '');
   const attemptsAtMs = isRepeated ? attemptsUntil(newest, service.spec.task.restart) : [];
@@ -213,8 +198,7 @@ function release(slot: Slot, current: Task, { plan, nowMs, service }: Context): 
   if (current.desiredState !== 'TASK_READY') return;
   const delayMs = delayOf(service.spec.task.restart);
   const notBeforeMs = pastTime(current.notBeforeMs - delayMs, nowMs) + delayMs;
-  if (notBeforeMs > nowMs) plan.wakeAt(notBeforeMs);
-  else if (slot.stopping.length === 0) plan.add({ type: 'release', taskId: current.id });
+  if (plan.isDue(notBeforeMs, nowMs) && slot.stopping.length === 0) plan.add({ type: 'release', taskId: current.id });
 }
 
 function forgetOld(slot: Slot, historyMax: number, plan: Plan): void {

@@ -1,18 +1,13 @@
 import type { RestartPolicy } from '../../proto/gen/tallship/v1/RestartPolicy.ts';
-import { isFinal, type Task } from '../../proto/model/index.ts';
-import { isDesired, type Slot } from './slot.ts';
+import { isFinal, isWanted, type Task } from '../../proto/model/index.ts';
+import type { Slot } from './slot.ts';
 
 const delayMsDefault = 5000;
-/** Attempts that are remembered; who allows more never gives up. */
+/** Attempts that are recorded. A policy that allows more never gives up. */
 const attemptsMax = 1000;
 
 export function delayOf(policy: RestartPolicy): number {
   return policy.delayMs ?? delayMsDefault;
-}
-
-/** The task ended though nobody told it to. */
-function endedByItself(task: Task): boolean {
-  return isDesired(task);
 }
 
 function failed(task: Task): boolean {
@@ -26,7 +21,8 @@ function failed(task: Task): boolean {
 export function restartTime(slot: Slot, policy: RestartPolicy): number | undefined {
   const newest = slot.ended[0];
   if (newest === undefined) return 0;
-  if (!endedByItself(newest) || newest.status.state === 'ORPHANED') return 0;
+  // A task that was told to stop has not failed.
+  if (!isWanted(newest) || newest.status.state === 'ORPHANED') return 0;
   if (policy.condition === 'RESTART_NONE') return undefined;
   if (policy.condition === 'RESTART_ON_FAILURE' && !failed(newest)) return undefined;
   if (policy.maxAttempts > 0 && attemptsUntil(newest, policy).length > policy.maxAttempts) return undefined;
@@ -34,12 +30,12 @@ export function restartTime(slot: Slot, policy: RestartPolicy): number | undefin
 }
 
 /**
- * When the attempts of a slot ended, up to this task's own, that count against the policy. Each task brings those
- * before it along, so that the slot's history need not keep them all, nor the hosts their containers.
+ * The end times of the slot's attempts that count against the policy, up to this task's own. Each task carries those
+ * of its predecessors, so that the slot's history need not keep them all, nor the hosts their containers.
  */
 export function attemptsUntil(task: Task, { maxAttempts, windowMs }: RestartPolicy): number[] {
   if (maxAttempts === 0) return [];
-  const own = isFinal(task.status.state) && endedByItself(task) ? [task.status.atMs] : [];
+  const own = isFinal(task.status.state) && isWanted(task) ? [task.status.atMs] : [];
   const sinceMs = windowMs === 0 ? 0 : task.status.atMs - windowMs;
   return [...task.attemptsAtMs, ...own].filter((atMs) => atMs >= sinceMs).slice(-attemptsMax);
 }

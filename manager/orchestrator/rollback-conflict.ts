@@ -2,8 +2,8 @@ import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { Transaction } from '../store/index.ts';
 
 /**
- * Why a service cannot have a spec of before again: others may have taken its ports since, and nobody kept what it
- * refers to. The store would refuse such a spec each time, together with all that is written with it.
+ * Why a service cannot return to an earlier spec: its ports may have been taken, or what it refers to removed.
+ * The store would refuse that spec on every attempt, together with the rest of the transaction.
  */
 export function findRollbackConflict(
   tx: Transaction,
@@ -21,13 +21,13 @@ export function findRollbackConflict(
     if (object === undefined || ('removing' in object && object.removing))
       return `its ${kind.toLowerCase()} ${object?.spec.name ?? id} was removed`;
   }
-  const wanted = new Set(ports.filter(isOnEveryNode).map(keyOf));
+  const wanted = new Set(ports.filter(isIngress).map(keyOf));
   if (wanted.size === 0) return undefined;
   for (const { id } of tx.view.list('SERVICE')) {
     const other = id === serviceId ? undefined : tx.get('SERVICE', id);
     if (other === undefined || other.removing) continue;
     const taken = [...other.spec.ports, ...other.ports]
-      .filter(isOnEveryNode)
+      .filter(isIngress)
       .map(keyOf)
       .find((key) => wanted.has(key));
     if (taken !== undefined) return `port ${taken} is now published by service ${other.spec.name}`;
@@ -37,7 +37,7 @@ export function findRollbackConflict(
 
 type Port = ServiceSpec['ports'][number];
 
-function isOnEveryNode({ mode, publishedPort }: Port): boolean {
+function isIngress({ mode, publishedPort }: Port): boolean {
   return mode === 'INGRESS' && publishedPort !== 0;
 }
 

@@ -1,14 +1,14 @@
 import type { UpdatePolicy } from '../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import type { UpdateState } from '../../proto/gen/tallship/v1/UpdateState.ts';
 import type { UpdateStatus } from '../../proto/gen/tallship/v1/UpdateStatus.ts';
-import { isUpToDate, type Service, type Task } from '../../proto/model/index.ts';
+import { isFinal, isUpToDate, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import type { Plan } from './action.ts';
 import type { IsDirty } from './dirty.ts';
-import { isGood, isDesired, type Slot } from './slot.ts';
+import { isGood, type Slot } from './slot.ts';
 
 const monitorMsDefault = 5000;
 
-/** What an update allows in this moment. */
+/** What an update currently allows. */
 export interface Rollout {
   /** Slots with an old spec that may be replaced now. */
   readonly allowance: number;
@@ -25,8 +25,7 @@ interface Attempt {
 }
 
 /**
- * Where a service's update stands, from its tasks alone: nothing is kept in memory, so a new leader goes on where the old one was.
- * Adds what has to be written about the update to the plan.
+ * Derives the progress of an update from the tasks alone, so that a new leader can resume it. Adds status changes to the plan.
  */
 export function assessRollout(
   service: Service,
@@ -80,7 +79,7 @@ export function needsUpdate(slot: Slot, isDirty: IsDirty): boolean {
 function hasFailedSuccessor({ runners, ended }: Slot, isDirty: IsDirty): boolean {
   const old = runners.find(isDirty);
   return (
-    old !== undefined && ended.some((task) => isDesired(task) && !isDirty(task) && task.createdAtMs > old.createdAtMs)
+    old !== undefined && ended.some((task) => isWanted(task) && !isDirty(task) && task.createdAtMs > old.createdAtMs)
   );
 }
 
@@ -113,7 +112,7 @@ function currentUpdate(service: Service, slots: readonly Slot[], isDirty: IsDirt
       ? complete({ ...update, startedAtMs: update.startedAtMs || nowMs, specVersion }, nowMs)
       : update;
   }
-  // The API marks a rollback that a user asked for; the number of the spec it puts back is not known to it yet.
+  // The API marks a rollback that a user asked for; it does not know the restored spec's version yet.
   const isRollback = update.state === 'ROLLING_BACK' && update.specVersion === 0;
   const what = isRollback ? update : { state: 'UPDATING' as const, message: '' };
   return { state: what.state, startedAtMs: nowMs, completedAtMs: 0, message: what.message, specVersion };
@@ -132,7 +131,7 @@ function policyOf({ spec }: Service, state: UpdateState): UpdatePolicy {
   return isRollback ? (spec.rollback ?? spec.update) : spec.update;
 }
 
-/** A port of the host cannot be held by the old and the new task at once: the old one has to go first. */
+/** The old and the new task cannot bind the same host port, so the old one has to stop first. */
 function startsFirst({ spec }: Service, policy: UpdatePolicy): boolean {
   return policy.order === 'START_FIRST' && !spec.ports.some((port) => port.mode === 'HOST' && port.publishedPort !== 0);
 }
@@ -145,38 +144,33 @@ function attemptOf(slot: Slot, update: UpdateStatus, policy: UpdatePolicy, isDir
   // A task whose node died says nothing about the new spec.
   const known = slot.tasks.filter((task) => !slot.lost.includes(task) && task.status.state !== 'ORPHANED');
   const made = known.filter((task) => task.createdAtMs >= update.startedAtMs && !isDirty(task));
-  // Not told by its time: a change of scale begins the update anew, but slots that were at it stay busy.
+  // Not by creation time: scaling restarts the update, but slots that were being updated stay busy.
   const newestOld = known.findIndex(isDirty);
   const first = known.slice(0, newestOld === -1 ? known.length : newestOld).at(-1);
   return { slot, first, failure: made.find((task) => failedEarly(task, policy)) };
 }
 
-/** It ended badly before it had been good for as long as the update watches. */
+/** The task failed before it had been healthy for the monitor period. */
 function failedEarly({ status }: Task, policy: UpdatePolicy): boolean {
   if (status.state !== 'FAILED' && status.state !== 'REJECTED') return false;
   return status.goodSinceMs === 0 || status.atMs - status.goodSinceMs < monitorOf(policy);
 }
 
-/** The slot uses up one of the places that `parallelism` gives: until its new task is good, or has failed, and `delay` has passed. */
+/** A slot counts against `parallelism` until its new task is healthy or has failed, and `delay` has passed. */
 function isBusy({ first }: Attempt, policy: UpdatePolicy, nowMs: number, plan: Plan): boolean {
   if (first === undefined) return false;
   const doneMs = isGood(first) ? first.status.goodSinceMs : endOf(first);
-  return doneMs === undefined || !hasPassed(doneMs + policy.delayMs, nowMs, plan);
+  return doneMs === undefined || !plan.isDue(doneMs + policy.delayMs, nowMs);
 }
 
 function endOf({ status }: Task): number | undefined {
-  return ['COMPLETE', 'SHUTDOWN', 'FAILED', 'REJECTED', 'ORPHANED'].includes(status.state) ? status.atMs : undefined;
+  return isFinal(status.state) ? status.atMs : undefined;
 }
 
-/** Nothing more is to be learned from this slot: its task has been good for long enough, or it was given up. */
+/** The slot's task has been healthy for the monitor period, or the slot was given up. */
 function isSettled(slot: Slot, current: Task | undefined, policy: UpdatePolicy, nowMs: number, plan: Plan): boolean {
   if (current === undefined) return slot.stopping.length === 0 && slot.ended.length > 0;
-  return isGood(current) && hasPassed(current.status.goodSinceMs + monitorOf(policy), nowMs, plan);
-}
-
-function hasPassed(atMs: number, nowMs: number, plan: Plan): boolean {
-  if (atMs > nowMs) plan.wakeAt(atMs);
-  return atMs <= nowMs;
+  return isGood(current) && plan.isDue(current.status.goodSinceMs + monitorOf(policy), nowMs);
 }
 
 function complete(update: UpdateStatus, nowMs: number, caveat = ''): UpdateStatus {

@@ -1,4 +1,4 @@
-import { compareTaskStates, isFinal, type Node, type Task } from '../../proto/model/index.ts';
+import { compareTaskStates, isFinal, isWanted, type Node, type Task } from '../../proto/model/index.ts';
 
 /** All attempts at one replica (or one node's task of a global service), sorted by what they mean now; newest first in each list. */
 export interface Slot {
@@ -7,11 +7,11 @@ export interface Slot {
   /** The node of a global service's slot; else empty. */
   readonly nodeId: string;
   readonly tasks: readonly Task[];
-  /** Alive and wished to run. More than one while a new task starts before its predecessor stops. */
+  /** Not ended, and desired to run. More than one while a new task starts before its predecessor stops. */
   readonly runners: readonly Task[];
   /** Told to stop, and not yet stopped. */
   readonly stopping: readonly Task[];
-  /** On a node that is down or gone: nobody can say what they do. */
+  /** On a node that is down or gone: their state is unknown. */
   readonly lost: readonly Task[];
   /** Will never run again. */
   readonly ended: readonly Task[];
@@ -22,10 +22,6 @@ export type FindNode = (id: string) => Node | undefined;
 /** The task runs and its health check, if any, has passed. */
 export function isGood(task: Task): boolean {
   return task.status.state === 'RUNNING' && task.status.healthy;
-}
-
-export function isDesired(task: Task): boolean {
-  return compareTaskStates(task.desiredState, 'RUNNING') <= 0;
 }
 
 /** An agent may know of the task. */
@@ -41,7 +37,7 @@ function isLost(task: Task, findNode: FindNode): boolean {
   return task.nodeId !== '' && (findNode(task.nodeId)?.status.state ?? 'DOWN') === 'DOWN';
 }
 
-/** Tasks made in the same millisecond: the one that has come less far is the newer one. */
+/** Of tasks created in the same millisecond, the one in the earlier state is newer. */
 function newestFirst(a: Task, b: Task): number {
   return (
     b.createdAtMs - a.createdAtMs ||
@@ -60,8 +56,8 @@ export function describeSlot(tasks: readonly Task[], findNode: FindNode): Slot {
     number,
     nodeId: number === 0 ? (sorted[0]?.nodeId ?? '') : '',
     tasks: sorted,
-    runners: present.filter(isDesired),
-    stopping: present.filter((task) => !isDesired(task)),
+    runners: present.filter(isWanted),
+    stopping: present.filter((task) => !isWanted(task)),
     lost: alive.filter((task) => isLost(task, findNode)),
     ended: sorted.filter((task) => isFinal(task.status.state)),
   };

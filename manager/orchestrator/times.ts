@@ -9,7 +9,7 @@ function withPastTimes(task: Task, nowMs: number): Task {
   return { ...task, createdAtMs: past(createdAtMs), updatedAtMs: past(updatedAtMs), status: { ...status, ...times } };
 }
 
-/** A service and its tasks as they look when the date was never wrong: see `pastTime`. */
+/** A service and its tasks with timestamps from a wrong clock corrected; see `pastTime`. */
 export function settleTimes(service: Service, tasks: readonly Task[], nowMs: number): [Service, Task[]] {
   const { update } = service;
   const startedAtMs = pastTime(update.startedAtMs, nowMs);

@@ -1,10 +1,10 @@
 import type { ServiceSpec } from '../../proto/gen/tallship/v1/ServiceSpec.ts';
-import { isEqual, isGlobal, isUpToDate, type Service, type Task } from '../../proto/model/index.ts';
+import { isEqual, isGlobal, isUpToDate, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import { hasSucceeded } from '../legacy/status-messages.ts';
 import type { View } from '../store/index.ts';
 import { dirtyCheck } from './dirty.ts';
 import { monitorOf } from './rollout.ts';
-import { groupSlots, isGood, isDesired, type FindNode } from './slot.ts';
+import { groupSlots, isGood, type FindNode } from './slot.ts';
 
 /** What `previousSpec` becomes when a service's spec is replaced. A spec that never worked does not displace one that did. */
 export function rollbackTarget(view: View, service: Service, nowMs: number): ServiceSpec {
@@ -27,7 +27,7 @@ export function hasWorked(view: View, service: Service, nowMs: number): boolean 
   const isDirty = dirtyCheck(service, findNode);
   const works = (task: Task): boolean =>
     task.status.state === 'COMPLETE' || (isGood(task) && nowMs - task.status.goodSinceMs >= monitorOf(spec.update));
-  const slots = groupSlots(view.tasksOfService(id).filter(isDesired), findNode);
+  const slots = groupSlots(view.tasksOfService(id).filter(isWanted), findNode);
   const working = slots.filter(({ tasks }) =>
     tasks.some((task) => works(task) && !isDirty(task) && isUpToDate(task, service)),
   );

@@ -1,4 +1,4 @@
-import { setImmediate } from 'node:timers/promises';
+import { runInSlices, type Steps } from '../../proto/base/steps.ts';
 import type { TaskMove } from '../../proto/gen/tallship/v1/TaskMove.ts';
 import { attributeOf, isGlobal, isJob, isWanted, type Service, type Task } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
@@ -7,56 +7,60 @@ import { SchedulerModel } from './model.ts';
 import type { NodeLoad } from './node-load.ts';
 import { failuresMax, requirementsOf } from './candidates.ts';
 
-/** Each round makes the spread better, so they come to an end by themselves, and that mostly after two. */
+/** Each round improves the spread, so the rounds converge, usually after two. */
 const roundsMax = 10;
-/** Between so many tasks the leader's other work gets its turn: each is compared with all nodes. */
-const tasksPerTurn = 16;
+/** Each task is compared with all nodes. */
+const stepsPerTask = 125;
 
 /**
  * Running tasks that would get another node if they were placed today, as after nodes have joined or come back. A task moves only when that
- * makes the spread better, so that nothing moves to and fro.
+ * improves the spread, so that none oscillates.
  */
-export async function planMoves(
+export function planMoves(...input: Parameters<typeof planInSteps>): Promise<TaskMove[]> {
+  return runInSlices(planInSteps(...input));
+}
+
+function* planInSteps(
   view: View,
   services: readonly Service[],
   nowMs: number,
   reasonToStay: (task: Task) => string,
-): Promise<TaskMove[]> {
+): Steps<TaskMove[]> {
   const balance = new Balance(view, nowMs);
-  const tasks = services
+  const moves = services
     .filter(({ spec, removing }) => !removing && !isGlobal(spec.mode) && !isJob(spec.mode))
     .flatMap((service) => view.tasksOfService(service.id).filter(isSettled))
-    .toSorted((a, b) => a.serviceName.localeCompare(b.serviceName) || a.slot - b.slot);
-  const reasons = new Map(tasks.map((task) => [task, reasonToStay(task)]));
-  const dataOf = (task: Task): string => reasons.get(task) ?? '';
-  const [free, bound] = [tasks.filter((task) => dataOf(task) === ''), tasks.filter((task) => dataOf(task) !== '')];
-  const places = new Map(free.map((task) => [task, task.nodeId]));
+    .toSorted((a, b) => a.serviceName.localeCompare(b.serviceName) || a.slot - b.slot)
+    .map((task) => ({ task, toNodeId: task.nodeId, stays: reasonToStay(task) }));
+  const { free = [], bound = [] } = Object.groupBy(moves, ({ stays }) => (stays === '' ? 'free' : 'bound'));
   for (let round = 0; round < roundsMax; round += 1) {
-    const before = [...places.values()];
-    for await (const [task, from] of inTurns([...places])) places.set(task, balance.settle(task, from));
-    if ([...places.values()].every((nodeId, at) => nodeId === before[at])) break;
+    const before = free.map(({ toNodeId }) => toNodeId);
+    for (const move of free) {
+      move.toNodeId = balance.settle(move.task, move.toNodeId);
+      yield stepsPerTask;
+    }
+    if (free.every(({ toNodeId }, at) => toNodeId === before[at])) break;
   }
-  for await (const task of inTurns(bound)) places.set(task, balance.bestFor(task, task.nodeId));
-  return [...places]
-    .filter(([task, toNodeId]) => toNodeId !== task.nodeId)
-    .map(([task, toNodeId]) => {
-      const { id: taskId, serviceName, slot, nodeId: fromNodeId } = task;
-      return { taskId, serviceName, slot, fromNodeId, toNodeId, stays: dataOf(task) };
-    });
-}
-
-async function* inTurns<Item>(items: readonly Item[]): AsyncGenerator<Item> {
-  for (const [at, item] of items.entries()) {
-    if (at % tasksPerTurn === 0) await setImmediate();
-    yield item;
+  for (const move of bound) {
+    move.toNodeId = balance.bestFor(move.task, move.toNodeId);
+    yield stepsPerTask;
   }
+  return [...free, ...bound]
+    .filter(({ task, toNodeId }) => toNodeId !== task.nodeId)
+    .map(({ task: { id, serviceName, slot, nodeId }, ...move }) => ({
+      taskId: id,
+      serviceName,
+      slot,
+      fromNodeId: nodeId,
+      ...move,
+    }));
 }
 
 function isSettled(task: Task): boolean {
   return task.status.state === 'RUNNING' && isWanted(task) && !task.leaving;
 }
 
-/** The nodes' loads while tasks are moved in thought. */
+/** The nodes' loads under the planned moves. */
 class Balance {
   readonly #model: SchedulerModel;
   readonly #view: View;
@@ -68,7 +72,7 @@ class Balance {
     this.#nowMs = nowMs;
   }
 
-  /** Puts a task where it does best; gives that node. */
+  /** Moves a task to its best node, and returns that node. */
   settle(task: Task, from: string): string {
     const to = this.bestFor(task, from);
     if (to === from) return from;
@@ -93,11 +97,11 @@ class Balance {
   }
 
   #suitability(task: Task): (load: NodeLoad) => boolean {
-    const needs = requirementsOf(task, this.#view.get('SERVICE', task.serviceId), this.#view);
+    const requirements = requirementsOf(task, this.#view.get('SERVICE', task.serviceId), this.#view);
     return (load) =>
       load.node !== undefined &&
-      permanentRejection(load.node, needs) === undefined &&
-      temporaryRejection(load, load.node, needs) === undefined &&
+      permanentRejection(load.node, requirements) === undefined &&
+      temporaryRejection(load, load.node, requirements) === undefined &&
       this.#model.failuresOf(task.serviceId, load.node.id, this.#nowMs) < failuresMax;
   }
 

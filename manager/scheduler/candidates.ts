@@ -18,12 +18,12 @@ export interface Candidates {
   readonly reasons: Reasons;
 }
 
-/** What a task asks of a node today. */
+/** What a task currently requires of a node. */
 export function requirementsOf(task: Task, service: Service | undefined, view: View): Requirements {
   const networks = task.spec.networks.flatMap((attachment) => view.get('NETWORK', attachment.network) ?? []);
   const capabilities = [...new Set(networks.flatMap(({ spec }) => capabilityOf[spec.driver] ?? []))];
   if (networks.some((network) => isEncrypted(network, view.cluster()))) capabilities.push(wireguardCapability);
-  // A new placement alone makes no new tasks: it counts for those that wait. One that was started again with an old spec keeps that spec's.
+  // A change of placement alone creates no tasks, but applies to pending ones. A task restarted with an old spec keeps its own.
   const isCurrent = service !== undefined && isUpToDate(task, service);
   return { task, placement: isCurrent ? service.spec.task.placement : task.spec.placement, capabilities };
 }
@@ -31,19 +31,19 @@ export function requirementsOf(task: Task, service: Service | undefined, view: V
 const capabilityOf: Readonly<Record<string, string[]>> = { overlay: ['vxlan'], macvlan: ['macvlan'] };
 
 export function findCandidates(
-  needs: Requirements,
+  requirements: Requirements,
   model: SchedulerModel,
   nowMs: number,
   among?: readonly Node[],
 ): Candidates {
-  const { serviceId, nodeId } = needs.task;
+  const { serviceId, nodeId } = requirements.task;
   const reasons = new Reasons();
   const loads: NodeLoad[] = [];
   const penalties = new Map<NodeLoad, number>();
   const nodeIds = nodeId === '' ? among?.map(({ id }) => id) : [nodeId];
   for (const load of nodeIds?.map((id) => model.nodes.get(id)) ?? model.nodes.values()) {
     if (load?.node === undefined) continue;
-    const reason = permanentRejection(load.node, needs);
+    const reason = permanentRejection(load.node, requirements);
     if (reason !== undefined) {
       reasons.add(reason);
       continue;
@@ -53,22 +53,21 @@ export function findCandidates(
   }
   const source = spreadOver(loads, {
     serviceId,
-    attributes: needs.placement.spread,
+    attributes: requirements.placement.spread,
     rankOf: (load) => (penalties.get(load) ?? 0) + load.countOf(serviceId) * countRange + load.taskCount,
-    suits: (load) => fits(load, load.node, needs, reasons),
+    suits: (load) => fits(load, load.node, requirements, reasons),
   });
   return { source, loads: new Set(loads), reasons };
 }
 
-function fits(load: NodeLoad, node: Node | undefined, needs: Requirements, reasons: Reasons): boolean {
-  const reason = node === undefined ? undefined : temporaryRejection(load, node, needs);
+function fits(load: NodeLoad, node: Node | undefined, requirements: Requirements, reasons: Reasons): boolean {
+  const reason = node === undefined ? undefined : temporaryRejection(load, node, requirements);
   if (reason !== undefined) reasons.add(reason);
   return reason === undefined;
 }
 
 /**
- * A task that replaces a running one is placed as if that were gone already: it will be as soon as the new one is good, and only then may
- * the spread be judged.
+ * A task that replaces a running one is placed as if that one were gone, as it will be once the new one is healthy.
  */
 export function takeFor(
   task: Task,

@@ -6,7 +6,7 @@ import { portKey, type NodeLoad } from './node-load.ts';
 /** What a node must have for the tasks of one group. */
 export interface Requirements {
   readonly task: Task;
-  /** Placement comes from the service, whose present wishes count. */
+  /** Placement comes from the service, whose current spec counts. */
   readonly placement: Service['spec']['task']['placement'];
   /** Capabilities that the task's networks ask of a host. */
   readonly capabilities: readonly string[];
@@ -14,9 +14,14 @@ export interface Requirements {
 
 const mebibyte = 1024 * 1024;
 
-/** What does not change while tasks are placed: judged once per group and node. */
-export function permanentRejection(node: Node, needs: Requirements): Reason | undefined {
-  return lackingReadiness(node) ?? lackingPlacement(node, needs) ?? lackingCapability(node, needs) ?? lackingDisk(node);
+/** Conditions that placing tasks does not change; checked once per group and node. */
+export function permanentRejection(node: Node, requirements: Requirements): Reason | undefined {
+  return (
+    lackingReadiness(node) ??
+    lackingPlacement(node, requirements) ??
+    lackingCapability(node, requirements) ??
+    lackingDisk(node)
+  );
 }
 
 function lackingDisk({ description }: Node): Reason | undefined {
@@ -34,13 +39,13 @@ function lackingCapability(node: Node, { task, capabilities }: Requirements): Re
   const feature = missingFeature(node, task);
   if (feature !== undefined) return { one: `needs an upgrade ${feature}`, many: `need an upgrade ${feature}` };
   const known = node.description.capabilities;
-  // An agent that says nothing of its host is believed to serve everything.
+  // An agent that reports no capabilities is assumed to have all.
   const missing = known.length === 0 ? undefined : capabilities.find((name) => !known.includes(name));
   if (missing === undefined) return undefined;
   return { one: `does not support ${missing} networks`, many: `do not support ${missing} networks` };
 }
 
-/** What the tasks already placed leave: judged again for every task. */
+/** Remaining capacity; checked again for every task. */
 export function temporaryRejection(load: NodeLoad, node: Node, { task, placement }: Requirements): Reason | undefined {
   const { reservations } = task.spec;
   const { resources } = node.description;

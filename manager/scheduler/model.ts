@@ -3,23 +3,23 @@ import { isWanted, occupiesNode, type Task } from '../../proto/model/index.ts';
 import type { ChangeEvent, DataRules, Model, View } from '../store/index.ts';
 import { NodeLoad } from './node-load.ts';
 
-/** Waiting tasks that are all alike, so that nodes are judged once for all of them. */
+/** Pending tasks with the same spec, so that nodes are filtered once for all of them. */
 export interface Group {
   readonly tasks: Map<string, Task>;
-  /** The model's `chances` when no node suited; nothing has become better while it is still the same. */
+  /** The model's `revision` at the last attempt. Until that changes, another attempt would fail too. */
   triedAt: number;
 }
 
 /** A node on which a service's tasks keep failing gets no more of them while there is another one. */
 const failureMemoryMs = 5 * 60_000;
 
-/** Who carries what, and who waits. Kept by events; a task stands in it once, so that the same news may arrive twice. */
+/** The load of each node, and the pending tasks. Observing the same event twice is harmless. */
 export class SchedulerModel implements Model {
   readonly nodes = new Map<string, NodeLoad>();
   readonly groups = new Map<string, Group>();
-  /** Grows whenever a node may suit that did not before. */
-  chances = 1;
-  readonly #holdings = new Map<string, { readonly nodeId: string; readonly task: Task }>();
+  /** Rises with every change that may make a node suitable. */
+  revision = 1;
+  readonly #placed = new Map<string, { readonly nodeId: string; readonly task: Task }>();
   /** Service -> node -> when its tasks failed there in the last minutes. */
   readonly #failures = new Map<string, Map<string, readonly number[]>>();
 
@@ -42,23 +42,23 @@ export class SchedulerModel implements Model {
   }
 
   observe(event: ChangeEvent): void {
-    if (this.data?.observe(event)) this.chances += 1;
+    if (this.data?.observe(event)) this.revision += 1;
     if (event.kind === 'NODE') {
       this.#load(event.object.id).node = event.action === 'removed' ? undefined : event.object;
-      this.chances += 1;
+      this.revision += 1;
     } else if (event.kind === 'TASK') {
       if (event.action === 'removed') this.#forget(event.object);
       else this.setTask(event.object);
     } else if (event.kind === 'SERVICE') {
       if (event.action === 'removed') this.#failures.delete(event.object.id);
       // Its tasks may wait for what the new spec no longer asks for.
-      if (event.action === 'updated' && event.previous?.specVersion !== event.object.specVersion) this.chances += 1;
+      if (event.action === 'updated' && event.previous?.specVersion !== event.object.specVersion) this.revision += 1;
     }
   }
 
-  /** Takes over the newest state of a task. News from before it was put on its node may still be on their way. */
+  /** Records the latest state of a task. Events from before its assignment may still arrive. */
   setTask(task: Task): void {
-    const known = this.#holdings.get(task.id);
+    const known = this.#placed.get(task.id);
     if (known !== undefined && known.task.version > task.version) return;
     const isWaiting = task.status.state === 'PENDING' && isWanted(task);
     if (isWaiting) this.#wait(task);
@@ -75,7 +75,7 @@ export class SchedulerModel implements Model {
 
   /** The task as its node's load counts it; undefined when it holds no resources. */
   heldTask(id: string): Task | undefined {
-    return this.#holdings.get(id)?.task;
+    return this.#placed.get(id)?.task;
   }
 
   failuresOf(serviceId: string, nodeId: string, nowMs: number): number {
@@ -92,15 +92,15 @@ export class SchedulerModel implements Model {
   }
 
   #hold(task: Task, nodeId: string | undefined): void {
-    const before = this.#holdings.get(task.id);
+    const before = this.#placed.get(task.id);
     if (before !== undefined) this.#load(before.nodeId).remove(before.task);
-    const gaveWay = before !== undefined && isWanted(before.task) && !isWanted(task);
-    if (gaveWay || (before !== undefined && nodeId === undefined)) this.chances += 1;
+    const wasReleased = before !== undefined && isWanted(before.task) && !isWanted(task);
+    if (wasReleased || (before !== undefined && nodeId === undefined)) this.revision += 1;
     if (nodeId === undefined) {
-      this.#holdings.delete(task.id);
+      this.#placed.delete(task.id);
       return;
     }
-    this.#holdings.set(task.id, { nodeId, task });
+    this.#placed.set(task.id, { nodeId, task });
     this.#load(nodeId).add(task);
   }
 
@@ -133,7 +133,7 @@ export class SchedulerModel implements Model {
   }
 }
 
-/** Tasks of one service and spec are alike; those of a global service each have their node. */
+/** Each task of a global service has its own node, and so its own group. */
 function groupKey({ serviceId, specVersion, nodeId }: Task): string {
   return `${serviceId} ${specVersion} ${nodeId}`;
 }

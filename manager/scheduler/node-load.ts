@@ -6,9 +6,9 @@ export function portKey(port: Pick<PublishedPort, 'protocol' | 'publishedPort'>)
   return `${port.publishedPort}/${port.protocol.toLowerCase()}`;
 }
 
-/** What one node carries. A task holds its resources and ports until it has ended, but counts for the spread only while it is wanted. */
+/** The load of one node. A task holds its resources and ports until it has ended, but counts for the spread only while it is wanted. */
 export class NodeLoad {
-  /** Undefined while only tasks speak of the node. */
+  /** Undefined while tasks refer to a node that does not exist. */
   node: Node | undefined;
   nanoCpus = 0;
   memoryBytes = 0;

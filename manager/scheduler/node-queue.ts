@@ -16,7 +16,7 @@ export interface NodeSource {
 export interface QueueOptions {
   /** Lower is better. It only grows while tasks are placed, except through `adjust`. */
   readonly rankOf: (load: NodeLoad) => number;
-  /** A node that once does not suit is asked no more. */
+  /** A node that fails this once is dropped. */
   readonly suits: (load: NodeLoad) => boolean;
 }
 
@@ -50,7 +50,7 @@ export class NodeQueue implements NodeSource {
   }
 
   adjust(load: NodeLoad, by: 1 | -1): void {
-    // The old entry lies too deep now; a second one for the same node does no harm.
+    // The old entry is now too deep in the heap; a duplicate for the same node is harmless.
     if (by === -1) this.#push({ load, rank: this.#options.rankOf(load) });
   }
 

@@ -15,19 +15,19 @@ export interface Pass {
 export class ConstrainedPlacer {
   readonly #service: Service;
   readonly #user: VolumeUser;
-  readonly #needs: Requirements;
+  readonly #requirements: Requirements;
   readonly #pass: Pass;
   readonly #data: DataPass;
   /** Shared by consecutive tasks that may run anywhere. */
   #previous: { readonly nodes: readonly Node[]; readonly candidates: Candidates } | undefined;
 
-  constructor(service: Service, needs: Requirements, pass: Pass, data: DataPass) {
+  constructor(service: Service, requirements: Requirements, pass: Pass, data: DataPass) {
     this.#service = service;
     this.#user = {
       ...service,
-      spec: { ...service.spec, task: { ...needs.task.spec, placement: needs.placement } },
+      spec: { ...service.spec, task: { ...requirements.task.spec, placement: requirements.placement } },
     };
-    this.#needs = needs;
+    this.#requirements = requirements;
     this.#pass = pass;
     this.#data = data;
   }
@@ -59,7 +59,7 @@ export class ConstrainedPlacer {
   #candidatesAmong(nodes: readonly Node[]): Candidates {
     const { model, nowMs } = this.#pass;
     if (this.#previous?.nodes !== nodes)
-      this.#previous = { nodes, candidates: findCandidates(this.#needs, model, nowMs, nodes) };
+      this.#previous = { nodes, candidates: findCandidates(this.#requirements, model, nowMs, nodes) };
     return this.#previous.candidates;
   }
 
@@ -91,7 +91,7 @@ export class ConstrainedPlacer {
     const load = this.#pass.model.nodes.get(node.id);
     return (
       load !== undefined &&
-      (permanentRejection(node, this.#needs) ?? temporaryRejection(load, node, this.#needs)) === undefined
+      (permanentRejection(node, this.#requirements) ?? temporaryRejection(load, node, this.#requirements)) === undefined
     );
   }
 
@@ -102,10 +102,13 @@ export class ConstrainedPlacer {
       return undefined;
     const { diskPressure: _diskPressure, ...description } = node.description;
     const recovered: Node = { ...node, description, spec: { ...node.spec, availability: 'ACTIVE' } };
-    if (permanentRejection(recovered, this.#needs) !== undefined) return undefined;
+    if (permanentRejection(recovered, this.#requirements) !== undefined) return undefined;
     // Like a constraint, a maximum per node asks for the move.
-    const needs = { ...this.#needs, placement: { ...this.#needs.placement, maxReplicasPerNode: 0 } };
-    const obstacle = permanentRejection(node, needs) ?? temporaryRejection(load, node, needs);
+    const requirements = {
+      ...this.#requirements,
+      placement: { ...this.#requirements.placement, maxReplicasPerNode: 0 },
+    };
+    const obstacle = permanentRejection(node, requirements) ?? temporaryRejection(load, node, requirements);
     if (obstacle === undefined) return undefined;
     return `its anonymous volumes are on ${description.hostname}, which ${obstacle.one}; fix that, or drain the node to start without them`;
   }

@@ -20,13 +20,13 @@ export function planAssignments(model: SchedulerModel, view: View, nowMs: number
 export function* planInSteps(model: SchedulerModel, view: View, nowMs: number, data?: DataPass): Steps<Decision[]> {
   const decisions: Decision[] = [];
   for (const group of model.groups.values()) {
-    if (group.triedAt === model.chances) continue;
+    if (group.triedAt === model.revision) continue;
     for (const decision of placeGroup(group, { model, view, nowMs }, data)) {
       if (decision.type === 'assign') decisions.push(reserve(decision, model));
       else if (isChange(decision)) decisions.push(decision);
       yield;
     }
-    group.triedAt = model.chances;
+    group.triedAt = model.revision;
     yield model.nodes.size / nodesJudgedPerStep;
   }
   return decisions;
@@ -50,11 +50,11 @@ function* placeGroup(group: Group, pass: Pass, data: DataPass | undefined): Gene
   const [first] = tasks;
   if (first === undefined) return;
   const service = view.get('SERVICE', first.serviceId);
-  const needs = requirementsOf(first, service, view);
+  const requirements = requirementsOf(first, service, view);
   if (!data?.constrains(first)) {
-    yield* placeAnywhere(tasks, service, needs, pass);
+    yield* placeAnywhere(tasks, service, requirements, pass);
   } else if (service?.removing === false) {
-    const placer = new ConstrainedPlacer(service, needs, pass, data);
+    const placer = new ConstrainedPlacer(service, requirements, pass, data);
     for (const task of tasks.toSorted((a, b) => a.slot - b.slot)) yield placer.place(task);
   }
 }
@@ -62,10 +62,10 @@ function* placeGroup(group: Group, pass: Pass, data: DataPass | undefined): Gene
 function* placeAnywhere(
   tasks: readonly Task[],
   service: Service | undefined,
-  needs: Requirements,
+  requirements: Requirements,
   { model, view, nowMs }: Pass,
 ): Generator<Decision> {
-  const candidates = findCandidates(needs, model, nowMs);
+  const candidates = findCandidates(requirements, model, nowMs);
   for (const task of tasks) {
     const node = takeFor(task, service, candidates, model, view)?.node;
     if (node === undefined) yield { type: 'explain', task, message: candidates.reasons.describe() };

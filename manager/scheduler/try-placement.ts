@@ -6,8 +6,8 @@ import { SchedulerModel } from './model.ts';
 export const tryPlacement: TryPlacement = (view, node) => {
   const model = SchedulerModel.of(view);
   return (task, service) => {
-    const [load, needs] = [model.nodes.get(node.id), requirementsOf(task, service, view)];
-    const reason = permanentRejection(node, needs) ?? (load && temporaryRejection(load, node, needs));
+    const [load, requirements] = [model.nodes.get(node.id), requirementsOf(task, service, view)];
+    const reason = permanentRejection(node, requirements) ?? (load && temporaryRejection(load, node, requirements));
     model.place(task, node.id);
     return reason?.one;
   };

@@ -9,7 +9,7 @@ import {
 } from '../../proto/model/index.ts';
 import type { DataConstraint } from '../store/index.ts';
 import { holdsSlot, pinsNothing, stateOn } from './inventory.ts';
-import { followersOf, joinTargetsOf, newestFirst } from './joins.ts';
+import { followersOf, joinTargetsOf, newestFirst } from './tasks.ts';
 import type { Volumes } from './volumes.ts';
 import {
   describePin,

@@ -3,7 +3,7 @@ import { AppError } from '../../proto/rpc/index.ts';
 import type { DataPass, Reservation, Transaction, View } from '../store/index.ts';
 import { anonymousHomeOf, constraintOf, mountsDockerSocket } from './affinity.ts';
 import { hasAnonymousVolumes, holdsSlot, pinsNothing, stateOn } from './inventory.ts';
-import { followersOf, isLive } from './joins.ts';
+import { followersOf, isLive } from './tasks.ts';
 import { explainMoving } from './messages.ts';
 import type { DataContext } from './pin.ts';
 import { readOnlyWarnings } from './read-only.ts';

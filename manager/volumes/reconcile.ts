@@ -2,7 +2,6 @@ import {
   ancestorsOf,
   compareTaskStates,
   mountsOf,
-  occupiesNode,
   type Copy,
   type Service,
   type Task,
@@ -11,7 +10,7 @@ import {
 } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
 import { pinsNothing, stateOn, successorOf } from './inventory.ts';
-import { currentTasks, isLive } from './joins.ts';
+import { currentTasks, isLive, unfinishedTasks } from './tasks.ts';
 import { copyOn, discardCopy, emptyVolume, withCopy, withoutCopy, type Volumes } from './volumes.ts';
 import type { DataContext } from './pin.ts';
 import { isSingle, mountsOfTask } from './users.ts';
@@ -114,8 +113,7 @@ export function sourcesNear(users: readonly VolumeUser[], volumes: Volumes): str
 
 /** Tasks that were assigned to the node, have not ended, and mount the source. */
 export function tasksUsing(source: string, nodeId: string, view: View): Task[] {
-  return view
-    .tasksOfNode(nodeId)
-    .filter(occupiesNode)
-    .filter((task) => mountsOfTask(task, view).some((mount) => mount.source === source));
+  return unfinishedTasks(nodeId, view).filter((task) =>
+    mountsOfTask(task, view).some((mount) => mount.source === source),
+  );
 }

@@ -5,12 +5,12 @@ import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
 import { copiesOf } from '../copies.ts';
 import { isMissing, stateOn } from '../inventory.ts';
-import { currentTasks, isLive } from '../joins.ts';
+import { currentTasks, isLive, unfinishedTasks } from '../tasks.ts';
 import { copyOn, Volumes, newCopy, withCopy } from '../volumes.ts';
-import { moveGroupOf, unfinishedTasks, type MoveGroup } from './group.ts';
+import { moveGroupOf, type MoveGroup } from './group.ts';
 import { involves, isActive, isReady } from './state.ts';
 
-export interface MoveOrder {
+export interface MoveOptions {
   readonly id: string;
   readonly source: string;
   readonly from?: Node | undefined;
@@ -21,19 +21,19 @@ export interface MoveOrder {
 }
 
 /** Records a move for the mover to carry out, or throws why it cannot be done. */
-export function beginMove(tx: Transaction, order: MoveOrder): void {
-  const { id, source, force = false } = order;
+export function beginMove(tx: Transaction, options: MoveOptions): void {
+  const { id, source, force = false } = options;
   const volumes = new Volumes(tx.view);
-  const from = holderOf(order, volumes);
+  const from = holderOf(options, volumes);
   const move = { id, fromId: from.id, force };
-  if (from.id === order.to?.id) {
+  if (from.id === options.to?.id) {
     tx.put('VOLUME_MOVE', { ...move, toId: from.id, sources: [source], phase: 'MOVE_DONE' });
     return;
   }
   const group = moveGroupOf([source], from.id, volumes);
   const obstacle = nodeObstacle(from, group, volumes) ?? sourceObstacle(from, group, volumes);
   if (obstacle !== undefined) throw refusal(source, obstacle);
-  const to = chooseTarget({ ...order, from }, group, volumes);
+  const to = chooseTarget({ ...options, from }, group, volumes);
   const replaceable = group.sources.filter((one) => copyOn(volumes.get(one), to.id)?.isSuperseded);
   tx.put('VOLUME_MOVE', {
     ...move,
@@ -54,7 +54,7 @@ function refusal(source: string, reason: string): AppError {
   return new AppError('failedPrecondition', `cannot move ${describeSource(source)}: ${reason}`);
 }
 
-function holderOf({ source, from }: MoveOrder, volumes: Volumes): Node {
+function holderOf({ source, from }: MoveOptions, volumes: Volumes): Node {
   const copies = copiesOf(source, volumes).filter(
     ({ status, nodeId }) => status !== 'stale' && (from === undefined || from.id === nodeId),
   );
@@ -108,7 +108,11 @@ function sourceObstacle(from: Node, { sources, members }: MoveGroup, volumes: Vo
   return undefined;
 }
 
-function chooseTarget({ source, from, to, force, tryPlacement }: MoveOrder, group: MoveGroup, volumes: Volumes): Node {
+function chooseTarget(
+  { source, from, to, force, tryPlacement }: MoveOptions,
+  group: MoveGroup,
+  volumes: Volumes,
+): Node {
   const { view } = volumes;
   const loadOf = ({ id }: Node): number => unfinishedTasks(id, view).length;
   const others = volumes.nodes.filter(({ id }) => id !== from?.id);

@@ -1,15 +1,8 @@
 import type { MoveMember } from '../../../proto/gen/tallship/v1/MoveMember.ts';
 import { isWithin } from '../../../proto/model/content.ts';
-import {
-  isGlobal,
-  joinedServicesOf,
-  mountsOf,
-  occupiesNode,
-  optionsOf,
-  readOnlyPathsOf,
-  type Task,
-} from '../../../proto/model/index.ts';
+import { isGlobal, joinedServicesOf, mountsOf, optionsOf, readOnlyPathsOf } from '../../../proto/model/index.ts';
 import type { View } from '../../store/index.ts';
+import { unfinishedTasks } from '../tasks.ts';
 import { copyOn, type Volumes } from '../volumes.ts';
 import { mountsOfTask } from '../users.ts';
 import { writtenFilesOf } from '../written-files.ts';
@@ -24,11 +17,6 @@ interface Resident extends MoveMember {
   readonly sources: readonly string[];
   readonly reads: readonly string[];
   readonly joins: readonly string[];
-}
-
-/** Tasks that the node's agent may be running. */
-export function unfinishedTasks(nodeId: string, view: View): Task[] {
-  return view.tasksOfNode(nodeId).filter(occupiesNode);
 }
 
 /** Everything on the node that has to move with the sources: their users, the users' other data, and so on. */

@@ -3,13 +3,13 @@ import { describeSource, type VolumeMove } from '../../../proto/model/index.ts';
 import { phaseNames } from '../../../proto/model/volume-move.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, View } from '../../store/index.ts';
-import { beginMove, type MoveOrder } from './begin.ts';
+import { beginMove, type MoveOptions } from './begin.ts';
 import { cleanUpOf } from './mover.ts';
 import { isActive } from './state.ts';
 import { failMove } from './transitions.ts';
 
 /** Returns the id of the move concerned. Repeating a request joins the move that is under way. */
-export function applyMoveRequest(tx: Transaction, request: MoveOrder & { readonly cancel: boolean }): string {
+export function applyMoveRequest(tx: Transaction, request: MoveOptions & { readonly cancel: boolean }): string {
   const { source, from, to } = request;
   const current = tx.view
     .list('VOLUME_MOVE')

@@ -2,9 +2,10 @@
 import { describeSource, isEqual, type Node, type Task, type VolumeMove } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Transaction, TryPlacement, View } from '../../store/index.ts';
+import { unfinishedTasks } from '../tasks.ts';
 import { copyOn, Volumes, newCopy, withCopy, withoutCopy } from '../volumes.ts';
 import { placementObstacle } from './begin.ts';
-import { moveGroupOf, unfinishedTasks } from './group.ts';
+import { moveGroupOf } from './group.ts';
 import { hasMember, isActive } from './state.ts';
 
 export function activeMove(view: View, id: string): VolumeMove {

@@ -1,9 +1,14 @@
-import { isFinal, isWanted, joinedServicesOf, type Task } from '../../proto/model/index.ts';
+import { isFinal, isWanted, joinedServicesOf, occupiesNode, type Task } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
 import type { Users } from './users.ts';
 
 export function isLive(task: Task): boolean {
   return isWanted(task) && !isFinal(task.status.state);
+}
+
+/** Tasks that the node's agent may be running. */
+export function unfinishedTasks(nodeId: string, view: View): Task[] {
+  return view.tasksOfNode(nodeId).filter(occupiesNode);
 }
 
 export function newestFirst(tasks: readonly Task[]): Task[] {
