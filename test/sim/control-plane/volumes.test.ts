@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { OutageFacts } from '../../../manager/orchestrator/outage-facts.ts';
-import { adoptVolume, forgetVolume } from '../../../manager/api/volumes.ts';
+import { adoptVolume, forgetVolume, moveVolume } from '../../../manager/api/volumes.ts';
 import { planMoves } from '../../../manager/scheduler/index.ts';
-import { adoptCopy, forgetCopy, reasonsToStay } from '../../../manager/volumes/index.ts';
+import { adoptCopy, forgetCopy, listCopies, reasonsToStay } from '../../../manager/volumes/index.ts';
 import { DataCluster } from './data-cluster.ts';
 
 // Data starts on node 3 throughout, because a task that nothing holds goes to node 1.
@@ -274,4 +274,37 @@ test('a task does not return from an outage to a project file that was given up'
   assert.deepEqual([facts().pinOf(task), facts().isIntact(task)], [path, true]);
   await cluster.sim.store.update((tx) => forgetCopy(tx, path, 'node3'));
   assert.equal(facts().isIntact(task), false);
+});
+
+test('the generation rises when a move, an adoption or a reset changes the owner, and not otherwise', async (t) => {
+  const cluster = await DataCluster.start(t);
+  const { store } = cluster.sim;
+  const owner = (): unknown[] => [
+    store.view().get('VOLUME', 'db')?.ownerNodeId,
+    listCopies(store.view())[0]?.generation,
+  ];
+  await cluster.deploy('db', ['db'], { on: 3 });
+  await cluster.deploy('db', ['db']);
+  await cluster.power(3, 'off');
+  await cluster.power(3, 'on');
+  assert.deepEqual(owner(), ['node3', 1]);
+  await moveVolume(store, { id: 'm', source: 'db', node: 'node2', from: '', force: false, cancel: false });
+  await cluster.settle();
+  assert.deepEqual(owner(), ['node2', 2]);
+  await cluster.remove('db');
+  await adoptVolume(store, { source: 'db', node: 'node3' });
+  assert.deepEqual(owner(), ['node3', 3]);
+  await forgetVolume(store, { source: 'db', node: 'node3' });
+  assert.deepEqual(owner(), ['', 4]);
+});
+
+test('the access mode follows the services that mount the volume', async (t) => {
+  const cluster = await DataCluster.start(t);
+  const modes = (): unknown[] => [...new Set(listCopies(cluster.sim.store.view()).map(({ accessMode }) => accessMode))];
+  await cluster.deploy('web', ['uploads'], { replicas: 2 });
+  assert.deepEqual(modes(), ['copy-per-node']);
+  await cluster.deploy('backup', ['uploads']);
+  assert.deepEqual(modes(), ['single-copy']);
+  await cluster.remove('backup');
+  assert.deepEqual(modes(), ['copy-per-node']);
 });
