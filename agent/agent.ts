@@ -2,8 +2,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Clock, Log } from '../proto/base/index.ts';
-import { noNatsServerCapability } from '../proto/rpc/nats-server.ts';
+import { Notifier, type Clock, type Log } from '../proto/base/index.ts';
 import { connect } from '../proto/rpc/index.ts';
 import { openBuilder, type Builder } from './build/index.ts';
 import { ClusterNode } from './cluster-node.ts';
@@ -13,8 +12,9 @@ import { createNameServers, LookupCounter } from './dns/index.ts';
 import { Keyring, StateEncryption } from './encryption/index.ts';
 import { openImageStore, TarReader, type ImageStore, type RegistrySettings } from './image/index.ts';
 import { subordinateIds } from './host/index.ts';
+import { watchHostFacts } from './host-facts.ts';
 import { openLogs } from './logs/index.ts';
-import { hasNatsServer, Membership, type Member } from './membership/index.ts';
+import { Membership, type Member } from './membership/index.ts';
 import type { MetricsSources } from './metrics/index.ts';
 import { openNetwork, type HostNetwork } from './network/index.ts';
 import { probeCapabilities } from './node-description.ts';
@@ -22,9 +22,10 @@ import { openRuntime, type Runtime } from './runtime/index.ts';
 import { resolveBindSource } from './socket-mounts.ts';
 import { openVolumeStore, type VolumeStore } from './volume/index.ts';
 import { taskDirectories } from './worker/disk/index.ts';
+import { StorageState } from './worker/storage/state.ts';
 import { discardAssignments } from './worker/index.ts';
 
-/** The parts of this host that its API shows. */
+/** The components that the API serves. */
 export interface AgentParts {
   readonly images: ImageStore;
   readonly volumes: VolumeStore;
@@ -40,13 +41,13 @@ export interface AgentParts {
 }
 
 export interface Agent extends AgentParts {
-  /** Takes up the place in the cluster, if there is one. The API must answer by then. */
+  /** Resumes the cluster membership, if any. The API must be listening by then. */
   resume(): Promise<void>;
-  /** Containers and their networks go on without the agent. */
+  /** Containers and their networks keep running. */
   stop(): Promise<void>;
 }
 
-/** Opens everything from the bottom up and takes over the containers of the agent before. */
+/** Opens the components in dependency order, and adopts the previous agent's containers. */
 export async function openAgent(config: AgentConfig, socket: string, clock: Clock, log: Log): Promise<Agent> {
   const { stateDirectory, runDirectory } = config;
   const context = { clock, log };
@@ -127,7 +128,7 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
   };
 }
 
-/** Takes the host into clusters and out of them; while it is in one, a `ClusterNode` does what that asks for. */
+/** Runs a `ClusterNode` while the host is a member of a cluster. */
 async function openMembership(
   { stateDirectory, runDirectory, labels, flows, genericResources, disk }: AgentConfig,
   socket: string,
@@ -137,15 +138,25 @@ async function openMembership(
   log: Log,
 ): Promise<Pick<Agent, 'membership' | 'keyring' | 'encryption' | 'stop'> & Pick<MetricsSources, 'node'>> {
   let node: ClusterNode | undefined;
-  const capabilities = [...(await probeCapabilities()), ...(hasNatsServer() ? [] : [noNatsServerCapability])];
+  const capabilities = await probeCapabilities();
+  const hostFacts = watchHostFacts(parts.clock);
+  const addresses = new Notifier();
+  parts.network.onUplinksChange(() => addresses.notify());
   const follow = async (member: Member | undefined): Promise<void> => {
     const before = node;
     node = undefined;
-    // The same node at another address: its containers run on.
+    // The same node at another address: its containers keep running.
     await (member?.nodeId === before?.nodeId ? before?.stop() : before?.leave());
     if (member === undefined) return;
-    const options = { ...parts, membership: () => membership, stateDirectory, socket, labels, capabilities, log };
-    node = new ClusterNode(member, { ...options, flows, genericResources, disk, runDirectory });
+    const options = { ...parts, membership, stateDirectory, socket, labels, capabilities, log };
+    node = new ClusterNode(member, {
+      ...options,
+      flows,
+      genericResources,
+      disk,
+      runDirectory,
+      inputs: [hostFacts, addresses, membership.renewals],
+    });
     await node.start();
   };
   const keyring = new Keyring({ stateDirectory, runDirectory });
@@ -154,8 +165,15 @@ async function openMembership(
     stateDirectory,
     runDirectory,
     managerCommand: [managerProgram()],
+    addresses,
+    clock: parts.clock,
     log,
     onChange: follow,
+    onCopyLeaves() {
+      const state = new StorageState(join(stateDirectory, 'agent/storage.json'), log);
+      state.nodeIds.clear();
+      return state.save();
+    },
   });
   await membership.finishDemotion();
   const encryption = await StateEncryption.open({
@@ -165,6 +183,7 @@ async function openMembership(
     membership,
     onDiscard: () => discardAssignments({ ...parts, directory: join(stateDirectory, 'agent'), log }),
     connect: () => connect('StateEncryption', { address: `unix:${membership.managerSocket}` }),
+    clock: parts.clock,
     log,
   });
   return {
@@ -174,6 +193,7 @@ async function openMembership(
     node: () => node,
     async stop() {
       encryption.stop();
+      await hostFacts.stop();
       await node?.stop();
       await membership.close();
     },

@@ -17,7 +17,7 @@ import { claimStateDirectory } from './state-format.ts';
 
 /** `tsagent [--config FILE]`: runs this host's containers. SIGTERM ends the agent, not the containers. */
 
-/** After images, builds and collected garbage much that is free stays in the C library's heaps; to look takes it a millisecond. */
+/** After pulls, builds and garbage collection, malloc keeps much free memory. Trimming it takes a millisecond. */
 const returnMemoryPeriodMs = 60_000;
 
 setProcessName('tsagent');
@@ -72,7 +72,7 @@ function readIdentity({ caFile, certificateFile, keyFile }: NonNullable<AgentCon
   return { ca: read(caFile), cert: read(certificateFile), key: read(keyFile) };
 }
 
-// Before anything asks for something from outside; programs that the agent starts inherit it.
+// Set before the first outgoing request. Child processes inherit it.
 for (const [name, value] of Object.entries(config.proxies)) {
   process.env[`${name.toUpperCase()}_PROXY`] = value;
   // Git reads only this spelling of `http_proxy`, and prefers it for the others.
@@ -80,7 +80,7 @@ for (const [name, value] of Object.entries(config.proxies)) {
 }
 const { agent: socketPath, tasks: taskSocketPath } = socketPaths(config);
 const agent = await openAgent(config, socketPath, clock, log).catch(fail);
-const cluster = { member: () => agent.membership.member, managerSocket: agent.membership.managerSocket };
+const cluster = { member: () => agent.membership.member, managerSocket: agent.membership.managerSocket, clock };
 const api = await openEngineApi({
   ...agent,
   networks: agent.network,
@@ -90,7 +90,7 @@ const api = await openEngineApi({
   hosts: config.hosts,
   ...(config.tls === undefined ? {} : { tls: readIdentity(config.tls) }),
   clusterRoutes: clusterRoutes(agent),
-  taskSocket: { path: taskSocketPath, routes: (own) => taskSocketRoutes(cluster, own, log) },
+  taskSocket: { path: taskSocketPath, routes: (own) => taskSocketRoutes(cluster, own) },
   log,
 }).catch(fail);
 await repairSocketMounts(config, agent, log);

@@ -5,8 +5,10 @@ import { commit, version } from '../proto/base/version.ts';
 import { parseNodeResources } from '../proto/model/generic-resources.ts';
 import { cgroupV2Capability } from '../proto/model/cgroup-limits.ts';
 import { wireguardCapability } from '../proto/model/encryption.ts';
+import { noNatsServerCapability } from '../proto/rpc/nats-server.ts';
 import { createLink, hostFacts, linkDump, Netlink, parseLink, removeLink, run, type LinkKind } from './host/index.ts';
 import { legacyCapabilities } from './legacy/capabilities.ts';
+import { hasNatsServer } from './membership/index.ts';
 
 /** Node's architecture names that differ from OCI's. */
 const architectures: Readonly<Record<string, string>> = { x64: 'amd64', ia32: '386' };
@@ -23,7 +25,10 @@ export function describeNode(
   { addresses, networks }: Readonly<Record<'addresses' | 'networks', readonly string[]>>,
 ): NodeDescriptionInput {
   const facts = hostFacts();
-  const cgroupCapabilities = facts.cgroupMode === 'v2' ? [cgroupV2Capability] : [];
+  const current = [
+    ...(facts.cgroupMode === 'v2' ? [cgroupV2Capability] : []),
+    ...(hasNatsServer() ? [] : [noNatsServerCapability]),
+  ];
   return {
     hostname: hostname(),
     platform: { os: 'linux', architecture: architectures[arch()] ?? arch() },
@@ -36,7 +41,7 @@ export function describeNode(
     ...(commit === undefined ? {} : { commit }),
     kernel: facts.kernelRelease,
     labels,
-    capabilities: [...capabilities, ...cgroupCapabilities, ...formatCapabilities, ...legacyCapabilities],
+    capabilities: [...capabilities, ...current, ...formatCapabilities, ...legacyCapabilities],
     addresses: [...addresses],
     networks: [...networks],
   };

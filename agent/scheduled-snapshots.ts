@@ -1,4 +1,4 @@
-import type { Log } from '../proto/base/index.ts';
+import { Reconciler, type Log } from '../proto/base/index.ts';
 import { connect } from '../proto/rpc/index.ts';
 import { trustDigest } from '../proto/rpc/trust.ts';
 import type { AgentParts } from './agent.ts';
@@ -12,7 +12,7 @@ const snapshotTimeoutMs = 300_000;
 /** Backs up the cluster state while this node is a manager. The files survive a manager's `cluster leave`, which a restore on this host needs first. */
 export function scheduleSnapshots(
   { stateDirectory, snapshots }: AgentConfig,
-  { membership, keyring }: AgentParts,
+  { membership, keyring, clock }: AgentParts,
   log: Log,
 ): void {
   const check = async (): Promise<void> => {
@@ -20,14 +20,17 @@ export function scheduleSnapshots(
     if (member?.role !== 'manager' || snapshots.keep === 0) return;
     const directory = new SnapshotDirectory(stateDirectory, member.clusterId, keyring);
     const digest = trustDigest(membership.credentials().root);
-    await directory.saveIfDue(snapshots, digest, () => snapshotOf(managerSocket));
+    await directory.saveIfDue(snapshots, digest, () => snapshotOf(managerSocket), clock.now());
   };
   const periodMs = Math.min(checkPeriodMsMax, snapshots.intervalHours * hourMs);
-  const timer = setTimeout(() => {
-    void check()
-      .catch((error: unknown) => log.warn({ err: error }, 'failed to save a scheduled snapshot; retrying'))
-      .then(() => timer.refresh());
-  }, periodMs).unref();
+  const reconciler = new Reconciler({
+    reconcile: check,
+    periodMs,
+    backoff: { firstMs: periodMs, maxMs: periodMs },
+    onError: (error) => log.warn({ err: error }, 'failed to save a scheduled snapshot; retrying'),
+    clock,
+  });
+  clock.after(periodMs, () => reconciler.markDirty());
 }
 
 async function* snapshotOf(socket: string): AsyncGenerator<Uint8Array> {

@@ -32,6 +32,9 @@ export class LockedError extends AppError {
   }
 }
 
+/** The unlock key is missing or wrong. */
+export class UnlockKeyError extends LockedError {}
+
 /**
  * The data keys of this node's manager, in one file that autolock encrypts with the unlock key. A key is durable before its first use,
  * and stays until no file needs it.
@@ -59,7 +62,7 @@ export class Keyring {
     const cipher = cipherOf(candidates.split('\n'));
     const text = await readFile(this.#path, 'utf8');
     const message = messageOf(text);
-    if (message !== undefined && cipher?.hasKeyFor(message) !== true) throw new LockedError(lockedMessage);
+    if (message !== undefined && cipher?.hasKeyFor(message) !== true) throw new UnlockKeyError(lockedMessage);
     const keys = schema.safeParse(parseJson(message === undefined ? text : cipher?.decrypt(message, 'keyring'))).data;
     if (keys === undefined) throw this.#lost('is damaged');
     await this.#remember(keys);

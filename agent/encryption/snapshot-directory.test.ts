@@ -36,10 +36,15 @@ test('snapshots rotate once per interval and after a CA rotation, and a failed o
         .map(read),
     );
   const save = (text: string, roots = 'A') =>
-    open().saveIfDue({ intervalHours: 1, keep: 2 }, roots, async function* () {
-      yield Buffer.from(text);
-      if (text === 'broken') throw new Error('no leader');
-    });
+    open().saveIfDue(
+      { intervalHours: 1, keep: 2 },
+      roots,
+      async function* () {
+        yield Buffer.from(text);
+        if (text === 'broken') throw new Error('no leader');
+      },
+      Date.now(),
+    );
 
   await assert.rejects(save('broken'), /no leader/);
   assert.deepEqual(await contents(), ['first', 'second', 'own']);

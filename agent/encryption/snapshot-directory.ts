@@ -34,6 +34,7 @@ export class SnapshotDirectory {
     { intervalHours, keep }: Readonly<Record<'intervalHours' | 'keep', number>>,
     trustDigest: string,
     take: () => AsyncIterable<Uint8Array>,
+    nowMs: number,
   ): Promise<void> {
     return lock.run(this.path, async () => {
       await mkdir(this.path, { recursive: true, mode: 0o700 });
@@ -41,9 +42,9 @@ export class SnapshotDirectory {
       const digestFile = join(this.path, 'trust-digest');
       const hasSameRoots = trustDigest === (await readFile(digestFile, 'utf8').catch(() => ''));
       for (const path of hasSameRoots ? paths : []) {
-        if (Math.abs(Date.now() - (await stat(path)).mtimeMs) < intervalHours * hourMs) return;
+        if (Math.abs(nowMs - (await stat(path)).mtimeMs) < intervalHours * hourMs) return;
       }
-      const now = new Date();
+      const now = new Date(nowMs);
       await this.#write(join(this.path, `${now.toISOString().replaceAll(/[-:]/g, '')}.snapshot`), take(), now);
       if (!hasSameRoots) await writeFileAtomic(digestFile, trustDigest);
       for (const path of paths.slice(keep - 1)) await rm(path);

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { after, mock, test } from 'node:test';
-import { createLog } from '../../proto/base/index.ts';
+import { createLog, systemClock } from '../../proto/base/index.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
 import { decryptFile } from '../../proto/rpc/encrypted-backup.ts';
 import { IdentityStore } from '../membership/identity-store.ts';
@@ -40,6 +40,7 @@ class Host {
       { intervalHours: 1, keep: 1 },
       'roots',
       () => Readable.from([Buffer.from('state')]),
+      Date.now(),
     );
     host.settings = { generation: 1, unlockKey };
     await (await host.restart()).sync();
@@ -70,6 +71,7 @@ class Host {
       stateDirectory: this.stateDirectory,
       runDirectory: this.runDirectory,
       keyring: this.keyring,
+      clock: systemClock,
       log: createLog({ component: 'test', level: 'silent' }),
       membership: {
         member: { ...record, ...identity },
@@ -184,6 +186,7 @@ test('an interrupted demotion does not lock a worker, and keys that are still ne
       runDirectory: host.runDirectory,
       keyring: new Keyring(host),
       managerCommand: ['/bin/false'],
+      clock: systemClock,
       log: createLog({ component: 'test', level: 'silent' }),
       onChange: async () => undefined,
     }).finishDemotion();

@@ -1,21 +1,23 @@
+import { rmSync, writeFileSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Log } from '../../proto/base/index.ts';
-import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import { lockedFileName, lockedMessage } from '../../proto/model/autolock.ts';
+import { Reconciler, SerialQueue, type Clock, type Log } from '../../proto/base/index.ts';
+import { lockedFileName } from '../../proto/model/autolock.ts';
 import { decryptFile } from '../../proto/rpc/encrypted-backup.ts';
 import { AppError, type Client } from '../../proto/rpc/index.ts';
 import type { Membership } from '../membership/index.ts';
-import { LockedError, type Keyring, type KeyringOptions } from './keyring.ts';
+import { LockedError, UnlockKeyError, type Keyring, type KeyringOptions } from './keyring.ts';
 import { SnapshotDirectory } from './snapshot-directory.ts';
 
 export interface StateEncryptionOptions extends KeyringOptions {
   readonly keyring: Keyring;
-  readonly membership: Pick<Membership, 'member' | 'resume' | 'rewriteCredentials' | 'discard'>;
+  readonly membership: Pick<Membership, 'member' | 'resume' | 'rewriteCredentials' | 'discard'> &
+    Partial<Pick<Membership, 'refusal' | 'claim'>>;
   /** Connects to this host's manager. */
   readonly connect: () => Client<'StateEncryption'>;
   /** Removes what else a locked node has from its cluster. */
   readonly onDiscard?: () => Promise<void>;
+  readonly clock: Clock;
   readonly log: Log;
 }
 
@@ -26,13 +28,23 @@ const callOptions = { timeoutMs: 30_000 };
 /** Keeps a locked node out of its cluster, and makes a manager's keys follow the cluster's settings. */
 export class StateEncryption {
   readonly #options: StateEncryptionOptions;
-  readonly #queue = new KeyedLock();
+  readonly #lockQueue = new SerialQueue();
+  readonly #syncQueue = new SerialQueue();
+  readonly #restoreQueue = new SerialQueue();
+  readonly #reconciler: Reconciler;
   #lockReason: string | undefined;
   #client: Client<'StateEncryption'> | undefined;
-  #timer: NodeJS.Timeout | undefined;
 
   private constructor(options: StateEncryptionOptions) {
     this.#options = options;
+    this.#reconciler = new Reconciler({
+      reconcile: () => this.#poll(),
+      periodMs: pollMs,
+      backoff: { firstMs: retryMs, maxMs: retryMs },
+      onError: (error) => options.log.warn({ err: error }, "failed to update this manager's keys; retrying"),
+      clock: options.clock,
+    });
+    options.membership.claim?.refusals.subscribe(() => this.#setLocked(this.#lockReason));
   }
 
   /** Before the API answers: a locked node must never look like one that is free to join a cluster. */
@@ -49,8 +61,8 @@ export class StateEncryption {
 
   /** Takes the node back into its cluster, unless it is locked. */
   resume(): Promise<void> {
-    this.#poll(pollMs);
-    return this.#queue.run('lock', async () => {
+    this.#reconciler.markDirty();
+    return this.#lockQueue.run(async () => {
       const { membership } = this.#options;
       if (this.#lockReason === undefined && membership.member === undefined)
         await this.#orLock(() => membership.resume());
@@ -59,27 +71,27 @@ export class StateEncryption {
 
   unlock(key: string): Promise<void> {
     const { keyring, membership } = this.#options;
-    return this.#queue.run('lock', async () => {
+    return this.#lockQueue.run(async () => {
       if (this.#lockReason === undefined) throw new AppError('failedPrecondition', 'swarm is not locked');
-      await keyring.load(key.trim()).catch((error: Error) => {
-        if (error.message !== lockedMessage) throw error;
+      await keyring.load(key.trim()).catch((error: unknown) => {
+        if (!(error instanceof UnlockKeyError)) throw error;
         throw new AppError(
           'invalid',
           'invalid key; a manager that was down during a rotation needs the unlock key from before it',
         );
       });
       await membership.resume();
-      await this.#setLocked(undefined);
+      this.#setLocked(undefined);
     });
   }
 
   /** Deletes a locked node's tasks, identity and manager state. */
   discard(): Promise<void> {
-    return this.#queue.run('lock', async () => {
+    return this.#lockQueue.run(async () => {
       if (this.#lockReason === undefined) throw new AppError('conflict', 'the node has just been unlocked; try again');
       await this.#options.onDiscard?.();
       await this.#options.membership.discard();
-      await this.#setLocked(undefined);
+      this.#setLocked(undefined);
     });
   }
 
@@ -108,7 +120,7 @@ export class StateEncryption {
   /** Resolves when this node's files match the cluster's settings. After a crash, all steps of a rotation are repeated. */
   sync({ allowStale = false } = {}): Promise<void> {
     const { keyring, membership, stateDirectory, log } = this.#options;
-    return this.#queue.run('sync', async () => {
+    return this.#syncQueue.run(async () => {
       const { member } = membership;
       const before = keyring.keys;
       if (member?.role !== 'manager' || before === undefined) return;
@@ -131,7 +143,7 @@ export class StateEncryption {
   /** Calls `use` with a decrypted copy of a backup, which never reaches the disk. */
   withDecrypted<T>(file: string, secret: Buffer, use: (path: string) => Promise<T>): Promise<T> {
     const path = join(this.#options.runDirectory, 'decrypted.snapshot');
-    return this.#queue.run('restore', async () => {
+    return this.#restoreQueue.run(async () => {
       try {
         await writeFile(path, decryptFile(file, [secret]), { mode: 0o600 }).catch((error: Error) => {
           throw new AppError('invalid', `${file}: ${error.message}`, error);
@@ -144,8 +156,7 @@ export class StateEncryption {
   }
 
   stop(): void {
-    clearTimeout(this.#timer);
-    this.#timer = undefined;
+    void this.#reconciler.stop();
     this.#disconnect();
   }
 
@@ -159,34 +170,31 @@ export class StateEncryption {
     this.#client = undefined;
   }
 
-  #poll(delayMs: number): void {
-    const check = async (): Promise<void> => {
-      let nextMs = pollMs;
-      await this.sync({ allowStale: true }).catch((error: unknown) => {
-        // The manager is starting. A channel that has failed would also fail the next call.
-        if (error instanceof AppError && error.code === 'unavailable') return this.#disconnect();
-        this.#options.log.warn({ err: error }, "failed to update this manager's keys; retrying");
-        nextMs = retryMs;
-      });
-      if (this.#timer !== undefined) this.#poll(nextMs);
-    };
-    this.#timer = setTimeout(() => void check(), delayMs).unref();
+  async #poll(): Promise<void> {
+    await this.sync({ allowStale: true }).catch((error: unknown) => {
+      if (!(error instanceof AppError) || error.code !== 'unavailable') throw error;
+      // The manager is starting. A channel that has failed would also fail the next call.
+      this.#disconnect();
+    });
   }
 
   async #orLock(action: () => Promise<void>): Promise<void> {
     try {
       await action();
-      await this.#setLocked(undefined);
+      this.#setLocked(undefined);
     } catch (error) {
       if (!(error instanceof LockedError)) throw error;
       this.#options.log.warn(error.message);
-      await this.#setLocked(error.message);
+      this.#setLocked(error.message);
     }
   }
 
-  async #setLocked(reason: string | undefined): Promise<void> {
+  /** The file tells tsctl why this host cannot serve cluster commands. */
+  #setLocked(reason: string | undefined): void {
     this.#lockReason = reason;
+    const text = reason ?? this.#options.membership.refusal;
     const path = join(this.#options.runDirectory, lockedFileName);
-    await (reason === undefined ? rm(path, { force: true }) : writeFile(path, reason));
+    if (text === undefined) rmSync(path, { force: true });
+    else writeFileSync(path, text);
   }
 }

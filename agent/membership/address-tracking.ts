@@ -1,8 +1,11 @@
 import { isIP, SocketAddress } from 'node:net';
 import { networkInterfaces } from 'node:os';
+import { isDeepStrictEqual } from 'node:util';
+import type { Log } from '../../proto/base/index.ts';
 import { Netlink, sourceAddressFor } from '../host/index.ts';
 import { formatHostPort, parseHostPort } from './address.ts';
 import type { AddressOrigin, AddressUse, MembershipRecord } from './identity-store.ts';
+import type { LocalNode } from './local-node.ts';
 import { otherManagers, withOwnAddress } from './record.ts';
 
 export interface HostAddresses {
@@ -16,6 +19,22 @@ export interface TrackedAddresses {
   readonly hasMoved: boolean;
   /** Addresses that are gone and have no clear replacement. */
   readonly lost: readonly AddressOrigin[];
+}
+
+/** Makes a member's record follow the host's addresses. */
+export async function updateAddresses(node: LocalNode, log: Log): Promise<TrackedAddresses | undefined> {
+  const before = node.record;
+  if (before === undefined || node.refusal !== undefined) return undefined;
+  const tracked = await trackAddresses(before, readHostAddresses());
+  const { record } = tracked;
+  if (isDeepStrictEqual(record, before)) return tracked;
+  await node.store.saveRecord(record);
+  // The leader may have sent other manager addresses meanwhile.
+  if (node.record !== before) return updateAddresses(node, log);
+  node.record = record;
+  const { advertiseAddress, vtepAddress } = record;
+  if (tracked.hasMoved) log.info({ advertiseAddress, vtepAddress }, "this node's address has changed");
+  return tracked;
 }
 
 export function readHostAddresses(): HostAddresses {

@@ -1,31 +1,40 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep, type Clock } from '../../proto/base/index.ts';
 import { AppError, connect, type Credentials, type ErrorCode } from '../../proto/rpc/index.ts';
 
 /** Longer than an election takes: until then a healthy cluster may answer nothing. */
 const waitLimitMs = 4000;
 const pauseMs = 200;
 
-/** A manager refuses so when a majority has told it that this node, or itself, is no manager any more: the cluster goes on. */
-const disowning: readonly ErrorCode[] = ['forbidden', 'failedPrecondition'];
+/** These errors come from a working cluster in which this node, or the one asked, is no longer a manager. */
+const demotionCodes: readonly ErrorCode[] = ['forbidden', 'failedPrecondition'];
 
-/** The first of these managers to show that a majority still stands behind a leader; undefined when none does in time. */
-export async function findAnsweringManager(
+/** Throws if one of the other managers still has a quorum. Without them, this one either has none or is the only manager. */
+export async function refuseSecondCluster(
   addresses: readonly string[],
   credentials: Credentials,
-): Promise<string | undefined> {
-  const found = new AbortController();
-  const signal = AbortSignal.any([found.signal, AbortSignal.timeout(waitLimitMs)]);
-  try {
-    return await Promise.any(addresses.map((address) => untilAnswered(address, credentials, signal)));
-  } catch {
-    return undefined;
-  } finally {
-    found.abort();
-  }
+  clock: Clock,
+): Promise<void> {
+  const done = new AbortController();
+  const cancelTimeout = clock.after(waitLimitMs, () => done.abort());
+  const probes = addresses.map((address) => untilAnswered(address, credentials, clock, done.signal));
+  const answering = await Promise.any(probes).catch(() => undefined);
+  cancelTimeout();
+  done.abort();
+  if (answering === undefined) return;
+  throw new AppError(
+    'failedPrecondition',
+    `the cluster does not need recovery: the manager at ${answering} is still serving it. To split this node off as a separate cluster, run ` +
+      '`tsctl cluster recover --force`',
+  );
 }
 
-/** Managers answer questions only with the consent of a majority. Rejects when the signal aborts. */
-async function untilAnswered(address: string, credentials: Credentials, signal: AbortSignal): Promise<string> {
+/** Managers answer reads only with a quorum. Rejects when the signal aborts. */
+async function untilAnswered(
+  address: string,
+  credentials: Credentials,
+  clock: Clock,
+  signal: AbortSignal,
+): Promise<string> {
   const client = connect('Control', { address, credentials });
   try {
     for (;;) {
@@ -33,16 +42,16 @@ async function untilAnswered(address: string, credentials: Credentials, signal: 
         await client.get({ kind: 'CLUSTER', reference: '' }, { signal });
         return address;
       } catch (error) {
-        if (error instanceof AppError && disowning.includes(error.code)) return address;
+        if (error instanceof AppError && demotionCodes.includes(error.code)) return address;
       }
-      await sleep(pauseMs, undefined, { signal });
+      await sleep(clock, pauseMs, signal);
     }
   } finally {
     client.close();
   }
 }
 
-/** Asks one manager after the other; an answer that refuses counts, silence does not. */
+/** Tries each manager until one responds, even with an error. */
 export async function firstThatAnswers<T>(
   addresses: readonly string[],
   ask: (address: string) => Promise<T>,

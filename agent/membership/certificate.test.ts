@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { connect } from 'node:tls';
-import { createLog } from '../../proto/base/index.ts';
+import { createLog, systemClock } from '../../proto/base/index.ts';
 import type { RootCertificateInput } from '../../proto/gen/tallship/v1/RootCertificate.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
 import type { KeyAndCertificate } from '../../proto/rpc/certificates.ts';
@@ -43,7 +43,7 @@ async function startManager(
   const CertificateAuthority: Implementation<'CertificateAuthority'> = {
     GetRoot: async () => served,
     async Issue({ signingRequest, previousCertificate, formatVersion }) {
-      if (previousCertificate === '') assert.equal(formatVersion, 2);
+      if (previousCertificate === '') assert.equal(formatVersion, 3);
       onIssue?.(signingRequest);
       return { certificate: await issueCertificate({ ...leaf, role, root: next, signingRequest }) };
     },
@@ -112,6 +112,7 @@ test('a failed join is repeated with the same request after a restart, and a com
       stateDirectory: directory.path,
       runDirectory: directory.path,
       managerCommand: ['/bin/false'],
+      clock: systemClock,
       log: createLog({ component: 'test', level: 'silent' }),
       onChange: async () => undefined,
     });

@@ -1,19 +1,42 @@
 import { createReadStream } from 'node:fs';
-import type { KeyAndCertificate } from '../../proto/rpc/certificates.ts';
-import { AppError } from '../../proto/rpc/index.ts';
+import { newId } from '../../proto/base/index.ts';
+import {
+  createRoot,
+  createSigningRequest,
+  issueCertificate,
+  type KeyAndCertificate,
+} from '../../proto/rpc/certificates.ts';
+import { AppError, type Credentials } from '../../proto/rpc/index.ts';
 import { readSnapshot } from '../../proto/rpc/snapshot.ts';
+import type { ClusterSeed } from './manager-process.ts';
 
-/** What a cluster is known by: its id, and the root that signs its nodes' certificates. */
-export interface ClusterRoot {
+interface ClusterRoot {
   readonly clusterId: string;
   readonly root: KeyAndCertificate;
 }
 
-/**
- * The root of the cluster that a snapshot was taken from: its nodes go on trusting it. All of the file is read, so that
- * a damaged one is refused here.
- */
-export async function clusterOfSnapshot(file: string): Promise<ClusterRoot> {
+const lifetimeMs = 90 * 24 * 3600_000;
+
+/** Issues the credentials of the first manager of a new cluster, or of one that is restored from a snapshot. */
+export async function issueFirstManager(
+  snapshotFile: string | undefined,
+  nowMs: number,
+): Promise<{ credentials: Credentials; seed: Omit<ClusterSeed, 'spec'> }> {
+  const restored = snapshotFile === undefined ? undefined : await clusterOfSnapshot(snapshotFile);
+  const clusterId = restored?.clusterId ?? newId();
+  const root = restored?.root ?? (await createRoot(clusterId, nowMs));
+  const { key, signingRequest } = await createSigningRequest();
+  const identity = { nodeId: newId(), clusterId, role: 'manager' } as const;
+  const certificate = await issueCertificate({ root, signingRequest, ...identity, nowMs, lifetimeMs });
+  const seed = { clusterId, rootKey: root.key, rootCertificate: root.certificate };
+  return {
+    credentials: { key, certificate, root: root.certificate },
+    seed: { ...seed, ...(snapshotFile !== undefined && { snapshotFile }) },
+  };
+}
+
+/** The snapshot's root, which its nodes still trust. The whole file is read, so that a damaged one is refused here. */
+async function clusterOfSnapshot(file: string): Promise<ClusterRoot> {
   let found: ClusterRoot | undefined;
   try {
     for await (const { objects } of readSnapshot(createReadStream(file))) {

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
-import { createLog } from '../../proto/base/index.ts';
+import { createLog, systemClock } from '../../proto/base/index.ts';
 import { createRoot, createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
 import { AppError, decode, encode, NotLeaderError, serve, TlsListener } from '../../proto/rpc/index.ts';
 import type { Credentials, Implementation } from '../../proto/rpc/index.ts';
@@ -65,6 +65,7 @@ async function resume(
     stateDirectory: directory,
     runDirectory: directory,
     managerCommand: ['/bin/sh', '-c', 'echo ready; exec sleep 600'],
+    clock: systemClock,
     log: createLog({ component: 'test', level: 'silent' }),
     onChange: async () => undefined,
   });

@@ -1,7 +1,7 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { X509Certificate } from 'node:crypto';
-import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import { SerialQueue } from '../../proto/base/index.ts';
 import { identityOf, type Credentials, type Identity } from '../../proto/rpc/index.ts';
 import type { Keyring } from '../encryption/keyring.ts';
 import { writeFileAtomic } from '../host/index.ts';
@@ -13,20 +13,20 @@ export interface AddressOrigin {
   readonly device: string;
 }
 
-/** The node's place in its cluster, as it stands on disk. */
+/** The content of `membership.json`. */
 export interface MembershipRecord {
-  /** `10.0.0.5`: by which other nodes reach this one. */
+  /** The IP address at which other nodes reach this one. */
   readonly advertiseAddress: string;
   /** Port of the manager's API here, if there is one. */
   readonly port: number;
-  /** Local end of the tunnels between containers; usually the advertised address. */
+  /** Local VXLAN endpoint; usually the advertised address. */
   readonly vtepAddress: string;
   readonly listenAddress: string;
   /** Managers known so far, `host:port`. */
   readonly managers: readonly string[];
   /** Each address as configured, and the interface that had it. Absent for one that was never on an interface. */
   readonly origins?: Readonly<Partial<Record<AddressUse, AddressOrigin>>>;
-  /** The cluster that begins here has not answered yet. */
+  /** `cluster init` has not finished yet. */
   readonly isBeginning?: boolean;
 }
 
@@ -36,11 +36,11 @@ export interface StoredIdentity extends Identity {
 
 const files = { certificate: 'node.crt', key: 'node.key', root: 'root.crt', record: 'membership.json' } as const;
 
-/** Files below `/var/lib/tallship/agent`: keys are readable by root only, every write is the old or the new whole. */
+/** Files below `/var/lib/tallship/agent`: only root can read keys, and every write is atomic. */
 export class IdentityStore {
   readonly #directory: string;
   readonly #keyring: Keyring | undefined;
-  readonly #writes = new KeyedLock();
+  readonly #writes = new SerialQueue();
 
   constructor(directory: string, keyring?: Keyring) {
     this.#keyring = keyring;
@@ -72,8 +72,7 @@ export class IdentityStore {
   }
 
   async saveRecord(record: MembershipRecord): Promise<void> {
-    const path = this.path('record');
-    await this.#writes.run(path, () => writeFileAtomic(path, JSON.stringify(record, undefined, 2), 0o600));
+    await this.#writes.run(() => writeFileAtomic(this.path('record'), JSON.stringify(record, undefined, 2), 0o600));
   }
 
   /** Key and certificate belong together: one file changes them at once. */
@@ -88,7 +87,7 @@ export class IdentityStore {
 
   async forget(): Promise<void> {
     await this.#keyring?.forget();
-    const names = ['credentials.json', ...Object.values(files)];
+    const names = ['credentials.json', 'host-claim.json', ...Object.values(files)];
     await Promise.all(names.map((name) => rm(join(this.#directory, name), { force: true })));
   }
 

@@ -1,2 +1,3 @@
-export { Membership, type InitOptions, type JoinOptions, type Member, type MembershipOptions } from './membership.ts';
+export { Membership, type InitOptions, type JoinOptions, type MembershipOptions } from './membership.ts';
+export type { Member } from './local-node.ts';
 export { hasNatsServer } from './nats-server.ts';

@@ -1,9 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import { createInterface } from 'node:readline';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { closeSync } from 'node:fs';
 import * as z from 'zod';
-import type { Log } from '../../proto/base/index.ts';
+import { Backoff, sleep, type Clock, type Log } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { createPipe, readInside, spawnProcess, streamOf, writeFileAtomic, type Child } from '../host/index.ts';
 import { removeDirectory, removeDirectoryAtomically } from './manager-directories.ts';
@@ -47,12 +46,14 @@ export interface ManagerProcessOptions {
   readonly dataKeys?: (() => Promise<readonly string[]>) | undefined;
   /** The node's private key, in place of the contents of `keyFile`. */
   readonly nodeKey?: (() => string) | undefined;
+  readonly clock: Clock;
   readonly log: Log;
 }
 
 const stopGraceMs = 10_000;
 const orphanPollMs = 50;
-const restartDelayMs = { first: 200, max: 5000 };
+/** A process that ran this long resets the backoff. */
+const stableMs = 10_000;
 
 /** Supervises tsmanager while this node is a manager. */
 export class ManagerProcess {
@@ -104,9 +105,9 @@ export class ManagerProcess {
     this.#stopping.abort();
     if (child !== undefined) {
       process.kill(child.pid, 'SIGTERM');
-      const timer = setTimeout(() => process.kill(child.pid, 'SIGKILL'), stopGraceMs);
+      const cancelKill = this.#options.clock.after(stopGraceMs, () => process.kill(child.pid, 'SIGKILL'));
       await child.exited;
-      clearTimeout(timer);
+      cancelKill();
     }
     await this.#supervision;
     this.#sandbox = undefined;
@@ -116,9 +117,8 @@ export class ManagerProcess {
 
   /** Deletes the manager's log and state after it has left the cluster. */
   async forget(config: Pick<ManagerConfig, 'stateDirectory' | 'busDirectory' | 'socket'>): Promise<void> {
-    const { configFile, log } = this.#options;
     await this.stop();
-    await endOrphan(configFile, log);
+    await endOrphan(this.#options);
     await ManagerSandbox.remove(config);
     await removeDirectoryAtomically(config.stateDirectory);
     await removeDirectory(config.busDirectory);
@@ -126,28 +126,24 @@ export class ManagerProcess {
 
   async #supervise(config: ManagerConfig): Promise<void> {
     const { signal } = this.#stopping;
-    let delayMs = restartDelayMs.first;
+    const { clock, log } = this.#options;
+    const backoff = new Backoff({ firstMs: 200, maxMs: 5000 });
     while (!signal.aborted) {
-      const startedMs = Date.now();
+      const startedMs = clock.now();
       const exit = await this.#child?.exited;
       if (signal.aborted) return;
-      this.#options.log.error({ exit }, 'tsmanager exited; restarting it');
-      delayMs =
-        Date.now() - startedMs > restartDelayMs.max * 2
-          ? restartDelayMs.first
-          : Math.min(delayMs * 2, restartDelayMs.max);
-      await sleep(delayMs, undefined, { signal }).catch(() => undefined);
+      log.error({ exit }, 'tsmanager exited; restarting it');
+      if (clock.now() - startedMs > stableMs) backoff.reset();
+      await sleep(clock, backoff.next(), signal).catch(() => undefined);
       if (signal.aborted) return;
-      await this.#launch(config).catch((error: unknown) =>
-        this.#options.log.error({ err: error }, 'failed to start tsmanager'),
-      );
+      await this.#launch(config).catch((error: unknown) => log.error({ err: error }, 'failed to start tsmanager'));
     }
   }
 
   async #launch(config: ManagerConfig): Promise<void> {
     const { command, configFile, dataKeys, nodeKey } = this.#options;
     this.#sandbox = undefined;
-    await endOrphan(configFile, this.#options.log);
+    await endOrphan(this.#options);
     const sandbox = new ManagerSandbox(config, await findManagerUser(), nodeKey);
     const overrides = await sandbox.prepare();
     this.#sandbox = sandbox;
@@ -174,7 +170,7 @@ export class ManagerProcess {
       );
     });
     await Promise.race([ready, died]);
-    // A later death is the supervisor's matter.
+    // `#supervise` handles a later exit.
     died.catch(() => undefined);
     try {
       sandbox.finishStartup();
@@ -211,7 +207,7 @@ function pidFileOf(configFile: string): string {
  * A killed agent leaves its tsmanager running. Stop that one gracefully, so that this agent can start a child that it can
  * supervise.
  */
-async function endOrphan(configFile: string, log: Log): Promise<void> {
+async function endOrphan({ configFile, clock, log }: ManagerProcessOptions): Promise<void> {
   const read = (path: string): Promise<string> => readFile(path, 'utf8').catch(() => '');
   const pid = Number(await read(pidFileOf(configFile)));
   const isOurs = async (): Promise<boolean> => pid > 1 && (await read(`/proc/${pid}/cmdline`)).includes(configFile);
@@ -221,6 +217,6 @@ async function endOrphan(configFile: string, log: Log): Promise<void> {
   for (let waitedMs = 0; await isOurs(); waitedMs += orphanPollMs) {
     if (waitedMs >= stopGraceMs) process.kill(pid, 'SIGKILL');
     // The process is not our child, so poll for its exit.
-    await sleep(orphanPollMs);
+    await sleep(clock, orphanPollMs);
   }
 }

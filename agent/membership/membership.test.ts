@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import { createLog } from '../../proto/base/index.ts';
+import { createLog, systemClock } from '../../proto/base/index.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { decode, encode } from '../../proto/rpc/index.ts';
 import { Membership } from './index.ts';
@@ -53,6 +53,7 @@ describe('a node that is a manager', () => {
       stateDirectory: join(folder, state),
       runDirectory: folder,
       managerCommand: ['/bin/sh', '-c', `echo $$ >> ${folder}/starts; ${script}`],
+      clock: systemClock,
       log: createLog({ component: 'test', level: 'silent' }),
       onChange: async () => onChange(),
     });

@@ -5,7 +5,7 @@ import type { MembershipRecord } from './identity-store.ts';
 export interface Addresses {
   readonly advertiseAddress: string;
   readonly listenAddress: string;
-  /** Address for the traffic between containers; the advertised one when empty. */
+  /** Address for overlay traffic; the advertised one when empty. */
   readonly dataPathAddress: string;
 }
 
@@ -13,7 +13,7 @@ export function ownAddress({ advertiseAddress, port }: Pick<MembershipRecord, 'a
   return formatHostPort({ host: advertiseAddress, port });
 }
 
-/** A port of its own goes with the advertised address; the tunnels' end follows that address unless it is named. */
+/** A custom port stays with the advertised address. The data path address follows that address unless it is given. */
 function keptWhereEmpty(request: Addresses, before: MembershipRecord): Addresses {
   const { advertiseAddress, listenAddress, dataPathAddress } = request;
   const own = listenAddress === '' ? ownAddress(before) : before.advertiseAddress;
@@ -26,12 +26,12 @@ function keptWhereEmpty(request: Addresses, before: MembershipRecord): Addresses
 
 export function recordOf(options: Addresses, managers: readonly string[]): MembershipRecord {
   const listen = parseHostPort(options.listenAddress === '' ? '0.0.0.0' : options.listenAddress);
-  // Who names no port means the one on which the manager listens.
+  // The port defaults to the listen port.
   const { host, port } = chooseAdvertiseAddress(options.advertiseAddress, listen.port);
   const vtepAddress = options.dataPathAddress === '' ? host : chooseAdvertiseAddress(options.dataPathAddress).host;
-  // All addresses: the socket for IPv6 takes IPv4 as well.
-  const isForAll = listen.host === '0.0.0.0' && isIP(host) === 6;
-  const listenAddress = formatHostPort(isForAll ? { ...listen, host: '::' } : listen);
+  // An IPv6 wildcard socket accepts IPv4 too.
+  const needsIpv6 = listen.host === '0.0.0.0' && isIP(host) === 6;
+  const listenAddress = formatHostPort(needsIpv6 ? { ...listen, host: '::' } : listen);
   return { advertiseAddress: host, port, vtepAddress, listenAddress, managers };
 }
 

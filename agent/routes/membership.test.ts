@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import type { ClusterSpecInput } from '../../proto/gen/tallship/v1/ClusterSpec.ts';
-import { createLog } from '../../proto/base/index.ts';
+import { createLog, systemClock } from '../../proto/base/index.ts';
 import { createSigningRequest, issueCertificate } from '../../proto/rpc/certificates.ts';
 import { serve, TlsListener, type RpcServer } from '../../proto/rpc/index.ts';
 import { membershipRoutes } from './membership.ts';
@@ -49,6 +49,7 @@ describe('the recovery of a cluster', () => {
       stateDirectory: folder,
       runDirectory: folder,
       managerCommand: ['/bin/sh', '-c', 'cp "$1" "$1.read"; echo ready; exec sleep 600'],
+      clock: systemClock,
       log: createLog({ component: 'test', level: 'silent' }),
       onChange: async () => undefined,
     });
@@ -58,9 +59,14 @@ describe('the recovery of a cluster', () => {
       membership,
       keyring: new Keyring(directories),
       connect: () => assert.fail('autolock is off'),
+      clock: systemClock,
       log: createLog({ component: 'test', level: 'silent' }),
     });
-    server = makeServer(new Router(membershipRoutes({ membership, encryption })), { warn: () => undefined }, '1.2.3');
+    server = makeServer(
+      new Router(membershipRoutes({ membership, encryption, clock: systemClock })),
+      { warn: () => undefined },
+      '1.2.3',
+    );
     server.listen(0, '127.0.0.1');
     await once(server, 'listening');
     const address = server.address();

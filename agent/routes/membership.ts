@@ -1,4 +1,5 @@
 import * as z from 'zod';
+import type { Clock } from '../../proto/base/index.ts';
 import type { ClusterSpecInput } from '../../proto/gen/tallship/v1/ClusterSpec.ts';
 import { defaultDataPathPort } from '../../proto/model/address-plan.ts';
 import { defaultIpv4Pool, isEqual, problemsOfCluster } from '../../proto/model/index.ts';
@@ -49,13 +50,15 @@ const defaultSubnetSize = 24;
 export interface MembershipParts {
   readonly membership: Membership;
   readonly encryption: StateEncryption;
+  readonly clock: Clock;
 }
 
-export function clusterOptions({ membership, encryption }: MembershipParts): ClusterOptions {
+export function clusterOptions({ membership, encryption, clock }: MembershipParts): ClusterOptions {
   return {
     member: () => membership.member,
-    lockReason: () => encryption.lockReason,
+    lockReason: () => encryption.lockReason ?? membership.refusal,
     managerSocket: membership.managerSocket,
+    clock,
   };
 }
 
@@ -65,9 +68,10 @@ export function membershipRoutes(parts: MembershipParts): AgentRoute[] {
     route('admin', 'POST', '/swarm/init', (exchange) => init(exchange, parts)),
     route('admin', 'POST', '/swarm/join', (exchange) => join(exchange, parts)),
     route('admin', 'POST', '/tallship/reconnect', async (exchange) => {
-      const request = await exchange.json(z.object({ RemoteAddrs: texts }));
+      const request = await exchange.json(z.object({ RemoteAddrs: texts, TakeOver: flag }));
       refuseLocked(parts);
-      await membership.reconnect(request.RemoteAddrs ?? []);
+      const managers = request.RemoteAddrs ?? [];
+      await (request.TakeOver === true ? membership.takeOver(managers) : membership.reconnect(managers));
       exchange.send(200);
     }),
     route('admin', 'POST', '/swarm/leave', async (exchange) => {
@@ -145,8 +149,8 @@ function refuseMember(exchange: Exchange, { member }: Membership): void {
   );
 }
 
-function refuseLeaving(exchange: Exchange, { member }: Membership): void {
-  if (isOwnClient(exchange)) return;
+function refuseLeaving(exchange: Exchange, { member, refusal }: Membership): void {
+  if (isOwnClient(exchange) || refusal !== undefined) return;
   if (member === undefined) throw new AppError('unavailable', 'This node is not part of a swarm');
   if (member.role !== 'manager' || exchange.flag('force')) return;
   const risk =

@@ -43,6 +43,7 @@ describe('Session', () => {
       const listener = new TlsListener(await issue(root, 'manager'));
       const Dispatcher: Implementation<'Dispatcher'> = {
         Session: session,
+        CheckClaim: async () => ({}),
         GetNetworkState: async () => ({}),
         AcceptTunnel: async () => undefined,
         Leave: async () => ({}),

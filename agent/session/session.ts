@@ -4,7 +4,15 @@ import type { HelloInput } from '../../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
 import type { NetworkVersionInput } from '../../proto/gen/tallship/v1/NetworkVersion.ts';
 import type { TaskStatusInput } from '../../proto/gen/tallship/v1/TaskStatus.ts';
-import { AppError, connect, type Client, type ClientDuplex, type Credentials } from '../../proto/rpc/index.ts';
+import {
+  AppError,
+  connect,
+  toAppError,
+  type Client,
+  type ClientDuplex,
+  type Credentials,
+} from '../../proto/rpc/index.ts';
+import { withGrpcFallback } from '../legacy/grpc-session.ts';
 import { ReconnectPolicy } from './reconnect-policy.ts';
 
 export type DispatcherClient = Client<'Dispatcher'>;
@@ -22,7 +30,7 @@ export interface SessionPorts {
   /** The leader accepted this node: all statuses must be reported again. */
   readonly onConnected: (client: DispatcherClient) => void;
   readonly onDisconnected?: () => void;
-  /** The leader rejected this node: its certificate is unknown or its node was removed. */
+  /** The leader rejected this node: it was removed (`forbidden`), or another host is the node (`nodeTaken`). */
   readonly onRefused: (error: AppError) => void;
   readonly clock: Clock;
   readonly random: Random;
@@ -105,23 +113,16 @@ export class Session {
       const managers = this.#ports.managers();
       const address = leader ?? managers[attempt % Math.max(managers.length, 1)];
       const startedAtMs = clock.now();
-      const error = address && (await this.#connect(address).catch((reason: unknown) => reason));
+      const error =
+        address &&
+        (await withGrpcFallback((isDirect) => this.#runSession(address, isDirect)).catch((reason: unknown) => reason));
       if (signal.aborted) return;
-      if (error instanceof AppError && error.code === 'forbidden') this.#ports.onRefused(error);
-      this.#ports.log.debug({ address, err: error }, 'session ended');
+      const { code, reason } = toAppError(error);
+      if (code === 'forbidden' || reason === 'nodeTaken') this.#ports.onRefused(toAppError(error));
+      this.#ports.log[code === 'conflict' ? 'info' : 'debug']({ address, err: error }, 'session ended');
       const next = this.#reconnectPolicy.next({ address, error, lastedMs: clock.now() - startedAtMs });
       leader = next.address;
       await sleep(clock, next.delayMs, signal).catch(() => undefined);
-    }
-  }
-
-  async #connect(address: string): Promise<void> {
-    try {
-      await this.#runSession(address, true);
-    } catch (error) {
-      // An older manager serves sessions only over gRPC.
-      if (!(error instanceof AppError) || error.code !== 'unsupported') throw error;
-      await this.#runSession(address, false);
     }
   }
 

@@ -1,16 +1,18 @@
-import { follow, newId, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import { follow, newId, untilAborted, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import { runInSlices } from '../../proto/base/steps.ts';
 import type { AgentMessage } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { Hello } from '../../proto/gen/tallship/v1/Hello.ts';
 import type { Node } from '../../proto/model/index.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { AppError, NotLeaderError, type CallContext, type Implementation } from '../../proto/rpc/index.ts';
-import type { Batch, ChangeEvent, Store, Transaction } from '../store/index.ts';
+import { networkState } from '../legacy/legacy-sender.ts';
+import { putInventory, type Batch, type ChangeEvent, type Store, type Transaction } from '../store/index.ts';
 import { Broadcaster } from './broadcaster.ts';
 import { relayContent } from './content-relay.ts';
 import { ContentReplicator } from './content-replicator.ts';
 import { Drains } from './drains.ts';
 import { AffectedObjects } from './events.ts';
+import { HostClaims, isSameHost } from './host-claims.ts';
 import { Leases, type LeaseOptions } from './leases.ts';
 import { Liveness } from './liveness.ts';
 import { NetworkStateCache } from './network-state-cache.ts';
@@ -31,17 +33,24 @@ export interface DispatcherOptions extends Pick<LeaseOptions, 'confirmTerm'> {
   /** Where agents find the bus, `host:port`. */
   readonly busAddresses: () => readonly string[];
   readonly newId?: () => string;
-  /** Whether a host answers though its agent does not; asks the host itself when absent. */
+  /** Whether a host responds although its agent does not. The default probes the host. */
   readonly isHostAlive?: (address: string) => Promise<boolean>;
 }
 
 const drainReviewMs = 100;
 
-/** Talks to the agents: tells them what to run, hears how it goes, notices when one falls silent. Runs on the leader, for one term. */
+/** Sends agents their assignments, records their reports and detects missed heartbeats. Runs on the leader, for one term. */
 export class Dispatcher implements Running {
   readonly service: Implementation<'Dispatcher'> = {
-    Session: (stream, context) => this.#converse(stream, context),
-    GetNetworkState: ({ networkId }, context) => this.#networkState(networkId, context),
+    Session: (stream, context) => this.#runSession(stream, context),
+    CheckClaim: async (request, context) => {
+      const node = this.#requireNode(nodeIdOf(context));
+      if (request.takeOver) return { generation: this.#claims.takeOver(node) };
+      await this.#claims.check(node, request);
+      return {};
+    },
+    GetNetworkState: async ({ networkId }, context) =>
+      networkState(networkId, this.#cache.feed(networkId), this.#sessions.get(nodeIdOf(context))?.usedIds),
     AcceptTunnel: (stream, context) => {
       const [id = ''] = context.metadata.get('ts-tunnel');
       return this.#tunnels.accept(id.toString(), nodeIdOf(context), stream, context.signal);
@@ -66,14 +75,15 @@ export class Dispatcher implements Running {
   readonly #options: DispatcherOptions;
   readonly #sessions: SessionIndex;
   readonly #broadcaster: Broadcaster;
-  readonly #statuses: StatusWriter;
+  readonly #statusWriter: StatusWriter;
   readonly #tunnels: Tunnels;
   readonly #content: ContentReplicator;
   readonly #liveness: Liveness;
   readonly #leases: Leases;
+  readonly #claims: HostClaims;
   readonly #running: Running;
   #cache = new NetworkStateCache();
-  #common = new IngressState();
+  #ingress = new IngressState();
   #needsRebuild = true;
   /** Sessions wait for the first build of the feeds. */
   readonly #built = Promise.withResolvers<void>();
@@ -81,7 +91,7 @@ export class Dispatcher implements Running {
   #version = 0;
   #events: ChangeEvent[] = [];
   readonly #drains: Drains;
-  readonly #silence: HeartbeatMonitor;
+  readonly #heartbeatMonitor: HeartbeatMonitor;
   #cancelReview: () => void = () => undefined;
   #isStopped = false;
 
@@ -100,7 +110,7 @@ export class Dispatcher implements Running {
       clock.now(),
       () => sessionTiming(store.view()).reconnectSpreadMs,
     );
-    this.#statuses = new StatusWriter(options);
+    this.#statusWriter = new StatusWriter(options);
     this.#leases = new Leases(options);
     this.#tunnels = new Tunnels(clock, options.newId ?? newId);
     this.#content = new ContentReplicator({
@@ -113,24 +123,25 @@ export class Dispatcher implements Running {
       source: watcher,
       clock,
       onError: (error) => log.error({ err: error }, 'failed to send changes to the agents'),
-      follower: { observe: (batch: Batch) => this.#note(batch), work: async () => this.#passOn() },
+      follower: { observe: (batch: Batch) => this.#collect(batch), work: async () => this.#publishChanges() },
     });
     this.#drains = new Drains(
       () => clock.now(),
       () => this.#reviewDrains(),
     );
-    this.#silence = new HeartbeatMonitor({
+    const hosts = { isHostAlive: options.isHostAlive ?? isHostAlive };
+    this.#claims = new HostClaims({ ...options, ...hosts, sessionOf: (id) => this.#sessions.get(id) });
+    this.#heartbeatMonitor = new HeartbeatMonitor({
       ...options,
       periodMs,
       liveness: this.#liveness,
       hasSession: (id) => this.#sessions.has(id),
-      isHostAlive: options.isHostAlive ?? isHostAlive,
+      ...hosts,
     });
   }
 
   /**
-   * The version of a network that all hosts which need it have in their kernels; 0 while some node's word is missing, Infinity when no
-   * node needs it.
+   * The version of a network that all nodes which need it have programmed; 0 until each has reported, Infinity when no node needs it.
    */
   acknowledgedVersion(networkId: string): number {
     return this.#sessions.acknowledgedVersion(networkId);
@@ -147,17 +158,17 @@ export class Dispatcher implements Running {
   /** Ends all sessions, so that agents look for the next leader. */
   async stop(): Promise<void> {
     this.#isStopped = true;
-    this.#silence.stop();
+    this.#heartbeatMonitor.stop();
     this.#broadcaster.stop();
     this.#leases.stop();
     this.#content.stop();
     this.#cancelReview();
     for (const session of this.#sessions.values())
       session.end(new NotLeaderError('this manager is no longer the leader'));
-    await Promise.all([this.#running.stop(), this.#statuses.stop()]);
+    await Promise.all([this.#running.stop(), this.#statusWriter.stop()]);
   }
 
-  #note(batch: Batch): void {
+  #collect(batch: Batch): void {
     this.#needsRebuild ||= batch.overflow;
     for (const event of batch.events) this.#events.push(event);
   }
@@ -165,7 +176,7 @@ export class Dispatcher implements Running {
   async #rebuild(): Promise<void> {
     const view = this.#options.store.view();
     const cache = await runInSlices(NetworkStateCache.build(view));
-    this.#common = await runInSlices(IngressState.build(view));
+    this.#ingress = await runInSlices(IngressState.build(view));
     this.#cache = cache;
     this.#version = view.version;
     this.#needsRebuild = false;
@@ -175,24 +186,24 @@ export class Dispatcher implements Running {
     this.#broadcaster.add([], this.#sessions.values());
   }
 
-  async #passOn(): Promise<undefined> {
+  async #publishChanges(): Promise<undefined> {
     if (this.#needsRebuild) await this.#rebuild();
     const view = this.#options.store.view();
     const events = this.#events.filter((event) => event.version > this.#version);
     this.#events = [];
-    const touched = new AffectedObjects();
-    for (const event of events) touched.note(event, view, this.#cache);
-    const feeds = touched.update(view, this.#cache, this.#common);
+    const affected = new AffectedObjects();
+    for (const event of events) affected.note(event, view, this.#cache);
+    const feeds = affected.update(view, this.#cache, this.#ingress);
     // The view may be newer than the events, and its version would promise changes that the feeds lack.
     this.#version = events.at(-1)?.version ?? this.#version;
     for (const feed of feeds) feed.version = this.#version;
-    this.#broadcaster.add(feeds, this.#sessionsAffectedBy(touched));
-    for (const nodeId of touched.places) {
+    this.#broadcaster.add(feeds, this.#sessionsAffectedBy(affected));
+    for (const nodeId of affected.nodeAddresses) {
       this.#sessions.noteNode(nodeId);
       this.#endIfGone(nodeId);
     }
-    if (!touched.heartbeats) return;
-    // Agents learn of it when they begin anew.
+    if (!affected.heartbeats) return;
+    // Agents learn the new period when they reconnect.
     for (const session of this.#sessions.values())
       session.end(new AppError('unavailable', 'the heartbeat period changed'));
   }
@@ -203,7 +214,7 @@ export class Dispatcher implements Running {
     return new Set([...[...nodes].flatMap((id) => this.#sessions.get(id) ?? []), ...users]);
   }
 
-  /** Only a new session makes a node ready: one that was called down has to begin anew, even if it was heard since. */
+  /** Only a new session makes a node ready: one that was marked down must reconnect, even if it has sent a heartbeat since. */
   #endIfGone(nodeId: string): void {
     const node = this.#options.store.view().get('NODE', nodeId);
     if (node === undefined) {
@@ -215,20 +226,21 @@ export class Dispatcher implements Running {
     }
   }
 
-  async #converse(stream: AgentStream, context: CallContext): Promise<void> {
+  async #runSession(stream: AgentStream, context: CallContext): Promise<void> {
     const nodeId = nodeIdOf(context);
     const messages = stream[Symbol.asyncIterator]();
     const first = await messages.next();
     const hello = first.done === true ? undefined : first.value.hello;
     if (hello === undefined) throw new AppError('invalid', 'the first message of a session must be hello');
     await this.#built.promise;
-    await this.#welcome(nodeId, hello);
-    // Also where the lead was lost while the node's state was on its way: nobody would end this session any more.
+    const before = this.#requireNode(nodeId);
+    await this.#admit(before, hello);
+    // Leadership may have been lost during the write, and then nothing would end this session.
     if (this.#isStopped) throw new NotLeaderError('this manager is no longer the leader');
     const view = (): ReturnType<Store['view']> => this.#options.store.view();
     const sources: Sources = {
       view,
-      common: () => this.#common,
+      ingress: () => this.#ingress,
       isHeld: (task) => this.#drains.isHeld(task, view()),
       network: (id) => this.#cache.feed(id),
       onMore: () => this.#broadcaster.requeue(session),
@@ -244,7 +256,10 @@ export class Dispatcher implements Running {
       const clusterId = view().cluster()?.id ?? '';
       await session.write({ welcome: { heartbeatPeriodMs, clusterId, busAddresses } });
       session.flush();
-      await Promise.race([this.#listen(messages, session), session.ended, untilAborted(context.signal)]);
+      this.#claims.noteSession(session, before);
+      await untilAborted(Promise.race([this.#readMessages(messages, session), session.ended]), context.signal);
+    } catch (error) {
+      if (!context.signal.aborted) throw error;
     } finally {
       session.end(new AppError('cancelled', 'the session has ended'));
       if (this.#sessions.delete(session)) this.#content.disconnect(nodeId);
@@ -252,19 +267,34 @@ export class Dispatcher implements Running {
   }
 
   /** The node is ready from here on. */
-  async #welcome(nodeId: string, { description, address, vtepAddress }: Hello): Promise<void> {
+  async #admit(before: Node, hello: Hello): Promise<void> {
+    const { id: nodeId } = before;
+    const { description, address, vtepAddress, claim } = hello;
+    // A host that has changed its address stays ready while its old session times out.
+    if (isSameHost(before, claim)) this.#liveness.heard(nodeId, this.#options.clock.now());
+    await this.#claims.check(before, hello);
     this.#liveness.heard(nodeId, this.#options.clock.now());
     await this.#updateFor(nodeId, (tx) => {
       const node = tx.get('NODE', nodeId);
       if (node === undefined) throw removedError(nodeId);
+      if (!isEqual(node.host, before.host))
+        throw new AppError('conflict', `node ${nodeId} has just connected; try again`);
+      const host = claim ?? (node.host && { ...node.host, bootId: '' });
       refuseUnencryptedAgent({ ...node, description }, tx.view.cluster());
       const next: Partial<Node> = {
-        description,
+        description: putInventory(tx, node, description),
+        ...(host && { host }),
         status: { state: 'READY', message: '', address },
         network: { ...node.network, vtepAddress, vtepPort: tx.view.cluster()?.spec.dataPathPort ?? 0 },
       };
       if (!isEqual({ ...node, ...next }, node)) tx.patch('NODE', nodeId, next);
     });
+  }
+
+  #requireNode(nodeId: string): Node {
+    const node = this.#options.store.view().get('NODE', nodeId);
+    if (node === undefined) throw removedError(nodeId);
+    return node;
   }
 
   /** A write that the node's further messages wait for. */
@@ -273,27 +303,30 @@ export class Dispatcher implements Running {
     return this.#liveness.pauseDuring(nodeId, store.update(build), () => clock.now());
   }
 
-  /** Without this word the node would count as restarting for a while, because its host still answers. */
+  /** Without this call the node would count as restarting for a while, because its host still responds. */
   async #leave(nodeId: string): Promise<object> {
     await this.#options.store.update((tx) => {
       const node = tx.get('NODE', nodeId);
       if (node === undefined) return;
-      tx.patch('NODE', nodeId, { status: { ...node.status, state: 'DOWN', message: 'it has left the cluster' } });
+      tx.patch('NODE', nodeId, {
+        status: { ...node.status, state: 'DOWN', message: 'it has left the cluster', hasLeft: true },
+      });
     });
     this.#liveness.forget(nodeId);
     return {};
   }
 
-  async #listen(messages: AsyncIterator<AgentMessage>, session: AgentSession): Promise<void> {
+  async #readMessages(messages: AsyncIterator<AgentMessage>, session: AgentSession): Promise<void> {
     for (let next = await messages.next(); next.done !== true; next = await messages.next()) {
-      await this.#hear(next.value, session);
+      await this.#handleMessage(next.value, session);
     }
   }
 
-  async #hear(message: AgentMessage, session: AgentSession): Promise<void> {
+  async #handleMessage(message: AgentMessage, session: AgentSession): Promise<void> {
     const { nodeId } = session;
     this.#liveness.heard(nodeId, this.#options.clock.now());
-    if (message.reports.length > 0) this.#statuses.add(nodeId, message.reports);
+    this.#claims.noteMessage(session);
+    if (message.reports.length > 0) this.#statusWriter.add(nodeId, message.reports);
     if (message.content !== undefined && this.#sessions.get(nodeId) === session) {
       this.#content.report(nodeId, message.content);
     }
@@ -301,34 +334,24 @@ export class Dispatcher implements Running {
       session.acknowledge(message.heartbeat.networks);
       session.answerHeartbeat();
     }
-    const { description } = message;
-    if (description !== undefined) {
-      await this.#updateFor(nodeId, (tx) => {
-        const node = tx.get('NODE', nodeId);
-        if (node !== undefined && !isEqual(node.description, description)) tx.patch('NODE', nodeId, { description });
-      });
-    }
+    const { description, generation = 0 } = message;
+    if (description === undefined && generation === 0) return;
+    await this.#updateFor(nodeId, (tx) => {
+      const node = tx.get('NODE', nodeId);
+      if (node === undefined || this.#sessions.get(nodeId) !== session) return;
+      const stored = description && putInventory(tx, node, description);
+      if (stored !== undefined && !isEqual(node.description, stored)) tx.patch('NODE', nodeId, { description: stored });
+      if (node.host !== undefined && generation > node.host.generation)
+        tx.patch('NODE', nodeId, { host: { ...node.host, generation } });
+    });
   }
 
-  async #networkState(
-    networkId: string,
-    context: CallContext,
-  ): ReturnType<Implementation<'Dispatcher'>['GetNetworkState']> {
-    const session = this.#sessions.get(nodeIdOf(context));
-    const feed = this.#cache.feed(networkId);
-    if (feed === undefined) throw new AppError('notFound', `network ${networkId} not found`);
-    if (session?.usedIds.has(networkId) !== true) {
-      throw new AppError('forbidden', `no task on this node is attached to network ${networkId}`);
-    }
-    return { networkId, version: feed.version, endpoints: feed.list('endpoints'), services: feed.list('services') };
-  }
-
-  /** Lets stops through that were held back, for as long as there are any; see Drains. */
+  /** Releases delayed stops until none is left; see Drains. */
   #reviewDrains(): void {
     this.#cancelReview();
     if (this.#isStopped) return;
     this.#cancelReview = this.#options.clock.after(drainReviewMs, () => {
-      const mesh = { version: this.#common.published.version, upTo: this.#version };
+      const mesh = { version: this.#ingress.published.version, upTo: this.#version };
       const nodeIds = this.#drains.review(this.#options.store.view(), (id) => this.acknowledgedVersion(id), mesh);
       this.#broadcaster.add(
         [],
@@ -348,11 +371,4 @@ function nodeIdOf({ peer }: CallContext): string {
     throw new AppError('unauthenticated', 'this call requires a node certificate');
   }
   return peer.nodeId;
-}
-
-async function untilAborted(signal: AbortSignal): Promise<void> {
-  if (signal.aborted) return;
-  await new Promise<void>((resolve) => {
-    signal.addEventListener('abort', () => resolve(), { once: true });
-  });
 }

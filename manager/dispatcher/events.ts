@@ -4,20 +4,20 @@ import type { Feed } from './feed.ts';
 import type { NetworkStateCache } from './network-state-cache.ts';
 import type { IngressState } from './ingress-state.ts';
 
-/** What a batch of changes touches, each thing once however often it changed. */
+/** What a batch of changes affects, each object once. */
 export class AffectedObjects {
   readonly endpoints = new Set<string>();
   readonly services = new Set<string>();
-  /** Nodes whose place in the underlay may be different. */
-  readonly places = new Set<string>();
-  /** Tasks that may have begun or ceased to serve. */
+  /** Nodes whose underlay addresses may have changed. */
+  readonly nodeAddresses = new Set<string>();
+  /** Tasks that may have started or stopped serving. */
   readonly tasks = new Set<string>();
-  /** Nodes that have to be told something of their own. */
+  /** Nodes whose own object or assignments have changed. */
   readonly nodes = new Set<string>();
   /** Networks, secrets and configs. */
   readonly dependencies = new Set<string>();
   managers = false;
-  /** How often agents are to be heard. */
+  /** The heartbeat period has changed. */
   heartbeats = false;
 
   note(event: ChangeEvent, view: View, cache: NetworkStateCache): void {
@@ -32,6 +32,9 @@ export class AffectedObjects {
         return;
       case 'NODE':
         return this.#node(event.object, event.previous, view);
+      case 'NODE_STORAGE':
+        this.nodes.add(object.id);
+        return;
       case 'NETWORK':
         if (action === 'removed') cache.forgetNetwork(object.id);
         else cache.addNetwork(object.id, event.version);
@@ -43,19 +46,21 @@ export class AffectedObjects {
         return;
       case 'CLUSTER':
         // Node addresses carry the encryption settings.
-        for (const { id } of view.list('NODE')) this.places.add(id);
+        for (const { id } of view.list('NODE')) this.nodeAddresses.add(id);
         this.heartbeats ||= event.previous?.spec.heartbeatPeriodMs !== event.object.spec.heartbeatPeriodMs;
+        return;
+      default:
         return;
     }
   }
 
   /** Updates the feeds, and returns those that changed. */
-  update(view: View, cache: NetworkStateCache, common: IngressState): Feed[] {
+  update(view: View, cache: NetworkStateCache, ingress: IngressState): Feed[] {
     for (const id of this.endpoints) cache.lookAtEndpoint(id, view);
     for (const id of this.services) cache.lookAtService(id, view);
     const changed = cache.takeChanged();
-    if (common.lookAtNodes(this.places, view)) changed.push(common.nodes);
-    if (common.lookAtPublished(this.services, this.tasks, view)) changed.push(common.published);
+    if (ingress.lookAtNodes(this.nodeAddresses, view)) changed.push(ingress.nodes);
+    if (ingress.lookAtPublished(this.services, this.tasks, view)) changed.push(ingress.published);
     return changed;
   }
 
@@ -74,7 +79,7 @@ export class AffectedObjects {
 
   #node(node: Node, previous: Node | undefined, view: View): void {
     this.nodes.add(node.id);
-    this.places.add(node.id);
+    this.nodeAddresses.add(node.id);
     if (node.manager?.address !== previous?.manager?.address) this.managers = true;
     if (node.status.state === previous?.status.state) return;
     for (const task of view.tasksOfNode(node.id)) {
@@ -84,7 +89,7 @@ export class AffectedObjects {
   }
 }
 
-/** Agents hear of what is asked of them; the way of a task up to RUNNING is their own report. */
+/** Agents are sent desired states. A task's progress up to RUNNING is their own report. */
 function concernsAgent(task: Task, previous: Task | undefined): boolean {
   if (task.nodeId === '') return false;
   if (previous === undefined) return true;

@@ -3,7 +3,7 @@ import type { Store } from '../store/index.ts';
 import { EvictionQueue } from './eviction-queue.ts';
 import type { Liveness } from './liveness.ts';
 
-/** Between two looks there is at least this part of a heartbeat period; by as much a look may be late without meaning anything. */
+/** Checks are at least this fraction of a heartbeat period apart. A check that is later than that indicates a stall. */
 const checksPerPeriod = 4;
 
 export interface HeartbeatMonitorOptions {
@@ -16,7 +16,7 @@ export interface HeartbeatMonitorOptions {
   readonly isHostAlive: (address: string) => Promise<boolean>;
 }
 
-/** Looks for silent nodes and marks them as down, until it is stopped. */
+/** Marks nodes as down when they miss their heartbeat deadline. */
 export class HeartbeatMonitor {
   readonly #options: HeartbeatMonitorOptions;
   readonly #evictions = new EvictionQueue();
@@ -35,15 +35,15 @@ export class HeartbeatMonitor {
 
   #check(lastMs: number): void {
     const { clock, liveness, periodMs, log } = this.#options;
-    const leastMs = periodMs() / checksPerPeriod;
-    const leftMs = liveness.nextSilence(lastMs) - lastMs;
+    const intervalMsMin = periodMs() / checksPerPeriod;
+    const leftMs = liveness.nextDeadline(lastMs) - lastMs;
     // Only a late timer reveals a stall of this process, so a node's last period is covered by short ones.
-    const waitMs = Math.max(leastMs, leftMs < 2 * leastMs ? leftMs : leftMs - periodMs());
+    const waitMs = Math.max(intervalMsMin, leftMs < 2 * intervalMsMin ? leftMs : leftMs - periodMs());
     this.#cancel = clock.after(waitMs, () => {
       const nowMs = clock.now();
       const lateMs = nowMs - lastMs - waitMs;
-      // Late, or the date was set: forward, or back, which would make the dead seem alive for as long.
-      if (Math.abs(lateMs) > leastMs) liveness.excuse(lateMs, nowMs);
+      // This process stalled, or the clock was set. Setting it back would make dead nodes seem alive.
+      if (Math.abs(lateMs) > intervalMsMin) liveness.shiftDeadlines(lateMs, nowMs);
       const silent = liveness.silent(nowMs);
       const next = (): void => {
         if (!this.#isStopped) this.#check(clock.now());
@@ -60,7 +60,7 @@ export class HeartbeatMonitor {
 
   /**
    * A session that is open and silent means a dead or frozen host. Where the agent has closed it and the host still
-   * answers, the agent is only being started again, and its containers run on.
+   * responds, the agent is restarting and its containers keep running.
    */
   async #isRestarting(nodeId: string): Promise<boolean> {
     const { store, clock, liveness, hasSession, isHostAlive } = this.#options;
@@ -77,7 +77,7 @@ export class HeartbeatMonitor {
     this.#evictions.add(nodeIds, liveness.countSuspects(clock.now()), store.view(), clock.now());
     await store.updateMany(nodeIds, (tx, id) => {
       const node = tx.get('NODE', id);
-      // It may have come back while the change was on its way.
+      // It may have reconnected while the write was pending.
       if (node?.status.state !== 'READY' || !isSilent(id)) return;
       const message = `no heartbeat for ${(3 * periodMs()) / 1000} s`;
       const evictionPosition = this.#evictions.positionOf(id);

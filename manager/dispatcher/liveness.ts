@@ -4,17 +4,17 @@ const missedMax = 3;
 const graceBeats = 3;
 /** Likewise, in windows of `reconnectSpreadMs`: an agent may need several attempts. */
 const graceSpreads = 3;
-/** An agent that ended on a host that lives may take so long to start again before its tasks go elsewhere. */
+/** How long an agent on a responding host may take to restart before its tasks are rescheduled. */
 const restartMsMax = 15_000;
 
-interface Silence {
+interface Deadline {
   readonly heardMs: number;
   readonly deadlineMs: number;
 }
 
-/** When each node was heard last, and until when it has to be heard again. */
+/** Each node's last heartbeat, and the deadline for its next. */
 export class Liveness {
-  readonly #nodes = new Map<string, Silence>();
+  readonly #nodes = new Map<string, Deadline>();
   readonly #periodMs: () => number;
   readonly #spreadMs: () => number;
   /** Nodes that have yet to find this leader. */
@@ -48,8 +48,8 @@ export class Liveness {
     }
   }
 
-  /** This manager itself stood still, and nobody could be heard, or its date was set (negative: back): nobody is to blame. */
-  excuse(durationMs: number, nowMs: number): void {
+  /** Shifts all deadlines after this manager stalled or its clock was set (negative: back). */
+  shiftDeadlines(durationMs: number, nowMs: number): void {
     if (this.#awaitedUntilMs > 0) this.#awaitedUntilMs += durationMs;
     for (const [id, { heardMs, deadlineMs }] of this.#nodes) {
       // Heard since the date was set back.
@@ -58,16 +58,17 @@ export class Liveness {
     }
   }
 
-  /** The host lives, only its agent is away: waits for one more heartbeat. False when that has gone on for too long. */
+  /** Gives a restarting agent one more heartbeat period. False once it has taken too long. */
   wait(nodeId: string, nowMs: number): boolean {
-    const silence = this.#nodes.get(nodeId);
-    if (silence === undefined || nowMs - silence.heardMs > restartMsMax + graceSpreads * this.#spreadMs()) return false;
-    this.#nodes.set(nodeId, { ...silence, deadlineMs: Math.max(silence.deadlineMs, nowMs + this.#periodMs()) });
+    const deadline = this.#nodes.get(nodeId);
+    if (deadline === undefined || nowMs - deadline.heardMs > restartMsMax + graceSpreads * this.#spreadMs())
+      return false;
+    this.#nodes.set(nodeId, { ...deadline, deadlineMs: Math.max(deadline.deadlineMs, nowMs + this.#periodMs()) });
     return true;
   }
 
-  /** The first time at which a node can have been silent for too long, also one that comes only now. */
-  nextSilence(nowMs: number): number {
+  /** The earliest deadline of any node, including one that connects now. */
+  nextDeadline(nowMs: number): number {
     let nextMs = nowMs + missedMax * this.#periodMs();
     for (const { deadlineMs } of this.#nodes.values()) if (deadlineMs < nextMs) nextMs = deadlineMs;
     return nextMs + 1;
@@ -81,8 +82,8 @@ export class Liveness {
   isSilent(nodeId: string, nowMs: number): boolean {
     if (this.#unread.has(nodeId)) return false;
     if (this.#awaited.has(nodeId) && nowMs < this.#awaitedUntilMs) return false;
-    const silence = this.#nodes.get(nodeId);
-    return silence !== undefined && silence.deadlineMs < nowMs;
+    const deadline = this.#nodes.get(nodeId);
+    return deadline !== undefined && deadline.deadlineMs < nowMs;
   }
 
   /** How many nodes have missed a heartbeat. Nodes that fail together reach their deadlines up to a period apart. */

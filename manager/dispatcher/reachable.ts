@@ -1,12 +1,12 @@
 import { connect } from 'node:net';
 
-/** Managers listen here; elsewhere a host refuses, and that is an answer, too. */
+/** Managers listen here; on other hosts a refused connection is a response too. */
 const port = 2377;
 const timeoutMs = 500;
 
 /**
- * Whether the kernel of the host at this address answers, which it does for as long as the host has power and a link, also while its
- * agent is being started again. A firewall that swallows the question makes the host look dead.
+ * Whether the host's kernel responds to a TCP connection, which it also does while the agent restarts. A firewall that drops the SYN
+ * makes the host look dead.
  */
 export function isHostAlive(address: string): Promise<boolean> {
   if (address === '') return Promise.resolve(false);

@@ -6,13 +6,13 @@ export function startDispatcher(options: DispatcherOptions): Dispatcher {
 }
 
 export interface Leadership {
-  /** The dispatcher of the present term; undefined on a manager that does not lead. */
+  /** The dispatcher of the current term; undefined on a manager that does not lead. */
   readonly dispatcher: () => Dispatcher | undefined;
   /** `host:port` of the leader, where known. */
   readonly leader: () => string | undefined;
 }
 
-/** What every manager serves all the time: while it does not lead it tells agents who does. */
+/** Served by every manager. A follower redirects agents to the leader. */
 export function dispatcherService({ dispatcher, leader }: Leadership): Implementation<'Dispatcher'> {
   const current = (): Implementation<'Dispatcher'> => {
     const service = dispatcher()?.service;
@@ -21,6 +21,7 @@ export function dispatcherService({ dispatcher, leader }: Leadership): Implement
   };
   return {
     Session: async (stream, context) => current().Session(stream, context),
+    CheckClaim: async (request, context) => current().CheckClaim(request, context),
     GetNetworkState: async (request, context) => current().GetNetworkState(request, context),
     AcceptTunnel: async (stream, context) => current().AcceptTunnel(stream, context),
     async *FetchContent(request, context) {

@@ -6,12 +6,12 @@ import type { NetworkVersion } from '../../proto/gen/tallship/v1/NetworkVersion.
 import { isEqual, type Task } from '../../proto/model/index.ts';
 import { isFenced } from '../../proto/model/outage.ts';
 import type { Duplex } from '../../proto/rpc/index.ts';
-import type { View } from '../store/index.ts';
+import { nodeForAgent, type View } from '../store/index.ts';
 import { diffAssignmentSets, assignmentSetOf, emptyAssignmentSet, type AssignmentSet } from './assignment-set.ts';
 import { FeedSender } from './feed-sender.ts';
 import type { Feed } from './feed.ts';
 import type { IngressState } from './ingress-state.ts';
-import { LegacySender } from './legacy-sender.ts';
+import { LegacySender } from '../legacy/legacy-sender.ts';
 import { sessionTiming } from './session-timing.ts';
 
 export type AgentStream = Duplex<AgentMessage, ManagerMessageInput>;
@@ -19,36 +19,39 @@ export type AgentStream = Duplex<AgentMessage, ManagerMessageInput>;
 /** What a session reads; it keeps no copy. */
 export interface Sources {
   readonly view: () => View;
-  readonly common: () => IngressState;
+  readonly ingress: () => IngressState;
   readonly network: (networkId: string) => Feed | undefined;
   /** The node has started or stopped using a network, secret or config. */
   readonly onUse: (id: string, isUsed: boolean) => void;
   /** The last message was full; `flush` sends the next. */
   readonly onMore: () => void;
-  /** Whether the agent must not hear yet that the task is to stop. */
+  /** Whether the agent must not learn yet that the task is to stop. */
   readonly isHeld: (task: Task) => boolean;
 }
 
-/** The leader's side of one agent's session: knows what the agent was told, and tells it the difference. */
+/** The leader's side of one agent's session: tracks what the agent has received, and sends the difference. */
 export class AgentSession {
   readonly nodeId: string;
   /** The networks, secrets and configs that the node's tasks use. */
   usedIds: ReadonlySet<string> = new Set();
+  /** When the agent last sent a message, and was last asked to advance its generation. See HostClaims. */
+  heardAtMs = 0;
+  advancedAtMs = 0;
   readonly #feeds: FeedSender | LegacySender;
   readonly #stream: AgentStream;
   readonly #sources: Sources;
   readonly #ended = Promise.withResolvers<never>();
-  /** Versions that the host has in its kernel. */
+  /** Network versions that the host has programmed. */
   readonly #acknowledged = new Map<string, number>();
-  #needs: AssignmentSet = emptyAssignmentSet;
+  #assignments: AssignmentSet = emptyAssignmentSet;
   #managers: readonly string[] = [];
   #nodeVersion = 0;
   #sequence = 0;
   #spreadMs = 0;
   #hasFencedTasks = false;
   #isStale = false;
-  #hasOwnNews = true;
-  #isTelling = false;
+  #hasOwnChanges = true;
+  #isSending = false;
   #isAnswerDue = false;
   #hasSentSinceHeartbeat = false;
   #isEnded = false;
@@ -58,7 +61,7 @@ export class AgentSession {
     this.nodeId = nodeId;
     this.#stream = stream;
     this.#sources = sources;
-    // Whoever runs the session looks at it, perhaps a little later.
+    // The session may end before the dispatcher awaits this.
     this.#ended.promise.catch(() => undefined);
   }
 
@@ -87,16 +90,16 @@ export class AgentSession {
 
   /** Like `flush`, after a change to the node's own assignments. */
   refresh(): void {
-    this.#hasOwnNews = true;
+    this.#hasOwnChanges = true;
     this.flush();
   }
 
   /** Sends what has changed. Changes are coalesced while the agent reads slowly. */
   flush(): void {
     this.#isStale = true;
-    if (this.#isTelling) return;
-    this.#isTelling = true;
-    this.#tell().catch((error: unknown) => this.end(error instanceof Error ? error : new Error(String(error))));
+    if (this.#isSending) return;
+    this.#isSending = true;
+    this.#sendChanges().catch((error: unknown) => this.end(error instanceof Error ? error : new Error(String(error))));
   }
 
   acknowledge(versions: readonly NetworkVersion[]): void {
@@ -116,7 +119,7 @@ export class AgentSession {
     if (this.#isAnswerDue) this.flush();
   }
 
-  async #tell(): Promise<void> {
+  async #sendChanges(): Promise<void> {
     while (this.#isStale && !this.#isEnded) {
       this.#isStale = false;
       const message = this.#nextMessage();
@@ -125,14 +128,14 @@ export class AgentSession {
       this.#hasSentSinceHeartbeat ||= this.#feeds instanceof FeedSender || message.heartbeat !== undefined;
       await this.#stream.write(message);
     }
-    this.#isTelling = false;
+    this.#isSending = false;
   }
 
   #nextMessage(): ManagerMessageInput {
-    const message = this.#hasOwnNews ? this.#ownChanges(this.#sources.view()) : {};
-    this.#hasOwnNews = false;
-    const { nodes, published } = this.#sources.common();
-    const networks = [...this.#needs.networks.keys()].flatMap((id) => this.#sources.network(id) ?? []);
+    const message = this.#hasOwnChanges ? this.#ownChanges(this.#sources.view()) : {};
+    this.#hasOwnChanges = false;
+    const { nodes, published } = this.#sources.ingress();
+    const networks = [...this.#assignments.networks.keys()].flatMap((id) => this.#sources.network(id) ?? []);
     const changes = { ...message.assignments, ...this.#feeds.next({ nodes, published, networks }) };
     if (Object.keys(changes).length > 0) {
       this.#sequence += 1;
@@ -158,11 +161,11 @@ export class AgentSession {
 
   #ownChanges(view: View): ManagerMessageInput {
     // The node's tasks need its own entry in the node list, which cannot wait for the next broadcast.
-    this.#sources.common().nodes.seal();
+    this.#sources.ingress().nodes.seal();
     const message: ManagerMessageInput = {};
     const assignments = this.#assignmentChanges(view);
     if (assignments !== undefined) message.assignments = assignments;
-    const node = view.get('NODE', this.nodeId);
+    const node = nodeForAgent(view, this.nodeId);
     if (node !== undefined && node.version !== this.#nodeVersion) {
       message.node = node;
       this.#nodeVersion = node.version;
@@ -176,14 +179,18 @@ export class AgentSession {
   }
 
   #assignmentChanges(view: View): AssignmentsInput | undefined {
-    const needs = assignmentSetOf(view, this.nodeId, this.#sources.isHeld, this.#needs);
-    const changes = diffAssignmentSets(this.#needs, needs);
-    const used = new Set([...needs.networks.keys(), ...needs.secrets.keys(), ...needs.configs.keys()]);
+    const assignments = assignmentSetOf(view, this.nodeId, this.#sources.isHeld, this.#assignments);
+    const changes = diffAssignmentSets(this.#assignments, assignments);
+    const used = new Set([
+      ...assignments.networks.keys(),
+      ...assignments.secrets.keys(),
+      ...assignments.configs.keys(),
+    ]);
     for (const id of used.symmetricDifference(this.usedIds)) this.#sources.onUse(id, used.has(id));
     for (const id of changes?.removedNetworkIds ?? []) this.#feeds.forget(id);
     this.usedIds = used;
-    this.#needs = needs;
-    this.#hasFencedTasks = needs.tasks.values().some(isFenced);
+    this.#assignments = assignments;
+    this.#hasFencedTasks = assignments.tasks.values().some(isFenced);
     return changes;
   }
 }

@@ -8,6 +8,8 @@ import type * as CgroupLimits_ from './tallship/v1/CgroupLimits.ts';
 import type * as Change_ from './tallship/v1/Change.ts';
 import type * as ChangeRequest_ from './tallship/v1/ChangeRequest.ts';
 import type * as Claim_ from './tallship/v1/Claim.ts';
+import type * as ClaimRequest_ from './tallship/v1/ClaimRequest.ts';
+import type * as ClaimResponse_ from './tallship/v1/ClaimResponse.ts';
 import type * as ClientCredential_ from './tallship/v1/ClientCredential.ts';
 import type * as Cluster_ from './tallship/v1/Cluster.ts';
 import type * as ClusterSpec_ from './tallship/v1/ClusterSpec.ts';
@@ -195,6 +197,8 @@ export interface MessageTypes {
   Change: { input: Change_.ChangeInput; output: Change_.Change };
   ChangeRequest: { input: ChangeRequest_.ChangeRequestInput; output: ChangeRequest_.ChangeRequest };
   Claim: { input: Claim_.ClaimInput; output: Claim_.Claim };
+  ClaimRequest: { input: ClaimRequest_.ClaimRequestInput; output: ClaimRequest_.ClaimRequest };
+  ClaimResponse: { input: ClaimResponse_.ClaimResponseInput; output: ClaimResponse_.ClaimResponse };
   ClientCredential: { input: ClientCredential_.ClientCredentialInput; output: ClientCredential_.ClientCredential };
   Cluster: { input: Cluster_.ClusterInput; output: Cluster_.Cluster };
   ClusterSpec: { input: ClusterSpec_.ClusterSpecInput; output: ClusterSpec_.ClusterSpec };
@@ -402,6 +406,7 @@ export interface ServiceTypes {
   };
   Dispatcher: {
     Session: { kind: 'duplex'; request: 'AgentMessage'; response: 'ManagerMessage' };
+    CheckClaim: { kind: 'unary'; request: 'ClaimRequest'; response: 'ClaimResponse' };
     GetNetworkState: { kind: 'unary'; request: 'NetworkStateRequest'; response: 'NetworkState' };
     AcceptTunnel: { kind: 'duplex'; request: 'TunnelFrame'; response: 'TunnelFrame' };
     Leave: { kind: 'unary'; request: 'LeaveRequest'; response: 'LeaveAnswer' };

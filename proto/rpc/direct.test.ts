@@ -64,6 +64,7 @@ describe('a server that takes direct calls', () => {
               await stream.write({ assignments: { feeds: [{ pages: [page, page] }] } });
             }
           },
+          CheckClaim: async () => ({}),
           GetNetworkState: async () => ({}),
           AcceptTunnel: async () => undefined,
           Leave: async () => ({}),

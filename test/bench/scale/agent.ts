@@ -3,7 +3,7 @@ import { openBus, Session, type Bus, type DispatcherClient } from '../../../agen
 import { createLog, systemClock } from '../../../proto/base/index.ts';
 import type { Assignments } from '../../../proto/gen/tallship/v1/Assignments.ts';
 import type { ManagerMessage } from '../../../proto/gen/tallship/v1/ManagerMessage.ts';
-import { formatCapability } from '../../../proto/model/format.ts';
+import { formatCapabilities } from '../../../proto/model/format.ts';
 import { compareTaskStates, type Task } from '../../../proto/model/index.ts';
 import type { Credentials } from '../../../proto/rpc/index.ts';
 import { NetworkVersions } from './network-versions.ts';
@@ -39,10 +39,11 @@ export class SimulatedAgent {
       hostname,
       platform: { os: 'linux', architecture: 'amd64' },
       resources: { nanoCpus: 16e9, memoryBytes: 2 ** 36 },
-      capabilities: ['vxlan', formatCapability],
+      capabilities: ['vxlan', ...formatCapabilities],
       addresses: [address],
     };
     this.#bus = openBus({
+      clock: systemClock,
       name: hostname,
       credentials: () => credentials,
       spreadMs: () => this.session.reconnectSpreadMs,

@@ -58,6 +58,7 @@ export class Host {
   /** What the agent takes for its manager: calls that go to the leader, as far as anybody knows it. */
   #createService(): Implementation<'Dispatcher'> {
     return {
+      CheckClaim: async (request) => this.#ask((client) => client.checkClaim(request)),
       Session: async (stream, { signal }) =>
         this.#ask(async (client) => {
           const call = client.session({ signal });

@@ -6,6 +6,7 @@ import type { HeartbeatInput as _tallship_v1_HeartbeatInput, Heartbeat as _talls
 import type { TaskReportInput as _tallship_v1_TaskReportInput, TaskReport as _tallship_v1_TaskReport } from '../../tallship/v1/TaskReport.ts';
 import type { NodeDescriptionInput as _tallship_v1_NodeDescriptionInput, NodeDescription as _tallship_v1_NodeDescription } from '../../tallship/v1/NodeDescription.ts';
 import type { ContentReportInput as _tallship_v1_ContentReportInput, ContentReport as _tallship_v1_ContentReport } from '../../tallship/v1/ContentReport.ts';
+import type { Long } from '@grpc/proto-loader';
 
 /**
  * Any number of fields may be set.
@@ -15,6 +16,10 @@ export interface AgentMessageInput {
   'heartbeat'?: (_tallship_v1_HeartbeatInput);
   'reports'?: (_tallship_v1_TaskReportInput)[];
   'description'?: (_tallship_v1_NodeDescriptionInput);
+  /**
+   * The generation that the leader asked for is on disk.
+   */
+  'generation'?: (number | string | Long);
   'content'?: (_tallship_v1_ContentReportInput);
 }
 
@@ -26,5 +31,9 @@ export interface AgentMessage {
   'heartbeat'?: (_tallship_v1_Heartbeat);
   'reports': (_tallship_v1_TaskReport)[];
   'description'?: (_tallship_v1_NodeDescription);
+  /**
+   * The generation that the leader asked for is on disk.
+   */
+  'generation'?: (number);
   'content'?: (_tallship_v1_ContentReport);
 }

@@ -3,6 +3,7 @@
 
 import type { NodeDescriptionInput as _tallship_v1_NodeDescriptionInput, NodeDescription as _tallship_v1_NodeDescription } from '../../tallship/v1/NodeDescription.ts';
 import type { FeedDigestsInput as _tallship_v1_FeedDigestsInput, FeedDigests as _tallship_v1_FeedDigests } from '../../tallship/v1/FeedDigests.ts';
+import type { HostClaimInput as _tallship_v1_HostClaimInput, HostClaim as _tallship_v1_HostClaim } from '../../tallship/v1/HostClaim.ts';
 
 export interface HelloInput {
   'description'?: (_tallship_v1_NodeDescriptionInput);
@@ -15,6 +16,7 @@ export interface HelloInput {
    * Present if the agent understands feeds.
    */
   'feeds'?: (_tallship_v1_FeedDigestsInput);
+  'claim'?: (_tallship_v1_HostClaimInput);
 }
 
 export interface Hello {
@@ -28,4 +30,5 @@ export interface Hello {
    * Present if the agent understands feeds.
    */
   'feeds'?: (_tallship_v1_FeedDigests);
+  'claim'?: (_tallship_v1_HostClaim);
 }

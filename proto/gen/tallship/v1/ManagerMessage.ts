@@ -7,6 +7,7 @@ import type { HeartbeatAnswerInput as _tallship_v1_HeartbeatAnswerInput, Heartbe
 import type { TunnelRequestInput as _tallship_v1_TunnelRequestInput, TunnelRequest as _tallship_v1_TunnelRequest } from '../../tallship/v1/TunnelRequest.ts';
 import type { NodeInput as _tallship_v1_NodeInput, Node as _tallship_v1_Node } from '../../tallship/v1/Node.ts';
 import type { ContentCommandInput as _tallship_v1_ContentCommandInput, ContentCommand as _tallship_v1_ContentCommand } from '../../tallship/v1/ContentCommand.ts';
+import type { Long } from '@grpc/proto-loader';
 
 export interface ManagerMessageInput {
   'welcome'?: (_tallship_v1_WelcomeInput);
@@ -29,6 +30,10 @@ export interface ManagerMessageInput {
    * Replaces the period of the welcome.
    */
   'heartbeatPeriodMs'?: (number);
+  /**
+   * Asks the agent to save this generation of its HostClaim.
+   */
+  'generation'?: (number | string | Long);
   'content'?: (_tallship_v1_ContentCommandInput);
 }
 
@@ -53,5 +58,9 @@ export interface ManagerMessage {
    * Replaces the period of the welcome.
    */
   'heartbeatPeriodMs'?: (number);
+  /**
+   * Asks the agent to save this generation of its HostClaim.
+   */
+  'generation'?: (number);
   'content'?: (_tallship_v1_ContentCommand);
 }

@@ -1,0 +1,20 @@
+import { hostname } from 'node:os';
+import { Notifier, Reconciler, type Clock, type Input } from '../proto/base/index.ts';
+import { hasNatsServer } from './membership/index.ts';
+
+const pollPeriodMs = 5000;
+
+/** Changes when the host is renamed, or nats-server is installed or removed. */
+export function watchHostFacts(clock: Clock): Input & { stop(): Promise<void> } {
+  const changes = new Notifier();
+  const read = (): string => `${hostname()} ${hasNatsServer()}`;
+  let known = read();
+  const reconcile = (): void => {
+    const before = known;
+    known = read();
+    if (known !== before) changes.notify();
+  };
+  const reconciler = new Reconciler({ reconcile, periodMs: pollPeriodMs, onError: () => undefined, clock });
+  reconciler.markDirty();
+  return { subscribe: (onChange) => changes.subscribe(onChange), stop: () => reconciler.stop() };
+}

@@ -1,0 +1,131 @@
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { newId, Notifier, SerialQueue } from '../../proto/base/index.ts';
+import { connect, NotLeaderError, toAppError } from '../../proto/rpc/index.ts';
+import { writeFileAtomic } from '../host/index.ts';
+import type { LocalNode } from './local-node.ts';
+import type { ManagerRoleOptions } from './manager-role.ts';
+import { otherManagers, ownAddress } from './record.ts';
+
+const schema = z.object({
+  nodeId: z.string(),
+  generation: z.number(),
+  /** The boot and the `host:port` at which the leader last accepted this disk. */
+  bootId: z.string(),
+  address: z.string(),
+  refusal: z.string().optional(),
+});
+type StoredClaim = z.infer<typeof schema>;
+
+const callTimeoutMs = 2000;
+/** How long a manager at a new address waits for an election, which may also need its vote. */
+const electionMsMax = 10_000;
+
+/** This host's claim to be its node, which a copy of the disk cannot keep up. The rules are in manager/dispatcher/host-claims.ts. */
+export class HostClaim {
+  /** Announces changes of the node's `refusal`. */
+  readonly refusals = new Notifier();
+  readonly #node: LocalNode;
+  readonly #options: ManagerRoleOptions;
+  readonly #path: string;
+  readonly #writes = new SerialQueue();
+  #stored: StoredClaim = { nodeId: '', generation: 0, bootId: '', address: '' };
+  #bootId = '';
+  #loadedAtMs = 0;
+
+  constructor(node: LocalNode, options: ManagerRoleOptions) {
+    this.#node = node;
+    this.#options = options;
+    this.#path = join(options.stateDirectory, 'agent/host-claim.json');
+  }
+
+  /** What the host presents to the leader. The generation is on disk. */
+  get current(): { generation: number; bootId: string } {
+    return { generation: this.#stored.generation, bootId: this.#bootId };
+  }
+
+  /** Ignores the claim of a node that this host was before. */
+  async load(nodeId: string): Promise<void> {
+    // The kernel's boot ID is the same in all containers of a machine, and the agent may run in one.
+    const bootFile = join(this.#options.runDirectory, 'boot-id');
+    this.#bootId = (await readFile(bootFile, 'utf8').catch(() => '')) || newId();
+    await writeFileAtomic(bootFile, this.#bootId);
+    const stored = await readFile(this.#path, 'utf8')
+      .then((text) => schema.parse(JSON.parse(text)))
+      .catch(() => undefined);
+    this.#stored = stored?.nodeId === nodeId ? stored : { nodeId, generation: 0, bootId: '', address: '' };
+    this.#loadedAtMs = this.#options.clock.now();
+    this.setRefusal(this.#stored.refusal);
+  }
+
+  setRefusal(refusal: string | undefined): void {
+    this.#node.refusal = refusal;
+    this.refusals.notify();
+  }
+
+  /** Resolves when the generation is on disk. Only then may the leader record it. */
+  advance(generation: number): Promise<void> {
+    return this.#save(({ generation: before }) => ({
+      generation: Math.max(generation, before),
+      bootId: this.#bootId,
+      address: ownAddress(this.#node.requireRecord()),
+    }));
+  }
+
+  /** Keeps the host out after a restart, also while no manager answers. */
+  saveRefusal(): Promise<void> {
+    return this.#save(() => ({ refusal: this.#node.refusal }));
+  }
+
+  /** Lifts the refusal, at a generation that the other host cannot have. */
+  async takeOver(generation: number): Promise<void> {
+    await this.#save(() => ({ generation, refusal: undefined }));
+    this.setRefusal(undefined);
+  }
+
+  /**
+   * Throws while this host must not start tsmanager: a copy would vote and acknowledge entries under the original's Raft ID.
+   * Without a leader it may start, or a cluster could not boot.
+   */
+  async verify(): Promise<void> {
+    const { bootId, address } = this.#stored;
+    if (bootId === '' || bootId === this.#bootId) return;
+    const member = this.#node.requireMember();
+    const hasMoved = address !== ownAddress(member);
+    // The original may be the only manager.
+    const managers = [...otherManagers(member), ...(hasMoved ? [address] : [])];
+    const isWaiting = hasMoved && Math.abs(this.#options.clock.now() - this.#loadedAtMs) < electionMsMax;
+    const errors = await Promise.any(managers.map((manager) => this.check(manager))).then(
+      () => [],
+      (failure: AggregateError) => failure.errors.map(toAppError),
+    );
+    const objection =
+      errors.find(({ code, reason }) => reason === 'nodeTaken' || code === 'conflict') ??
+      errors.find((error) => isWaiting && error instanceof NotLeaderError);
+    if (objection !== undefined) throw objection;
+  }
+
+  /** Asks a manager whether it would accept this host. Resolves with the generation that a takeover needs. */
+  async check(manager: string, { takeOver = false } = {}): Promise<number> {
+    const client = connect('Dispatcher', { address: manager, credentials: this.#node.credentials() });
+    try {
+      const request = { claim: this.current, address: this.#node.requireRecord().advertiseAddress, takeOver };
+      return (await client.checkClaim(request, { timeoutMs: callTimeoutMs })).generation;
+    } catch (error) {
+      const leader = takeOver && error instanceof NotLeaderError ? error.leader : undefined;
+      if (leader === undefined || leader === manager) throw error;
+      return await this.check(leader, { takeOver });
+    } finally {
+      client.close();
+    }
+  }
+
+  #save(change: (before: StoredClaim) => Partial<StoredClaim>): Promise<void> {
+    return this.#writes.run(async () => {
+      const next = { ...this.#stored, ...change(this.#stored) };
+      await writeFileAtomic(this.#path, JSON.stringify(next), 0o600);
+      if (next.nodeId === this.#stored.nodeId) this.#stored = next;
+    });
+  }
+}

@@ -1,0 +1,159 @@
+import { existsSync } from 'node:fs';
+import { hostname } from 'node:os';
+import { join } from 'node:path';
+import { Reconciler, type Clock, type Log } from '../../proto/base/index.ts';
+import type { Node } from '../../proto/model/index.ts';
+import { AppError, type Credentials } from '../../proto/rpc/index.ts';
+import type { Keyring } from '../encryption/keyring.ts';
+import { firstThatAnswers } from './answering-manager.ts';
+import { reachableManagers, renewCertificate } from './certificate.ts';
+import type { LocalNode } from './local-node.ts';
+import { removeDirectoryAtomically } from './manager-directories.ts';
+import { hasRetiredState, ManagerProcess, type ManagerConfig } from './manager-process.ts';
+import { otherManagers, ownAddress } from './record.ts';
+
+export interface ManagerRoleOptions {
+  /** `/var/lib/tallship`, which contains the agent's and the manager's directories. */
+  readonly stateDirectory: string;
+  /** `/run/tallship` */
+  readonly runDirectory: string;
+  /** Without it, the manager's state is not encrypted. */
+  readonly keyring?: Keyring;
+  readonly managerCommand: readonly [string, ...string[]];
+  readonly clock: Clock;
+  readonly log: Log;
+}
+
+export type StartRequest = Pick<ManagerConfig, 'mode' | 'join' | 'init'>;
+
+const retryMs = 1000;
+
+/** Runs tsmanager while the node is a manager, and follows promotions and demotions. Call its methods from the node's queue. */
+export class ManagerRole {
+  readonly process: ManagerProcess;
+  readonly reconciler: Reconciler;
+  readonly paths: Pick<ManagerConfig, 'socket' | 'stateDirectory' | 'busDirectory'>;
+  readonly #node: LocalNode;
+  readonly #options: ManagerRoleOptions;
+  readonly #beforeStart: () => Promise<void>;
+
+  /** `beforeStart` throws while tsmanager must not run. */
+  constructor(node: LocalNode, beforeStart: () => Promise<void>, options: ManagerRoleOptions) {
+    const { stateDirectory, runDirectory, clock, log } = options;
+    this.#node = node;
+    this.#options = options;
+    this.#beforeStart = beforeStart;
+    this.paths = {
+      socket: join(runDirectory, 'manager.sock'),
+      stateDirectory: join(stateDirectory, 'manager'),
+      busDirectory: join(stateDirectory, 'bus'),
+    };
+    this.process = new ManagerProcess({
+      command: options.managerCommand,
+      configFile: join(runDirectory, 'manager.json'),
+      dataKeys: async () => options.keyring?.dataKeys() ?? [],
+      nodeKey: () => node.credentials().key,
+      clock,
+      log,
+    });
+    node.renewals.subscribe(() => this.process.reload());
+    this.reconciler = new Reconciler({
+      reconcile: () => node.queue.run(() => this.#followRole()),
+      backoff: { firstMs: retryMs, maxMs: retryMs },
+      onError: (error) => log.warn({ err: error }, 'role change failed; retrying'),
+      clock,
+    });
+  }
+
+  /** The address of this host's manager, if it is running. */
+  get localAddresses(): string[] {
+    return this.process.running ? [`unix:${this.paths.socket}`] : [];
+  }
+
+  async start(request: StartRequest): Promise<void> {
+    if (this.process.running) return;
+    if (request.mode !== 'recover') await this.#beforeStart();
+    const member = this.#node.requireMember();
+    const { store } = this.#node;
+    await this.process.start({
+      ...request,
+      nodeId: member.nodeId,
+      hostname: hostname(),
+      advertiseAddress: ownAddress(member),
+      listenAddress: member.listenAddress,
+      ...this.paths,
+      certificateFile: store.path('certificate'),
+      keyFile: store.path('key'),
+      rootFile: store.path('root'),
+      membershipFile: store.path('record'),
+    });
+  }
+
+  /** Does nothing on a worker. A failed start is retried. */
+  async restart(mode: 'restart' | 'recover'): Promise<void> {
+    if (this.#node.member?.role !== 'manager') return;
+    await this.process.stop();
+    await this.start({ mode }).catch((error: unknown) => {
+      this.reconciler.markDirty();
+      throw error;
+    });
+  }
+
+  /** Stops tsmanager and deletes its state. */
+  discard(): Promise<void> {
+    return this.process.forget(this.paths);
+  }
+
+  /** Call before loading the keyring: one that an interrupted demotion left behind would lock this worker. */
+  async finishDemotion(): Promise<void> {
+    if (existsSync(this.paths.stateDirectory)) return;
+    if (await this.#node.store.isWorker()) await this.#options.keyring?.forget();
+  }
+
+  /** A worker must not keep the CA key and the secrets. Stopping tsmanager first prevents another snapshot. */
+  async removeSnapshots(): Promise<void> {
+    const { clusterId } = this.#node.requireMember();
+    await this.process.stop();
+    await removeDirectoryAtomically(join(this.#options.stateDirectory, 'snapshots', clusterId));
+  }
+
+  /**
+   * When all managers' certificates have expired, only the local socket still works. It comes last, because the other
+   * managers may know that this node was removed or demoted while it was off.
+   */
+  async requestRenewal(): Promise<Credentials> {
+    const credentials = this.#node.credentials();
+    const remote = otherManagers(this.#node.requireRecord());
+    const managers = this.process.running ? [...(await reachableManagers(remote)), ...this.localAddresses] : remote;
+    return firstThatAnswers(managers, (address) => renewCertificate(address, credentials));
+  }
+
+  async #followRole(): Promise<void> {
+    const { member, observed } = this.#node;
+    if (member === undefined) return;
+    const isManager = this.process.running || member.role === 'manager';
+    // The manager must keep voting until the leader confirms its removal from Raft.
+    if (observed === undefined || (observed.spec.role === 'WORKER' && observed.manager !== undefined)) {
+      if (isManager) await this.start({ mode: 'restart' });
+      return;
+    }
+    if (isManager || observed.spec.role === 'MANAGER') await this.#discardDemotedState(observed);
+    const wanted = observed.spec.role === 'MANAGER' ? 'manager' : 'worker';
+    if (member.role !== wanted) await this.#node.saveRenewal(await this.requestRenewal());
+    if (this.#node.identity?.role !== wanted)
+      throw new AppError('unavailable', `the certificate does not have the ${wanted} role yet`);
+    if (wanted === 'worker') {
+      await this.#options.keyring?.forget();
+      return this.removeSnapshots();
+    }
+    // `join` resumes from existing state. Being a Raft member does not imply having any: the join may have been interrupted.
+    await this.start({ mode: 'join', join: otherManagers(this.#node.requireRecord()) });
+  }
+
+  /** A removed Raft member can never return, so its state goes even if the node has been promoted again since. */
+  async #discardDemotedState({ manager, spec, retiredRaftId }: Node): Promise<void> {
+    if (manager !== undefined) return;
+    if (spec.role === 'WORKER') await this.removeSnapshots();
+    if (spec.role === 'WORKER' || (await hasRetiredState(this.paths, retiredRaftId))) await this.discard();
+  }
+}

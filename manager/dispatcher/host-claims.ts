@@ -1,0 +1,109 @@
+import type { Clock } from '../../proto/base/index.ts';
+import type { ClaimRequest } from '../../proto/gen/tallship/v1/ClaimRequest.ts';
+import type { HostClaim } from '../../proto/gen/tallship/v1/HostClaim.ts';
+import type { Node } from '../../proto/model/index.ts';
+import { AppError } from '../../proto/rpc/index.ts';
+import type { Store } from '../store/index.ts';
+import { sessionTiming } from './session-timing.ts';
+import type { AgentSession } from './session.ts';
+
+/** How long a host at a new address waits for the previous one, which may be booting, or be up without its agent. */
+const waitMs = { unreachable: 10_000, reachable: 60_000 };
+/** A copy of a running host is outdated after this time, even if it never meets the original. */
+const advancePeriodMs = 3_600_000;
+
+export interface HostClaimsOptions {
+  readonly store: Store;
+  readonly clock: Clock;
+  readonly sessionOf: (nodeId: string) => AgentSession | undefined;
+  readonly isHostAlive: (address: string) => Promise<boolean>;
+}
+
+/**
+ * Decides which host is a node when copies of its disk exist. A host whose generation is below the recorded one is a copy. One that
+ * comes from another boot is either the node after a reboot or a recent copy. It waits while the recorded host is asked to advance the
+ * generation, which only a living host does.
+ */
+export class HostClaims {
+  readonly #options: HostClaimsOptions;
+  /** By node: since when another host has been waiting. */
+  readonly #contestedAtMs = new Map<string, number>();
+
+  constructor(options: HostClaimsOptions) {
+    this.#options = options;
+  }
+
+  /** Throws `nodeTaken` for a copy, and `conflict` while that is undecided. Agents before version 3 have no claim. */
+  async check(node: Node, { claim, address }: Pick<ClaimRequest, 'claim' | 'address'>): Promise<void> {
+    const { store, clock, sessionOf, isHostAlive } = this.#options;
+    const { id, host, status, manager } = node;
+    const lead = claim === undefined || host === undefined ? 0 : claim.generation - host.generation;
+    if (lead < 0) throw copyError(node);
+    // A disk is at most one ahead, unless the cluster was restored from a backup or the host takes over.
+    if (lead > 1) return;
+    const session = sessionOf(id);
+    const timing = sessionTiming(store.view());
+    // A manager's move is recorded by Raft first.
+    const hasMoved = status.address !== address && manager?.address.replace(/^\[|]?:\d+$/g, '') !== address;
+    const isSameBoot = isSameHost(node, claim);
+    // The same boot is in two places if the memory was copied too. After a real move, the old session is silent.
+    const isHeld = isSameBoot
+      ? status.address !== address &&
+        Math.abs(clock.now() - (session?.heardAtMs ?? -Infinity)) < 1.5 * timing.heartbeatPeriodMs
+      : session !== undefined;
+    if (!isHeld && (isSameBoot || !hasMoved)) return;
+    if (isHeld || !this.#contestedAtMs.has(id)) this.#contestedAtMs.set(id, clock.now());
+    // This also makes a rebooted host reset its half-open connection.
+    if (session !== undefined) this.#advance(session);
+    const waitedMs = Math.abs(clock.now() - (this.#contestedAtMs.get(id) ?? 0)) - 3 * timing.reconnectSpreadMs;
+    if (waitedMs >= waitMs.reachable) return;
+    if (waitedMs >= waitMs.unreachable && !(await isHostAlive(status.address))) return;
+    throw new AppError('conflict', `waiting to see whether node ${id} is still running at ${status.address}`);
+  }
+
+  /** The generation with which a refused host replaces the recorded one. */
+  takeOver({ id, host, status, manager }: Node): number {
+    if (status.state === 'READY')
+      throw new AppError('failedPrecondition', `node ${id} is running at ${status.address}; shut that host down first`);
+    if (manager !== undefined) {
+      throw new AppError(
+        'failedPrecondition',
+        `node ${id} is a manager, and this copy of its Raft log is outdated; run \`tsctl node demote ${id}\` on another manager first`,
+      );
+    }
+    return (host?.generation ?? 0) + 2;
+  }
+
+  /** Outdates all other copies of the disk if the host has changed or was contested. `before` is the node before the session. */
+  noteSession(session: AgentSession, before: Node): void {
+    const { host, status } = this.#options.store.view().get('NODE', before.id) ?? before;
+    const hasChanged = host?.bootId !== before.host?.bootId || status.address !== before.status.address;
+    session.heardAtMs = session.advancedAtMs = this.#options.clock.now();
+    if (this.#contestedAtMs.delete(before.id) || hasChanged) this.#advance(session);
+  }
+
+  noteMessage(session: AgentSession): void {
+    session.heardAtMs = this.#options.clock.now();
+    if (Math.abs(session.heardAtMs - session.advancedAtMs) >= advancePeriodMs) this.#advance(session);
+  }
+
+  #advance(session: AgentSession): void {
+    const host = this.#options.store.view().get('NODE', session.nodeId)?.host;
+    session.advancedAtMs = this.#options.clock.now();
+    if (host !== undefined) session.send({ generation: host.generation + 1 });
+  }
+}
+
+/** True also if no host is recorded. */
+export function isSameHost({ host }: Node, claim: HostClaim | undefined): boolean {
+  return host === undefined || host.bootId === '' || host.bootId === claim?.bootId;
+}
+
+function copyError({ id, description, status }: Node): AppError {
+  return new AppError(
+    'nodeTaken',
+    `this host's disk is an outdated copy of node ${description.hostname} (${id}), last seen at ${status.address}. ` +
+      'To join as a new node, run `tsctl cluster leave` and then `tsctl cluster join` on this host. ' +
+      'If the original is gone for good, run `tsctl cluster reconnect --take-over MANAGER` instead',
+  );
+}

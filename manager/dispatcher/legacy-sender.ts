@@ -1,1 +1,0 @@
-export { LegacySender } from '../legacy/legacy-sender.ts';

@@ -1,0 +1,70 @@
+import assert from 'node:assert/strict';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import { after, before, test } from 'node:test';
+import * as lab from '../../deploy/lab/index.ts';
+import { hostDirectory } from '../../deploy/lab/init.ts';
+import { eventually, listNodes, onHost, openOwnCluster, tryTsctl, tsctl, type Cluster } from './cluster.ts';
+
+let cluster: Cluster;
+const manager = `${lab.mainAddress('h1')}:2377`;
+
+before(async () => (cluster = await openOwnCluster('clone', { hostCount: 3, managerCount: 1 })));
+after(() => lab.down(cluster.lab));
+
+/** Boots h3 from a copy of a running host's disk, and waits until it is refused. */
+async function cloneToH3(original: string): Promise<void> {
+  const disk = (host: string): string => join(hostDirectory(cluster.lab, host), 'lib');
+  await lab.powerOff(cluster.lab, 'h3');
+  await rm(disk('h3'), { recursive: true });
+  await onHost(cluster, original, ['cp', '-a', disk(original), disk('h3')]);
+  await lab.powerOn(cluster.lab, 'h3', 'agent');
+  await refused('h3');
+}
+
+function refused(host: string): Promise<void> {
+  return eventually(`${host} is refused`, async () =>
+    /outdated copy of node .*tsctl cluster leave/.test((await tryTsctl(cluster, ['node', 'ls'], { on: host })).stderr),
+  );
+}
+
+async function readyAt(id: string | undefined, host: string): Promise<void> {
+  await eventually(`node ${id} is ready on ${host}`, async () => {
+    const status = (await listNodes(cluster)).find((node) => node.id === id)?.status;
+    return status?.state === 'READY' && status.address === lab.mainAddress(host);
+  });
+}
+
+test('a copy of the only manager is refused before it starts tsmanager, and can leave', async () => {
+  await tsctl(cluster, ['cluster', 'leave'], { on: 'h3' });
+  await cloneToH3('h1');
+  await assert.rejects(onHost(cluster, 'h3', ['test', '-e', '/run/tallship/manager.json']));
+  await tsctl(cluster, ['cluster', 'leave'], { on: 'h3' });
+  await readyAt((await listNodes(cluster))[0]?.id, 'h1');
+});
+
+test('a copy of a worker takes over only on request, and the refused host joins as a new node', async () => {
+  const id = (await listNodes(cluster))[1]?.id;
+  await cloneToH3('h2');
+  await readyAt(id, 'h2');
+  const takeOver = () => tryTsctl(cluster, ['cluster', 'reconnect', '--take-over', manager], { on: 'h3' });
+  assert.match((await takeOver()).stderr, /shut that host down first/);
+
+  await lab.powerOff(cluster.lab, 'h2');
+  await eventually('the copy takes over', async () => (await takeOver()).code === 0);
+  await readyAt(id, 'h3');
+  await lab.powerOn(cluster.lab, 'h2', 'agent');
+  await refused('h2');
+
+  await tsctl(cluster, ['cluster', 'leave'], { on: 'h2' });
+  const token = /TSTKN-\S+/.exec(await tsctl(cluster, ['cluster', 'token', 'worker']))?.[0] ?? '';
+  await tsctl(cluster, ['cluster', 'join', '--token', token, manager], { on: 'h2' });
+  const ready = async () => (await listNodes(cluster)).filter(({ status }) => status.state === 'READY');
+  await eventually('three nodes are ready', async () => (await ready()).length === 3);
+  await readyAt(id, 'h3');
+  // Otherwise the new node would inherit the volumes while the original is down.
+  assert.doesNotMatch(
+    await onHost(cluster, 'h2', ['cat', '/var/lib/tallship/agent/storage.json']),
+    new RegExp(id ?? ''),
+  );
+});
