@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { TestContext } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { createLog } from '../../proto/base/index.ts';
+import { createLog, VirtualClock } from '../../proto/base/index.ts';
 import type { AssignmentsInput } from '../../proto/gen/tallship/v1/Assignments.ts';
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { AppError, decode, encode } from '../../proto/rpc/index.ts';
@@ -13,6 +13,7 @@ function begin(
   t: TestContext,
   network: Partial<ClusterNetwork>,
   fetch: (networkId: string) => Promise<NetworkState>,
+  clock: VirtualClock = new VirtualClock(),
 ): (assignments: AssignmentsInput) => void {
   const sync = new NetworkSync({
     network: {
@@ -24,6 +25,7 @@ function begin(
       ...network,
     },
     fetch,
+    clock,
     onApplied: () => undefined,
     log: createLog({ component: 'test', level: 'silent' }),
   });
@@ -68,4 +70,20 @@ it('does not bring back a network that went while its state was asked for', asyn
   answer.resolve(firstState('front'));
   await setImmediate();
   assert.deepEqual(applied, []);
+});
+
+it('retries a node list that failed, and holds back the published ports until it is applied', async (t) => {
+  const clock = new VirtualClock();
+  const calls: string[] = [];
+  const applyNodes = async (): Promise<void> => {
+    if (calls.push('nodes') < 3) throw new AppError('internal', 'no buffer space');
+  };
+  const applyPublished = async (): Promise<void> => void calls.push('published');
+  const assign = begin(t, { applyNodes, applyPublished }, async (id) => firstState(id), clock);
+  assign({ complete: true, published: { version: 1 } });
+  for (let turn = 0; turn < 5; turn++) {
+    await setImmediate();
+    await clock.advance(1000);
+  }
+  assert.deepEqual(calls, ['nodes', 'nodes', 'nodes', 'published']);
 });

@@ -1,5 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { untilAborted, type Log } from '../../proto/base/index.ts';
+import { Reconciler, systemClock, untilAborted, type Clock, type Log } from '../../proto/base/index.ts';
 import type { Assignments } from '../../proto/gen/tallship/v1/Assignments.ts';
 import type { FeedUpdate } from '../../proto/gen/tallship/v1/FeedUpdate.ts';
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
@@ -11,9 +10,9 @@ import { nodesFeed } from '../../proto/rpc/feed-page.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { digestsOf, FeedReplica } from './feed-replica.ts';
 
-/** The part of the host's network that the cluster drives. Every call brings the kernel to the given state, or throws why not. */
+/** The part of the host's network that the cluster drives. Each call resolves once the kernel has the given state. */
 export interface ClusterNetwork {
-  /** Ids of the cluster's networks that this host has, also from the agent before. */
+  /** The IDs of the cluster networks on this host, including those that a previous agent set up. */
   clusterNetworks(): readonly string[];
   applyNodes(nodes: readonly NodeAddress[]): Promise<void>;
   applyNetwork(network: Network, state: NetworkState): Promise<void>;
@@ -27,23 +26,24 @@ export interface NetworkSyncPorts {
   readonly fetch: (networkId: string) => Promise<NetworkState>;
   /** The kernel has a newer version of a network. */
   readonly onApplied: () => void;
+  readonly clock?: Clock;
   readonly log: Log;
 }
 
 const clearTimeoutMs = 15_000;
-const retryMs = { first: 100, max: 5000 };
+const backoff = { firstMs: 100, maxMs: 5000 };
 
-/** One network of the cluster on this host: the newest state that is known, and the one that the kernel has. */
-interface Followed {
+/** A cluster network on this host: its newest known state, and the version that the kernel has. */
+interface AssignedNetwork {
   network: Network;
   readonly replica: FeedReplica;
   appliedVersion: number;
   /** The newest version that a leader without feeds has announced. */
   wantedVersion: number;
-  working: boolean;
+  readonly reconciler: Reconciler;
   /** The network or its content has changed since it was last programmed. */
   stale: boolean;
-  applied: PromiseWithResolvers<void>;
+  readonly firstApplied: PromiseWithResolvers<void>;
 }
 
 /**
@@ -52,62 +52,62 @@ interface Followed {
  */
 export class NetworkSync {
   readonly #ports: NetworkSyncPorts;
-  readonly #followed = new Map<string, Followed>();
+  readonly #assigned = new Map<string, AssignedNetwork>();
   readonly #nodes = new FeedReplica();
   readonly #published = new FeedReplica();
-  /** Queued steps that have not started, and so will see any further change. */
-  readonly #waiting = new Set<string>();
-  readonly #stopped = new AbortController();
+  readonly #removedIds = new Set<string>();
+  readonly #nodesReconciler: Reconciler;
+  readonly #publishedReconciler: Reconciler;
+  readonly #removalReconciler: Reconciler;
   #meshVersion = 0;
   #hasFeeds = false;
-  /** Changes of nodes and published ports follow one another. */
-  #queue: Promise<void> = Promise.resolve();
+  #isStopped = false;
 
   constructor(ports: NetworkSyncPorts) {
     this.#ports = ports;
+    this.#nodesReconciler = this.#reconciler('nodes', () => ports.network.applyNodes([...this.#nodes.nodes.values()]));
+    this.#publishedReconciler = this.#reconciler('published ports', () => this.#applyPublished());
+    this.#removalReconciler = this.#reconciler('the removal of a network', () => this.#applyRemovals());
   }
 
   apply(assignments: Assignments): void {
+    if (this.#isStopped) return;
     if (assignments.complete) {
       this.#hasFeeds = assignments.feeds.length > 0;
-      for (const { replica } of this.#followed.values()) replica.discardPartial();
+      for (const { replica } of this.#assigned.values()) replica.discardPartial();
     }
     if (!this.#hasFeeds) this.#receiveLists(assignments);
-    for (const network of assignments.networks) this.#follow(network);
+    for (const network of assignments.networks) this.#assign(network);
     for (const update of assignments.feeds) this.#receive(update);
-    for (const id of [
-      ...assignments.networks.map((network) => network.id),
-      ...assignments.feeds.map(({ feed }) => feed),
-    ]) {
-      const followed = this.#followed.get(id);
-      // After a node list in the same message has been handed over: the endpoints refer to it.
-      if (followed !== undefined) queueMicrotask(() => void this.#work(followed));
-    }
+    // Last, so that a node list in the same message is applied first: the endpoints refer to it.
+    for (const { id } of assignments.networks) this.#assigned.get(id)?.reconciler.markDirty();
+    for (const { feed } of assignments.feeds) this.#assigned.get(feed)?.reconciler.markDirty();
     const present = new Set(assignments.networks.map(({ id }) => id));
     const gone = assignments.complete
       ? [...this.#all()].filter((id) => !present.has(id))
       : assignments.removedNetworkIds;
-    for (const id of gone) this.#unfollow(id);
+    for (const id of gone) this.#unassign(id);
   }
 
   /** What a new session need not send again. */
   digests(): Record<string, number> {
-    const networks = [...this.#followed].map(([id, { replica }]) => [id, replica] as const);
+    const networks = [...this.#assigned].map(([id, { replica }]) => [id, replica] as const);
     return digestsOf([[nodesFeed, this.#nodes], [meshNetworkId, this.#published], ...networks]);
   }
 
-  /** The leader's newest versions: whoever is behind fetches. */
+  /** Takes the leader's newest versions, and fetches the networks that are behind. */
   observe(versions: readonly NetworkVersion[]): void {
     for (const { networkId, version } of versions) {
-      const followed = this.#followed.get(networkId);
-      if (followed !== undefined && version > followed.wantedVersion) followed.wantedVersion = version;
-      if (followed !== undefined) void this.#work(followed);
+      const assigned = this.#assigned.get(networkId);
+      if (assigned === undefined || version <= assigned.wantedVersion) continue;
+      assigned.wantedVersion = version;
+      assigned.reconciler.markDirty();
     }
   }
 
-  /** What this host's kernel has: others wait for it before they use addresses again, or stop who served. */
+  /** The versions in this host's kernel. The leader waits for them before it reuses an address or stops a task. */
   acknowledged(): readonly { networkId: string; version: number }[] {
-    const networks = [...this.#followed].map(([networkId, { appliedVersion }]) => ({
+    const networks = [...this.#assigned].map(([networkId, { appliedVersion }]) => ({
       networkId,
       version: appliedVersion,
     }));
@@ -116,151 +116,121 @@ export class NetworkSync {
 
   /** Resolves when the networks are programmed and containers may join. */
   async ready(networkIds: readonly string[], signal: AbortSignal): Promise<void> {
-    const applied = networkIds.flatMap((id) => this.#followed.get(id)?.applied.promise ?? []);
+    const applied = networkIds.flatMap((id) => this.#assigned.get(id)?.firstApplied.promise ?? []);
     await untilAborted(Promise.all(applied), signal);
   }
 
   /** Leaves everything in the kernel as it is. */
   async stop(): Promise<void> {
-    this.#stopped.abort();
-    await this.#queue;
+    this.#isStopped = true;
+    // These may be waiting for the leader.
+    for (const { reconciler } of this.#assigned.values()) void reconciler.stop();
+    await Promise.all([this.#nodesReconciler.stop(), this.#publishedReconciler.stop(), this.#removalReconciler.stop()]);
   }
 
-  /** The node has left the cluster: nothing of it stays in the kernel. */
+  /** Removes the cluster's state from the kernel after the node has left. It gives up after a while, so that leaving ends. */
   async clear(): Promise<void> {
-    for (const id of this.#all()) this.#unfollow(id);
-    this.#enqueue('published ports', () => this.#ports.network.applyPublished([]));
-    this.#enqueue('nodes', () => this.#ports.network.applyNodes([]));
-    // Steps are repeated until they succeed; leaving must end all the same.
-    const timeouts = setTimeout(() => this.#stopped.abort(), clearTimeoutMs);
-    await this.#queue;
-    clearTimeout(timeouts);
+    const { network, clock = systemClock } = this.#ports;
     await this.stop();
+    for (const id of this.#all()) this.#unassign(id);
+    const done = Promise.withResolvers<void>();
+    const cancelTimeout = clock.after(clearTimeoutMs, done.resolve);
+    const reconciler = this.#reconciler("the removal of the cluster's networks", async () => {
+      await this.#applyRemovals();
+      await network.applyPublished([]);
+      await network.applyNodes([]);
+      done.resolve();
+    });
+    reconciler.markDirty();
+    await done.promise;
+    cancelTimeout();
+    await reconciler.stop();
+  }
+
+  #reconciler(what: string, reconcile: (signal: AbortSignal) => Promise<void>): Reconciler {
+    const { clock = systemClock, log } = this.#ports;
+    const onError = (err: unknown): void => log.warn({ err }, `failed to apply ${what}; retrying`);
+    return new Reconciler({ reconcile, clock, backoff, onError });
   }
 
   #receive(update: FeedUpdate): void {
-    const followed = this.#followed.get(update.feed);
-    if (followed !== undefined) {
-      if (followed.replica.receive(update)) followed.stale = true;
+    const assigned = this.#assigned.get(update.feed);
+    if (assigned !== undefined) {
+      if (assigned.replica.receive(update)) assigned.stale = true;
     } else if (update.feed === nodesFeed) {
-      if (this.#nodes.receive(update)) this.#applyNodes();
+      if (this.#nodes.receive(update)) this.#nodesReconciler.markDirty();
     } else if (update.feed === meshNetworkId) {
       this.#published.receive(update);
-      this.#applyPublished();
+      this.#publishedReconciler.markDirty();
     }
   }
 
   #receiveLists({ complete, nodes, removedNodeIds: removedIds, published }: Assignments): void {
     if (complete || nodes.length > 0 || removedIds.length > 0) {
       this.#nodes.merge({ nodes, removedIds }, complete);
-      this.#applyNodes();
+      this.#nodesReconciler.markDirty();
     }
     if (published === undefined) return;
     this.#published.merge({ published: published.services }, true);
     this.#published.version = published.version;
-    this.#applyPublished();
+    this.#publishedReconciler.markDirty();
   }
 
-  #applyNodes(): void {
-    this.#enqueueOnce('nodes', () => this.#ports.network.applyNodes([...this.#nodes.nodes.values()]));
+  async #applyPublished(): Promise<void> {
+    const services = [...this.#published.published.values()];
+    const { version } = this.#published;
+    // The ports are forwarded to nodes, so the version is acknowledged only once the kernel has those too.
+    await this.#nodesReconciler.applied();
+    await this.#ports.network.applyPublished(services);
+    this.#meshVersion = version;
+    this.#ports.onApplied();
   }
 
-  #applyPublished(): void {
-    this.#enqueueOnce('published ports', async () => {
-      const { published, version } = this.#published;
-      await this.#ports.network.applyPublished([...published.values()]);
-      this.#meshVersion = version;
-      this.#ports.onApplied();
-    });
-  }
-
-  #enqueueOnce(what: string, step: () => Promise<void>): void {
-    if (this.#waiting.has(what)) return;
-    this.#waiting.add(what);
-    this.#enqueue(what, () => {
-      this.#waiting.delete(what);
-      return step();
-    });
-  }
-
-  #enqueue(what: string, step: () => Promise<void>): void {
-    this.#queue = this.#queue.then(() => this.#persist(what, step));
-  }
-
-  /** The kernel must get there: a step is tried until it succeeds or the agent stops. */
-  async #persist(what: string, step: () => Promise<void>): Promise<void> {
-    const { signal } = this.#stopped;
-    for (let delayMs = retryMs.first; !signal.aborted; delayMs = Math.min(delayMs * 2, retryMs.max)) {
+  async #applyRemovals(): Promise<void> {
+    for (const id of this.#removedIds) {
+      // Deleted first: the network may be assigned and removed again meanwhile.
+      this.#removedIds.delete(id);
       try {
-        await step();
-        return;
+        await this.#ports.network.removeNetwork(id);
       } catch (error) {
-        this.#ports.log.warn({ err: error }, `failed to apply ${what}; retrying`);
-        await sleep(delayMs, undefined, { signal }).catch(() => undefined);
+        // A network that was removed before its state arrived never reached the kernel.
+        if (error instanceof AppError && error.code === 'notFound') continue;
+        if (!this.#assigned.has(id)) this.#removedIds.add(id);
+        throw error;
       }
     }
   }
 
-  #follow(network: Network): void {
-    const known = this.#followed.get(network.id);
-    if (known !== undefined) {
-      known.network = network;
-      known.stale = true;
-      return;
-    }
-    const start = { appliedVersion: 0, wantedVersion: 1, working: false, stale: false };
-    const followed: Followed = {
+  #assign(network: Network): void {
+    this.#removedIds.delete(network.id);
+    const assigned: AssignedNetwork = this.#assigned.get(network.id) ?? {
       network,
-      ...start,
       replica: new FeedReplica(),
-      applied: Promise.withResolvers<void>(),
+      appliedVersion: 0,
+      wantedVersion: 1,
+      reconciler: this.#reconciler(`network ${network.spec.name}`, (signal) => this.#applyNetwork(assigned, signal)),
+      stale: true,
+      firstApplied: Promise.withResolvers<void>(),
     };
-    this.#followed.set(network.id, followed);
+    assigned.network = network;
+    assigned.stale = true;
+    this.#assigned.set(network.id, assigned);
   }
 
-  /** Also networks that only the agent before has followed. */
+  /** Includes the networks that only a previous agent was assigned. */
   #all(): ReadonlySet<string> {
-    return new Set([...this.#followed.keys(), ...this.#ports.network.clusterNetworks()]);
+    return new Set([...this.#assigned.keys(), ...this.#ports.network.clusterNetworks()]);
   }
 
-  #unfollow(networkId: string): void {
-    this.#followed.delete(networkId);
-    this.#enqueue(`removal of network ${networkId}`, async () => {
-      if (!this.#followed.has(networkId)) await this.#ports.network.removeNetwork(networkId).catch(unlessMissing);
-    });
+  #unassign(networkId: string): void {
+    void this.#assigned.get(networkId)?.reconciler.stop();
+    this.#assigned.delete(networkId);
+    this.#removedIds.add(networkId);
+    this.#removalReconciler.markDirty();
   }
 
-  /** One worker per network: it goes on until the kernel has the newest version. */
-  async #work(followed: Followed): Promise<void> {
-    if (followed.working) return;
-    followed.working = true;
-    const { spec } = followed.network;
-    try {
-      while (this.#isCurrent(followed) && this.#isBehind(followed)) {
-        await this.#persist(`network ${spec.name}`, async () => {
-          if (this.#isCurrent(followed)) await this.#bringUp(followed);
-        });
-      }
-    } finally {
-      followed.working = false;
-    }
-  }
-
-  #isCurrent(followed: Followed): boolean {
-    return this.#followed.get(followed.network.id) === followed && !this.#stopped.signal.aborted;
-  }
-
-  #isBehind(followed: Followed): boolean {
-    const { replica, stale, appliedVersion } = followed;
-    return this.#mustFetch(followed) || (replica.version > 0 && (stale || appliedVersion !== replica.version));
-  }
-
-  #mustFetch({ replica, wantedVersion }: Followed): boolean {
-    return !this.#hasFeeds && replica.version < wantedVersion;
-  }
-
-  async #fetch(followed: Followed): Promise<void> {
-    const { wantedVersion, network, replica } = followed;
+  async #fetch(assigned: AssignedNetwork): Promise<void> {
+    const { wantedVersion, network, replica } = assigned;
     const fetched = await this.#ports.fetch(network.id);
     if (this.#hasFeeds) return;
     if (fetched.version < wantedVersion) {
@@ -268,30 +238,25 @@ export class NetworkSync {
     }
     replica.merge(fetched, true);
     replica.version = fetched.version;
-    followed.stale = true;
+    assigned.stale = true;
   }
 
-  async #bringUp(followed: Followed): Promise<void> {
-    if (this.#mustFetch(followed)) await this.#fetch(followed);
-    const { network, replica, stale } = followed;
+  async #applyNetwork(assigned: AssignedNetwork, signal: AbortSignal): Promise<void> {
+    if (!this.#hasFeeds && assigned.replica.version < assigned.wantedVersion) await this.#fetch(assigned);
+    const { network, replica, stale } = assigned;
     const { version } = replica;
     // A network that was removed during the fetch would never be removed again.
-    if (!this.#isCurrent(followed) || version === 0) return;
-    followed.stale = false;
+    if (signal.aborted || version === 0 || (!stale && version === assigned.appliedVersion)) return;
+    assigned.stale = false;
     try {
       if (stale) await this.#ports.network.applyNetwork(network, replica.takeChanges(network.id));
     } catch (error) {
       replica.markAllChanged();
-      followed.stale = true;
+      assigned.stale = true;
       throw error;
     }
-    followed.appliedVersion = version;
-    followed.applied.resolve();
+    assigned.appliedVersion = version;
+    assigned.firstApplied.resolve();
     this.#ports.onApplied();
   }
-}
-
-/** A network that was taken away before the leader told its state never came into the kernel. */
-function unlessMissing(error: unknown): void {
-  if (!(error instanceof AppError) || error.code !== 'notFound') throw error;
 }
