@@ -1,8 +1,8 @@
 import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
 import type { Socket as DatagramSocket } from 'node:dgram';
-import { Socket } from 'node:net';
-import { isIPv6 } from 'node:net';
+import { Socket, isIPv6 } from 'node:net';
+import type { Clock } from '../../proto/base/index.ts';
 import { openSocket } from '../host/index.ts';
 import type { ForwardServer } from '../network/index.ts';
 
@@ -16,6 +16,7 @@ export interface ForwardRequest {
   readonly server: ForwardServer;
   /** Path of the asking container's network namespace. */
   readonly namespace: string;
+  readonly clock: Clock;
 }
 
 /**
@@ -26,9 +27,9 @@ export async function forwardQuery(request: ForwardRequest): Promise<Buffer | un
   const id = randomInt(65536);
   const query = Buffer.from(request.packet);
   query.writeUInt16BE(id, 0);
-  const answer = await (
-    request.transport === 'udp' ? askByDatagram(request, query) : askByStream(request, query)
-  ).catch(() => undefined);
+  const answer = await (request.transport === 'udp' ? queryUdp(request, query) : queryTcp(request, query)).catch(
+    () => undefined,
+  );
   if (answer === undefined) return undefined;
   const own = Buffer.from(answer);
   own.writeUInt16BE(request.packet.readUInt16BE(0), 0);
@@ -38,23 +39,23 @@ export async function forwardQuery(request: ForwardRequest): Promise<Buffer | un
 const isAnswerTo = (query: Buffer, answer: Buffer): boolean =>
   answer.length >= 12 && answer.readUInt16BE(0) === query.readUInt16BE(0) && (answer.readUInt8(2) & 0x80) !== 0;
 
-function placeOf({ server, namespace }: ForwardRequest) {
+function socketOptions({ server, namespace }: ForwardRequest) {
   return { address: isIPv6(server.address) ? '::' : '0.0.0.0', port: 0, ...(server.inside ? { namespace } : {}) };
 }
 
 /** Rejects also where no socket can be had: the container may have stopped since it asked. */
-async function askByDatagram(request: ForwardRequest, query: Buffer): Promise<Buffer | undefined> {
-  const { descriptor } = openSocket({ ...placeOf(request), protocol: 'udp' });
+async function queryUdp(request: ForwardRequest, query: Buffer): Promise<Buffer | undefined> {
+  const { descriptor } = openSocket({ ...socketOptions(request), protocol: 'udp' });
   const socket: DatagramSocket = createSocket(isIPv6(request.server.address) ? 'udp6' : 'udp4');
   return new Promise((resolve) => {
     const finish = (answer?: Buffer): void => {
-      clearTimeout(timer);
+      cancelTimeout();
       socket.removeAllListeners();
       socket.on('error', () => undefined);
       socket.close();
       resolve(answer);
     };
-    const timer = setTimeout(finish, timeoutMs);
+    const cancelTimeout = request.clock.after(timeoutMs, finish);
     socket.on('error', () => finish());
     socket.on('message', (message) => {
       if (isAnswerTo(query, message)) finish(message);
@@ -64,17 +65,17 @@ async function askByDatagram(request: ForwardRequest, query: Buffer): Promise<Bu
   });
 }
 
-async function askByStream(request: ForwardRequest, query: Buffer): Promise<Buffer | undefined> {
-  const { descriptor } = openSocket({ ...placeOf(request), protocol: 'tcp' });
+async function queryTcp(request: ForwardRequest, query: Buffer): Promise<Buffer | undefined> {
+  const { descriptor } = openSocket({ ...socketOptions(request), protocol: 'tcp' });
   const socket = new Socket({ fd: descriptor, readable: true, writable: true });
   return new Promise((resolve) => {
     let received = Buffer.alloc(0);
     const finish = (answer?: Buffer): void => {
-      clearTimeout(timer);
+      cancelTimeout();
       socket.destroy();
       resolve(answer);
     };
-    const timer = setTimeout(finish, timeoutMs);
+    const cancelTimeout = request.clock.after(timeoutMs, finish);
     socket.on('error', () => finish());
     socket.on('close', () => finish());
     socket.on('data', (chunk) => {

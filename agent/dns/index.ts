@@ -1,24 +1,24 @@
+import { systemClock, type Clock } from '../../proto/base/index.ts';
 import type { NameServers, NameServerOptions } from '../network/index.ts';
 import type { LookupCounter } from './lookup-counter.ts';
 import { NameServer, stopSocketHolder } from './server.ts';
 
 export { LookupCounter } from './lookup-counter.ts';
-export { lookUp } from './look-up.ts';
-export { testUpstream } from './test-upstream.ts';
+export { lookUp, testUpstream } from './diagnostics.ts';
 
 /** Name servers for containers, each in its container's network namespace, all answered by this process. */
-export function createNameServers(lookups?: LookupCounter): NameServers {
+export function createNameServers(lookups?: LookupCounter, clock: Clock = systemClock): NameServers {
   const servers = new Map<string, NameServer>();
   return {
     async start(request: NameServerOptions) {
       servers.get(request.containerId)?.close();
-      const server = new NameServer(request, lookups);
+      const server = new NameServer(request, clock, lookups);
       servers.set(request.containerId, server);
-      return server.place;
+      return server.handle;
     },
-    stop(containerId, place) {
+    stop(containerId, previous) {
       const server = servers.get(containerId);
-      const known = server?.place ?? place;
+      const known = server?.handle ?? previous;
       servers.delete(containerId);
       if (known !== undefined) stopSocketHolder(known);
       server?.close();

@@ -1,4 +1,10 @@
+/** RFC 1035, section 4.1.1. */
 const codeNames: readonly string[] = ['NOERROR', 'FORMERR', 'SERVFAIL', 'NXDOMAIN', 'NOTIMP', 'REFUSED'];
+
+export function responseCode(answer: Buffer): string {
+  const number = answer.readUInt8(3) & 0x0f;
+  return codeNames[number] ?? `RCODE${number}`;
+}
 
 /** Counts the answers of all containers' DNS servers. */
 export class LookupCounter {
@@ -7,9 +13,8 @@ export class LookupCounter {
   onFailure: ((containerId: string, name: string, code: string) => void) | undefined;
 
   count(containerId: string, name: string, answer: Buffer): void {
-    const number = answer.readUInt8(3) & 0x0f;
-    const code = codeNames[number] ?? `RCODE${number}`;
+    const code = responseCode(answer);
     this.totals.set(code, (this.totals.get(code) ?? 0) + 1);
-    if (number !== 0) this.onFailure?.(containerId, name, code);
+    if (code !== 'NOERROR') this.onFailure?.(containerId, name, code);
   }
 }

@@ -3,6 +3,7 @@ import { createSocket } from 'node:dgram';
 import type { Socket as DatagramSocket } from 'node:dgram';
 import { createServer } from 'node:net';
 import type { Server, Socket } from 'node:net';
+import type { Clock } from '../../proto/base/index.ts';
 import { boundPort, endHolder, holdDescriptors, openSocket, takeHeld } from '../host/index.ts';
 import type { NameServerHandle, NameServerOptions } from '../network/index.ts';
 import { answerOwn, isFailure, parseQuery, refuseName, reportFailure, type Query } from './answer.ts';
@@ -17,44 +18,46 @@ const idleMs = 10_000;
 
 /** The name server of one container, in that container's own network namespace. */
 export class NameServer {
-  readonly #request: NameServerOptions;
+  readonly #options: NameServerOptions;
+  readonly #clock: Clock;
   readonly #lookups: LookupCounter | undefined;
-  readonly #datagrams: DatagramSocket;
-  readonly #streams: Server;
+  readonly #udp: DatagramSocket;
+  readonly #tcp: Server;
   readonly #connections = new Set<Socket>();
-  readonly place: NameServerHandle;
+  readonly handle: NameServerHandle;
   #forwards = 0;
-  #turn = 0;
+  #rotation = 0;
 
-  constructor(request: NameServerOptions, lookups?: LookupCounter) {
+  constructor(options: NameServerOptions, clock: Clock, lookups?: LookupCounter) {
+    this.#clock = clock;
     this.#lookups = lookups;
-    this.#request = request;
-    const { place, udp, tcp } = takeOver(request.place) ?? openSockets(request);
-    this.place = place;
-    this.#datagrams = createSocket('udp4');
-    this.#datagrams.on('message', (packet, from) => {
+    this.#options = options;
+    const { handle, udp, tcp } = takeOver(options.previous) ?? openSockets(options);
+    this.handle = handle;
+    this.#udp = createSocket('udp4');
+    this.#udp.on('message', (packet, from) => {
       void this.#answer(packet, 'udp').then((answer) => this.#send(answer, from.port, from.address));
     });
     // A client that has gone makes the kernel report its closed port here: nothing to do.
-    this.#datagrams.on('error', () => undefined);
-    this.#datagrams.bind({ fd: udp });
-    this.#streams = createServer((socket) => this.#serve(socket));
-    this.#streams.maxConnections = connectionsMax;
-    this.#streams.on('error', () => undefined);
-    this.#streams.listen({ fd: tcp });
+    this.#udp.on('error', () => undefined);
+    this.#udp.bind({ fd: udp });
+    this.#tcp = createServer((socket) => this.#serve(socket));
+    this.#tcp.maxConnections = connectionsMax;
+    this.#tcp.on('error', () => undefined);
+    this.#tcp.listen({ fd: tcp });
   }
 
   /** Stops answering. The holder keeps the sockets open for the next agent, unless it is ended too. */
   close(): void {
-    this.#datagrams.close();
-    this.#streams.close();
+    this.#udp.close();
+    this.#tcp.close();
     for (const socket of this.#connections) socket.destroy();
   }
 
   #send(answer: Buffer | undefined, port: number, to: string): void {
     if (answer === undefined) return;
     try {
-      this.#datagrams.send(answer, port, to, () => undefined);
+      this.#udp.send(answer, port, to, () => undefined);
     } catch {
       // Closed while the answer was on its way.
     }
@@ -84,22 +87,25 @@ export class NameServer {
   async #answer(packet: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {
     const query = parseQuery(packet, transport);
     if (query === undefined) return undefined;
-    const { containerId, names } = this.#request;
+    const { containerId, names } = this.#options;
     const answer =
-      answerOwn(query, names, this.#turn++) ?? (await this.#forward(query, packet, transport)) ?? reportFailure(query);
+      answerOwn(query, names, this.#rotation++) ??
+      (await this.#forward(query, packet, transport)) ??
+      reportFailure(query);
     this.#lookups?.count(containerId, query.question.name, answer);
     return answer;
   }
 
   async #forward(query: Query, packet: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {
-    const servers = this.#request.forwardTo();
+    const { namespace, forwardTo } = this.#options;
+    const servers = forwardTo();
     if (servers.length === 0) return refuseName(query);
     if (this.#forwards >= forwardsMax) return undefined;
     this.#forwards++;
     try {
       let failure: Buffer | undefined;
       for (const server of servers) {
-        const answer = await forwardQuery({ packet, transport, server, namespace: this.#request.namespace });
+        const answer = await forwardQuery({ packet, transport, server, namespace, clock: this.#clock });
         if (answer !== undefined && !isFailure(answer)) return answer;
         failure ??= answer;
       }
@@ -110,38 +116,39 @@ export class NameServer {
   }
 }
 
-interface OpenPlace {
-  readonly place: NameServerHandle;
+interface OpenSockets {
+  readonly handle: NameServerHandle;
   /** Descriptors. */
   readonly udp: number;
   readonly tcp: number;
 }
 
-function openSockets({ namespace }: NameServerOptions): OpenPlace {
+function openSockets({ namespace }: NameServerOptions): OpenSockets {
   const udp = openSocket({ namespace, protocol: 'udp', address, port: 0 });
   const tcp = openSocket({ namespace, protocol: 'tcp', address, port: 0, listens: true });
   const holder = holdDescriptors([udp.descriptor, tcp.descriptor]);
-  return { place: { udp: udp.port, tcp: tcp.port, holder }, udp: udp.descriptor, tcp: tcp.descriptor };
+  return { handle: { udp: udp.port, tcp: tcp.port, holder }, udp: udp.descriptor, tcp: tcp.descriptor };
 }
 
 /** The sockets of the agent before this one, with the questions that came in between. */
-function takeOver(place: NameServerHandle | undefined): OpenPlace | undefined {
-  const [udp, tcp] = heldSockets(place);
-  return place === undefined || udp === undefined || tcp === undefined ? undefined : { place, udp, tcp };
+function takeOver(handle: NameServerHandle | undefined): OpenSockets | undefined {
+  const [udp, tcp] = heldSockets(handle);
+  return handle === undefined || udp === undefined || tcp === undefined ? undefined : { handle, udp, tcp };
 }
 
 /** Process ids are used again: it is our holder only if it has the very sockets. */
-function heldSockets(place: NameServerHandle | undefined): readonly number[] {
-  const taken = place === undefined ? undefined : takeHeld(place.holder, 2);
-  if (place === undefined || taken === undefined) return [];
-  if (taken.map((descriptor) => boundPort(descriptor, address)).join() === [place.udp, place.tcp].join()) return taken;
+function heldSockets(handle: NameServerHandle | undefined): readonly number[] {
+  const taken = handle === undefined ? undefined : takeHeld(handle.holder, 2);
+  if (handle === undefined || taken === undefined) return [];
+  if (taken.map((descriptor) => boundPort(descriptor, address)).join() === [handle.udp, handle.tcp].join())
+    return taken;
   for (const descriptor of taken) closeSync(descriptor);
   return [];
 }
 
 /** Ends the holder of a name server's sockets; does nothing when the process is another by now. */
-export function stopSocketHolder(place: NameServerHandle): void {
-  const held = heldSockets(place);
-  if (held.length > 0) endHolder(place.holder);
+export function stopSocketHolder(handle: NameServerHandle): void {
+  const held = heldSockets(handle);
+  if (held.length > 0) endHolder(handle.holder);
   for (const descriptor of held) closeSync(descriptor);
 }

@@ -1,7 +1,7 @@
 /** The Prometheus port. Import it dynamically, so that agents without one never load prom-client. */
 import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
-import { version, type Log } from '../../proto/base/index.ts';
+import { systemClock, version, type Clock, type Log } from '../../proto/base/index.ts';
 import { Scrape } from '../../proto/base/scrape.ts';
 import { connect } from '../../proto/rpc/index.ts';
 import type { LookupCounter } from '../dns/index.ts';
@@ -25,6 +25,7 @@ export interface MetricsSources {
   readonly node: () => { readonly connected: boolean; readonly droppedFlowRecords: number } | undefined;
   /** Those whose file systems are reported. */
   readonly directories: readonly string[];
+  readonly clock?: Clock;
   readonly log: Log;
 }
 
@@ -38,7 +39,8 @@ export function serveMetrics(setting: string, sources: MetricsSources): { close(
   const unsubscribe = sources.runtime.subscribe(({ action }) => {
     if (action === 'oom') oomKills++;
   });
-  const server = new MetricsServer({ address, log: sources.log, collect: () => collect(sources, oomKills) });
+  const { clock = systemClock, log } = sources;
+  const server = new MetricsServer({ address, clock, log, collect: () => collect(sources, oomKills) });
   return {
     close() {
       unsubscribe();

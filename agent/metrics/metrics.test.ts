@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { test } from 'node:test';
+import { VirtualClock } from '../../proto/base/index.ts';
 import { Scrape } from '../../proto/base/scrape.ts';
 import { parseConfig } from '../config.ts';
 import { addPaths } from './network.ts';
@@ -30,23 +31,23 @@ test('the server waits for a busy port, shares collections and recovers from a f
   const blocker = createServer().listen(0, '127.0.0.1');
   await once(blocker, 'listening');
   const { port } = blocker.address() as AddressInfo;
-  t.mock.timers.enable({ apis: ['setTimeout'] });
+  const clock = new VirtualClock();
   const logged = new EventEmitter();
   let calls = 0;
   const server = new MetricsServer({
     address: { host: '127.0.0.1', port },
     collect: async () => (++calls === 1 ? assert.fail() : `calls ${calls}`),
+    clock,
     log: { info: () => logged.emit('serving'), error: () => logged.emit('failed') },
   });
   t.after(() => server.close());
   await once(logged, 'failed');
   await once(blocker.close(), 'close');
-  t.mock.timers.tick(2000);
-  await once(logged, 'serving');
+  await Promise.all([once(logged, 'serving'), clock.advance(2000)]);
   const send = (path: string, method: string = 'GET'): Promise<Response> =>
     fetch(`http://127.0.0.1:${port}${path}`, { method });
   assert.equal((await send('/metrics')).status, 500);
-  t.mock.timers.tick(1000);
+  await clock.advance(1000);
   for (const path of ['/metrics', '/metrics?a=b']) assert.equal(await (await send(path)).text(), 'calls 2');
   assert.equal((await send('/containers/json')).status, 404);
   assert.equal((await send('/metrics', 'POST')).status, 405);

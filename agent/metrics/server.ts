@@ -1,11 +1,13 @@
+import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { prometheusContentType } from 'prom-client';
-import type { Log } from '../../proto/base/index.ts';
+import { Reconciler, type Clock, type Log } from '../../proto/base/index.ts';
 import type { ListenAddress } from './address.ts';
 
 export interface MetricsServerOptions {
   readonly address: ListenAddress;
   readonly collect: () => Promise<string>;
+  readonly clock: Clock;
   readonly log: Pick<Log, 'info' | 'error'>;
 }
 
@@ -19,11 +21,12 @@ const listenRetryMs = 2000;
 export class MetricsServer {
   readonly #options: MetricsServerOptions;
   readonly #server: Server;
+  readonly #listener: Reconciler;
   #body: Promise<Buffer> | undefined;
-  #retry: NodeJS.Timeout | undefined;
+  #cancelExpiry: (() => void) | undefined;
 
   constructor(options: MetricsServerOptions) {
-    const { address, log } = options;
+    const { address, clock, log } = options;
     this.#options = options;
     this.#server = createServer({ requestTimeout: idleMs }, (request, response) => {
       this.#answer(request, response).catch((error: unknown) => {
@@ -35,15 +38,22 @@ export class MetricsServer {
     this.#server.setTimeout(idleMs);
     this.#server.on('listening', () => log.info({ address }, 'serving metrics'));
     this.#server.on('error', (error) => {
-      if (this.#server.listening) return log.error({ err: error }, 'failed to accept a metrics connection');
-      if (this.#retry === undefined) log.error({ err: error }, 'cannot listen on metricsAddress; retrying');
-      this.#retry = setTimeout(() => this.#server.listen({ ...address }), listenRetryMs);
+      if (this.#server.listening) log.error({ err: error }, 'failed to accept a metrics connection');
     });
-    this.#server.listen({ ...address });
+    this.#listener = new Reconciler({
+      reconcile: async (signal) => {
+        await once(this.#server.listen({ ...address }), 'listening', { signal });
+      },
+      clock,
+      backoff: { firstMs: listenRetryMs, maxMs: listenRetryMs },
+      onError: (error) => log.error({ err: error }, 'cannot listen on metricsAddress; retrying'),
+    });
+    this.#listener.markDirty();
   }
 
   close(): void {
-    clearTimeout(this.#retry);
+    void this.#listener.stop();
+    this.#cancelExpiry?.();
     this.#server.close();
     this.#server.closeAllConnections();
   }
@@ -63,7 +73,7 @@ export class MetricsServer {
     try {
       return Buffer.from(await this.#options.collect());
     } finally {
-      setTimeout(() => (this.#body = undefined), reuseMs).unref();
+      this.#cancelExpiry = this.#options.clock.after(reuseMs, () => (this.#body = undefined));
     }
   }
 }

@@ -1,54 +1,104 @@
-import { NetlinkNotifications, noticeGroup, parseLink } from '../host/index.ts';
-import type { Message } from '../host/index.ts';
-import { DebounceTimer, reconcileDelayMs } from './debounce-timer.ts';
-import { Balancer } from './balancer.ts';
-import type { BalancerOptions } from './balancer.ts';
-import type { VirtualService } from './balancer-plan.ts';
+import { Reconciler } from '../../proto/base/index.ts';
+import { noticeGroup, parseLink, type Message } from '../host/index.ts';
+import { flushNeighbours } from './attach.ts';
+import { Balancer, type BalancerOptions } from './balancer.ts';
+import type { Context } from './context.ts';
+import { Ipv6Fallback } from './ipv6-fallback.ts';
+import type { StateChange } from './model.ts';
+import { attempted, kernelChanges, startReconciler } from './reconciling.ts';
+import { withoutPrefixLength, type EndpointRecord, type SandboxRecord } from './records.ts';
 
-export interface ContainerReconcilerOptions extends BalancerOptions {
-  /** Called when the container may have lost a device, an address or a route; absent where it may take them away itself. */
-  readonly onLoss?: () => Promise<void>;
+export interface ContainerReconcilerOptions extends Omit<BalancerOptions, 'namespace'> {
+  /** Restores the container's interfaces, addresses and routes. */
+  readonly repair: () => Promise<void>;
 }
 
-const groups = [
-  noticeGroup.link,
-  noticeGroup.address4,
-  noticeGroup.address6,
-  noticeGroup.route4,
-  noticeGroup.route6,
-] as const;
+const groups = [noticeGroup.link, noticeGroup.address4, noticeGroup.address6, noticeGroup.route4, noticeGroup.route6];
 const newLink = 16;
 /** Of links, addresses and routes. */
 const removals: readonly number[] = [17, 21, 25];
 
-/** Keeps the inside of a running container's namespace: its rules, and by its owner's help its devices and routes. */
-export class ContainerReconciler implements Disposable {
+/** Reconciles the inside of a running container's namespace: load balancing, IPv6 relays, interfaces and routes. */
+export class ContainerReconciler {
+  readonly fallback: Ipv6Fallback;
+  readonly #context: Context;
+  readonly #sandbox: SandboxRecord;
   readonly #balancer: Balancer;
-  readonly #alarm: DebounceTimer;
-  readonly #notices: NetlinkNotifications | undefined;
+  readonly #services: Reconciler;
+  readonly #repairs: Reconciler;
+  /** By network ID: addresses that have a new MAC address, while the container may have cached the old one. */
+  readonly #movedAddresses = new Map<string, Set<string>>();
+  #isStarting = true;
 
-  constructor(options: ContainerReconcilerOptions) {
-    const { namespace, onLoss, report } = options;
-    this.#balancer = new Balancer(options);
-    this.#alarm = new DebounceTimer(() => void onLoss?.().catch(report));
-    if (onLoss === undefined) return;
-    this.#notices = new NetlinkNotifications({
-      namespacePath: namespace,
-      groups,
-      hear: (messages) => {
-        if (messages === undefined || messages.some(isLoss)) this.#alarm.within(reconcileDelayMs.soon);
-      },
+  constructor(shared: Context, sandbox: SandboxRecord, options: ContainerReconcilerOptions) {
+    const { model, clock, lostPorts } = shared;
+    const { containerId, containerName: container, ownMaster = false } = sandbox.request;
+    const context: Context = { ...shared, report: (text, details) => shared.report(text, { container, ...details }) };
+    const record = model.changes.sandbox.filter((change) => change.containerId === containerId);
+    this.#context = context;
+    this.#sandbox = sandbox;
+    this.#balancer = new Balancer(clock, { ...options, namespace: sandbox.path });
+    this.#services = startReconciler(context, 'failed to update service backends in a container', {
+      inputs: [this.#balancer.drift, record, model.changes.state.filter((change) => this.#receive(change))],
+      reconcile: (signal) => this.#applyServices(signal),
     });
+    this.fallback = new Ipv6Fallback(context, containerId, record);
+    const matters = (messages: readonly Message[] | undefined): boolean => messages?.some(isLoss) ?? true;
+    this.#repairs = new Reconciler({
+      clock,
+      inputs: [
+        // A container with CAP_NET_ADMIN may remove its own addresses and routes.
+        ...(ownMaster ? [] : [kernelChanges(clock, { namespacePath: sandbox.path, groups, matters })]),
+        lostPorts.filter((name) => this.#endpoints().some(({ port }) => port === name)),
+      ],
+      reconcile: options.repair,
+      onError: (error) => context.report('failed to repair a container network', { error }),
+    });
+    // Nobody watched the container while the agent was down.
+    if (!options.isNew && !ownMaster) this.#repairs.markDirty();
   }
 
-  balance(balances: readonly VirtualService[]): Promise<void> {
-    return this.#balancer.apply(balances);
+  /** A failure of the IPv6 relays is no error: the ports still work for IPv4, and for programs that listen on IPv6. */
+  async applied(): Promise<void> {
+    await Promise.all([this.#services.applied(), this.fallback.attempted()]);
   }
 
-  [Symbol.dispose](): void {
-    this.#alarm[Symbol.dispose]();
-    this.#notices?.[Symbol.dispose]();
-    this.#balancer[Symbol.dispose]();
+  stop(): void {
+    void this.#services.stop();
+    void this.#repairs.stop();
+    this.fallback.stop();
+  }
+
+  #endpoints(): readonly EndpointRecord[] {
+    return this.#context.model.sandboxes.get(this.#sandbox.request.containerId)?.endpoints ?? [];
+  }
+
+  /** Returns whether the change concerns this container. */
+  #receive({ networkId, movedAddresses }: StateChange): boolean {
+    if (!this.#endpoints().some(({ endpoint }) => endpoint.networkId === networkId)) return false;
+    if (movedAddresses.size > 0)
+      this.#movedAddresses.set(networkId, movedAddresses.union(this.#movedAddresses.get(networkId) ?? new Set()));
+    return true;
+  }
+
+  async #applyServices(signal: AbortSignal): Promise<void> {
+    const { model, overlays, report } = this.#context;
+    const endpoints = this.#endpoints();
+    const services = model.virtualServices(endpoints);
+    const moved = new Map(this.#movedAddresses);
+    this.#movedAddresses.clear();
+    // A new backend gets connections only once the overlay can reach it. A container's start does not wait for that.
+    if (!this.#isStarting) await attempted(overlays.applied(endpoints.map(({ endpoint }) => endpoint.networkId)));
+    this.#isStarting = false;
+    for (const { networkId, device, ipv4, ipv6 } of endpoints.map(({ endpoint }) => endpoint)) {
+      const own = [ipv4, ipv6].map(withoutPrefixLength);
+      const addresses = [...(moved.get(networkId) ?? [])].filter((address) => !own.includes(address));
+      if (addresses.length === 0 || signal.aborted) continue;
+      await flushNeighbours(this.#sandbox.path, device, addresses).catch((error: unknown) =>
+        report('failed to flush stale neighbour entries in a container', { error }),
+      );
+    }
+    if (!signal.aborted) await this.#balancer.apply(services);
   }
 }
 

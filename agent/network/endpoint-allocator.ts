@@ -18,12 +18,6 @@ export class EndpointAllocator {
     this.#model = model;
   }
 
-  network(reference: string): NetworkRecord {
-    const network = this.#model.findNetwork(reference);
-    if (network === undefined) throw new AppError('notFound', `network ${reference} not found on this host`);
-    return network;
-  }
-
   /** `others` are the endpoints chosen for the same container that are in no record yet. */
   choose(
     request: Pick<SandboxRequest, 'containerId' | 'containerName' | 'hostname'>,
@@ -31,7 +25,7 @@ export class EndpointAllocator {
     device: string,
     others: readonly EndpointRecord[] = [],
   ): EndpointRecord {
-    const network = this.network(attachment.network);
+    const network = this.#model.network(attachment.network);
     if (network.driver === 'host' || network.driver === 'none')
       throw new AppError(
         'invalid',

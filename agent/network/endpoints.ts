@@ -1,22 +1,22 @@
 import { AppError } from '../../proto/rpc/error.ts';
-import { Netlink, changePort, removeLink } from '../host/index.ts';
+import { Netlink, changeLink, changePort, isNamespace, removeLink } from '../host/index.ts';
 import type { PortChange } from '../host/index.ts';
-import type { Context } from './context.ts';
+import type { BaseContext, Context } from './context.ts';
 import { mtuOf } from './host-plan.ts';
-import { containerNetworkDrift, missingRoutes, readInside, defaultRoutes } from './container-state.ts';
+import { containerNetworkDrift, missingRoutes, readInside } from './container-state.ts';
 import type { NamespaceReconciler } from './namespace-reconciler.ts';
 import { readLinks } from './kernel.ts';
 import { overlayBridge, overlayMtu } from './overlay-plan.ts';
 import { configureDevice, limitDevice, attachMacvlan, attachVeth, setRoutes, detachMacvlan } from './attach.ts';
 import { rateOf } from './rate.ts';
-import { isIccEnabled } from './records.ts';
+import { isIccEnabled, isOverlay } from './records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts';
 import { bridgeCallsIptables } from './sysctl.ts';
 
 /** Makes the endpoints of a container's record real in the kernel, and takes them away. */
 
 export async function attachEndpoint(context: Context, path: string, record: EndpointRecord): Promise<void> {
-  const network = context.places.network(record.endpoint.networkId);
+  const network = context.model.network(record.endpoint.networkId);
   const rate = rateOf(record.attachment);
   if (network.driver === 'macvlan') await attachToParent(context, path, network, record);
   else await attachToBridge(context, path, network, record);
@@ -38,12 +38,12 @@ async function limitEndpoint(
   }
   using inside = Netlink.open(path);
   await limitDevice(inside, endpoint.device, rate);
-  const { reconciler } = await bridgeOf(context, network);
-  await reconciler.alone((netlink) => limitDevice(netlink, port, rate));
+  const reconciler = await namespaceOf(context, network);
+  await reconciler.exclusive((netlink) => limitDevice(netlink, port, rate));
 }
 
 async function attachToParent(
-  { home }: Context,
+  { hostNetlink }: Context,
   path: string,
   network: NetworkRecord,
   { endpoint }: EndpointRecord,
@@ -53,7 +53,7 @@ async function attachToParent(
   const mode = modes.find((each) => each === wanted);
   if (mode === undefined) throw new AppError('invalid', `network ${network.name}: unknown macvlan mode ${wanted}`);
   const { device, mac } = endpoint;
-  await attachMacvlan(home, { parent: network.device, mode, mtu: network.mtu, namespace: path, device, mac });
+  await attachMacvlan(hostNetlink, { parent: network.device, mode, mtu: network.mtu, namespace: path, device, mac });
 }
 
 async function attachToBridge(
@@ -62,11 +62,12 @@ async function attachToBridge(
   network: NetworkRecord,
   { endpoint, port }: EndpointRecord,
 ): Promise<void> {
-  const { reconciler, bridge, mtu } = await bridgeOf(context, network);
+  const reconciler = await namespaceOf(context, network);
+  const [bridge, mtu] = [isOverlay(network) ? overlayBridge : network.device, endpointMtu(context, network)];
   const { device, mac } = endpoint;
   const interfaceConfig = { port, bridge, mtu, namespace: path, device, mac };
   const treatment = network.driver === 'overlay' ? {} : { treatment: portTreatment(network) };
-  await reconciler.alone((netlink) => attachVeth(netlink, { ...interfaceConfig, ...treatment }));
+  await reconciler.exclusive((netlink) => attachVeth(netlink, { ...interfaceConfig, ...treatment }));
 }
 
 /**
@@ -78,27 +79,44 @@ function portTreatment(network: NetworkRecord): PortChange {
 }
 
 /** Treats all ports anew, after somebody has changed whether iptables sees bridged frames. */
-export async function configureBridgePorts({ model, home }: Context): Promise<void> {
-  const indexes = new Map((await readLinks(home)).map(({ name, index }) => [name, index]));
+export async function configureBridgePorts({ model, hostNetlink }: BaseContext): Promise<void> {
+  const indexes = new Map((await readLinks(hostNetlink)).map(({ name, index }) => [name, index]));
   const endpoints = [...model.sandboxes.values()].flatMap((sandbox) => sandbox.endpoints);
   const changes = endpoints.flatMap(({ endpoint, port }) => {
     const [network, index] = [model.networks.get(endpoint.networkId), indexes.get(port)];
     return network === undefined || index === undefined ? [] : [changePort(index, portTreatment(network), port)];
   });
-  await home.applyAll(changes, ['ENODEV']);
+  await hostNetlink.applyAll(changes, ['ENODEV']);
 }
 
-interface BridgePlace {
-  readonly reconciler: NamespaceReconciler;
-  readonly bridge: string;
-  readonly mtu: number;
+function endpointMtu({ model }: BaseContext, network: NetworkRecord): number {
+  return isOverlay(network) ? overlayMtu(network, model.cluster()) : mtuOf(network, model.uplinks.mtu);
 }
 
-async function bridgeOf(context: Context, network: NetworkRecord): Promise<BridgePlace> {
-  if (network.driver !== 'overlay')
-    return { reconciler: context.host, bridge: network.device, mtu: mtuOf(network, context.model.uplinks.mtu) };
-  const reconciler = context.overlays.reconciler(network.id) ?? (await context.overlays.ensure(network));
-  return { reconciler, bridge: overlayBridge, mtu: overlayMtu(network, context.model.cluster()) };
+/** The namespace of the network's bridge. */
+async function namespaceOf({ host, overlays }: Context, network: NetworkRecord): Promise<NamespaceReconciler> {
+  if (!isOverlay(network)) return host;
+  await overlays.applied([]);
+  const reconciler = overlays.reconciler(network.id);
+  if (reconciler === undefined) throw new AppError('notFound', `network ${network.name} not found on this host`);
+  return reconciler;
+}
+
+/** A veth silently drops frames that exceed its MTU, so the container's end must change with the host's. */
+export async function updateMtus(context: Context, { path, endpoints, request }: SandboxRecord): Promise<void> {
+  if (request.mode !== 'networks' || !isNamespace(path)) return;
+  using inside = Netlink.open(path);
+  const links = await readLinks(inside);
+  const changes = endpoints.flatMap(({ endpoint, port }) => {
+    const network = context.model.networks.get(endpoint.networkId);
+    const link = links.find(({ name }) => name === endpoint.device);
+    if (network === undefined || link === undefined || port === '') return [];
+    const mtu = endpointMtu(context, network);
+    // A container with CAP_NET_ADMIN may have lowered it on purpose.
+    const fits = request.ownMaster === true ? link.mtu <= mtu : link.mtu === mtu;
+    return fits ? [] : [changeLink(link.index, { mtu }, link.name)];
+  });
+  if (changes.length > 0) await inside.applyAll(changes, ['ENODEV']);
 }
 
 export async function detachEndpoint(
@@ -109,7 +127,7 @@ export async function detachEndpoint(
   if (port === '') return detachMacvlan(path, endpoint.device);
   const network = context.model.networks.get(endpoint.networkId);
   const reconciler = network?.driver === 'overlay' ? context.overlays.reconciler(network.id) : context.host;
-  await reconciler?.alone((netlink) => netlink.applyAll([removeLink(port)], ['ENODEV']));
+  await reconciler?.exclusive((netlink) => netlink.applyAll([removeLink(port)], ['ENODEV']));
 }
 
 /**
@@ -127,8 +145,4 @@ export async function repairEndpoints(context: Context, { path, endpoints }: San
   }
   await setRoutes(path, missingRoutes(endpoints, await readInside(path, endpoints)));
   return lost;
-}
-
-export async function setDefaultRoutes({ path, endpoints }: Pick<SandboxRecord, 'path' | 'endpoints'>): Promise<void> {
-  await setRoutes(path, defaultRoutes(endpoints));
 }

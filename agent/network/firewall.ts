@@ -1,10 +1,9 @@
 import { networkInterfaces } from 'node:os';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import { Notifier, SerialQueue, sleep, type Input, type Reconciler } from '../../proto/base/index.ts';
 import type { ObservedPort } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { Netlink, NetlinkNotifications, deleteConntrackEntries, noticeGroup, run, runOrThrow } from '../host/index.ts';
-import { DebounceTimer, reconcileDelayMs } from './debounce-timer.ts';
+import { Netlink, deleteConntrackEntries, noticeGroup, run, runOrThrow } from '../host/index.ts';
+import type { BaseContext } from './context.ts';
 import { canonical, families } from './ip.ts';
 import type { Family } from './ip.ts';
 import {
@@ -21,103 +20,124 @@ import {
 } from './firewall-plan.ts';
 import type { DatagramRoutes, FirewallState, SavedRules, Table } from './firewall-plan.ts';
 import { Firewalld } from './firewalld.ts';
+import { Timer, attempted, kernelChanges, tap, reconcileDelayMs, startReconciler } from './reconciling.ts';
 import { repairCounts } from './repairs.ts';
 
 const programs = { ipv4: 'iptables', ipv6: 'ip6tables' } as const;
 const applyTimeoutMs = 60_000;
-/** Each text costs two processes. While many containers start, changes of this long go together into one. */
+/** Each run starts two processes, so the changes of this interval are applied together. */
 const pauseMs = 50;
 /** NFT_MSG_GETGEN of the subsystem nf_tables. */
 const getGeneration = (10 << 8) | 16;
-/** The older kernel interface of iptables tells nothing of changes: there we look at the rules themselves, seldom. */
-const blindLookMs = 5000;
+/** iptables-legacy reports no changes, so its rules are checked more often. */
+const legacyAuditMs = 5000;
 
 export interface FirewallOptions {
   readonly desired: () => FirewallState;
-  readonly report: (message: string, details: object) => void;
+  /** The interfaces that firewalld must trust. */
+  readonly devices: () => readonly string[];
+  readonly inputs: readonly Input[];
+  /** Awaited between computing the rules and applying them. */
+  readonly beforeApply: () => Promise<unknown>;
 }
 
-/** Keeps the host's iptables chains as desired. Wishes that come while one text is applied go together into the next. */
-export class Firewall implements Disposable {
+/** Keeps the host's iptables chains in their desired state, and restores them after a flush or reload by others. */
+export class Firewall {
+  readonly #context: BaseContext;
   readonly #options: FirewallOptions;
   readonly #netlink = Netlink.open(undefined, 'netfilter');
-  readonly #firewalld = new Firewalld(this.#netlink);
-  readonly #applied: Partial<Record<Family, readonly Table[]>> = {};
-  readonly #lock = new KeyedLock();
-  #next: Promise<void> | undefined;
-  readonly #notices = new NetlinkNotifications({
-    protocol: 'netfilter',
-    groups: [noticeGroup.netfilter],
-    hear: () => this.#notice.within(reconcileDelayMs.soon),
-  });
-  readonly #notice = new DebounceTimer(() =>
-    this.#look(async () => (await this.#readGeneration()) !== this.#generation),
-  );
-  readonly #round = new DebounceTimer(() => this.#look(() => Promise.resolve(true)));
-  /** The number of the rules' last change that is known to be our own. */
+  readonly #tables: Partial<Record<Family, readonly Table[]>> = {};
+  /** An audit must not read the rules while they are written. */
+  readonly #queue = new SerialQueue();
+  readonly #drift = new Notifier();
+  readonly #verified = new Notifier();
+  readonly #auditTimer: Timer;
+  readonly #rules: Reconciler;
+  readonly #audit: Reconciler;
+  readonly #firewalld: Reconciler;
+  /** The last ruleset generation that is known to contain no change by others. */
   #generation = -1;
-  #appliedAt = -Infinity;
-  /** Where datagrams to published ports are led now. */
-  #datagrams: DatagramRoutes = new Map();
-  #ended = false;
+  #isAuditDue = false;
+  #auditMs: number = reconcileDelayMs.audit;
+  #appliedAtMs = -Infinity;
+  #datagramRoutes: DatagramRoutes = new Map();
 
-  constructor(options: FirewallOptions) {
+  constructor(context: BaseContext, options: FirewallOptions) {
+    const firewalld = new Firewalld(this.#netlink);
+    this.#context = context;
     this.#options = options;
-  }
-
-  /** Settles when the rules that were desired at the time of the call are in the kernel. */
-  ensure(): Promise<void> {
-    this.#next ??= this.#lock.run('', async () => {
-      await sleep(Math.max(0, this.#appliedAt + pauseMs - performance.now()));
-      this.#next = undefined;
-      await this.#apply();
+    this.#auditTimer = new Timer(context.clock);
+    this.#audit = startReconciler(context, 'failed to check iptables rules', {
+      inputs: [
+        kernelChanges(context.clock, { protocol: 'netfilter', groups: [noticeGroup.netfilter] }),
+        tap(this.#auditTimer, () => (this.#isAuditDue = true)),
+      ],
+      reconcile: () => this.#queue.run(() => this.#verify()),
     });
-    return this.#next;
+    this.#rules = startReconciler(context, 'failed to apply iptables rules', {
+      inputs: [...options.inputs, this.#drift],
+      reconcile: (signal) => this.#reconcile(signal),
+    });
+    this.#firewalld = startReconciler(
+      context,
+      "failed to update firewalld's trusted zone; it may block container traffic",
+      { inputs: [this.#verified], reconcile: () => firewalld.trust(options.devices()) },
+    );
   }
 
-  /** Where published ports lead to, as the kernel has it now. */
+  async applied(): Promise<void> {
+    await this.#rules.applied();
+    await attempted(this.#firewalld.applied());
+  }
+
+  /** The targets of published ports, read from the kernel. */
   async observe(): Promise<ObservedPort[]> {
     return readPorts((await Promise.all(families.map(save))).join('\n'));
   }
 
-  /** Takes all our chains and jumps away; the operator's chain stays when it has rules. */
+  /** Stops, and removes the agent's chains and jumps. The operator's chain stays if it has rules. */
   async remove(): Promise<void> {
-    this.#ended = true;
-    await this.#lock.run('', () => Promise.all(families.map((family) => removeAll(family))));
+    await this.stop();
+    await Promise.all(families.map(removeAll));
   }
 
-  [Symbol.dispose](): void {
-    this.#ended = true;
-    this.#notice[Symbol.dispose]();
-    this.#round[Symbol.dispose]();
-    this.#notices[Symbol.dispose]();
+  async stop(): Promise<void> {
+    await Promise.all([this.#rules.stop(), this.#audit.stop(), this.#firewalld.stop()]);
     this.#netlink.close();
   }
 
-  async #apply(): Promise<void> {
-    const isUntouched = this.#generation === -1 || this.#generation === (await this.#readGeneration());
+  async #reconcile(signal: AbortSignal): Promise<void> {
+    const { clock, report } = this.#context;
+    // The wall clock may have been set back.
+    await sleep(clock, Math.max(0, pauseMs - Math.abs(clock.now() - this.#appliedAtMs)));
     const state = this.#options.desired();
-    await Promise.all(families.map((family) => this.#applyFamily(family, firewallTables(family, state))));
-    this.#appliedAt = performance.now();
-    // A patch does not undo someone else's change, so that must still be noticed.
-    if (isUntouched) this.#generation = await this.#readGeneration();
-    this.#round.within(reconcileDelayMs.unasked);
-    await this.#syncFirewalld();
-    await this.#leadDatagrams(datagramRoutes(state)).catch((error: unknown) =>
-      this.#options.report(
-        'failed to flush conntrack entries; UDP traffic to a published port may still reach its old destination',
-        { error },
-      ),
+    await this.#options.beforeApply();
+    if (signal.aborted) return;
+    await this.#queue.run(() => this.#apply(state));
+    await this.#flushStaleFlows(datagramRoutes(state)).catch((error: unknown) =>
+      report('failed to flush conntrack entries; UDP traffic to a published port may still reach its old destination', {
+        error,
+      }),
     );
   }
 
-  /**
-   * The kernel leads a conversation where its first datagram went, for as long as the sender goes on: it would never reach a container that
-   * came later or took another's place.
-   */
-  async #leadDatagrams(after: DatagramRoutes): Promise<void> {
-    const before = this.#datagrams;
-    this.#datagrams = after;
+  async #apply(state: FirewallState): Promise<void> {
+    const isUntouched = this.#generation === -1 || this.#generation === (await this.#readGeneration());
+    const results = families.map((family) => this.#applyFamily(family, firewallTables(family, state)));
+    // If one family fails, the retry must not overlap the other.
+    await Promise.allSettled(results);
+    await Promise.all(results);
+    this.#appliedAtMs = this.#context.clock.now();
+    // A patch does not undo someone else's change, so that must still be noticed.
+    if (isUntouched) this.#generation = await this.#readGeneration();
+    this.#auditTimer.start(this.#auditMs);
+    this.#verified.notify();
+  }
+
+  /** Conntrack sends a UDP flow where its first datagram went for as long as the sender continues, so it would miss a new container. */
+  async #flushStaleFlows(after: DatagramRoutes): Promise<void> {
+    const before = this.#datagramRoutes;
+    this.#datagramRoutes = after;
     const changed = new Set(
       [...before.keys(), ...after.keys()].filter(
         (port) => JSON.stringify(before.get(port)) !== JSON.stringify(after.get(port)),
@@ -133,19 +153,19 @@ export class Firewall implements Disposable {
   }
 
   async #applyFamily(family: Family, tables: readonly Table[]): Promise<void> {
-    const before = this.#applied[family];
+    const before = this.#tables[family];
     const restore = (input: string): Promise<unknown> =>
       runOrThrow(`${programs[family]}-restore`, ['--noflush', '--wait'], { input, timeoutMs: applyTimeoutMs });
     const replace = async (): Promise<unknown> => restore(firewallText(tables, await this.#prepare(family)));
     const patch = before && firewallPatch(before, tables);
-    delete this.#applied[family];
+    delete this.#tables[family];
     if (patch === undefined) await replace();
     // A patch fails if someone has just deleted its chains.
     else if (patch !== '') await restore(patch).catch(replace);
-    this.#applied[family] = tables;
+    this.#tables[family] = tables;
   }
 
-  /** The operator's chain must exist before a rule jumps to it; it is made empty, once, and never touched again. */
+  /** The operator's chain must exist before a rule jumps to it; it is created empty and never modified. */
   async #prepare(family: Family) {
     const { code, stderr } = await run(programs[family], ['--wait', '-N', userChain]);
     // It also fails if the chain exists. Otherwise this first change shows that the kernel cannot serve iptables at all.
@@ -163,48 +183,33 @@ export class Firewall implements Disposable {
 
   async #read(family: Family): Promise<SavedRules> {
     const saved = await save(family);
-    if (!saved.includes('(nf_tables)')) this.#round.within(blindLookMs);
+    if (!saved.includes('(nf_tables)')) this.#auditMs = legacyAuditMs;
     return readSaved(family, saved);
   }
 
-  /** Puts our rules back after a flush or reload by others. */
-  #look(isDue: () => Promise<boolean>): void {
-    this.#lock
-      .run('', async () => {
-        if (!this.#ended && (await isDue())) await this.#verify();
-      })
-      .catch((error: unknown) => this.#options.report('failed to check iptables rules', { error }));
-  }
-
-  /** Judged by what was last applied: what is desired may have moved on, and waits for its own turn. */
+  /** Compares the kernel with the rules that were applied last; the desired ones may be newer. */
   async #verify(): Promise<void> {
+    if (this.#appliedAtMs === -Infinity) return;
     const generation = await this.#readGeneration();
+    if (!this.#isAuditDue && generation === this.#generation) return;
     const intact = await Promise.all(families.map((family) => this.#isIntact(family)));
     this.#generation = generation;
-    this.#round.within(reconcileDelayMs.unasked);
-    if (intact.every(Boolean)) return this.#syncFirewalld();
-    this.#options.report('iptables rules were changed externally; restoring them', {});
+    this.#isAuditDue = false;
+    this.#auditTimer.start(this.#auditMs);
+    if (intact.every(Boolean)) return this.#verified.notify();
+    this.#context.report('iptables rules were changed externally; restoring them', {});
     repairCounts.firewall++;
-    await this.#apply();
+    for (const [index, family] of families.entries()) if (intact[index] === false) delete this.#tables[family];
+    this.#drift.notify();
   }
 
-  async #syncFirewalld(): Promise<void> {
-    const { bridges, ingress } = this.#options.desired();
-    const devices = [...bridges, ...(ingress === undefined ? [] : [ingress])].map(({ device }) => device);
-    await this.#firewalld.trust(devices).catch((error: unknown) => {
-      this.#options.report("failed to update firewalld's trusted zone; it may block container traffic", { error });
-      this.#round.within(blindLookMs);
-    });
-  }
-
+  /** True also if the family is about to be rewritten. */
   async #isIntact(family: Family): Promise<boolean> {
-    const tables = this.#applied[family];
-    const intact = tables !== undefined && isIntact(tables, await this.#read(family));
-    if (!intact) delete this.#applied[family];
-    return intact;
+    const tables = this.#tables[family];
+    return tables === undefined || isIntact(tables, await this.#read(family));
   }
 
-  /** A number that grows with each change of any rule by anyone; -1 where the kernel has none. */
+  /** Increases with each change of any rule; -1 if the kernel lacks nftables. */
   async #readGeneration(): Promise<number> {
     try {
       const request = { action: 'read the ruleset generation', type: getGeneration, flags: 0, body: Buffer.alloc(4) };

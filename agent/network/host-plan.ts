@@ -51,7 +51,7 @@ export const defaultMtu = 1500;
  */
 const firstTable = 0x54530000;
 const lastTable = firstTable + 0xffff;
-/** Before the main table; the ways to the nodes before the ways back. */
+/** Before the main table; the returnPaths to the nodes before the returnPaths back. */
 const rulePriorities = { nodes: 110, back: 111 };
 
 export const ownsTable = (table: number): boolean => firstTable <= table && table <= lastTable;
@@ -150,7 +150,7 @@ export function ingressState(cluster: Cluster): NamespaceState {
   if (own === undefined || own.vtepAddress === '') return emptyNamespace;
   const device = ingressDevice;
   const known = peers.flatMap(({ network }) => (network.vtepAddress === '' ? [] : [network]));
-  const ways = known.flatMap((node) =>
+  const returnPaths = known.flatMap((node) =>
     ingressAddresses(node).map((address) => ({
       number: node.number,
       address,
@@ -165,15 +165,15 @@ export function ingressState(cluster: Cluster): NamespaceState {
   return {
     links: [{ name: device, kind: 'vxlan', mtu, up: true, master: '', mac: own.ingressMac, vxlan }],
     addresses: owned.map((address) => ({ device, address: `${address}${familyParts(address).host}` })),
-    neighbours: ways.map(({ address, mac }) => ({ device, address, mac })),
+    neighbours: returnPaths.map(({ address, mac }) => ({ device, address, mac })),
     tunnels: known.map((node) => ({ device, mac: node.ingressMac, vtep: vtepOf(node) })),
-    routes: ways.flatMap(({ number, address, host, all }) => [
+    routes: returnPaths.flatMap(({ number, address, host, all }) => [
       { device, destination: `${address}${host}`, gateway: '', table: firstTable },
       { device, destination: all, gateway: address, table: firstTable + number },
     ]),
     rules: [
       ...inFamilies.map((family) => ({ family, priority: rulePriorities.nodes, mark: 0, mask: 0, table: firstTable })),
-      ...ways.map(({ family, number }) => ({
+      ...returnPaths.map(({ family, number }) => ({
         family,
         priority: rulePriorities.back,
         mark: ingressMark(number),
@@ -243,19 +243,19 @@ function bridgeRules(network: NetworkRecord): BridgeRules {
   };
 }
 
-/** The container's place on a bridge by which the host reaches it. */
+/** The container's addresses on the first bridge through which the host reaches it. */
 export function gatewayEndpointOf(
-  { endpoints }: SandboxRecord,
-  gatewayNetworks: ReadonlySet<string>,
+  endpoints: readonly EndpointRecord[],
+  isGateway: (networkId: string) => boolean,
 ): { ipv4: string; ipv6: string } {
-  const reachable = endpoints.filter(({ endpoint }) => gatewayNetworks.has(endpoint.networkId));
+  const reachable = endpoints.filter(({ endpoint }) => isGateway(endpoint.networkId));
   const first = (family: 'ipv4' | 'ipv6'): string =>
     withoutPrefixLength(reachable.find(({ endpoint }) => endpoint[family] !== '')?.endpoint[family] ?? '');
   return { ipv4: first('ipv4'), ipv6: first('ipv6') };
 }
 
 function portRules(sandbox: SandboxRecord, gatewayNetworks: ReadonlySet<string>): PortRule[] {
-  const addresses = gatewayEndpointOf(sandbox, gatewayNetworks);
+  const addresses = gatewayEndpointOf(sandbox.endpoints, (id) => gatewayNetworks.has(id));
   return sandbox.ports.map((port) => ({ ...port, ...addresses }));
 }
 
@@ -266,7 +266,7 @@ function serviceRules(
 ): ServiceRule[] {
   const serving = model.sandboxes.filter((sandbox) => sandbox.serving === service.serviceId);
   const local = serving
-    .flatMap((sandbox) => Object.values(gatewayEndpointOf(sandbox, gatewayNetworks)))
+    .flatMap((sandbox) => Object.values(gatewayEndpointOf(sandbox.endpoints, (id) => gatewayNetworks.has(id))))
     .filter((each) => each !== '');
   const remote = service.nodeIds
     .flatMap((id) => peersById(model.cluster.peers).get(id) ?? [])

@@ -1,6 +1,8 @@
 import { closeSync } from 'node:fs';
+import type { Clock } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { KernelError, openSocket } from '../host/index.ts';
+import type { BaseContext } from './context.ts';
 import { relayTcp, relayUdp } from './relay.ts';
 import type { Relay } from './relay.ts';
 import type { PortBinding } from './types.ts';
@@ -8,53 +10,38 @@ import type { PortBinding } from './types.ts';
 /** A free port must be free for both families, and others may take it in between. */
 const attemptsMax = 30;
 
-/** Addresses of a container on a bridge of this host, without prefix length; empty where the family is absent. */
-interface Entrance {
-  readonly ipv4: string;
-  readonly ipv6: string;
-}
-
-interface Held {
-  readonly relays: readonly Relay[];
-  gatewayEndpointOf: Entrance;
-}
-
 /**
- * Keeps the published ports of containers from being taken by other programs of the host. iptables leads nearly all connections past the
- * sockets that stand here. What it cannot lead (from ::1, or by IPv6 to a container without it) arrives, and is passed on by hand.
+ * Binds published ports, so that no other program on the host can take them. DNAT delivers nearly all connections. The rest (from ::1,
+ * or over IPv6 to a container without it) reach these sockets, and are relayed.
  */
 export class HostPorts {
-  readonly #held = new Map<string, Held>();
+  readonly #context: BaseContext;
+  readonly #relays = new Map<string, readonly Relay[]>();
 
-  /** Takes all ports or none, and gives them back with the numbers that were chosen. */
-  take(containerId: string, ports: readonly PortBinding[]): PortBinding[] {
+  constructor(context: BaseContext) {
+    this.#context = context;
+  }
+
+  /** Reserves all ports or none, and returns them with the host ports that were chosen. */
+  reserve(containerId: string, ports: readonly PortBinding[]): PortBinding[] {
     this.release(containerId);
     if (ports.length === 0) return [];
+    const { model, clock } = this.#context;
     const sockets: OpenSocket[] = [];
     try {
-      const taken = ports.map((port) => takePort(port, sockets));
-      const held: Held = {
-        relays: sockets.map((socket) => passOn(socket, () => held.gatewayEndpointOf)),
-        gatewayEndpointOf: { ipv4: '', ipv6: '' },
-      };
-      this.#held.set(containerId, held);
-      return taken;
+      const reserved = ports.map((port) => reservePort(port, sockets));
+      const relays = sockets.map((socket) => relay(socket, () => model.gatewayAddresses(containerId), clock));
+      this.#relays.set(containerId, relays);
+      return reserved;
     } catch (error) {
       for (const { descriptor } of sockets) closeSync(descriptor);
       throw error;
     }
   }
 
-  /** Says where the container can be reached from now on. */
-  lead(containerId: string, gatewayEndpointOf: Entrance): void {
-    const held = this.#held.get(containerId);
-    if (held !== undefined) held.gatewayEndpointOf = gatewayEndpointOf;
-  }
-
   release(containerId: string): void {
-    const held = this.#held.get(containerId);
-    this.#held.delete(containerId);
-    for (const relay of held?.relays ?? []) relay.close();
+    for (const each of this.#relays.get(containerId) ?? []) each.close();
+    this.#relays.delete(containerId);
   }
 }
 
@@ -65,18 +52,19 @@ interface OpenSocket {
   readonly isIpv6: boolean;
 }
 
-function passOn(
+function relay(
   { protocol, descriptor, containerPort: port, isIpv6 }: OpenSocket,
-  gatewayEndpointOf: () => Entrance,
+  addresses: () => { ipv4: string; ipv6: string },
+  clock: Clock,
 ): Relay {
   if (protocol === 'tcp')
-    return relayTcp(descriptor, { address: () => gatewayEndpointOf().ipv4 || gatewayEndpointOf().ipv6, port });
-  if (isIpv6) return relayUdp(descriptor, { address: () => gatewayEndpointOf().ipv4, port });
+    return relayTcp(descriptor, { address: () => addresses().ipv4 || addresses().ipv6, port, clock });
+  if (isIpv6) return relayUdp(descriptor, { address: () => addresses().ipv4, port, clock });
   // DNAT delivers every IPv4 datagram, so this socket only reserves the port.
   return { close: () => closeSync(descriptor) };
 }
 
-function takePort(request: PortBinding, sockets: OpenSocket[]): PortBinding {
+function reservePort(request: PortBinding, sockets: OpenSocket[]): PortBinding {
   const { lastHostPort = request.hostPort, ...port } = request;
   const { protocol } = port;
   if (protocol === 'sctp') {
@@ -86,19 +74,19 @@ function takePort(request: PortBinding, sockets: OpenSocket[]): PortBinding {
   for (let attempt = 1; ; attempt++) {
     const opened: OpenSocket[] = [];
     try {
-      const hostPort = holdAll(protocol, port, opened);
+      const hostPort = bindAll(protocol, port, opened);
       sockets.push(...opened);
       return { ...port, hostPort };
     } catch (error) {
       for (const { descriptor } of opened) closeSync(descriptor);
       if (port.hostPort === 0 && attempt < attemptsMax) continue;
-      if (port.hostPort < lastHostPort) return takePort({ ...request, hostPort: port.hostPort + 1 }, sockets);
-      throw takenError(port, error);
+      if (port.hostPort < lastHostPort) return reservePort({ ...request, hostPort: port.hostPort + 1 }, sockets);
+      throw inUseError(port, error);
     }
   }
 }
 
-function holdAll(
+function bindAll(
   protocol: 'tcp' | 'udp',
   { hostIp, hostPort, containerPort }: PortBinding,
   opened: OpenSocket[],
@@ -119,13 +107,13 @@ function holdAll(
 const isWithoutIpv6 = (error: unknown): boolean =>
   error instanceof KernelError && ['EAFNOSUPPORT', 'EADDRNOTAVAIL'].includes(error.errno);
 
-function takenError({ hostIp, hostPort, protocol }: PortBinding, error: unknown): unknown {
+function inUseError({ hostIp, hostPort, protocol }: PortBinding, error: unknown): unknown {
   if (!(error instanceof KernelError) || error.errno !== 'EADDRINUSE') return error;
-  // Clients of Docker look for these words.
-  const words = `Bind for ${hostIp === '' ? '0.0.0.0' : hostIp}:${hostPort} failed: port is already allocated`;
+  // Docker clients look for this text.
+  const message = `Bind for ${hostIp === '' ? '0.0.0.0' : hostIp}:${hostPort} failed: port is already allocated`;
   return new AppError(
     'failedPrecondition',
-    `${words}; choose another ${protocol} port, or stop the process or container that is using it`,
+    `${message}; choose another ${protocol} port, or stop the process or container that is using it`,
     error,
   );
 }

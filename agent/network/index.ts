@@ -1,7 +1,7 @@
 import { HostNetwork } from './host-network.ts';
 import type { NetworkOptions } from './host-network.ts';
 
-/** Opens this host's networks and takes over the containers that run. One process per host (network namespace) may do that. */
+/** Opens this host's networks, and takes over those of running containers. */
 export function openNetwork(options: NetworkOptions): Promise<HostNetwork> {
   return HostNetwork.open(options);
 }

@@ -1,9 +1,7 @@
-import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import { openSocket, runOrThrow } from '../host/index.ts';
-import type { BoundSocket, SocketOptions } from '../host/index.ts';
-import type { Context } from './context.ts';
-import { gatewayEndpointOf } from './host-plan.ts';
-import { providesGateway } from './records.ts';
+import type { Input, Reconciler } from '../../proto/base/index.ts';
+import { openSocket, runOrThrow, type BoundSocket, type SocketOptions } from '../host/index.ts';
+import type { BaseContext } from './context.ts';
+import { attempted, startReconciler, whenChanged } from './reconciling.ts';
 import { relayTcp, relayUdp } from './relay.ts';
 import type { Relay } from './relay.ts';
 
@@ -29,47 +27,38 @@ const table = 'ip6 tallship-fallback';
  * Serves IPv6 clients of a published port whose program listens on IPv4 only. The kernel decides for each new flow, inside the container:
  * if an IPv6 socket is listening, it gets the flow with the client's address. Otherwise a relay passes it to the container's IPv4 address.
  */
-export class Ipv6Fallback implements Disposable {
-  readonly #context: Context;
-  readonly #active = new Map<string, { readonly key: string; readonly relays: Relay[] }>();
-  readonly #lock = new KeyedLock();
-  #closed = false;
+export class Ipv6Fallback {
+  readonly #context: BaseContext;
+  readonly #containerId: string;
+  readonly #reconciler: Reconciler;
+  readonly #relays: Relay[] = [];
 
-  constructor(context: Context) {
+  constructor(context: BaseContext, containerId: string, recordChanges: Input) {
     this.#context = context;
+    this.#containerId = containerId;
+    this.#reconciler = startReconciler(context, 'failed to set up the IPv6-to-IPv4 relay for published ports', {
+      inputs: [whenChanged([recordChanges, context.model.changes.published], () => this.#desired())],
+      reconcile: () => this.#reconcile(),
+      // A kernel without nft_socket fails every time.
+      backoff: { firstMs: 500, maxMs: 300_000 },
+    });
   }
 
-  /** Failures are only logged: the port still works for IPv4, and for programs that listen on IPv6. */
-  async sync(containerId: string): Promise<void> {
-    await this.#lock
-      .run(containerId, () => this.#syncNow(containerId))
-      .catch((error: unknown) =>
-        this.#context.report('failed to set up the IPv6-to-IPv4 relay for published ports', {
-          container: containerId,
-          error,
-        }),
-      );
+  async attempted(): Promise<void> {
+    await attempted(this.#reconciler.applied());
   }
 
-  async syncAll(): Promise<void> {
-    await Promise.all(this.#context.model.sandboxes.keys().map((id) => this.sync(id)));
+  stop(): void {
+    void this.#reconciler.stop();
+    this.#closeRelays();
   }
 
-  [Symbol.dispose](): void {
-    this.#closed = true;
-    for (const containerId of this.#active.keys()) this.#release(containerId);
-  }
-
-  async #syncNow(containerId: string): Promise<void> {
-    const desired = this.#desired(containerId);
-    const key = JSON.stringify(desired);
-    if (this.#active.get(containerId)?.key === key) return;
+  async #reconcile(): Promise<void> {
     // Leftover rules are harmless: they redirect from one closed port to another.
-    this.#release(containerId);
-    if (desired === undefined || this.#closed) return;
+    this.#closeRelays();
+    const desired = this.#desired();
+    if (desired === undefined) return;
     const { namespace, ipv4, ipv6, targets } = desired;
-    const relays: Relay[] = [];
-    this.#active.set(containerId, { key, relays });
     let relayPort = firstRelayPort;
     const isTarget = (wanted: number): boolean => targets.some(({ port }) => port === wanted);
     const rules = targets.slice(0, targetsMax).map(({ protocol, port }) => {
@@ -81,16 +70,17 @@ export class Ipv6Fallback implements Disposable {
         port: relayPort++,
         listens: protocol === 'tcp',
       });
-      relays.push((protocol === 'tcp' ? relayTcp : relayUdp)(socket.descriptor, { address: () => ipv4, port }));
+      const target = { address: () => ipv4, port, clock: this.#context.clock };
+      this.#relays.push((protocol === 'tcp' ? relayTcp : relayUdp)(socket.descriptor, target));
       return `ip6 daddr ${ipv6} ${protocol} dport ${port} dnat to [${ipv6}]:${socket.port}`;
     });
     await runOrThrow('nft', ['-f', '-'], { networkNamespace: namespace, input: ruleset(rules), timeoutMs: 60_000 });
   }
 
-  #desired(containerId: string): Fallback | undefined {
+  #desired(): Fallback | undefined {
     const { model } = this.#context;
-    const sandbox = model.sandboxes.get(containerId);
-    if (sandbox?.request.mode !== 'networks') return undefined;
+    const sandbox = model.sandboxes.get(this.#containerId);
+    if (sandbox === undefined) return undefined;
     const mesh = model.published.find(({ serviceId }) => serviceId === sandbox.serving)?.ports ?? [];
     const targets = [
       ...sandbox.ports,
@@ -103,21 +93,12 @@ export class Ipv6Fallback implements Disposable {
       (protocol === 'tcp' || protocol === 'udp') && !hostIp.includes('.') ? [{ protocol, port }] : [],
     );
     if (targets.length === 0) return undefined;
-    const { ipv4, ipv6 } = gatewayEndpointOf(
-      sandbox,
-      new Set(
-        model.networks
-          .values()
-          .filter(providesGateway)
-          .map(({ id }) => id),
-      ),
-    );
+    const { ipv4, ipv6 } = model.gatewayAddresses(this.#containerId);
     return ipv4 === '' || ipv6 === '' ? undefined : { namespace: sandbox.path, ipv4, ipv6, targets };
   }
 
-  #release(containerId: string): void {
-    for (const relay of this.#active.get(containerId)?.relays ?? []) relay.close();
-    this.#active.delete(containerId);
+  #closeRelays(): void {
+    for (const relay of this.#relays.splice(0)) relay.close();
   }
 }
 

@@ -6,8 +6,11 @@ import {
   addressDump,
   changeLink,
   createLink,
+  createNamespace,
+  deleteNamespace,
   forwardingDump,
   getLink,
+  isNamespace,
   linkDump,
   neighbourDump,
   parseAddress,
@@ -42,11 +45,18 @@ export interface Scope {
 /** A socket in the namespace itself, and one in the host's, where tunnels are born so that their packets leave there. */
 export interface NetlinkSockets {
   readonly netlink: Netlink;
-  readonly home: Netlink;
+  readonly hostNetlink: Netlink;
   /** Path of the namespace; empty when it is the host's own. */
   readonly path: string;
-  /** Path of the namespace that takes the place of `home` for encrypted VXLAN interfaces. */
+  /** Path of the namespace that takes the place of `hostNetlink` for encrypted VXLAN interfaces. */
   readonly wireguardNamespace: () => string;
+}
+
+/** Replaces a file that a crash left without its namespace. */
+export function ensureNamespace(path: string): void {
+  if (isNamespace(path)) return;
+  deleteNamespace(path);
+  createNamespace(path);
 }
 
 const linkKinds: Readonly<Record<string, LinkState['kind']>> = { bridge: 'bridge', vxlan: 'vxlan', veth: 'port' };
@@ -57,9 +67,9 @@ export async function readNamespace({ netlink }: NetlinkSockets, scope: Scope): 
   const names = new Map(links.map((link) => [link.index, link.name]));
   const own = links.filter((link) => linkKinds[link.kind] !== undefined && scope.ownsLink(link.name));
   const tunnelDevices = own.filter((link) => link.kind === 'vxlan');
-  const bearers = own.filter((link) => link.kind !== 'veth');
+  const addressed = own.filter((link) => link.kind !== 'veth');
   const [addresses, neighbours, tunnels, routing] = await Promise.all([
-    readAddresses(netlink, bearers),
+    readAddresses(netlink, addressed),
     Promise.all(tunnelDevices.map((link) => readNeighbours(netlink, link))),
     Promise.all(tunnelDevices.map((link) => readTunnels(netlink, link))),
     readRouting(netlink, scope, names),
@@ -149,12 +159,12 @@ const tolerated: readonly string[] = ['EEXIST', 'ENOENT', 'ESRCH', 'ENODEV', 'EA
  * Takes the steps in order, batched. Gives back the refusals; the steps after a refused one are taken all the same, so that one
  * bad entry does not hold up a thousand good ones.
  */
-export async function takeSteps(place: NetlinkSockets, steps: readonly Step[]): Promise<KernelError[]> {
+export async function takeSteps(sockets: NetlinkSockets, steps: readonly Step[]): Promise<KernelError[]> {
   const errors: KernelError[] = [];
-  let indexes = indexesOf(await readLinks(place.netlink));
+  let indexes = indexesOf(await readLinks(sockets.netlink));
   let batch: KernelRequest[] = [];
   const flush = async (): Promise<void> => {
-    const results = await place.netlink.apply(batch);
+    const results = await sockets.netlink.apply(batch);
     batch = [];
     errors.push(...results.filter((error) => error !== undefined && !tolerated.includes(error.errno)).flatMap(present));
   };
@@ -164,8 +174,8 @@ export async function takeSteps(place: NetlinkSockets, steps: readonly Step[]): 
       continue;
     }
     await flush();
-    errors.push(...(await createNow(place, step.link, indexes)));
-    indexes = indexesOf(await readLinks(place.netlink));
+    errors.push(...(await createNow(sockets, step.link, indexes)));
+    indexes = indexesOf(await readLinks(sockets.netlink));
   }
   if (batch.length > 0) await flush();
   return errors;
@@ -178,26 +188,26 @@ const indexesOf = (links: readonly Link[]): Map<string, number> =>
 
 /** Made, then configured: in another namespace neither the bridge's index nor the up flag can be given at birth. */
 async function createNow(
-  place: NetlinkSockets,
+  sockets: NetlinkSockets,
   link: LinkState,
   indexes: ReadonlyMap<string, number>,
 ): Promise<KernelError[]> {
-  const errors = (await giveBirth(place, link)).flatMap(present);
+  const errors = (await createDevice(sockets, link)).flatMap(present);
   if (errors.length > 0) return errors;
-  const { index } = parseLink(await place.netlink.ask(getLink(link.name)));
+  const { index } = parseLink(await sockets.netlink.ask(getLink(link.name)));
   const change = { up: link.up, ...(link.master === '' ? {} : { master: link.master }) };
-  return (await place.netlink.apply(changeRequests(link.name, change, indexes, index))).flatMap(present);
+  return (await sockets.netlink.apply(changeRequests(link.name, change, indexes, index))).flatMap(present);
 }
 
-async function giveBirth(place: NetlinkSockets, link: LinkState): Promise<(KernelError | undefined)[]> {
+async function createDevice(sockets: NetlinkSockets, link: LinkState): Promise<(KernelError | undefined)[]> {
   const common = { name: link.name, mtu: link.mtu, ...(link.mac === '' ? {} : { mac: link.mac }) };
-  if (link.vxlan === undefined) return place.netlink.apply([createLink({ ...common, kind: { kind: 'bridge' } })]);
+  if (link.vxlan === undefined) return sockets.netlink.apply([createLink({ ...common, kind: { kind: 'bridge' } })]);
   const kind = { kind: 'vxlan', ...link.vxlan } as const;
   // The interface sends and receives only in the namespace that it was created from.
-  using encrypted = isTunnelAddress(kind.local) ? Netlink.open(place.wireguardNamespace()) : undefined;
-  const namespace = openSync(place.path || '/proc/thread-self/ns/net', 'r');
+  using encrypted = isTunnelAddress(kind.local) ? Netlink.open(sockets.wireguardNamespace()) : undefined;
+  const namespace = openSync(sockets.path || '/proc/thread-self/ns/net', 'r');
   try {
-    return await (encrypted ?? place.home).apply([createLink({ ...common, kind, namespace })]);
+    return await (encrypted ?? sockets.hostNetlink).apply([createLink({ ...common, kind, namespace })]);
   } finally {
     closeSync(namespace);
   }

@@ -1,18 +1,23 @@
 import { join } from 'node:path';
 import * as z from 'zod';
+import { Notifier } from '../../proto/base/index.ts';
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
 import { isEqual } from '../../proto/model/index.ts';
-import { ownsHostLink, peersById } from './host-plan.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import type { VirtualService } from './balancer-plan.ts';
+import { gatewayEndpointOf, ownsHostLink, peersById } from './host-plan.ts';
 import type { Cluster, HostModel } from './host-plan.ts';
+import { applyIncrement, selectPeers, type PeerChange } from './increments.ts';
 import { NetworkIndex } from './network-index.ts';
+import type { Step } from './plan.ts';
 import { RecordStore } from './record-store.ts';
-import { drivers, isBridge } from './records.ts';
-import type { NetworkRecord, SandboxRecord } from './records.ts';
+import { drivers, isBridge, providesGateway } from './records.ts';
+import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts';
 import { noUplinks } from './uplinks.ts';
 
-/** Only what tells a record from rubbish: these files are our own. */
+/** The agent wrote these files, so the schemas only detect damage. */
 const networkShape = z.looseObject({ id: z.string(), name: z.string(), driver: z.enum(drivers) });
 const sandboxShape = z.looseObject({
   request: z.looseObject({ containerId: z.string() }),
@@ -66,32 +71,60 @@ function parseIndex(value: unknown, lines: readonly unknown[]): NetworkIndex | u
 }
 
 export interface ModelOptions {
-  /** Survives a reboot: networks that users made. */
+  /** Survives a reboot: user-defined networks. */
   readonly stateDirectory: string;
-  /** Must not survive a reboot: namespaces and what hangs on them. */
+  /** Must not survive a reboot: namespaces and their records. */
   readonly runDirectory: string;
 }
 
-/** What this host should have, in memory and on disk. Whoever changes it brings the kernel in line afterwards. */
-export class NetworkModel {
+export interface StateChange {
+  readonly networkId: string;
+  /** The steps for the overlay's namespace; undefined for a complete state. */
+  readonly steps: readonly Step[] | undefined;
+  readonly movedAddresses: ReadonlySet<string>;
+}
+
+/** Read-only, so that every change goes through a method that reports it. */
+export type NetworkModel = Readonly<Model>;
+
+export const loadModel = (options: ModelOptions): NetworkModel => new Model(options);
+
+/** The desired state of this host, in memory and on disk. Changes are reported at once, before they are written. */
+class Model {
+  readonly changes = {
+    /** This node's ID or entry, or the node list as a whole. */
+    cluster: new Notifier(),
+    /** Only other nodes. */
+    peers: new Notifier<PeerChange>(),
+    underlay: new Notifier(),
+    published: new Notifier(),
+    /** The ID of a network that was added, changed or removed. */
+    network: new Notifier<string>(),
+    state: new Notifier<StateChange>(),
+    /** `isExposed` holds if the container has or had published ports. */
+    sandbox: new Notifier<{ readonly containerId: string; readonly isExposed: boolean }>(),
+  };
   readonly #networkStore: RecordStore<NetworkRecord>;
   readonly #clusterNetworkStore: RecordStore<NetworkRecord>;
   readonly #sandboxStore: RecordStore<SandboxRecord>;
   readonly #stateStore: RecordStore<NetworkState>;
   readonly #clusterStore: RecordStore<ClusterRecord>;
-  readonly networks: Map<string, NetworkRecord>;
-  readonly sandboxes: Map<string, SandboxRecord>;
-  readonly states: Map<string, NetworkIndex>;
+  readonly #networks: Map<string, NetworkRecord>;
+  readonly #sandboxes: Map<string, SandboxRecord>;
+  readonly #states: Map<string, NetworkIndex>;
+  readonly networks: ReadonlyMap<string, NetworkRecord>;
+  readonly sandboxes: ReadonlyMap<string, SandboxRecord>;
+  readonly states: ReadonlyMap<string, NetworkIndex>;
   nodes: readonly NodeAddress[];
   published: readonly PublishedService[];
-  /** This host's id in the cluster; empty outside of one. */
+  /** Empty outside a cluster. */
   nodeId: string;
   underlayMtu = 1500;
   localVtep = '';
   uplinks = noUplinks;
   /** MAC addresses that bridges had when the agent started, by interface name. */
   readonly adoptedMacs = new Map<string, string>();
-  /** Grows with each change of a container's place. */
+  /** Increases with each change of `sandboxes`. */
   revision = 0;
   #members: (Pick<ClusterRecord, 'nodeId' | 'nodes'> & Pick<Cluster, 'self' | 'peers'>) | undefined;
 
@@ -102,71 +135,139 @@ export class NetworkModel {
     this.#sandboxStore = new RecordStore(inMemory('sandboxes'));
     this.#stateStore = new RecordStore(inMemory('states'));
     this.#clusterStore = new RecordStore(inMemory('cluster'));
-    this.networks = new Map([
+    this.networks = this.#networks = new Map([
       ...this.#networkStore.readAll(parser<NetworkRecord>(networkShape)),
       ...this.#clusterNetworkStore.readAll(parser<NetworkRecord>(networkShape)),
     ]);
-    this.sandboxes = this.#sandboxStore.readAll(parser<SandboxRecord>(sandboxShape));
-    this.states = this.#stateStore.readAll(parseIndex);
+    this.sandboxes = this.#sandboxes = this.#sandboxStore.readAll(parser<SandboxRecord>(sandboxShape));
+    this.states = this.#states = this.#stateStore.readAll(parseIndex);
     const cluster = this.#clusterStore.readAll(parseCluster).get('cluster');
     this.nodeId = cluster?.nodeId ?? '';
-    // An agent from before nodes told their addresses may have written this.
+    // An older agent stored no addresses.
     this.nodes = (cluster?.nodes ?? []).map((node) => ({ ...node, addresses: node.addresses ?? [] }));
     this.published = cluster?.published ?? [];
   }
 
-  /** By id, name, or an id's beginning that fits only one. */
+  /** By ID, name or unique ID prefix. */
   findNetwork(reference: string): NetworkRecord | undefined {
     const exact = this.networks.get(reference);
     if (exact !== undefined) return exact;
     const all = [...this.networks.values()];
     const named = all.find(({ name }) => name === reference);
-    const beginning = all.filter(({ id }) => reference.length >= 4 && id.startsWith(reference));
-    return named ?? (beginning.length === 1 ? beginning[0] : undefined);
+    const matches = all.filter(({ id }) => reference.length >= 4 && id.startsWith(reference));
+    return named ?? (matches.length === 1 ? matches[0] : undefined);
+  }
+
+  network(reference: string): NetworkRecord {
+    const network = this.findNetwork(reference);
+    if (network === undefined) throw new AppError('notFound', `network ${reference} not found on this host`);
+    return network;
   }
 
   ownsLink(name: string): boolean {
     return ownsHostLink(name) || this.networks.values().some((each) => isBridge(each) && each.device === name);
   }
 
+  /** Whether the host's firewall has rules for the container. */
+  isExposed(sandbox: SandboxRecord | undefined): boolean {
+    if (sandbox === undefined) return false;
+    return sandbox.ports.length > 0 || this.published.some(({ serviceId }) => serviceId === sandbox.serving);
+  }
+
+  /** The addresses at which the host reaches a container; empty if it has none. */
+  gatewayAddresses(containerId: string): { ipv4: string; ipv6: string } {
+    return gatewayEndpointOf(this.sandboxes.get(containerId)?.endpoints ?? [], (id) => {
+      const network = this.networks.get(id);
+      return network !== undefined && providesGateway(network);
+    });
+  }
+
+  virtualServices(endpoints: readonly EndpointRecord[]): VirtualService[] {
+    const lists = endpoints.map(({ endpoint }) => this.states.get(endpoint.networkId)?.balances() ?? []);
+    // Much faster than flat() on long lists.
+    return Array.of<VirtualService>().concat(...lists);
+  }
+
   async saveNetwork(network: NetworkRecord): Promise<void> {
-    this.networks.set(network.id, network);
+    this.#networks.set(network.id, network);
+    this.changes.network.notify(network.id);
     await this.#storeOf(network).write(network.id, network);
   }
 
-  async forgetNetwork(network: NetworkRecord): Promise<void> {
-    this.networks.delete(network.id);
-    this.states.delete(network.id);
+  async removeNetwork(network: NetworkRecord): Promise<void> {
+    this.#networks.delete(network.id);
+    this.#states.delete(network.id);
+    this.changes.network.notify(network.id);
     await this.#storeOf(network).remove(network.id);
     await this.#stateStore.remove(network.id);
   }
 
-  /** In memory alone: its addresses are taken from now on, while the kernel is still being told. */
-  placeSandbox(sandbox: SandboxRecord): void {
+  /** Reserves addresses and bridge ports while the interfaces are created. `saveSandbox` or `removeSandbox` must follow. */
+  reserveSandbox(sandbox: SandboxRecord): void {
     this.revision++;
-    this.sandboxes.set(sandbox.request.containerId, sandbox);
+    this.#sandboxes.set(sandbox.request.containerId, sandbox);
   }
 
   async saveSandbox(sandbox: SandboxRecord): Promise<void> {
-    this.placeSandbox(sandbox);
-    await this.#sandboxStore.write(sandbox.request.containerId, sandbox);
+    const { containerId } = sandbox.request;
+    const isExposed = this.isExposed(sandbox) || this.isExposed(this.sandboxes.get(containerId));
+    this.reserveSandbox(sandbox);
+    this.changes.sandbox.notify({ containerId, isExposed });
+    await this.#sandboxStore.write(containerId, sandbox);
   }
 
-  async forgetSandbox(containerId: string): Promise<void> {
+  async removeSandbox(containerId: string): Promise<void> {
+    const isExposed = this.isExposed(this.sandboxes.get(containerId));
     this.revision++;
-    this.sandboxes.delete(containerId);
+    this.#sandboxes.delete(containerId);
+    this.changes.sandbox.notify({ containerId, isExposed });
     await this.#sandboxStore.remove(containerId);
   }
 
-  /** Stores a complete or incremental state that has been applied to the index. */
-  async saveState(index: NetworkIndex, state: NetworkState): Promise<void> {
-    this.states.set(state.networkId, index);
-    if (state.incremental) await this.#stateStore.append(state.networkId, state, () => index.toState());
-    else await this.#stateStore.write(state.networkId, state);
+  /** Takes a complete or incremental state. */
+  async saveState(network: NetworkRecord, state: NetworkState): Promise<void> {
+    const { id: networkId } = network;
+    const index = this.states.get(networkId) ?? new NetworkIndex(networkId);
+    this.#states.set(networkId, index);
+    if (!state.incremental) index.apply(state);
+    const steps = state.incremental ? applyIncrement(network, index, this.cluster(), state) : undefined;
+    this.changes.state.notify({ networkId, steps, movedAddresses: index.movedAddresses });
+    if (state.incremental) await this.#stateStore.append(networkId, state, () => index.toState());
+    else await this.#stateStore.write(networkId, state);
+  }
+
+  setUnderlay(facts: Partial<Pick<Model, 'uplinks' | 'underlayMtu' | 'localVtep'>>): void {
+    const before = [this.uplinks, this.underlayMtu, this.localVtep];
+    Object.assign(this, facts);
+    if (!isEqual(before, [this.uplinks, this.underlayMtu, this.localVtep])) this.changes.underlay.notify();
+  }
+
+  async setNodeId(nodeId: string): Promise<void> {
+    if (nodeId === this.nodeId) return;
+    this.nodeId = nodeId;
+    this.changes.cluster.notify();
+    await this.#saveCluster();
+  }
+
+  async setPublished(published: readonly PublishedService[]): Promise<void> {
+    this.published = published;
+    this.changes.published.notify();
+    await this.#saveCluster({ published });
+  }
+
+  async setNodes(nodes: readonly NodeAddress[]): Promise<void> {
+    const before = this.cluster();
+    const nodeIds = this.#mergeNodes(nodes);
+    const after = this.cluster();
+    // An unchanged list is a retry, or the first of a session.
+    const isIncrement = nodeIds.length > 0 && after.self !== undefined && after.self === before.self;
+    if (isIncrement) this.changes.peers.notify({ before, after, nodeIds });
+    else this.changes.cluster.notify();
+    await this.#saveCluster(isIncrement ? { nodeIds, nodes: selectPeers(after, nodeIds) } : undefined);
   }
 
   /** Returns the IDs of the nodes that joined, left or changed. The others keep their objects, which key caches. */
-  setNodes(nodes: readonly NodeAddress[]): string[] {
+  #mergeNodes(nodes: readonly NodeAddress[]): string[] {
     const { self, peers } = this.cluster();
     const [before, byId] = [this.nodes, peersById(peers)];
     const changed: string[] = [];
@@ -187,7 +288,7 @@ export class NetworkModel {
     return [...changed, ...before.map(({ nodeId }) => nodeId).filter((id) => !peersById(nodes).has(id))];
   }
 
-  async saveCluster(change?: ClusterChange): Promise<void> {
+  async #saveCluster(change?: ClusterChange): Promise<void> {
     const whole = { nodeId: this.nodeId, nodes: this.nodes, published: this.published };
     if (change === undefined) await this.#clusterStore.write('cluster', whole);
     else await this.#clusterStore.append('cluster', change, () => whole);

@@ -1,147 +1,130 @@
-import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import { Netlink, NetlinkNotifications, neighbourNotice, noticeGroup, parseLink } from '../host/index.ts';
-import type { Message } from '../host/index.ts';
-import { DebounceTimer, reconcileDelayMs } from './debounce-timer.ts';
-import { readNamespace, takeSteps } from './kernel.ts';
-import type { NetlinkSockets, Scope } from './kernel.ts';
+import { Reconciler, SerialQueue, type Input } from '../../proto/base/index.ts';
+import { Netlink, neighbourNotice, noticeGroup, parseLink, type Message } from '../host/index.ts';
+import type { BaseContext } from './context.ts';
+import { readNamespace, takeSteps, type NetlinkSockets, type Scope } from './kernel.ts';
 import { OwnChanges } from './own-changes.ts';
-import { planNamespace } from './plan.ts';
-import type { NamespaceState, Step } from './plan.ts';
+import { planNamespace, type NamespaceState, type Step } from './plan.ts';
+import { Timer, kernelChanges, tap, reconcileDelayMs } from './reconciling.ts';
 import { repairCounts } from './repairs.ts';
 
-export interface ReconcilerOptions {
-  /** For the log. */
-  readonly name: string;
-  /** Path of the namespace; empty for the host's own. */
-  readonly path: string;
-  readonly home: Netlink;
+export interface NamespaceContext extends BaseContext {
   readonly wireguardNamespace: () => string;
-  readonly scope: Scope;
-  /** What the namespace must hold now; asked anew for every plan. */
-  readonly desired: () => NamespaceState;
-  /** A container's port is gone from the kernel. */
-  readonly restorePort: (device: string) => void;
-  /** Sets right what stands in no table of the kernel (sysctls); called after each look at the kernel, for new devices lack it. */
-  readonly settings?: () => void;
-  readonly report: (message: string, details: object) => void;
+  /** Awaited before the desired state is computed. */
+  readonly beforePlan: () => Promise<void>;
+  /** Awaited before a VXLAN interface is created. */
+  readonly beforeVxlan: () => Promise<unknown>;
 }
 
+export interface NamespaceOptions {
+  /** For the log. */
+  readonly name: string;
+  /** Empty for the host's namespace. */
+  readonly path: string;
+  readonly scope: Scope;
+  readonly desired: () => NamespaceState;
+  /** Changes of the desired state that need a full comparison. */
+  readonly inputs: readonly Input[];
+  /** Changes of the desired state that pass their steps to `enqueue`, which returns whether there are any. */
+  readonly increments: (enqueue: (steps: readonly Step[]) => boolean) => readonly Input[];
+  /** Called after each read of the kernel, to set the sysctls of new interfaces. */
+  readonly onRead: () => void;
+}
+
+/** The kernel rejected some steps. They are retried, but do not fail callers: one bad entry must not stop every container. */
+class RejectedSteps extends Error {}
+
 const roundsMax = 4;
-/** After a refusal the kernel is asked again, not sooner than this, until it agrees. */
-const retryMs = 5000;
+const unsettledRetryMs = 5000;
 /** A full comparison takes time in proportion to the entries, so large namespaces get fewer of them. */
-const delayPerEntryMs = { apart: 0.5, unasked: 5 };
+const delayPerEntryMs = { notified: 0.5, audit: 5 };
 const linkMessages = { first: 16, last: 19 };
 const neighbourMessages = { first: 28, last: 29 };
 const tables = [noticeGroup.link, noticeGroup.neighbour, noticeGroup.address4, noticeGroup.address6];
 const routing = [noticeGroup.route4, noticeGroup.route6, noticeGroup.rule4, noticeGroup.rule6];
 const settings = [noticeGroup.settings4, noticeGroup.settings6];
 
-/**
- * Keeps one network namespace as it is desired: at each request it takes the steps from what it knows to be there; soon after the kernel
- * has reported a change that did not come from `change`, it reads everything again and repairs what differs.
- */
-export class NamespaceReconciler implements Disposable {
-  readonly #options: ReconcilerOptions;
-  readonly #place: NetlinkSockets;
-  readonly #notices: NetlinkNotifications;
-  /** What the kernel holds as far as we know; undefined when it must be read. */
+/** Keeps one network namespace in its desired state, and repairs what others change in it. */
+export class NamespaceReconciler {
+  readonly path: string;
+  readonly #context: NamespaceContext;
+  readonly #options: NamespaceOptions;
+  readonly #sockets: NetlinkSockets;
+  readonly #reconciler: Reconciler;
+  readonly #queue = new SerialQueue();
+  readonly #ownChanges = new OwnChanges();
+  readonly #auditTimer: Timer;
+  /** The steps of increments since the desired state was last computed. */
+  #steps: (readonly Step[])[] = [];
+  #needsComparison = true;
+  /** The kernel's state; undefined when it must be read. */
   #known: NamespaceState | undefined;
+  /** The kernel has reported a change, or an audit is due, since the last read began. */
+  #needsRead = true;
   /** The last state that needed no step, unless the agent has changed the namespace since. */
   #settled: NamespaceState | undefined;
-  readonly #lock = new KeyedLock();
-  #next: Promise<void> | undefined;
-  #closed = false;
-  readonly #own = new OwnChanges();
   #entries = 0;
-  #lookedAt = -Infinity;
-  readonly #alarm = new DebounceTimer(() => this.#look());
+  #readAtMs = -Infinity;
 
-  constructor(options: ReconcilerOptions) {
-    const path = options.path === '' ? undefined : options.path;
+  constructor(context: NamespaceContext, options: NamespaceOptions) {
+    const { clock, report, hostNetlink, wireguardNamespace } = context;
+    const { path, scope, name } = options;
+    this.path = path;
+    this.#context = context;
     this.#options = options;
-    this.#notices = new NetlinkNotifications({
-      namespacePath: path,
-      groups: options.scope.ownsTable === undefined ? tables : [...tables, ...routing, ...settings],
-      hear: (messages) => this.#hear(messages),
+    this.#sockets = { path, hostNetlink, wireguardNamespace, netlink: Netlink.open(path || undefined) };
+    this.#auditTimer = new Timer(clock);
+    const notifications = kernelChanges(clock, {
+      namespacePath: path || undefined,
+      groups: scope.ownsTable === undefined ? tables : [...tables, ...routing, ...settings],
+      matters: (messages) => messages?.some((each) => this.#concerns(each) && !this.#ownChanges.includes(each)) ?? true,
+      delayMs: () => this.#notificationDelayMs(),
     });
-    this.#place = { ...options, netlink: Netlink.open(path) };
-  }
-
-  get netlink(): Netlink {
-    return this.#place.netlink;
-  }
-
-  get path(): string {
-    return this.#place.path;
-  }
-
-  /** Settles when the kernel holds what was desired at the time of the call. Calls that come while one waits share its work. */
-  ensure(): Promise<void> {
-    this.#next ??= this.#lock.run('', async () => {
-      this.#next = undefined;
-      try {
-        await this.#settle();
-      } catch (error) {
-        // The namespace was given up meanwhile: there is nothing left to keep.
-        if (!this.#closed) throw error;
-      }
+    this.#reconciler = new Reconciler({
+      clock,
+      inputs: [
+        ...[notifications, this.#auditTimer].map((input) =>
+          tap(input, () => (this.#needsRead = this.#needsComparison = true)),
+        ),
+        ...options.inputs.map((input) => tap(input, () => (this.#needsComparison = true))),
+        ...options.increments((steps) => steps.length > 0 && this.#steps.push(steps) > 0),
+      ],
+      reconcile: (signal) => this.#queue.run(() => this.#reconcile(signal)),
+      onError: (error) => report('failed to reconcile a network namespace', { namespace: name, error }),
     });
-    return this.#next;
+    this.#reconciler.markDirty();
   }
 
-  /** Takes the steps for one change of the desired state, without a comparison. Call it in the same tick as that change. */
-  async change(steps: readonly Step[]): Promise<void> {
-    if (steps.length === 0) return;
-    // A comparison that is requested from now on must run after these steps.
-    this.#next = undefined;
-    const isDone = await this.#lock.run('', () => {
-      this.#known = undefined;
-      this.#own.expect(steps);
-      return takeSteps(this.#place, steps).then(
-        (errors) => errors.length === 0,
-        () => false,
-      );
+  async applied(): Promise<void> {
+    await this.#reconciler.applied().catch((error: unknown) => {
+      if (!(error instanceof RejectedSteps)) throw error;
     });
-    if (!isDone) await this.ensure();
   }
 
-  /**
-   * Does work of one's own in this namespace, e.g. plugging in a container, with no plan being made meanwhile. The request for what it
-   * creates must be in place when it ends.
-   */
-  alone<T>(work: (netlink: Netlink) => Promise<T>): Promise<T> {
-    return this.#lock.run('', async () => {
+  /** Runs work, such as attaching a container, while no plan is made. What it creates must be in the desired state by its end. */
+  exclusive<T>(work: (netlink: Netlink) => Promise<T>): Promise<T> {
+    return this.#queue.run(() => {
       this.#known = this.#settled = undefined;
-      return work(this.#place.netlink);
+      return work(this.#sockets.netlink);
     });
   }
 
-  /** What the kernel holds of ours, read now. */
+  /** Reads the agent's part of the namespace. */
   observe(): Promise<NamespaceState> {
-    return this.#lock.run('', () => readNamespace(this.#place, this.#options.scope));
+    return this.#queue.run(() => readNamespace(this.#sockets, this.#options.scope));
   }
 
-  [Symbol.dispose](): void {
-    this.#closed = true;
-    this.#alarm[Symbol.dispose]();
-    this.#notices[Symbol.dispose]();
-    this.#place.netlink.close();
+  stop(): void {
+    void this.#reconciler.stop();
+    this.#sockets.netlink.close();
   }
 
-  #hear(messages: readonly Message[] | undefined): void {
-    if (messages !== undefined && !messages.some((message) => this.#concerns(message) && !this.#own.includes(message)))
-      return;
-    const apartMs = reconcileDelayMs.apart + this.#entries * delayPerEntryMs.apart;
-    this.#alarm.within(Math.max(reconcileDelayMs.soon, this.#lookedAt + apartMs - performance.now()));
+  /** Spaces out the reads. The wall clock may have been set back since the last. */
+  #notificationDelayMs(): number {
+    const spacingMs = reconcileDelayMs.long + this.#entries * delayPerEntryMs.notified;
+    return Math.max(reconcileDelayMs.short, spacingMs - Math.abs(this.#context.clock.now() - this.#readAtMs));
   }
 
-  #look(): void {
-    this.#known = undefined;
-    this.ensure().catch((error: unknown) => this.#options.report('failed to reconcile a network namespace', { error }));
-  }
-
-  /** What the kernel learns by itself (neighbours, bridge entries) comes and goes all the time. */
+  /** Neighbour and FDB entries that the kernel learns come and go all the time. */
   #concerns(message: Message): boolean {
     if (message.type >= linkMessages.first && message.type <= linkMessages.last)
       return this.#options.scope.ownsLink(parseLink(message).name);
@@ -150,25 +133,52 @@ export class NamespaceReconciler implements Disposable {
     return true;
   }
 
-  async #settle(): Promise<void> {
-    const lost = new Set<string>();
-    this.#alarm.within(reconcileDelayMs.unasked + this.#entries * delayPerEntryMs.unasked);
-    this.#own.clear();
-    let agreed = false;
-    for (let round = 0; round < roundsMax && !agreed && !this.#closed; round++) {
-      const observed = this.#known ?? (await this.#read());
-      const desired = this.#options.desired();
-      const steps = planNamespace(desired, observed);
-      for (const name of lostPorts(steps)) lost.add(name);
-      const own = steps.filter((step) => step.do !== 'restore port');
-      agreed = own.length === 0;
-      if (!agreed && this.#hasDrifted(desired, observed)) repairCounts[this.path === '' ? 'host' : 'overlay']++;
-      this.#settled = agreed ? observed : undefined;
-      if (agreed) this.#known = observed;
-      else await this.#take(own, desired);
+  async #reconcile(signal: AbortSignal): Promise<number | undefined> {
+    try {
+      if (!this.#needsComparison && (await this.#applyIncrements())) return undefined;
+      if (await this.#compare(signal)) return undefined;
+      this.#needsComparison = true;
+      return unsettledRetryMs;
+    } catch (error) {
+      this.#needsComparison = true;
+      // The namespace may have been removed meanwhile.
+      if (signal.aborted) return undefined;
+      throw error;
     }
-    if (!agreed) this.#alarm.within(retryMs);
-    for (const name of lost) this.#options.restorePort(name);
+  }
+
+  /** Returns false if a step failed. */
+  async #applyIncrements(): Promise<boolean> {
+    const steps = this.#steps.splice(0).flat();
+    if (steps.length === 0) return true;
+    this.#known = undefined;
+    this.#ownChanges.expect(steps);
+    return (await takeSteps(this.#sockets, steps).catch(() => undefined))?.length === 0;
+  }
+
+  /** Returns whether the kernel has reached the desired state. */
+  async #compare(signal: AbortSignal): Promise<boolean> {
+    await this.#context.beforePlan();
+    this.#auditTimer.start(reconcileDelayMs.audit + this.#entries * delayPerEntryMs.audit);
+    this.#ownChanges.clear();
+    let errors: readonly Error[] = [];
+    for (let round = 0; round < roundsMax; round++) {
+      const observed = (this.#needsRead ? undefined : this.#known) ?? (await this.#read());
+      signal.throwIfAborted();
+      const desired = this.#options.desired();
+      [this.#steps, this.#needsComparison] = [[], this.#needsRead];
+      const planned = planNamespace(desired, observed);
+      for (const step of planned) if (step.do === 'restore port') this.#context.lostPorts.notify(step.name);
+      const steps = planned.filter((step) => step.do !== 'restore port');
+      if (steps.length === 0) {
+        this.#known = this.#settled = observed;
+        return true;
+      }
+      if (this.#hasDrifted(desired, observed)) repairCounts[this.path === '' ? 'host' : 'overlay']++;
+      errors = await this.#apply(steps, desired);
+    }
+    if (errors[0] !== undefined) throw new RejectedSteps(errors[0].message);
+    return false;
   }
 
   /** Whether a difference is due to a change in the kernel, and not in the desired state. */
@@ -178,22 +188,21 @@ export class NamespaceReconciler implements Disposable {
   }
 
   async #read(): Promise<NamespaceState> {
-    this.#lookedAt = performance.now();
-    const observed = await readNamespace(this.#place, this.#options.scope);
+    [this.#known, this.#needsRead, this.#readAtMs] = [undefined, false, this.#context.clock.now()];
+    const observed = await readNamespace(this.#sockets, this.#options.scope);
     this.#entries = observed.neighbours.length + observed.tunnels.length;
-    this.#options.settings?.();
+    this.#options.onRead();
     return observed;
   }
 
-  /** After steps without a refusal and without a rebuilt link the kernel holds exactly what was desired; else it is read again. */
-  async #take(steps: readonly Step[], desired: NamespaceState): Promise<void> {
-    this.#known = undefined;
-    const errors = await takeSteps(this.#place, steps);
-    for (const error of errors) this.#options.report(error.message, { namespace: this.#options.name });
-    const rebuilt = steps.some((step) => step.do === 'create link' || step.do === 'remove link');
-    if (errors.length === 0 && !rebuilt) this.#known = desired;
+  /** Unless a step failed or a link was created or removed, the kernel then has exactly the desired state, and need not be read. */
+  async #apply(steps: readonly Step[], desired: NamespaceState): Promise<readonly Error[]> {
+    this.#known = this.#settled = undefined;
+    if (steps.some((step) => step.do === 'create link' && step.link.kind === 'vxlan'))
+      await this.#context.beforeVxlan();
+    const errors = await takeSteps(this.#sockets, steps);
+    const changesLinks = steps.some((step) => step.do === 'create link' || step.do === 'remove link');
+    if (errors.length === 0 && !changesLinks) this.#known = desired;
+    return errors;
   }
 }
-
-const lostPorts = (steps: readonly Step[]): string[] =>
-  steps.flatMap((step) => (step.do === 'restore port' ? [step.name] : []));

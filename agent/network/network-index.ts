@@ -38,6 +38,10 @@ export class NetworkIndex {
   readonly #balances = new Map<string, VirtualService>();
   readonly #staleServiceIds = new Set<string>();
   readonly #networkId: string;
+  /** The MAC address that each address had last. It is kept while the address is free, as containers' neighbour caches keep it. */
+  readonly #lastMacs = new Map<string, string>();
+  /** The addresses that the last `apply` gave another MAC address. */
+  movedAddresses = new Set<string>();
   /** A new object after every change, to key caches with. */
   revision = { index: this as NetworkIndex, version: 0 };
 
@@ -49,6 +53,7 @@ export class NetworkIndex {
   /** Takes a complete or an incremental state. */
   apply(state: NetworkState): void {
     const { incremental, endpoints, services, version } = state;
+    this.movedAddresses = new Set();
     for (const id of incremental ? state.removedEndpointIds : missing(this.endpoints, endpoints)) this.#setEndpoint(id);
     for (const id of incremental ? state.removedServiceIds : missing(this.services, services)) this.#setService(id);
     for (const endpoint of endpoints) this.#setEndpoint(endpoint.id, endpoint);
@@ -124,6 +129,11 @@ export class NetworkIndex {
       index.replace(before, after);
     for (const family of families) this.#readyAddresses[family].replace(before, after);
     for (const endpoint of [before, after]) if (endpoint !== undefined) this.#staleServiceIds.add(endpoint.serviceId);
+    if (after === undefined) return;
+    for (const address of addressesOf(after).filter(Boolean)) {
+      if ((this.#lastMacs.get(address) ?? after.mac) !== after.mac) this.movedAddresses.add(address);
+      this.#lastMacs.set(address, after.mac);
+    }
   }
 
   #setService(id: string, after?: NetworkService): void {

@@ -1,10 +1,11 @@
 import { randomBytes } from 'node:crypto';
 import type { Network } from '../../proto/gen/tallship/v1/Network.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
-import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import { SerialQueue, type Reconciler } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import type { Netlink } from '../host/index.ts';
 import { addressDump, createLink, hasIpv6, parseAddress } from '../host/index.ts';
+import type { BaseContext } from './context.ts';
+import { selectPeers } from './increments.ts';
 import {
   addressText,
   familyOf,
@@ -20,6 +21,7 @@ import { readLinks } from './kernel.ts';
 import type { NetworkModel } from './model.ts';
 import { defaultPools, nextSubnet, uniqueLocalSubnet } from './pool.ts';
 import type { AddressPool } from './pool.ts';
+import { attempted, tap, startReconciler } from './reconciling.ts';
 import { defaultNetworkName, drivers, gatewayNetworkName, iccOption } from './records.ts';
 import type { Driver, NetworkRecord, SubnetRecord } from './records.ts';
 import { hostCidr, readUplinks } from './uplinks.ts';
@@ -43,23 +45,43 @@ const predefined: readonly string[] = [defaultNetworkName, 'host', 'none', gatew
 const subnetDrivers: readonly string[] = ['bridge', 'macvlan'];
 const deviceNameMax = 15;
 
-/** Checks wishes for networks and turns them into records. */
+/** Validates requests for networks, and turns them into records. */
 export class Networks {
+  readonly #context: BaseContext;
   readonly #model: NetworkModel;
-  readonly #home: Netlink;
   readonly #pools: readonly AddressPool[];
-  /** One after the other: each looks which names and subnets the others have. */
-  readonly #lock = new KeyedLock();
+  /** Each change checks the names and subnets of the other networks. */
+  readonly #queue = new SerialQueue();
+  readonly #relocation: Reconciler;
+  /** The nodes that the built-in bridges were not yet checked against; undefined for all. */
+  #uncheckedNodes: NodeAddress[] | undefined;
 
-  /** Bridge networks take their subnets from the pools of their family; the usual private blocks stand in for missing ones. */
-  constructor(model: NetworkModel, home: Netlink, pools: readonly AddressPool[] = []) {
-    this.#model = model;
-    this.#home = home;
+  /** Bridge networks take their subnets from the pools of their family, or else from the default private ranges. */
+  constructor(context: BaseContext, pools: readonly AddressPool[] = []) {
+    const { cluster, underlay, peers } = context.model.changes;
+    this.#context = context;
+    this.#model = context.model;
     this.#pools = pools;
+    this.#relocation = startReconciler(context, 'a built-in bridge overlaps a host network', {
+      inputs: [
+        ...[cluster, underlay].map((input) => tap(input, () => (this.#uncheckedNodes = undefined))),
+        tap(peers, ({ after, nodeIds }) => this.#uncheckedNodes?.push(...selectPeers(after, nodeIds))),
+      ],
+      reconcile: () => this.#queue.run(() => this.#relocatePredefined()),
+    });
+  }
+
+  /** Resolves when the built-in bridges have been checked against the current host networks and nodes. */
+  async relocated(): Promise<void> {
+    await attempted(this.#relocation.applied());
+  }
+
+  stop(): void {
+    void this.#relocation.stop();
   }
 
   /** The networks that every host has. */
-  async ensurePredefined(): Promise<void> {
+  async createPredefined(): Promise<void> {
     for (const [name, driver] of [
       [defaultNetworkName, 'bridge'],
       ['host', 'host'],
@@ -70,31 +92,31 @@ export class Networks {
   }
 
   /** Moves unused built-in bridges away from host networks and nodes that appeared after their creation. Users cannot re-create them. */
-  relocatePredefined(nodes: readonly NodeAddress[]): Promise<void> {
-    return this.#lock.run('', async () => {
-      const taken = [...parseSubnets(this.#model.uplinks.connected), ...this.#nodeAddresses(nodes)];
-      for (const name of [defaultNetworkName, gatewayNetworkName]) {
-        const network = this.#model.findNetwork(name);
-        const own = parseSubnets(network?.subnets.map(({ cidr }) => cidr) ?? []);
-        if (network === undefined || !own.some((subnet) => taken.some((other) => subnetsOverlap(subnet, other))))
-          continue;
-        const subnets = await this.#subnets('bridge', [], { name, ipv6: own.length > 1 });
-        if (this.usersOf(network).length === 0) await this.#model.saveNetwork({ ...network, subnets });
-      }
-    });
+  async #relocatePredefined(): Promise<void> {
+    const taken = [...parseSubnets(this.#model.uplinks.connected), ...this.#nodeAddresses(this.#uncheckedNodes)];
+    this.#uncheckedNodes = [];
+    for (const name of [defaultNetworkName, gatewayNetworkName]) {
+      const network = this.#model.findNetwork(name);
+      const own = parseSubnets(network?.subnets.map(({ cidr }) => cidr) ?? []);
+      if (network === undefined || !own.some((subnet) => taken.some((other) => subnetsOverlap(subnet, other))))
+        continue;
+      this.#uncheckedNodes = undefined;
+      const subnets = await this.#subnets('bridge', [], { name, ipv6: own.length > 1 });
+      if (this.usersOf(network).length === 0) await this.#model.saveNetwork({ ...network, subnets });
+    }
   }
 
   /** The bridge by which containers of overlay networks reach the world; made with the first of them. */
-  ensureGateway(): Promise<NetworkRecord> {
+  gateway(): Promise<NetworkRecord> {
     const options = { [bridgeNameOption]: gatewayNetworkName, [iccOption]: 'false' };
-    return this.#lock.run('', async () => {
+    return this.#queue.run(async () => {
       const known = this.#model.findNetwork(gatewayNetworkName);
       return known ?? this.#create({ name: gatewayNetworkName, driver: 'bridge', ipv6: hasIpv6(), options });
     });
   }
 
   create(requested: NetworkRequest): Promise<NetworkRecord> {
-    return this.#lock.run('', () => this.#createChecked(requested));
+    return this.#queue.run(() => this.#createChecked(requested));
   }
 
   async #createChecked(requested: NetworkRequest): Promise<NetworkRecord> {
@@ -123,7 +145,7 @@ export class Networks {
 
   /** A cluster network that exists on each host by itself (bridge, macvlan) or across hosts (overlay). */
   adopt(network: Network): Promise<NetworkRecord> {
-    return this.#lock.run('', () => this.#adoptNow(network));
+    return this.#queue.run(() => this.#adoptNow(network));
   }
 
   async #adoptNow(network: Network): Promise<NetworkRecord> {
@@ -184,7 +206,7 @@ export class Networks {
       name: requested.name,
       driver,
       scope: 'local',
-      createdAtMs: Date.now(),
+      createdAtMs: this.#context.clock.now(),
       subnets: await this.#subnets(driver, requested.subnets ?? [], requested),
       internal: requested.internal ?? false,
       attachable: requested.attachable ?? false,
@@ -222,7 +244,7 @@ export class Networks {
     const own = this.#pools.filter(({ base }) => familyOf(base) === family);
     if (family === 'ipv6' && own.length === 0) return uniqueLocalSubnet(randomBytes(7).toString('hex'));
     const pools = own.length === 0 ? defaultPools : own;
-    const { connected, networks } = await readUplinks(this.#home, (link) => this.#model.ownsLink(link));
+    const { connected, networks } = await readUplinks(this.#context.hostNetlink, (link) => this.#model.ownsLink(link));
     const taken = [...used.map((each) => each.subnet), ...parseSubnets(connected), ...this.#nodeAddresses()];
     // A VPN may route all private address space. The host must still be able to run containers.
     const subnet = nextSubnet([...taken, ...parseSubnets(networks)], pools) ?? nextSubnet(taken, pools);
@@ -246,7 +268,7 @@ export class Networks {
 
   /** Those that the host itself is in. */
   async #hostSubnets(): Promise<UsedSubnet[]> {
-    const addresses = (await this.#home.dump(addressDump.type, addressDump.body)).map(parseAddress);
+    const addresses = (await this.#context.hostNetlink.dump(addressDump.type, addressDump.body)).map(parseAddress);
     return addresses
       .filter(({ address }) => !address.startsWith('fe80:') && !/\/(32|128)$/.test(address))
       .flatMap(({ address }) => usedSubnet(`this host's address ${address}`, address));
@@ -269,13 +291,13 @@ export class Networks {
   async #parent(name: string): Promise<string> {
     if (name === '')
       throw new AppError('invalid', 'a macvlan network requires the parent option: the host interface to attach to');
-    const links = await readLinks(this.#home);
+    const links = await readLinks(this.#context.hostNetlink);
     if (links.some((link) => link.name === name)) return name;
     const [, base = '', vlan = ''] = /^(.+)\.(\d+)$/.exec(name) ?? [];
     const below = links.find((link) => link.name === base);
     if (below === undefined) throw new AppError('notFound', `parent interface ${name} does not exist on this host`);
     const kind = { kind: 'vlan', parentIndex: below.index, vlanId: Number(vlan) } as const;
-    await this.#home.applyAll([createLink({ name, kind, up: true })]);
+    await this.#context.hostNetlink.applyAll([createLink({ name, kind, up: true })]);
     return name;
   }
 }
@@ -313,11 +335,11 @@ function checkedSubnet(network: string, requested: NonNullable<NetworkRequest['s
     throw new AppError('invalid', `network ${network}: range ${range} is not in subnet ${requested.cidr}`);
   const first = addressText(subnet.family, hostRange(subnet).first);
   const reserved = Object.entries(requested.reserved ?? {});
-  const stranger = reserved.find(([, address]) => !isAddress(address) || !subnetHas(subnet, address));
-  if (stranger !== undefined)
+  const outside = reserved.find(([, address]) => !isAddress(address) || !subnetHas(subnet, address));
+  if (outside !== undefined)
     throw new AppError(
       'invalid',
-      `network ${network}: auxiliary address ${stranger[1]} is not in subnet ${requested.cidr}`,
+      `network ${network}: auxiliary address ${outside[1]} is not in subnet ${requested.cidr}`,
     );
   return {
     cidr: subnetText(subnet),

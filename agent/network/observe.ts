@@ -1,6 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep } from '../../proto/base/index.ts';
 import type { Observation, ObservedNetwork } from '../../proto/model/index.ts';
-import type { VirtualService } from './balancer-plan.ts';
 import type { Context } from './context.ts';
 import { describeStep } from './describe-step.ts';
 import { hostState, vxlanPortOf } from './host-plan.ts';
@@ -9,7 +8,7 @@ import type { ContainerView } from './observe-container.ts';
 import { overlayBridge, overlayState } from './overlay-plan.ts';
 import { planNamespace } from './plan.ts';
 import type { NamespaceState } from './plan.ts';
-import type { NetworkRecord, SandboxRecord } from './records.ts';
+import type { NetworkRecord } from './records.ts';
 
 /** The kernel lags behind the desired state while containers start and stop. Only a difference that outlasts these pauses is drift. */
 const recheckDelaysMs = [250, 750, 2000];
@@ -25,8 +24,9 @@ export async function observeHost(context: Context, settled: () => Promise<unkno
   for (const delayMs of recheckDelaysMs) {
     if (observation.differences.length === 0) break;
     const before = new Set(observation.differences);
-    await Promise.race([settled(), sleep(settleMsMax, undefined, { ref: false })]);
-    await sleep(delayMs);
+    const timeout = new AbortController();
+    await Promise.race([settled(), sleep(context.clock, settleMsMax, timeout.signal)]).finally(() => timeout.abort());
+    await sleep(context.clock, delayMs);
     const again = await read();
     observation = { ...again, differences: again.differences.filter((difference) => before.has(difference)) };
   }
@@ -45,7 +45,7 @@ async function readKernel(context: Context): Promise<Observation> {
   const own = [...model.sandboxes.values()].filter(({ request }) => request.mode === 'networks');
   const [kernel, containers, publishedPorts] = await Promise.all([
     host.observe(),
-    Promise.all(own.map((sandbox) => observeContainer(sandbox, desiredBalances(context, sandbox)))),
+    Promise.all(own.map((sandbox) => observeContainer(sandbox, model.virtualServices(sandbox.endpoints)))),
     firewall.observe(),
   ]);
   const networks = await Promise.all(
@@ -69,13 +69,6 @@ async function readKernel(context: Context): Promise<Observation> {
       ...containers.flatMap((each) => each.differences),
     ],
   };
-}
-
-export function desiredBalances({ model }: Context, { endpoints }: SandboxRecord): VirtualService[] {
-  return endpoints.flatMap(({ endpoint }) => {
-    const state = model.states.get(endpoint.networkId);
-    return state === undefined ? [] : state.balances();
-  });
 }
 
 interface NetworkView {

@@ -1,81 +1,82 @@
 import { join } from 'node:path';
-import { createNamespace, deleteNamespace, isNamespace } from '../host/index.ts';
-import type { Netlink } from '../host/index.ts';
-import { NamespaceReconciler } from './namespace-reconciler.ts';
-import type { NetworkModel } from './model.ts';
+import type { Reconciler } from '../../proto/base/index.ts';
+import { deleteNamespace } from '../host/index.ts';
+import { planOverlayPeers } from './increments.ts';
+import { ensureNamespace } from './kernel.ts';
+import { NamespaceReconciler, type NamespaceContext } from './namespace-reconciler.ts';
 import { overlayState } from './overlay-plan.ts';
-import type { NetworkRecord } from './records.ts';
+import { startReconciler } from './reconciling.ts';
+import { isOverlay, type NetworkRecord } from './records.ts';
 import { skipBridgeFirewall } from './sysctl.ts';
 
-export interface OverlaysOptions {
-  readonly model: NetworkModel;
-  readonly home: Netlink;
-  readonly wireguardNamespace: () => string;
-  /** Directory of namespace files. */
-  readonly namespaces: string;
-  readonly restorePort: (device: string) => void;
-  readonly report: (message: string, details: object) => void;
-}
+export const overlayNamespaceOf = (networkId: string): string => `overlay-${networkId}`;
 
-/** The namespaces of overlay networks on this host, one each, and who keeps them. */
+/** Keeps a namespace, with its reconciler, for each overlay network in the model. */
 export class Overlays {
-  readonly #options: OverlaysOptions;
-  readonly #reconcilers = new Map<string, NamespaceReconciler>();
+  readonly #context: NamespaceContext;
+  readonly #namespaces = new Map<string, NamespaceReconciler>();
+  readonly #reconciler: Reconciler;
 
-  constructor(options: OverlaysOptions) {
-    this.#options = options;
+  constructor(context: NamespaceContext) {
+    this.#context = context;
+    this.#reconciler = startReconciler(context, 'failed to create or remove the namespace of an overlay network', {
+      inputs: [context.model.changes.network],
+      reconcile: () => this.#reconcile(),
+    });
   }
 
-  /** Brings the namespace of a network to the model's state; makes it first if need be. */
-  async ensure(network: NetworkRecord): Promise<NamespaceReconciler> {
-    const reconciler = this.#reconcilers.get(network.id) ?? this.#open(network);
-    await reconciler.ensure();
-    return reconciler;
+  /** Resolves when the namespaces of these networks match the model, or are gone. */
+  async applied(networkIds: readonly string[]): Promise<void> {
+    await this.#reconciler.applied();
+    await Promise.all(networkIds.flatMap((id) => this.#namespaces.get(id)?.applied() ?? []));
   }
 
   reconciler(networkId: string): NamespaceReconciler | undefined {
-    return this.#reconcilers.get(networkId);
-  }
-
-  remove(networkId: string): void {
-    this.#reconcilers.get(networkId)?.[Symbol.dispose]();
-    this.#reconcilers.delete(networkId);
-    deleteNamespace(this.#pathOf(networkId));
+    return this.#namespaces.get(networkId);
   }
 
   /** Leaves the namespaces as they are. */
-  close(): void {
-    for (const reconciler of this.#reconcilers.values()) reconciler[Symbol.dispose]();
-    this.#reconcilers.clear();
+  stop(): void {
+    void this.#reconciler.stop();
+    for (const namespace of this.#namespaces.values()) namespace.stop();
   }
 
-  #pathOf(networkId: string): string {
-    return join(this.#options.namespaces, `overlay-${networkId}`);
-  }
-
-  #open({ id, name }: NetworkRecord): NamespaceReconciler {
-    const { model, home, wireguardNamespace, restorePort, report } = this.#options;
-    const path = this.#pathOf(id);
-    if (!isNamespace(path)) {
-      deleteNamespace(path);
-      createNamespace(path);
+  #reconcile(): void {
+    const { networks } = this.#context.model;
+    for (const [id, namespace] of this.#namespaces) {
+      if (networks.has(id)) continue;
+      namespace.stop();
+      deleteNamespace(namespace.path);
+      this.#namespaces.delete(id);
     }
-    const reconciler = new NamespaceReconciler({
+    for (const network of networks.values())
+      if (isOverlay(network) && !this.#namespaces.has(network.id))
+        this.#namespaces.set(network.id, this.#open(network));
+  }
+
+  #open(first: NetworkRecord): NamespaceReconciler {
+    const { model, namespaces } = this.#context;
+    const { cluster, underlay, network, state, peers } = model.changes;
+    const { id, name } = first;
+    const path = join(namespaces, overlayNamespaceOf(id));
+    const current = (): NetworkRecord => model.networks.get(id) ?? first;
+    ensureNamespace(path);
+    return new NamespaceReconciler(this.#context, {
       name: `overlay ${name}`,
       path,
-      home,
-      wireguardNamespace,
       scope: { ownsLink: (link) => link !== 'lo' },
-      desired: () => {
-        const network = model.networks.get(id);
-        if (network === undefined) throw new Error(`overlay ${name} was reconciled after its removal`);
-        return overlayState(network, model.states.get(id), model.cluster(), [...model.sandboxes.values()]);
-      },
-      restorePort,
-      settings: () => skipBridgeFirewall(path),
-      report,
+      desired: () => overlayState(current(), model.states.get(id), model.cluster(), [...model.sandboxes.values()]),
+      inputs: [
+        cluster,
+        underlay,
+        network.filter((networkId) => networkId === id),
+        state.filter(({ networkId, steps }) => networkId === id && steps === undefined),
+      ],
+      increments: (enqueue) => [
+        peers.filter((change) => enqueue(planOverlayPeers(current(), change))),
+        state.filter(({ networkId, steps = [] }) => networkId === id && enqueue(steps)),
+      ],
+      onRead: () => skipBridgeFirewall(path),
     });
-    this.#reconcilers.set(id, reconciler);
-    return reconciler;
   }
 }

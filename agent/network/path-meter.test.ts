@@ -14,7 +14,7 @@ class FakePath implements PeerPath {
   sent = 0;
   kernel = 1500;
   drops: (bytes: number) => boolean = () => false;
-  readonly meter: PathMeter = new PathMeter(this, () => this.nowMs);
+  readonly meter: PathMeter = new PathMeter(this, { now: () => this.nowMs, after: () => assert.fail('no timer') });
 
   readonly send = ({ count, bytes = 78, waitMs }: BurstOptions): Promise<BurstResult> => {
     let received = 0;

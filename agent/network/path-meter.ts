@@ -1,3 +1,4 @@
+import { Reconciler, type Clock } from '../../proto/base/index.ts';
 import { isLossy } from '../../proto/model/path-health.ts';
 import type { PathHealth } from '../../proto/model/path-health.ts';
 import type { BurstResult } from '../host/index.ts';
@@ -26,21 +27,24 @@ const rttSamplesMax = 9;
 /** Measures one path. A healthy path costs one small probe a round; a lost probe is followed by a larger sample. */
 export class PathMeter {
   readonly path: PeerPath;
-  readonly #now: () => number;
+  readonly #clock: Clock;
+  readonly #reconciler: Reconciler;
   readonly #createdAtMs: number;
   #status: Pick<PathHealth, 'state' | 'sinceMs' | 'sent' | 'loss'>;
   #size: Pick<PathHealth, 'mtu' | 'blackHole'> = {};
   #rttsMs: readonly number[] = [];
   #sampledAtMs = -Infinity;
   #sizedAtMs = -Infinity;
-  #running: Promise<void> | undefined;
-  #queued: { readonly done: Promise<void>; count: number } | undefined;
+  #isMeasuring = false;
+  /** The largest sample that `refresh` has requested since the last round began. */
+  #requestedCount = 0;
 
-  constructor(path: PeerPath, now: () => number = Date.now) {
+  constructor(path: PeerPath, clock: Clock) {
     this.path = path;
-    this.#now = now;
-    this.#createdAtMs = now();
-    this.#status = { state: 'unknown', sinceMs: now(), sent: 0, loss: 0 };
+    this.#clock = clock;
+    this.#createdAtMs = clock.now();
+    this.#status = { state: 'unknown', sinceMs: clock.now(), sent: 0, loss: 0 };
+    this.#reconciler = new Reconciler({ clock, reconcile: () => this.#measure(), onError: () => undefined });
   }
 
   get health(): PathHealth {
@@ -51,32 +55,27 @@ export class PathMeter {
 
   /** A background round, unless one is under way. */
   poll(): Promise<void> {
-    return this.#queued?.done ?? this.#running ?? this.#start(1);
+    return this.#isMeasuring ? this.#reconciler.applied() : this.#reconciler.run();
   }
 
   /** A full round that begins after this call. Concurrent callers share it. */
   refresh(count: number): Promise<void> {
-    const begin = (): Promise<void> => {
-      const largest = this.#queued?.count ?? count;
-      this.#queued = undefined;
-      this.#sampledAtMs = this.#sizedAtMs = -Infinity;
-      return this.#start(largest);
-    };
-    this.#queued ??= { done: Promise.resolve(this.#running).then(begin), count };
-    this.#queued.count = Math.max(this.#queued.count, count);
-    return this.#queued.done;
+    this.#requestedCount = Math.max(this.#requestedCount, count);
+    return this.#reconciler.run();
   }
 
-  #start(count: number): Promise<void> {
-    this.#running = this.#round(count)
-      // A local failure, such as having no free descriptor, says nothing about the path.
-      .catch(() => this.#enter('unknown', this.#now(), { sent: 0, received: 0 }))
-      .finally(() => (this.#running = undefined));
-    return this.#running;
+  async #measure(): Promise<void> {
+    const count = this.#requestedCount;
+    if (count > 0) this.#sampledAtMs = this.#sizedAtMs = -Infinity;
+    this.#requestedCount = 0;
+    this.#isMeasuring = true;
+    // A local failure, such as having no free descriptor, says nothing about the path.
+    await this.#round(count || 1).catch(() => this.#enter('unknown', this.#clock.now(), { sent: 0, received: 0 }));
+    this.#isMeasuring = false;
   }
 
   async #round(count: number): Promise<void> {
-    const startedAtMs = this.#now();
+    const startedAtMs = this.#clock.now();
     const { state, sent } = this.#status;
     const first = await this.#send(state === 'lossy' ? 10 : count);
     if (state === 'down' && first.received === 0) return;
@@ -93,7 +92,7 @@ export class PathMeter {
   async #sample(startedAtMs: number): Promise<void> {
     const { state } = this.#status;
     const result = await this.#send(lossSamples);
-    this.#sampledAtMs = this.#now();
+    this.#sampledAtMs = this.#clock.now();
     const loss = lossOf(result);
     if (loss > 0 && state === 'unknown' && Math.abs(startedAtMs - this.#createdAtMs) < graceMs) return;
     if (result.received === 0) return this.#enter('down', startedAtMs, result);
@@ -106,7 +105,7 @@ export class PathMeter {
     const { rttMs, loss, state } = this.health;
     if (rttMs === undefined || state === 'unknown') return;
     const mtu = await findMtu(path.send, { upper: path.interfaceMtu, guess: this.#size.mtu, loss, rttMs });
-    this.#sizedAtMs = this.#now();
+    this.#sizedAtMs = this.#clock.now();
     if (mtu === undefined) return;
     // A router that reports its limit has lowered the kernel's value by now.
     const isBlackHole = mtu < path.interfaceMtu && (this.#size.blackHole !== undefined || mtu < path.kernelMtu());
@@ -116,7 +115,7 @@ export class PathMeter {
     this.#size = isBlackHole ? { mtu, blackHole: path.kernelMtu() <= mtu ? 'repaired' : 'unrepaired' } : { mtu };
     // History treats an unrepaired black hole as a state of its own.
     if (state === 'up' && wasUnrepaired !== (this.#size.blackHole === 'unrepaired'))
-      this.#status = { ...this.#status, sinceMs: this.#now() };
+      this.#status = { ...this.#status, sinceMs: this.#clock.now() };
   }
 
   async #send(count: number): Promise<BurstResult> {
@@ -133,7 +132,7 @@ export class PathMeter {
 
   /** The clock may be set back. */
   #isDue(lastMs: number, periodMs: number): boolean {
-    return Math.abs(this.#now() - lastMs) >= periodMs;
+    return Math.abs(this.#clock.now() - lastMs) >= periodMs;
   }
 }
 

@@ -1,9 +1,9 @@
 import type { DegradedPath, PathHealth } from '../../proto/model/index.ts';
-import { DebounceTimer } from './debounce-timer.ts';
-import type { NetworkModel } from './model.ts';
+import type { BaseContext } from './context.ts';
 import { PathMeter, lossSamples } from './path-meter.ts';
 import { PathSchedule } from './path-schedule.ts';
 import { PeerPaths } from './peer-paths.ts';
+import { Timer } from './reconciling.ts';
 import type { WireguardReconciler } from './wireguard/reconciler.ts';
 
 const periodMs = 1000;
@@ -13,26 +13,30 @@ const quickSamples = 20;
 const concurrentPathsMax = 64;
 
 /** Continuously measures reachability, loss, round-trip time and MTU on the data path to other nodes, and repairs MTU black holes. */
-export class PathMonitor implements Disposable {
+export class PathMonitor {
   readonly peers: PeerPaths;
-  readonly #model: NetworkModel;
+  readonly #context: BaseContext;
   readonly #wireguard: WireguardReconciler;
   readonly #schedule = new PathSchedule<PathMeter>();
-  readonly #timer = new DebounceTimer(() => this.#round());
+  readonly #timer: Timer;
+  readonly #stopTimer: () => void;
   #meters: ReadonlyMap<string, PathMeter> = new Map();
   #roundsUntilUpdate = 0;
   #tunnel: WireguardReconciler['tunnel'];
 
-  constructor(model: NetworkModel, wireguard: WireguardReconciler) {
-    this.#model = model;
-    this.peers = new PeerPaths(model, wireguard);
+  constructor(context: BaseContext, wireguard: WireguardReconciler) {
+    const { cluster, peers, underlay } = context.model.changes;
+    this.#context = context;
+    this.peers = new PeerPaths(context.model, wireguard);
     this.#wireguard = wireguard;
-  }
-
-  /** Call when nodes or the host's interfaces have changed. */
-  measure(): void {
-    this.#roundsUntilUpdate = 0;
-    this.#timer.within(periodMs);
+    this.#timer = new Timer(context.clock);
+    this.#stopTimer = this.#timer.subscribe(() => this.#round());
+    const restart = (): void => {
+      this.#roundsUntilUpdate = 0;
+      this.#timer.start(periodMs);
+    };
+    for (const input of [cluster, peers, underlay]) input.subscribe(restart);
+    restart();
   }
 
   /** The latest results for the watched paths. */
@@ -68,24 +72,27 @@ export class PathMonitor implements Disposable {
 
   #round(): void {
     this.#update();
-    if (this.#model.nodes.length < 2) return;
+    if (this.#context.model.nodes.length < 2) return;
     this.#roundsUntilUpdate--;
-    this.#timer.within(periodMs);
+    this.#timer.start(periodMs);
     for (const meter of this.#schedule.nextRound()) void meter.poll();
   }
 
   #update(): void {
-    if (this.#roundsUntilUpdate > 0 && this.#model.nodes.length > 1 && this.#tunnel === this.#wireguard.tunnel) return;
+    if (this.#roundsUntilUpdate > 0 && this.#context.model.nodes.length > 1 && this.#tunnel === this.#wireguard.tunnel)
+      return;
     this.#tunnel = this.#wireguard.tunnel;
     this.#roundsUntilUpdate = roundsPerUpdate;
     const before = this.#meters;
-    this.#meters = new Map(this.peers.list().map((path) => [path.key, before.get(path.key) ?? new PathMeter(path)]));
-    const nodeIds = this.#model.states.values().flatMap((state) => state.byNode.keys());
+    this.#meters = new Map(
+      this.peers.list().map((path) => [path.key, before.get(path.key) ?? new PathMeter(path, this.#context.clock)]),
+    );
+    const nodeIds = this.#context.model.states.values().flatMap((state) => state.byNode.keys());
     this.#schedule.update([...this.#meters.values()], () => new Set(nodeIds));
   }
 
-  [Symbol.dispose](): void {
-    this.#timer[Symbol.dispose]();
+  stop(): void {
+    this.#stopTimer();
     this.peers[Symbol.dispose]();
   }
 }

@@ -70,6 +70,8 @@ export function isBridge(network: NetworkRecord): boolean {
   return network.driver === 'bridge';
 }
 
+export const isOverlay = (network: NetworkRecord): boolean => network.driver === 'overlay';
+
 export const iccOption = 'com.docker.network.bridge.enable_icc';
 
 /** Whether containers of this network may talk to each other. */

@@ -2,6 +2,7 @@ import { createSocket } from 'node:dgram';
 import type { RemoteInfo, Socket as DatagramSocket } from 'node:dgram';
 import { connect, createServer } from 'node:net';
 import type { Socket } from 'node:net';
+import type { Clock } from '../../proto/base/index.ts';
 
 /** Userland proxies for traffic that DNAT cannot deliver, such as IPv6 to IPv4. */
 
@@ -14,6 +15,7 @@ export interface RelayTarget {
   /** Empty while the container is unreachable. */
   readonly address: () => string;
   readonly port: number;
+  readonly clock: Clock;
 }
 
 const udpIdleMs = 90_000;
@@ -42,27 +44,31 @@ function forward(from: Socket, to: Socket): void {
 
 interface UdpClient {
   readonly upstream: DatagramSocket;
-  readonly idle: NodeJS.Timeout;
+  cancelTimeout?: () => void;
 }
 
 /** Takes ownership of a bound IPv6 UDP socket. The target is an IPv4 address. */
-export function relayUdp(descriptor: number, { address, port }: RelayTarget): Relay {
+export function relayUdp(descriptor: number, { address, port, clock }: RelayTarget): Relay {
   const server = createSocket('udp6').on('error', ignore);
   const clients = new Map<string, UdpClient>();
   const drop = (key: string): void => {
-    clearTimeout(clients.get(key)?.idle);
+    clients.get(key)?.cancelTimeout?.();
     clients.get(key)?.upstream.close();
     clients.delete(key);
   };
+  const keepAlive = (key: string, client: UdpClient): void => {
+    client.cancelTimeout?.();
+    client.cancelTimeout = clock.after(udpIdleMs, () => drop(key));
+  };
   const open = (key: string, sender: RemoteInfo): UdpClient => {
     if (clients.size >= udpClientsMax) drop(clients.keys().next().value ?? '');
-    const idle = setTimeout(() => drop(key), udpIdleMs);
     const upstream = createSocket('udp4', (reply, from) => {
       if (from.address !== address() || from.port !== port) return;
-      idle.refresh();
+      keepAlive(key, client);
       server.send(reply, sender.port, sender.address, ignore);
     });
-    return { upstream: upstream.on('error', ignore), idle };
+    const client = { upstream: upstream.on('error', ignore) };
+    return client;
   };
   server.on('message', (message, sender) => {
     // Sending a reply to port 0 would throw.
@@ -71,7 +77,7 @@ export function relayUdp(descriptor: number, { address, port }: RelayTarget): Re
     const client = clients.get(key) ?? open(key, sender);
     clients.delete(key);
     clients.set(key, client);
-    client.idle.refresh();
+    keepAlive(key, client);
     client.upstream.send(message, port, address(), ignore);
   });
   server.bind({ fd: descriptor });

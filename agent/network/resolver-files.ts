@@ -8,13 +8,14 @@ export interface ResolverSettings {
   readonly options: readonly string[];
 }
 
-/** resolv.conf(5): the last `search` line counts, all `nameserver` and `options` lines do. */
+/** resolv.conf(5): all `nameserver` and `options` lines count, but only the last `search` or `domain` line. */
 export function parseResolvConf(text: string): ResolverSettings {
   const lines = text.split('\n').map((line) => line.trim().split(/\s+/));
-  const valuesOf = (key: string): string[][] => lines.filter(([word]) => word === key).map(([, ...values]) => values);
+  const valuesOf = (...keys: string[]): string[][] =>
+    lines.filter(([key = '', value]) => keys.includes(key) && value !== undefined).map(([, ...values]) => values);
   return {
-    servers: valuesOf('nameserver').flatMap(([server]) => (server === undefined ? [] : [server])),
-    search: valuesOf('search').at(-1) ?? [],
+    servers: valuesOf('nameserver').flatMap((values) => values.slice(0, 1)),
+    search: valuesOf('search', 'domain').at(-1) ?? [],
     options: valuesOf('options').flat(),
   };
 }

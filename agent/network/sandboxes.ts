@@ -1,45 +1,71 @@
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Reconciler } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { createNamespace, createOwnedNamespace, deleteNamespace, isNamespace } from '../host/index.ts';
-import type { VirtualService } from './balancer-plan.ts';
 import { ContainerReconciler } from './container-reconciler.ts';
+import { defaultRoutes } from './container-state.ts';
 import type { Context } from './context.ts';
-import { repairEndpoints, attachEndpoint, setDefaultRoutes, detachEndpoint } from './endpoints.ts';
-import { gatewayEndpointOf } from './host-plan.ts';
+import { EndpointAllocator } from './endpoint-allocator.ts';
+import { attachEndpoint, detachEndpoint, repairEndpoints, updateMtus } from './endpoints.ts';
+import { isEncrypted } from './host-plan.ts';
+import { HostPorts } from './host-ports.ts';
+import { readIfExists, type HostResolver } from './host-resolver.ts';
+import { attempted, startReconciler, whenChanged } from './reconciling.ts';
 import { repairCounts } from './repairs.ts';
 import { NameTables } from './name-source.ts';
-import { setLoopbackUp } from './attach.ts';
+import { setLoopbackUp, setRoutes } from './attach.ts';
 import { withoutPrefixLength, gatewayNetworkName, providesGateway } from './records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts';
-import { hostsText, mergeSettings, parseResolvConf, resolvConfText } from './resolver-files.ts';
+import { hostsText, mergeSettings, resolvConfText } from './resolver-files.ts';
 import type { ResolverSettings } from './resolver-files.ts';
 import { setSysctls } from './sysctl.ts';
-import type { AttachmentRequest, Endpoint, ForwardServer, Sandbox, SandboxRequest } from './types.ts';
+import type { AttachmentRequest, Endpoint, ForwardServer, NameServers, Sandbox, SandboxRequest } from './types.ts';
 
 const nameServerAddress = '127.0.0.11';
 const defaultSysctls = {
-  // As Docker gives them to containers: low ports and ping need no privilege inside.
+  // As in Docker: low ports and ping need no privileges.
   'net.ipv4.ip_unprivileged_port_start': '0',
   'net.ipv4.ping_group_range': '0 2147483647',
-  // Where something on the way drops large packets without a word, connections get smaller ones after a while (RFC 4821).
+  // Lets TCP recover from an MTU black hole (RFC 4821).
   'net.ipv4.tcp_mtu_probing': '1',
 };
 
-/** The network side of containers: a namespace each, with devices, routes, names, balancing and published ports. */
+export interface SandboxesOptions {
+  readonly nameServers: NameServers;
+  /** The agent's own DNS settings, which override the host's. */
+  readonly dns: ResolverSettings;
+  readonly resolver: HostResolver;
+}
+
+/** The network namespaces of containers, with their interfaces, routes, name servers and published ports. */
 export class Sandboxes {
   readonly #context: Context;
+  readonly #options: SandboxesOptions;
+  /** By container ID. */
   readonly #lock = new KeyedLock();
-  readonly #names: NameTables;
+  readonly #nameTables: NameTables;
+  readonly #endpointAllocator: EndpointAllocator;
+  readonly #hostPorts: HostPorts;
   readonly #reconcilers = new Map<string, ContainerReconciler>();
-  readonly #settingUp = new Set<string>();
-  #turn = 0;
-  #gatewayWithRules: NetworkRecord | undefined;
+  readonly #mtus: Reconciler;
+  #nextOffset = 0;
+  #programmedGateway: NetworkRecord | undefined;
 
-  constructor(context: Context) {
+  constructor(context: Context, options: SandboxesOptions) {
+    const { model } = context;
+    const { cluster, underlay, network } = model.changes;
     this.#context = context;
-    this.#names = new NameTables(context.model);
+    this.#options = options;
+    this.#nameTables = new NameTables(model);
+    this.#endpointAllocator = new EndpointAllocator(model);
+    this.#hostPorts = new HostPorts(context);
+    const encrypted = (): NetworkRecord[] =>
+      [...model.networks.values()].filter((one) => isEncrypted(one, model.cluster()));
+    this.#mtus = startReconciler(context, 'failed to update the MTU of a container', {
+      inputs: [whenChanged([cluster, underlay, network], () => [model.uplinks.mtu, model.underlayMtu, encrypted()])],
+      reconcile: () => this.#updateMtus(),
+    });
   }
 
   setUp(request: SandboxRequest): Promise<Sandbox> {
@@ -48,7 +74,8 @@ export class Sandboxes {
       if (known !== undefined && JSON.stringify(known.request) === JSON.stringify(request) && isAlive(known))
         return this.#view(known);
       if (known !== undefined) await this.#tearDownNow(known);
-      const record = request.mode === 'networks' ? await this.#build(request) : this.#borrowed(request);
+      if (request.mode === 'networks') return this.#view(await this.#build(request));
+      const record = this.#shared(request);
       await this.#context.model.saveSandbox(record);
       return this.#view(record);
     });
@@ -64,16 +91,16 @@ export class Sandboxes {
   connect(containerId: string, attachment: AttachmentRequest): Promise<Endpoint> {
     return this.#lock.run(containerId, async () => {
       const before = this.#live(containerId);
-      const network = this.#context.places.network(attachment.network);
+      const network = this.#context.model.network(attachment.network);
       const present = before.endpoints.find(({ endpoint }) => endpoint.networkId === network.id);
       if (present !== undefined) return present.endpoint;
       await this.#prepareGateway([attachment]);
       const added = this.#choose(before.request, [attachment], before.endpoints);
       const after = { ...before, endpoints: [...before.endpoints, ...added] };
-      this.#context.model.placeSandbox(after);
+      this.#context.model.reserveSandbox(after);
       try {
         for (const record of added) await attachEndpoint(this.#context, before.path, record);
-        await this.#finishChange(after);
+        await this.#commit(after);
       } catch (error) {
         await this.#revert(before, added);
         throw error;
@@ -87,7 +114,7 @@ export class Sandboxes {
   disconnect(containerId: string, reference: string): Promise<void> {
     return this.#lock.run(containerId, async () => {
       const before = this.#live(containerId);
-      const network = this.#context.places.network(reference);
+      const network = this.#context.model.network(reference);
       const gone = this.#leaving(before, network.id);
       if (gone.length === 0)
         throw new AppError(
@@ -95,9 +122,9 @@ export class Sandboxes {
           `container ${before.request.containerName} is not connected to network ${network.name}`,
         );
       const after = { ...before, endpoints: before.endpoints.filter((record) => !gone.includes(record)) };
-      this.#context.model.placeSandbox(after);
+      await this.#context.model.saveSandbox(after);
       for (const record of gone) await detachEndpoint(this.#context, before.path, record);
-      await this.#finishChange(after);
+      await this.#commit(after);
     });
   }
 
@@ -120,28 +147,27 @@ export class Sandboxes {
     return record === undefined ? undefined : this.#view(record);
   }
 
-  /** Whether this container takes connections to the published ports of a service; `undefined` for none. */
-  serve(containerId: string, serviceId: string | undefined, beforeRouting: () => Promise<void>): Promise<void> {
+  /** Sets the service whose published ports the container serves; `undefined` for none. */
+  serve(containerId: string, serviceId: string | undefined): Promise<void> {
     return this.#lock.run(containerId, async () => {
-      const record = this.#context.model.sandboxes.get(containerId);
-      if (record === undefined || record.serving === serviceId) return;
-      const { serving: _, ...rest } = record;
       const { model, firewall } = this.#context;
-      await model.saveSandbox(serviceId === undefined ? rest : { ...rest, serving: serviceId });
-      if (serviceId !== undefined) await beforeRouting();
-      const isPublished = model.published.some((each) => each.serviceId === (serviceId ?? record.serving));
-      if (isPublished) await firewall.ensure();
+      const before = model.sandboxes.get(containerId);
+      if (before === undefined) return;
+      const { serving, ...rest } = before;
+      const after = serviceId === undefined ? rest : { ...rest, serving: serviceId };
+      if (serving !== serviceId) await model.saveSandbox(after);
+      if (model.isExposed(before) || model.isExposed(after)) await firewall.applied();
     });
   }
 
-  /** After a restart of the agent: containers run on, their name servers and port reservations do not. */
+  /** Restores the name servers and port reservations of the containers that a previous agent set up. */
   async adopt(): Promise<void> {
     await Promise.all(
       [...this.#context.model.sandboxes.values()].map((record) =>
         this.#lock
           .run(record.request.containerId, () => this.#adoptOne(record))
           .catch((error: unknown) => {
-            // Those that may change their own network can spoil it; the others must not suffer from that.
+            // A container with CAP_NET_ADMIN can break its own network, which must not affect the others.
             const container = record.request.containerName;
             this.#context.report('failed to restore container network state', { container, error });
           }),
@@ -149,40 +175,45 @@ export class Sandboxes {
     );
   }
 
-  /** The tasks behind a network's virtual addresses have changed. A container that cannot be told now is told later. */
-  async balance(networkId: string): Promise<void> {
+  /** Resolves when the containers of a network have its current backends. Those that fail are retried. */
+  async balanced(networkId: string): Promise<void> {
     const members = [...this.#context.model.sandboxes.values()].filter(({ endpoints }) =>
       endpoints.some(({ endpoint }) => endpoint.networkId === networkId),
     );
-    await Promise.all(
-      members.map((record) =>
-        this.#balanceOne(record).catch((error: unknown) => {
-          const container = record.request.containerName;
-          this.#context.report('failed to update service backends in a container', { container, error });
-        }),
-      ),
+    await Promise.allSettled(
+      members.flatMap(({ request }) => this.#reconcilers.get(request.containerId)?.applied() ?? []),
     );
   }
 
-  /** A container's device is gone though the container is not. */
-  async restorePort(port: string): Promise<void> {
-    const owner = [...this.#context.model.sandboxes.values()].find(({ endpoints }) =>
-      endpoints.some((record) => record.port === port),
-    );
-    // Every comparison misses the ports of all containers that are still being set up.
-    if (owner !== undefined && !this.#settingUp.has(owner.request.containerId))
-      await this.#repair(owner.request.containerId);
+  async relaysAttempted(): Promise<void> {
+    await Promise.all(this.#reconcilers.values().map(({ fallback }) => fallback.attempted()));
   }
 
-  /** Resolves when the changes that are under way have ended. */
+  async mtusAttempted(): Promise<void> {
+    await attempted(this.#mtus.applied());
+  }
+
+  /** Resolves when the changes in progress have ended. */
   settled(): Promise<void> {
     return this.#lock.settled();
   }
 
-  /** Leaves containers as they are. */
-  close(): void {
-    for (const reconciler of this.#reconcilers.values()) reconciler[Symbol.dispose]();
-    this.#reconcilers.clear();
+  /** Leaves the containers as they are. */
+  stop(): void {
+    void this.#mtus.stop();
+    this.#options.nameServers.leave();
+    for (const reconciler of this.#reconcilers.values()) reconciler.stop();
+    for (const containerId of this.#context.model.sandboxes.keys()) this.#hostPorts.release(containerId);
+  }
+
+  /** The lock makes it wait for interfaces that are being created with the old MTU. */
+  async #updateMtus(): Promise<void> {
+    const { sandboxes } = this.#context.model;
+    const update = async (containerId: string): Promise<void> => {
+      const record = sandboxes.get(containerId);
+      if (record !== undefined) await updateMtus(this.#context, record);
+    };
+    await Promise.all([...sandboxes.keys()].map((id) => this.#lock.run(id, () => update(id))));
   }
 
   #repair(containerId: string): Promise<void> {
@@ -198,37 +229,30 @@ export class Sandboxes {
   }
 
   async #build(request: SandboxRequest): Promise<SandboxRecord> {
-    const { model, hostPorts, firewall, namespaces } = this.#context;
+    const { model, namespaces } = this.#context;
     const path = join(namespaces, request.containerId);
     await this.#prepareGateway(request.attachments);
     const endpoints = this.#choose(request, request.attachments, []);
-    const ports = hostPorts.take(request.containerId, request.ports);
-    let record: SandboxRecord = { request, path, endpoints, ports };
-    model.placeSandbox(record);
-    this.#settingUp.add(request.containerId);
+    const ports = this.#hostPorts.reserve(request.containerId, request.ports);
+    const record: SandboxRecord = { request, path, endpoints, ports };
+    model.reserveSandbox(record);
     try {
       if (ports.length > 0) this.#requireGateway(record);
-      this.#leadPorts(record);
       deleteNamespace(path);
       if (request.idMap === undefined) createNamespace(path);
       else await createOwnedNamespace(path, request.idMap);
       setSysctls(path, { ...defaultSysctls, ...request.sysctls });
       await setLoopbackUp(path);
       await Promise.all(endpoints.map((endpoint) => attachEndpoint(this.#context, path, endpoint)));
-      await setDefaultRoutes(record);
-      if (endpoints.length > 0) record = await this.#startNames(record, { isNew: true });
-      if (ports.length > 0) await firewall.ensure();
-      return record;
+      return await this.#commit(record, { isNew: true });
     } catch (error) {
       await this.#tearDownNow(record);
       throw toAppError(error);
-    } finally {
-      this.#settingUp.delete(request.containerId);
     }
   }
 
-  /** The host's namespace or another container's: nothing is made, and nothing is taken away later. */
-  #borrowed(request: SandboxRequest): SandboxRecord {
+  /** The host's namespace or another container's: nothing is created, and nothing is removed later. */
+  #shared(request: SandboxRequest): SandboxRecord {
     const common = { request, endpoints: [], ports: [] };
     if (request.mode === 'host') return { ...common, path: '' };
     const other = this.#context.model.sandboxes.get(request.joins ?? '');
@@ -240,16 +264,9 @@ export class Sandboxes {
     return { ...common, path: other.path };
   }
 
-  #leadPorts(record: SandboxRecord): void {
-    const gatewayNetworks = new Set(
-      [...this.#context.model.networks.values()].filter(providesGateway).map(({ id }) => id),
-    );
-    this.#context.hostPorts.lead(record.request.containerId, gatewayEndpointOf(record, gatewayNetworks));
-  }
-
   #requireGateway({ request, endpoints }: SandboxRecord): void {
     const gatewayNetworks = endpoints.filter(({ endpoint }) =>
-      providesGateway(this.#context.places.network(endpoint.networkId)),
+      providesGateway(this.#context.model.network(endpoint.networkId)),
     );
     if (gatewayNetworks.length > 0) return;
     throw new AppError(
@@ -258,16 +275,17 @@ export class Sandboxes {
     );
   }
 
-  /** Must be done before endpoints are chosen, which may not wait for anything. */
+  /** Comes before `#choose`, which cannot wait. */
   async #prepareGateway(attachments: readonly AttachmentRequest[]): Promise<void> {
     const { networks, host, firewall } = this.#context;
-    // Asked by name it may not be there yet: only the other networks can be looked up.
+    // The gateway may not exist yet, so it cannot be looked up like other networks.
     const asked = attachments.some(({ network }) => network === gatewayNetworkName);
     if (!asked && !this.#needsGateway(attachments)) return;
-    const gateway = await networks.ensureGateway();
+    const gateway = await networks.gateway();
+    if (gateway === this.#programmedGateway) return;
     // Without its rules, a new gateway's traffic is dropped.
-    await Promise.all([host.ensure(), gateway === this.#gatewayWithRules ? undefined : firewall.ensure()]);
-    this.#gatewayWithRules = gateway;
+    await Promise.all([host.applied(), firewall.applied()]);
+    this.#programmedGateway = gateway;
   }
 
   #needsGateway(attachments: readonly AttachmentRequest[]): boolean {
@@ -275,13 +293,13 @@ export class Sandboxes {
   }
 
   #isOpenOverlay({ network }: AttachmentRequest): boolean {
-    const { driver, internal } = this.#context.places.network(network);
+    const { driver, internal } = this.#context.model.network(network);
     return driver === 'overlay' && !internal;
   }
 
   /**
-   * Containers of overlay networks get one device more, for the way out and for published ports. Synchronous up to the record's place in
-   * the model: else two containers could get one address.
+   * A container on an overlay network gets an extra interface for outbound traffic and published ports. The caller must reserve the
+   * result before it awaits anything, or two containers could get the same address.
    */
   #choose(
     request: SandboxRequest,
@@ -296,12 +314,12 @@ export class Sandboxes {
     const chosen: EndpointRecord[] = [];
     for (const attachment of open.length > 0 && !hasGateway ? [...attachments, gateway] : attachments) {
       const device = freeDevice([...present, ...chosen]);
-      chosen.push(this.#context.places.choose(request, attachment, device, chosen));
+      chosen.push(this.#endpointAllocator.choose(request, attachment, device, chosen));
     }
     return chosen;
   }
 
-  /** What goes when a container leaves a network: the gateway too, with the last network that needed it. */
+  /** The endpoints to remove when a container leaves a network. The gateway goes with the last network that needs it. */
   #leaving({ request, endpoints }: SandboxRecord, networkId: string): EndpointRecord[] {
     const gone = endpoints.filter(({ endpoint }) => endpoint.networkId === networkId);
     const left = endpoints.filter((record) => !gone.includes(record)).map(({ attachment }) => attachment);
@@ -310,37 +328,21 @@ export class Sandboxes {
     return endpoints.filter((record) => gone.includes(record) || record.endpoint.networkName === gatewayNetworkName);
   }
 
-  async #startNames(record: SandboxRecord, { isNew = false } = {}): Promise<SandboxRecord> {
+  async #startNameServer(record: SandboxRecord, { isNew = false } = {}): Promise<SandboxRecord> {
     const { containerId } = record.request;
-    const nameServer = await this.#context.nameServers.start({
+    const nameServer = await this.#options.nameServers.start({
       containerId,
       namespace: record.path,
-      names: this.#names.sourceFor(containerId),
+      names: this.#nameTables.sourceFor(containerId),
       forwardTo: () => this.forwardTo(this.#context.model.sandboxes.get(containerId) ?? record),
-      ...(record.nameServer === undefined ? {} : { place: record.nameServer }),
+      ...(record.nameServer === undefined ? {} : { previous: record.nameServer }),
     });
-    const named = { ...record, nameServer };
-    this.#context.model.placeSandbox(named);
-    this.#reconcilers.set(
-      containerId,
-      new ContainerReconciler({
-        namespace: record.path,
-        isNew,
-        nameServer,
-        turn: this.#turn++,
-        ...(record.request.ownMaster === true ? {} : { onLoss: () => this.#repair(containerId) }),
-        report: (error) =>
-          this.#context.report('failed to repair a container network', {
-            container: record.request.containerName,
-            error,
-          }),
-      }),
-    );
-    await this.#balanceOne(named);
-    return named;
+    const options = { isNew, nameServer, offset: this.#nextOffset++, repair: () => this.#repair(containerId) };
+    this.#reconcilers.set(containerId, new ContainerReconciler(this.#context, record, options));
+    return { ...record, nameServer };
   }
 
-  /** A container that has only internal networks must not reach the world by way of names either. */
+  /** A container that has only internal networks must not reach the outside through DNS either. */
   forwardTo({ request, endpoints }: SandboxRecord): ForwardServer[] {
     const isOpen = ({ endpoint }: EndpointRecord): boolean => {
       const network = this.#context.model.networks.get(endpoint.networkId);
@@ -351,56 +353,64 @@ export class Sandboxes {
     return this.#hostResolver().servers.map((address) => ({ address, inside: false }));
   }
 
-  async #balanceOne({ request, endpoints }: SandboxRecord): Promise<void> {
-    const lists = endpoints.map(({ endpoint }) => this.#context.model.states.get(endpoint.networkId)?.balances() ?? []);
-    // Much faster than flat() on long lists.
-    const balances = Array.of<VirtualService>().concat(...lists);
-    await this.#reconcilers.get(request.containerId)?.balance(balances);
-  }
-
   async #adoptOne(record: SandboxRecord): Promise<void> {
     const { containerId, mode } = record.request;
     if (mode !== 'networks') return;
     if (!isAlive(record)) return this.#tearDownNow(record);
     try {
-      this.#context.hostPorts.take(containerId, record.ports);
-      this.#leadPorts(record);
+      this.#hostPorts.reserve(containerId, record.ports);
     } catch (error) {
       this.#context.report('a published port is in use by another process', { container: containerId, error });
     }
     if (record.endpoints.length === 0) return;
-    await this.#context.model.saveSandbox(await this.#startNames(record));
+    await this.#context.model.saveSandbox(await this.#startNameServer(record));
+    await attempted(this.#reconcilers.get(containerId)?.applied());
   }
 
   async #tearDownNow(record: SandboxRecord): Promise<void> {
-    const { model, hostPorts, nameServers, firewall } = this.#context;
+    const { model, firewall } = this.#context;
     const { containerId, mode } = record.request;
-    nameServers.stop(containerId, record.nameServer);
-    this.#reconcilers.get(containerId)?.[Symbol.dispose]();
-    this.#reconcilers.delete(containerId);
-    hostPorts.release(containerId);
-    await model.forgetSandbox(containerId);
+    this.#options.nameServers.stop(containerId, record.nameServer);
+    this.#stopReconciler(containerId);
+    this.#hostPorts.release(containerId);
+    const isExposed = model.isExposed(record);
+    await model.removeSandbox(containerId);
     if (mode !== 'networks') return;
-    // The rules go first: else a connection could still be led to an address that the next container gets.
-    if (record.ports.length > 0 || record.serving !== undefined) await firewall.ensure();
-    // The devices end with the namespace. The kernel takes many down at once, but one by one each costs it a grace
-    // period of 20 ms and more; should a process keep the namespace alive, the keepers remove the ports that nobody
-    // wants.
-    deleteNamespace(record.path);
+    try {
+      // The rules go first, or a connection could reach the next container that gets the address.
+      if (isExposed) await firewall.applied();
+    } finally {
+      // This deletes the interfaces in one batch; one at a time, each would cost an RCU grace period of 20 ms or more. If a
+      // process keeps the namespace alive, the namespace reconcilers remove its bridge ports.
+      deleteNamespace(record.path);
+    }
   }
 
-  async #finishChange(record: SandboxRecord): Promise<void> {
-    this.#leadPorts(record);
-    await setDefaultRoutes(record);
-    const named =
-      record.nameServer === undefined && record.endpoints.length > 0 ? await this.#startNames(record) : record;
-    await this.#balanceOne(named);
-    await this.#context.model.saveSandbox(named);
-    await this.#context.firewall.ensure();
+  #stopReconciler(containerId: string): void {
+    this.#reconcilers.get(containerId)?.stop();
+    this.#reconcilers.delete(containerId);
+  }
+
+  /** Saves a record whose interfaces exist, and waits until the kernel has everything that follows from it. */
+  async #commit(reserved: SandboxRecord, options?: { isNew: boolean }): Promise<SandboxRecord> {
+    const { model, firewall } = this.#context;
+    const { path, endpoints, nameServer, request } = reserved;
+    await setRoutes(path, defaultRoutes(endpoints));
+    const needsNameServer = nameServer === undefined && endpoints.length > 0;
+    const record = needsNameServer ? await this.#startNameServer(reserved, options) : reserved;
+    await model.saveSandbox(record);
+    await this.#reconcilers.get(request.containerId)?.applied();
+    if (model.isExposed(record)) await firewall.applied();
+    return record;
   }
 
   async #revert(before: SandboxRecord, added: readonly EndpointRecord[]): Promise<void> {
-    this.#context.model.placeSandbox(before);
+    const { containerId } = before.request;
+    if (before.nameServer === undefined) {
+      this.#options.nameServers.stop(containerId);
+      this.#stopReconciler(containerId);
+    }
+    await this.#context.model.saveSandbox(before);
     for (const record of added) await detachEndpoint(this.#context, before.path, record).catch(() => undefined);
   }
 
@@ -439,14 +449,14 @@ export class Sandboxes {
         request,
         addresses,
         this.#hostGateway(record),
-        request.mode === 'host' ? hostsOfHost() : undefined,
+        request.mode === 'host' ? readIfExists('/etc/hosts').trimEnd().split('\n') : undefined,
       ),
     };
   }
 
-  /** The host's settings, where the agent was given none of its own. */
+  /** The agent's settings, with the host's for those that it lacks. */
   #hostResolver(): ResolverSettings {
-    return mergeSettings(this.#context.dns, parseResolvConf(readIfThere('/etc/resolv.conf')));
+    return mergeSettings(this.#options.dns, this.#options.resolver.settings);
   }
 
   /** The host as this container sees it: the gateway of its first bridge, or the host itself. */
@@ -459,19 +469,9 @@ export class Sandboxes {
 
 const isAlive = ({ path }: SandboxRecord): boolean => path === '' || isNamespace(path);
 
-/** One-word names are asked for as they are before a search domain is tried: they are mostly services. */
+/** Single-label names are mostly services, so they are tried before the search domains. */
 const withDots = (options: readonly string[]): readonly string[] =>
   options.some((option) => option.startsWith('ndots:')) ? options : [...options, 'ndots:0'];
-
-const hostsOfHost = (): string[] => readIfThere('/etc/hosts').trimEnd().split('\n');
-
-function readIfThere(path: string): string {
-  try {
-    return readFileSync(path, 'utf8');
-  } catch {
-    return '';
-  }
-}
 
 function freeDevice(endpoints: readonly EndpointRecord[]): string {
   const taken = new Set(endpoints.map(({ endpoint }) => endpoint.device));

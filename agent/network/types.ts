@@ -3,6 +3,7 @@
  * wishes and gets a network namespace that is ready before the container's first process starts.
  */
 
+import type { Input } from '../../proto/base/index.ts';
 import type { IdMap } from '../host/index.ts';
 
 /** How a container is joined to a network, as a user or the cluster asked for it. */
@@ -107,6 +108,8 @@ export interface ContainerNetwork {
   /** From now on a live container answers to its new name in place of the old one. */
   rename(containerId: string, name: string): Promise<void>;
   sandbox(containerId: string): Sandbox | undefined;
+  /** Reports that the `resolvConf` of sandboxes may have changed. */
+  readonly resolverChanges?: Input;
 }
 
 /** Who a name stands for on the networks of one container. */
@@ -131,7 +134,7 @@ export interface NameServerOptions {
   /** The servers for all other names, in order; none on internal networks. Called per query, because the host's resolver can change. */
   readonly forwardTo: () => readonly ForwardServer[];
   /** What `start` returned before the agent was restarted: the same sockets are served again. */
-  readonly place?: NameServerHandle;
+  readonly previous?: NameServerHandle;
 }
 
 /** Where a container's name server listens, on 127.0.0.11. Port 53 belongs to the container. */
@@ -146,8 +149,8 @@ export interface NameServerHandle {
 export interface NameServers {
   /** Listens when it returns. */
   start(requested: NameServerOptions): Promise<NameServerHandle>;
-  /** Ends the name server for good; `place` names one that an earlier agent started. */
-  stop(containerId: string, place?: NameServerHandle): void;
+  /** Ends the name server for good; `previous` names one that an earlier agent started. */
+  stop(containerId: string, previous?: NameServerHandle): void;
   /** Ends serving, but lets questions wait for the next agent. */
   leave(): void;
 }

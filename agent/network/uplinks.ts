@@ -1,18 +1,10 @@
-import {
-  NetlinkNotifications,
-  addressDump,
-  mainTable,
-  noticeGroup,
-  parseAddress,
-  parseLink,
-  parseRoute,
-  routeDump,
-} from '../host/index.ts';
+import type { Clock, Input } from '../../proto/base/index.ts';
+import { addressDump, mainTable, noticeGroup, parseAddress, parseLink, parseRoute, routeDump } from '../host/index.ts';
 import type { Message, Netlink } from '../host/index.ts';
-import { DebounceTimer, reconcileDelayMs } from './debounce-timer.ts';
 import { defaultMtu, ownsTable } from './host-plan.ts';
 import { parseSubnet, subnetText } from './ip.ts';
 import { readLinks } from './kernel.ts';
+import { kernelChanges, reconcileDelayMs } from './reconciling.ts';
 import { withoutPrefixLength } from './records.ts';
 
 /** How the host is connected, apart from Tallship's own interfaces. */
@@ -41,13 +33,13 @@ const linkScoped = /^(fe80:|ff00:|169\.254\.|127\.|::1\/)/;
 /** These have the same address on many hosts. */
 const hostLocalBridge = /^(docker|br-[0-9a-f]{12}$|podman|cni|virbr|lx[cd]br)/;
 
-export async function readUplinks(home: Netlink, ownsLink: (name: string) => boolean): Promise<Uplinks> {
-  const links = new Map((await readLinks(home)).map((link) => [link.index, link]));
+export async function readUplinks(netlink: Netlink, ownsLink: (name: string) => boolean): Promise<Uplinks> {
+  const links = new Map((await readLinks(netlink)).map((link) => [link.index, link]));
   const nameOf = (index: number): string => links.get(index)?.name ?? '';
-  const addresses = (await home.dump(addressDump.type, addressDump.body))
+  const addresses = (await netlink.dump(addressDump.type, addressDump.body))
     .map(parseAddress)
     .filter(({ index, address }) => links.has(index) && !ownsLink(nameOf(index)) && !linkScoped.test(address));
-  const routes = (await home.dump(routeDump.type, routeDump.body))
+  const routes = (await netlink.dump(routeDump.type, routeDump.body))
     .map(parseRoute)
     .filter(({ index, type }) => type === unicastRoute && !ownsLink(nameOf(index)));
   const external = addresses.filter(({ index }) => !hostLocalBridge.test(nameOf(index)));
@@ -75,23 +67,15 @@ function subnetsOf(cidrs: readonly string[]): string[] {
     .map(subnetText);
 }
 
-/** Calls `onChange`, debounced, when interfaces or routes change. A new address always comes with a route. */
-export function watchUplinks(ownsLink: (name: string) => boolean, onChange: () => void): Disposable {
-  const alarm = new DebounceTimer(onChange);
+/** Changes of the host's own interfaces and routes. A new address always comes with a route. */
+export function uplinkChanges(clock: Clock, ownsLink: (name: string) => boolean): Input {
   const matters = (message: Message): boolean =>
     message.type <= lastLinkMessage
       ? !ownsLink(parseLink(message).name)
       : !ownsTable(parseRoute(message).table) && !linkScoped.test(parseRoute(message).destination);
-  const notices = new NetlinkNotifications({
+  return kernelChanges(clock, {
     groups: [noticeGroup.link, noticeGroup.route4, noticeGroup.route6],
-    hear: (messages) => {
-      if (messages?.some(matters) ?? true) alarm.within(reconcileDelayMs.apart);
-    },
+    matters: (messages) => messages?.some(matters) ?? true,
+    delayMs: () => reconcileDelayMs.long,
   });
-  return {
-    [Symbol.dispose]() {
-      alarm[Symbol.dispose]();
-      notices[Symbol.dispose]();
-    },
-  };
 }

@@ -1,5 +1,4 @@
-import { setImmediate } from 'node:timers/promises';
-import type { Log } from '../../proto/base/index.ts';
+import type { Clock, Log } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { dnsFailuresPerReportMax, FlowTotals, type NodeReport } from '../../proto/model/telemetry.ts';
 import { toAppError } from '../../proto/rpc/error.ts';
@@ -12,6 +11,7 @@ import { MeshFailures } from './mesh-failures.ts';
 export interface FlowCollectorOptions {
   readonly view: NetworkView;
   readonly serviceOf: (containerId: string) => string;
+  readonly clock: Clock;
   readonly log: Pick<Log, 'warn'>;
 }
 
@@ -39,7 +39,7 @@ export class FlowCollector {
   #totals = new FlowTotals();
   #dropped = 0;
   #warning = '';
-  #retryAtMs = 0;
+  #failedAtMs = -Infinity;
 
   constructor(options: FlowCollectorOptions) {
     this.#options = options;
@@ -98,7 +98,8 @@ export class FlowCollector {
       )
         await this.sync(containerId);
       watched.failedLookups.clear();
-      await setImmediate();
+      // Lets other I/O run between containers.
+      await new Promise(setImmediate);
     }
     const lost = await this.#mesh.collect(this.#options.view, names, unreachable).catch(() => undefined);
     for (const flow of lost ?? []) this.#totals.addFlow(flow);
@@ -133,7 +134,8 @@ export class FlowCollector {
   }
 
   async #install({ sandbox, tables }: Watched, family: Family): Promise<void> {
-    if (performance.now() < this.#retryAtMs) return;
+    // The wall clock may have been set back.
+    if (Math.abs(this.#options.clock.now() - this.#failedAtMs) < installRetryMs) return;
     let table: FlowTable | undefined;
     try {
       table = new FlowTable(sandbox.path, family);
@@ -143,7 +145,7 @@ export class FlowCollector {
       table?.[Symbol.dispose]();
       const missing = table && missingKernelFeature(error);
       // Each attempt makes the kernel run modprobe.
-      if (missing !== undefined) this.#retryAtMs = performance.now() + installRetryMs;
+      if (missing !== undefined) this.#failedAtMs = this.#options.clock.now();
       if (this.#warning === '') this.#options.log.warn({ err: error, missing }, 'cannot record flows');
       this.#warning = missing ?? `container ${sandbox.request.containerName}: ${toAppError(error).message}`;
     }

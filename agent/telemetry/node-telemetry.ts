@@ -1,8 +1,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import type { Log } from '../../proto/base/index.ts';
+import { sleep, systemClock, type Clock, type Log } from '../../proto/base/index.ts';
 import type { PathHealth } from '../../proto/model/path-health.ts';
 import {
   reportPeriodMs,
@@ -27,6 +26,7 @@ export interface TelemetryOptions {
   readonly network: HostNetwork;
   readonly runtime: Runtime;
   readonly runDirectory: string;
+  readonly clock?: Clock;
   readonly log: Log;
 }
 
@@ -50,13 +50,13 @@ export class NodeTelemetry {
   #running: Promise<Publishers> | undefined;
 
   constructor(nodeId: string, bus: Bus, options: TelemetryOptions) {
-    const { flows, network, runtime, log } = options;
+    const { flows, network, runtime, clock = systemClock, log } = options;
     const serviceOf = (containerId: string): string =>
       runtime.list().find(({ id }) => id === containerId)?.config.labels?.[serviceLabel] ?? '';
     this.#nodeId = nodeId;
     this.#bus = bus;
     this.#options = options;
-    this.#collector = flows ? new FlowCollector({ view: network.model, serviceOf, log }) : undefined;
+    this.#collector = flows ? new FlowCollector({ view: network.model, serviceOf, clock, log }) : undefined;
     this.#sampler = new StatsSampler(runtime);
   }
 
@@ -89,7 +89,8 @@ export class NodeTelemetry {
   }
 
   async #run(): Promise<Publishers> {
-    const { model } = this.#options.network;
+    const { network, clock = systemClock } = this.#options;
+    const { model } = network;
     const { signal } = this.#stopping;
     const warn = (error: unknown): void => this.#options.log.warn({ err: error }, 'failed to publish telemetry');
     const publishers = { flow: await this.#openPublisher('flow'), stat: await this.#openPublisher('stat') };
@@ -101,10 +102,10 @@ export class NodeTelemetry {
     if (this.#collector === undefined) await removeFlowTables(model);
     else for (const containerId of Array.from(model.sandboxes.keys())) await this.#collector.sync(containerId);
     this.#sampler.sample();
-    for (let startMs = Date.now(); !signal.aborted;) {
+    for (let startMs = clock.now(); !signal.aborted;) {
       const steps = Math.min(stepsMax, 1 + Math.floor(model.nodes.length / nodesPerStep));
-      await sleep(steps * reportPeriodMs, undefined, { signal }).catch(() => undefined);
-      const endMs = Date.now();
+      await sleep(clock, steps * reportPeriodMs, signal).catch(() => undefined);
+      const endMs = clock.now();
       await this.#report(publishers, Math.min(startMs, endMs), endMs).catch(warn);
       startMs = endMs;
     }

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { availableParallelism, freemem, totalmem } from 'node:os';
+import { availableParallelism, freemem, totalmem, uptime } from 'node:os';
 import type { ContainerStats, NodeReport } from '../../proto/model/telemetry.ts';
 import type { Container, Runtime } from '../runtime/index.ts';
 
@@ -12,7 +12,8 @@ export class StatsSampler {
   readonly #runtime: Pick<Runtime, 'list' | 'sample'>;
   /** By container ID and start time; the host's has an empty key. */
   #cpuNs = new Map<string, number>();
-  #sampledMs = performance.now();
+  /** The kernel's uptime in seconds, which unlike the wall clock never jumps. */
+  #sampledAt = uptime();
 
   constructor(runtime: Pick<Runtime, 'list' | 'sample'>) {
     this.#runtime = runtime;
@@ -20,8 +21,8 @@ export class StatsSampler {
 
   /** The CPU usage of the first call is meaningless: it only sets the baseline. */
   sample(): Required<Pick<NodeReport, 'stats' | 'containers'>> {
-    const [before, elapsedNs] = [this.#cpuNs, (performance.now() - this.#sampledMs) * 1e6];
-    [this.#cpuNs, this.#sampledMs] = [new Map(), performance.now()];
+    const [before, elapsedNs] = [this.#cpuNs, Math.max(nsPerTick, (uptime() - this.#sampledAt) * 1e9)];
+    [this.#cpuNs, this.#sampledAt] = [new Map(), uptime()];
     const cores = (key: string, totalNs: number): number => {
       this.#cpuNs.set(key, totalNs);
       return Math.max(0, totalNs - (before.get(key) ?? 0)) / elapsedNs;

@@ -1,4 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep, type Clock } from '../../../proto/base/index.ts';
 import { ArpSocket, Netlink, addressDump, parseAddress } from '../../host/index.ts';
 import { familyOf } from '../ip.ts';
 import { readLinks } from '../kernel.ts';
@@ -7,7 +7,7 @@ import { withoutPrefixLength } from '../records.ts';
 const waitMs = 300;
 
 /** The MAC addresses of other machines on the link that answer for one of a namespace's own IPv4 addresses. */
-export async function findAddressConflicts(address: string, namespace?: string): Promise<string[]> {
+export async function findAddressConflicts(clock: Clock, address: string, namespace?: string): Promise<string[]> {
   using netlink = Netlink.open(namespace);
   const links = await readLinks(netlink);
   const addresses = (await netlink.dump(addressDump.type, addressDump.body)).map(parseAddress);
@@ -20,7 +20,7 @@ export async function findAddressConflicts(address: string, namespace?: string):
   using socket = new ArpSocket((claimed, mac) => claims.get(claimed)?.add(mac), namespace);
   const ask = async (wanted: readonly string[]): Promise<void> => {
     for (const each of wanted) socket.broadcast(link, each);
-    await sleep(waitMs);
+    await sleep(clock, waitMs);
     socket.drain();
   };
   await ask([address]);

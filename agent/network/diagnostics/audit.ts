@@ -1,10 +1,9 @@
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep } from '../../../proto/base/index.ts';
 import { Netlink, isNamespace, readUdpEntries } from '../../host/index.ts';
 import type { Context } from '../context.ts';
 import { datagramRoutes, findDatagramRoute } from '../firewall-plan.ts';
 import { firewallState } from '../host-plan.ts';
 import { canonical } from '../ip.ts';
-import { desiredBalances } from '../observe.ts';
 import { withoutPrefixLength } from '../records.ts';
 import type { SandboxRecord } from '../records.ts';
 import { findAddressConflicts } from './address-conflicts.ts';
@@ -16,7 +15,7 @@ const recheckMs = 2000;
 export async function auditHost(context: Context, sandboxes: readonly SandboxRecord[]): Promise<string[]> {
   const first = await findProblems(context, sandboxes);
   if (first.length === 0) return [];
-  await sleep(recheckMs);
+  await sleep(context.clock, recheckMs);
   return (await findProblems(context, sandboxes)).filter((problem) => first.includes(problem));
 }
 
@@ -26,7 +25,7 @@ async function findProblems(context: Context, sandboxes: readonly SandboxRecord[
   const targetsOf: TargetsOf = (address, port) =>
     model.uplinks.addresses.includes(address) ? findDatagramRoute(published, address, port)?.targets : undefined;
   const found = await Promise.all([
-    duplicatesOf(model.localVtep),
+    duplicatesOf(context, model.localVtep),
     published.size === 0 ? [] : staleFlows(targetsOf),
     ...sandboxes.map((sandbox) =>
       auditContainer(context, sandbox).catch((error: unknown) => {
@@ -40,19 +39,21 @@ async function findProblems(context: Context, sandboxes: readonly SandboxRecord[
 
 async function auditContainer(context: Context, sandbox: SandboxRecord): Promise<string[]> {
   const { path, endpoints, request } = sandbox;
-  const backends = new Map(desiredBalances(context, sandbox).map((each) => [canonical(each.address), each.backends]));
+  const backends = new Map(
+    context.model.virtualServices(endpoints).map((each) => [canonical(each.address), each.backends]),
+  );
   const onLan = endpoints.filter(
     ({ endpoint }) => context.model.networks.get(endpoint.networkId)?.driver === 'macvlan',
   );
   const found = await Promise.all([
     backends.size === 0 ? [] : staleFlows((address) => backends.get(address), path),
-    ...onLan.map(({ endpoint }) => duplicatesOf(withoutPrefixLength(endpoint.ipv4), path)),
+    ...onLan.map(({ endpoint }) => duplicatesOf(context, withoutPrefixLength(endpoint.ipv4), path)),
   ]);
   return found.flat().map((problem) => `container ${request.containerName}: ${problem}`);
 }
 
-async function duplicatesOf(address: string, namespace?: string): Promise<string[]> {
-  const macs = await findAddressConflicts(address, namespace);
+async function duplicatesOf({ clock }: Context, address: string, namespace?: string): Promise<string[]> {
+  const macs = await findAddressConflicts(clock, address, namespace);
   return macs.map((mac) => `duplicate address ${address}: the machine with MAC address ${mac} also answers for it`);
 }
 

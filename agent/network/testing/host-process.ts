@@ -1,20 +1,30 @@
 import { createInterface } from 'node:readline';
+import { systemClock } from '../../../proto/base/index.ts';
 import { createNameServers } from '../../dns/index.ts';
 import { openNetwork } from '../index.ts';
 import { wireguardDeviceOf } from './lab.ts';
 
 /**
- * One host of a test: the real network code in a process of its own, inside the host's network namespace. It takes calls as lines of JSON,
+ * One host of a test: the real network code in its own process, inside the host's network namespace. It reads calls as lines of JSON,
  * `{ id, call, args }`, and answers `{ id, result }` or `{ id, error }`.
  */
 
 const [, , directory = ''] = process.argv;
+// Tests put programs there that stand in for the real ones.
+process.env['PATH'] = `${directory}/bin:${process.env['PATH']}`;
+const warnings: string[] = [];
 const network = await openNetwork({
   stateDirectory: `${directory}/state`,
   runDirectory: `${directory}/run`,
   wireguardDevice: wireguardDeviceOf(directory),
-  nameServers: createNameServers(),
-  log: { warn: (details, message) => process.stderr.write(`${message} ${JSON.stringify(details)}\n`) },
+  nameServers: createNameServers(undefined, systemClock),
+  clock: systemClock,
+  log: {
+    warn: (details, message) => {
+      warnings.push(message);
+      process.stderr.write(`${message} ${JSON.stringify(details)}\n`);
+    },
+  },
 });
 
 interface Call {
@@ -25,9 +35,10 @@ interface Call {
 
 async function answer(line: string): Promise<void> {
   const { id, call, args }: Call = JSON.parse(line);
-  const method: unknown = Reflect.get(network, call);
+  const target = [network, network.model, { warnings: () => warnings }].find((each) => call in each) ?? {};
+  const method: unknown = Reflect.get(target, call);
   try {
-    const result: unknown = typeof method === 'function' ? await Reflect.apply(method, network, args) : undefined;
+    const result: unknown = typeof method === 'function' ? await Reflect.apply(method, target, args) : undefined;
     process.stdout.write(`${JSON.stringify({ id, result })}\n`);
   } catch (error) {
     process.stdout.write(`${JSON.stringify({ id, error: error instanceof Error ? error.message : String(error) })}\n`);

@@ -27,6 +27,7 @@ import {
 } from '../../host/index.ts';
 import type { Child } from '../../host/index.ts';
 import type { HostNetwork } from '../index.ts';
+import type { NetworkModel } from '../model.ts';
 
 /**
  * Hosts for tests, each a network namespace with the real agent code in a process of its own. Every host is in a subnet of its own behind
@@ -48,7 +49,15 @@ type Methods =
   | 'applyPublished'
   | 'observe'
   | 'publicKey'
-  | 'destroy';
+  | 'destroy'
+  | 'saveNetwork'
+  | 'saveState'
+  | 'setNodes'
+  | 'setPublished'
+  | 'warnings';
+
+/** The model's methods change the desired state, and wait for no reconciler. */
+type Calls = HostNetwork & Omit<NetworkModel, keyof HostNetwork> & { warnings(): string[] };
 
 export interface TestHost {
   readonly number: number;
@@ -56,10 +65,10 @@ export interface TestHost {
   readonly address: string;
   /** Path of its network namespace. */
   readonly namespace: string;
-  call<M extends Methods>(method: M, ...args: Parameters<HostNetwork[M]>): Promise<Awaited<ReturnType<HostNetwork[M]>>>;
+  call<M extends Methods>(method: M, ...args: Parameters<Calls[M]>): Promise<Awaited<ReturnType<Calls[M]>>>;
   /** Ends the agent at once, as a crash would. */
   kill(): Promise<void>;
-  /** Starts it again on what it left. */
+  /** Restarts the agent on its existing state. */
   start(): Promise<void>;
 }
 
@@ -81,11 +90,11 @@ export class TestLab {
       writeFileSync('/proc/sys/net/ipv6/conf/all/forwarding', '1');
     });
     for (let number = 1; number <= count; number++) {
-      const host = new HostProcess(number, await this.#plug(router, number), join(this.directory, `host${number}`));
+      const host = new HostProcess(number, await this.#attach(router, number), join(this.directory, `host${number}`));
       await host.start();
       this.hosts.push(host);
     }
-    await this.#plug(router, 9);
+    await this.#attach(router, 9);
   }
 
   get router(): string {
@@ -103,7 +112,7 @@ export class TestLab {
     return path;
   }
 
-  async #plug(router: string, number: number): Promise<string> {
+  async #attach(router: string, number: number): Promise<string> {
     const path = this.namespace(`net${number}`);
     const descriptor = openSync(path, 'r');
     using inRouter = Netlink.open(router);
@@ -158,7 +167,7 @@ export class TestLab {
 
   async stop(): Promise<void> {
     for (const server of this.#servers) server.close();
-    // Whose other end went with its container never hears of the end: it would keep this process alive for ever.
+    // A connection whose peer was removed with its container never closes, and would keep this process alive.
     for (const socket of this.#connections) socket.destroy();
     for (const host of this.hosts) await host.call('destroy').catch(() => undefined);
     for (const host of this.hosts) await host.kill();
@@ -210,10 +219,7 @@ class HostProcess implements TestHost {
     await ready;
   }
 
-  call<M extends Methods>(
-    method: M,
-    ...args: Parameters<HostNetwork[M]>
-  ): Promise<Awaited<ReturnType<HostNetwork[M]>>> {
+  call<M extends Methods>(method: M, ...args: Parameters<Calls[M]>): Promise<Awaited<ReturnType<Calls[M]>>> {
     const id = this.#nextId++;
     if (this.#child === undefined) return Promise.reject(new Error(`the agent of host ${this.number} is not running`));
     return new Promise((resolve, reject) => {
@@ -239,7 +245,7 @@ class HostProcess implements TestHost {
   }
 }
 
-/** Connects from a namespace and gives back what the other side said; rejects with the kernel's error code. */
+/** Connects from a namespace and returns what the other side said; rejects with the kernel's error code. */
 export function ask(namespace: string, address: string, port: number, timeoutMs = 3000): Promise<string> {
   const any = address.includes(':') ? '::' : '0.0.0.0';
   const { descriptor } = openSocket({ namespace, protocol: 'tcp', address: any, port: 0 });
@@ -254,7 +260,7 @@ export function ask(namespace: string, address: string, port: number, timeoutMs 
   });
 }
 
-/** Asks the container's name server as a program in it would, and gives back the addresses in its answer. */
+/** Asks the container's name server as a program in it would, and returns the addresses in its answer. */
 export function resolve(namespace: string, name: string, type: 'A' | 'AAAA' = 'A'): Promise<string[]> {
   const { descriptor } = openSocket({ namespace, protocol: 'udp', address: '0.0.0.0', port: 0 });
   const socket = createSocket('udp4');
@@ -269,7 +275,7 @@ export function resolve(namespace: string, name: string, type: 'A' | 'AAAA' = 'A
   return answered;
 }
 
-/** Tries until it succeeds; after a time that only a fault takes it gives the last error. */
+/** Retries until it succeeds, or throws the last error after `limitMs`. */
 export async function eventually<T>(attempt: () => Promise<T>, limitMs = 30_000): Promise<T> {
   const end = performance.now() + limitMs;
   for (;;) {

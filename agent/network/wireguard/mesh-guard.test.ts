@@ -12,9 +12,10 @@ test('a table without an owner, as before Linux 5.12, is restored after a flush'
   const script = `
     import { execFileSync } from 'node:child_process';
     import { MeshGuard } from ${JSON.stringify(import.meta.resolve('./mesh-guard.ts'))};
+    import { systemClock } from ${JSON.stringify(import.meta.resolve('../../../proto/base/clock.ts'))};
     const nft = (command) => execFileSync('nft', [command], { stdio: 'inherit' });
     const own = { ingressIpv4: '10.255.0.1', ingressIpv6: '' };
-    const guard = new MeshGuard(${JSON.stringify(join(directory.path, 'fifo'))});
+    const guard = new MeshGuard(${JSON.stringify(join(directory.path, 'fifo'))}, systemClock);
     try {
       nft('add table inet tallship-mesh');
       await guard.apply(own);

@@ -1,6 +1,6 @@
 import { closeSync, constants, existsSync, openSync, rmSync, writeSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { sleep, type Clock } from '../../../proto/base/index.ts';
 import type { NodeNetwork } from '../../../proto/gen/tallship/v1/NodeNetwork.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { run, runOrThrow, spawnDetached } from '../../host/index.ts';
@@ -17,11 +17,13 @@ const confirmDelaysMs = [10, 40, 150, 600, 2000];
  */
 export class MeshGuard {
   readonly #fifo: string;
+  readonly #clock: Clock;
   #applied = '';
   /** Before Linux 5.12 the table has no owner, and anyone can delete it. */
   #isOwned = false;
 
-  constructor(fifo: string) {
+  constructor(fifo: string, clock: Clock) {
+    this.#clock = clock;
     this.#fifo = fifo;
   }
 
@@ -33,7 +35,7 @@ export class MeshGuard {
     if (!isRunning) await this.#start();
     this.#send(script);
     for (const delayMs of confirmDelaysMs) {
-      await sleep(delayMs);
+      await sleep(this.#clock, delayMs);
       if (!(await this.#isPresent(own))) continue;
       this.#applied = script;
       return;

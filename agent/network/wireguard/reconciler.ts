@@ -1,59 +1,63 @@
 import { join } from 'node:path';
-import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
+import type { Reconciler } from '../../../proto/base/index.ts';
 import type { ObservedEncryption, ObservedPeer } from '../../../proto/model/encryption.ts';
-import { isEqual } from '../../../proto/model/index.ts';
-import { NetlinkNotifications, createNamespace, deleteNamespace, isNamespace, noticeGroup } from '../../host/index.ts';
-import { DebounceTimer, reconcileDelayMs } from '../debounce-timer.ts';
+import { deleteNamespace, isNamespace, noticeGroup } from '../../host/index.ts';
+import type { BaseContext } from '../context.ts';
 import { encryptsAll } from '../host-plan.ts';
-import type { NetworkModel } from '../model.ts';
+import { ensureNamespace } from '../kernel.ts';
+import { attempted, kernelChanges, reconcileDelayMs, startReconciler, whenChanged } from '../reconciling.ts';
 import { WireguardDevice } from './device.ts';
 import { NodeKeys } from './keys.ts';
 import { MeshGuard } from './mesh-guard.ts';
 import { LearnedEndpoints, isRecent, planPeers, tunnelState } from './plan.ts';
 import type { PeerStatus, TunnelPeer, TunnelState } from './plan.ts';
 
-export interface WireguardOptions {
-  readonly model: NetworkModel;
-  readonly runDirectory: string;
-  readonly wireguardDevice?: string;
-  readonly report: (message: string, details: object) => void;
-}
-
 /** The name of its file among the other namespaces. */
 export const wireguardNamespace = 'wireguard';
 const recheckMs = 2000;
 
 /** Runs a WireGuard interface for as long as anything on this host is encrypted. See "Encryption" in ../README.md. */
-export class WireguardReconciler implements Disposable {
+export class WireguardReconciler {
   readonly keys: NodeKeys;
-  readonly #options: WireguardOptions;
+  readonly #context: BaseContext;
   readonly #path: string;
   readonly #device: WireguardDevice;
   readonly #guard: MeshGuard;
   readonly #endpoints = new LearnedEndpoints();
-  readonly #lock = new KeyedLock();
-  readonly #timer = new DebounceTimer(() => void this.#lock.run('', () => this.#reconcile()));
+  readonly #reconciler: Reconciler;
   /** Set while the namespace exists. The death of wireguard-go shows as the removal of its interface. */
-  #notices: NetlinkNotifications | undefined;
-  /** The inputs of the last attempt. The timer repeats a failed one. */
-  #attempted: unknown;
+  #unwatch: (() => void) | undefined;
+  #attempted: Promise<void> | undefined;
   #tunnel: TunnelState | undefined;
   #error = '';
-  #isClosed = false;
+  #isStopped = false;
 
-  constructor(options: WireguardOptions) {
-    const { runDirectory, wireguardDevice = 'ts-wg' } = options;
-    this.#options = options;
-    this.#path = join(runDirectory, 'namespaces', wireguardNamespace);
-    this.#device = new WireguardDevice({ name: wireguardDevice, namespace: this.#path });
-    this.#guard = new MeshGuard(join(runDirectory, 'mesh-guard'));
+  constructor(context: BaseContext, device = 'ts-wg') {
+    const { model, clock, runDirectory, namespaces } = context;
+    this.#context = context;
+    this.#path = join(namespaces, wireguardNamespace);
+    this.#device = new WireguardDevice({ name: device, namespace: this.#path });
+    this.#guard = new MeshGuard(join(runDirectory, 'mesh-guard'), clock);
     this.keys = new NodeKeys(join(runDirectory, 'wireguard-key.json'));
+    this.#reconciler = startReconciler(context, 'failed to configure WireGuard; retrying', {
+      reconcile: () => this.#reconcile(),
+      backoff: { firstMs: 500, maxMs: recheckMs },
+    });
+    this.#attempted = attempted(this.#reconciler.applied());
+    const { cluster, peers, underlay, network, state } = model.changes;
+    const encrypted = state.filter(({ networkId }) => model.networks.get(networkId)?.encrypted === true);
+    whenChanged([cluster, peers, underlay, network, encrypted], () => [
+      this.#desired(),
+      model.cluster().self,
+    ]).subscribe(() => {
+      this.#attempted = attempted(this.#reconciler.run());
+    });
     if (isNamespace(this.#path)) this.openNamespace();
   }
 
   /** The path of the namespace that holds the interface and the sockets of encrypted VXLAN interfaces, if it exists. */
   get namespace(): string | undefined {
-    return this.#notices === undefined ? undefined : this.#path;
+    return this.#unwatch === undefined ? undefined : this.#path;
   }
 
   /** The state that the interface was last brought to, or is being brought to. Cheap enough to poll. */
@@ -63,24 +67,22 @@ export class WireguardReconciler implements Disposable {
 
   /** Creates the namespace if necessary. Until WireGuard is up, it has no route to anywhere. */
   openNamespace(): string {
-    if (this.#notices !== undefined || this.#isClosed) return this.#path;
-    if (!isNamespace(this.#path)) {
-      deleteNamespace(this.#path);
-      createNamespace(this.#path);
-    }
-    this.#notices = new NetlinkNotifications({
+    if (this.#unwatch !== undefined || this.#isStopped) return this.#path;
+    ensureNamespace(this.#path);
+    this.#unwatch = kernelChanges(this.#context.clock, {
       namespacePath: this.#path,
       groups: [noticeGroup.link, noticeGroup.address4],
-      hear: () => this.#timer.within(reconcileDelayMs.apart),
-    });
+      delayMs: () => reconcileDelayMs.long,
+    }).subscribe(() => this.#reconciler.markDirty());
     return this.#path;
   }
 
-  /** A failure is logged and retried, not thrown: encrypted traffic is dropped meanwhile, and the rest of the host must go on. */
-  ensure(): Promise<void> {
-    return this.#lock.run('', async () => {
-      if (!isEqual(this.#inputs(), this.#attempted)) await this.#reconcile();
-    });
+  /**
+   * Waits for the first attempt to apply the latest change, and not for retries. It never rejects: encrypted traffic is dropped
+   * meanwhile, and the rest of the host must go on.
+   */
+  async attempted(): Promise<void> {
+    await this.#attempted;
   }
 
   /** Undefined if nothing on this host is encrypted. */
@@ -93,54 +95,48 @@ export class WireguardReconciler implements Disposable {
     const implementation = link?.kind === 'wireguard' ? 'kernel' : 'wireguard-go';
     return {
       ...desired,
-      all: encryptsAll(this.#options.model.cluster()),
+      all: encryptsAll(this.#context.model.cluster()),
       implementation: link === undefined ? '' : implementation,
       error: this.#error,
-      peers: desired.peers.map((peer) => observePeer(peer, statuses.get(peer.publicKey))),
+      peers: desired.peers.map((peer) => observePeer(peer, statuses.get(peer.publicKey), this.#context.clock.now())),
     };
   }
 
   /** Leaves the interface running. */
-  [Symbol.dispose](): void {
-    this.#isClosed = true;
-    this.#timer[Symbol.dispose]();
+  stop(): void {
+    this.#isStopped = true;
+    void this.#reconciler.stop();
     this.#closeNamespace();
   }
 
   #closeNamespace(): void {
-    this.#notices?.[Symbol.dispose]();
-    this.#notices = undefined;
+    this.#unwatch?.();
+    this.#unwatch = undefined;
   }
 
   #desired(): TunnelState | undefined {
-    const { model } = this.#options;
+    const { model } = this.#context;
     return tunnelState(model.cluster(), model.networks.values());
   }
 
-  #inputs(): unknown {
-    return [this.#desired(), this.#options.model.cluster().self];
-  }
-
-  async #reconcile(): Promise<void> {
-    if (this.#isClosed) return;
-    this.#attempted = this.#inputs();
-    const results = await Promise.allSettled([this.#applyTunnel(), this.#applyGuard()]);
+  async #reconcile(): Promise<number | undefined> {
+    const delayMs = this.#applyTunnel();
+    const results = await Promise.allSettled([delayMs, this.#applyGuard()]);
     const cause: unknown = results.find((result) => result.status === 'rejected')?.reason;
-    const error = cause instanceof Error ? cause.message : '';
-    if (error !== '' && error !== this.#error)
-      this.#options.report('failed to configure WireGuard; retrying', { error });
-    this.#error = error;
-    if (error !== '') this.#timer.within(recheckMs);
+    this.#error = cause instanceof Error ? cause.message : '';
+    if (cause !== undefined) throw cause;
+    return delayMs;
   }
 
   async #applyGuard(): Promise<void> {
-    const { self } = this.#options.model.cluster();
+    const { self } = this.#context.model.cluster();
     if (self?.encryption?.all === true) await this.#guard.apply(self.network);
     else this.#guard.remove();
   }
 
-  async #applyTunnel(): Promise<void> {
-    const own = this.#options.model.cluster().self?.encryption;
+  /** Returns the delay until the next check. */
+  async #applyTunnel(): Promise<number | undefined> {
+    const own = this.#context.model.cluster().self?.encryption;
     if (own !== undefined) this.keys.follow(own);
     const desired = this.#desired();
     this.#tunnel = desired;
@@ -150,17 +146,17 @@ export class WireguardReconciler implements Disposable {
     await this.#device.ensureLink(desired);
     const status = await this.#device.status();
     const others = desired.peers.filter((peer) => peer.publicKey !== publicKey);
-    const peers = this.#endpoints.resolve(others, status.peers, Date.now());
+    const peers = this.#endpoints.resolve(others, status.peers, this.#context.clock.now());
     const isCurrent = status.publicKey === publicKey && status.port === desired.port;
     if (!isCurrent) await this.#device.reset(privateKey, desired.port);
     const changes = planPeers(peers, isCurrent ? status.peers : []);
     await this.#device.changePeers(changes);
     // The next pass learns the endpoints of new peers.
-    this.#timer.within(changes.set.length > 0 ? recheckMs : reconcileDelayMs.unasked);
+    return changes.set.length > 0 ? recheckMs : reconcileDelayMs.audit;
   }
 
-  async #remove(): Promise<void> {
-    if (this.#notices === undefined) return;
+  async #remove(): Promise<undefined> {
+    if (this.#unwatch === undefined) return;
     await this.#device.remove();
     if (this.#desired() !== undefined) return;
     this.#closeNamespace();
@@ -168,9 +164,9 @@ export class WireguardReconciler implements Disposable {
   }
 }
 
-function observePeer({ publicKey, ...peer }: TunnelPeer, status: PeerStatus | undefined): ObservedPeer {
+function observePeer({ publicKey, ...peer }: TunnelPeer, status: PeerStatus | undefined, nowMs: number): ObservedPeer {
   const { endpoint = peer.endpoint, lastHandshakeAtMs = 0, receivedBytes = 0, sentBytes = 0 } = status ?? {};
-  const handshake = isRecent(lastHandshakeAtMs, Date.now()) ? 'ok' : 'failed';
+  const handshake = isRecent(lastHandshakeAtMs, nowMs) ? 'ok' : 'failed';
   return {
     ...peer,
     endpoint,

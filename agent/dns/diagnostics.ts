@@ -1,0 +1,36 @@
+import { RECURSION_DESIRED, decode, encode } from 'dns-packet';
+import { systemClock, type Clock } from '../../proto/base/index.ts';
+import type { ResolverTest } from '../../proto/model/index.ts';
+import type { ForwardServer } from '../network/index.ts';
+import { forwardQuery } from './forward.ts';
+import { responseCode } from './lookup-counter.ts';
+
+const copies = 3;
+
+const queryFor = (name: string, type: 'A' | 'AAAA'): Buffer =>
+  encode({ type: 'query', id: 1, flags: RECURSION_DESIRED, questions: [{ name, type }] });
+
+/** The addresses that a container's own name server returns for a name; none if it does not answer. */
+export async function lookUp(namespace: string, name: string, clock: Clock = systemClock): Promise<string[]> {
+  const server = { address: '127.0.0.11', inside: true };
+  const answers = (['A', 'AAAA'] as const).map(async (type) => {
+    const answer = await forwardQuery({ packet: queryFor(name, type), transport: 'udp', server, namespace, clock });
+    return (answer && decode(answer).answers)?.flatMap((each) => (each.type === type ? [each.data] : [])) ?? [];
+  });
+  return (await Promise.all(answers)).flat();
+}
+
+/** Queries an upstream server by the route that a container's forwarded queries take. Several copies rule out chance loss. */
+export async function testUpstream(
+  namespace: string,
+  server: ForwardServer,
+  name: string,
+  clock: Clock = systemClock,
+): Promise<ResolverTest['servers'][number]> {
+  const request = { packet: queryFor(name, 'A'), transport: 'udp', server, namespace, clock } as const;
+  const query = async (): Promise<Buffer | undefined> =>
+    (await Promise.all(Array.from({ length: copies }, () => forwardQuery(request)))).find((each) => each !== undefined);
+  // If the agent stalls, all copies time out before their answers are read.
+  const answer = (await query()) ?? (await query());
+  return { address: server.address, ...(answer && { status: responseCode(answer) }) };
+}
