@@ -92,7 +92,7 @@ async function deployStore(cli: Cli, release: string, deploy = {}): Promise<void
 async function interruptDeploy(): Promise<void> {
   const service = { image, init: true, volumes: ['shared:/shared'] };
   const services = {
-    first: { ...service, deploy: { placement: { constraints: ['node.labels.open==yes'] } } },
+    first: { ...service, deploy: on('none') },
     second: { ...service, depends_on: ['first'], deploy: on('h3') },
   };
   await writeCompose('late.yaml', { services, volumes: { shared: {} } });
@@ -179,7 +179,7 @@ await describeUpgrade('dd273dc', () => {
   });
 
   it('places data for the service that the interrupted deploy announced', async () => {
-    await shell('h1', 'for host in h1 h3; do $new node update --label-add open=yes $host; done');
+    await shell('h1', '$new service update --detach --constraint-rm node.hostname==none late_first');
     assert.equal((await converged(cluster, 'late_first', 1))[0]?.host, 'h3');
   });
 

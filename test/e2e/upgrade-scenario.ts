@@ -132,10 +132,10 @@ export async function makeLeader(host: string): Promise<void> {
 
 /** Call this once the managers are upgraded, and h4 is not. */
 export async function expectRaisedVersion(): Promise<void> {
-  await eventually('the cluster version is raised', async () => {
-    await shell('h1', 'rm -f new.snapshot; $new cluster snapshot new.snapshot');
-    return (await readBackup('new.snapshot')).version === formatVersion;
-  });
+  const info = "$new cluster info --format '{{.FormatVersion}}'";
+  await eventually('the cluster version is raised', async () => (await shell('h1', info)) === `${formatVersion}`);
+  await shell('h1', '$new cluster snapshot new.snapshot');
+  assert.equal((await readBackup('new.snapshot')).version, formatVersion);
   await assert.rejects(shell('h1', '$old node promote h4'), /has format version 3, but h4 .* upgrade it first/);
 }
 
