@@ -1,8 +1,8 @@
 import type { KnownKind, ObjectOfKind } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import type { RaftStatus } from '../raft/index.ts';
-import { DataPreview } from '../scheduler/index.ts';
 import type { Transaction } from '../store/index.ts';
+import { DataPreview } from '../volumes/index.ts';
 import { createData, removeData, updateData } from './change-data.ts';
 import { createNetwork, removeNetwork, updateNetwork } from './change-network.ts';
 import { removeNode, updateCluster, updateNode } from './change-node.ts';

@@ -6,8 +6,9 @@ import type { LogRecord } from '../../proto/gen/tallship/v1/LogRecord.ts';
 import type { LogsRequest } from '../../proto/gen/tallship/v1/LogsRequest.ts';
 import { createCredential, createToken, listCredentials, revokeCredential } from '../ca/index.ts';
 import type { RaftNode } from '../raft/index.ts';
-import { listCopies, planMoves } from '../scheduler/index.ts';
+import { planMoves } from '../scheduler/index.ts';
 import type { Store, View } from '../store/index.ts';
+import { listCopies, reasonsToStay } from '../volumes/index.ts';
 import { actorOf, requireOperator } from './access.ts';
 import { planChanges, type Changed } from './change.ts';
 import { intercept } from './intercept.ts';
@@ -114,7 +115,7 @@ function clusterMethods({ store, openTunnel, readLogs, readMetrics }: ControlOpt
       const view = store.view();
       const chosen =
         services.length === 0 ? view.list('SERVICE') : services.map((reference) => find(view, 'SERVICE', reference));
-      const moves = await planMoves(view, chosen, Date.now());
+      const moves = await planMoves(view, chosen, Date.now(), reasonsToStay(view));
       if (dryRun) return { moves };
       await store.updateMany(
         moves.filter(({ stays }) => stays === ''),

@@ -1,5 +1,4 @@
 import type { ContainerSpec } from '../gen/tallship/v1/ContainerSpec.ts';
-import type { Node } from '../gen/tallship/v1/Node.ts';
 
 /**
  * Content is a built image or a snapshot of project files: a JSON manifest that lists blobs, all addressed by their SHA-256 digest.
@@ -98,8 +97,3 @@ export function isWithin(path: string, directory: string): boolean {
 }
 
 export const contentCapability = 'content';
-
-/** False for an agent of an earlier release. One that reports no capabilities is assumed to have them all. */
-export function canFetchContent({ description: { capabilities } }: Node): boolean {
-  return capabilities.length === 0 || capabilities.includes(contentCapability);
-}

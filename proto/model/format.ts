@@ -32,9 +32,6 @@ export function isOlderThan(node: Node, version: number): boolean {
 /** @deprecated Use `formatCapabilities`. */
 export const formatCapability = 'format-2';
 
-/** @deprecated Use `isOlderThan`. */
-export const needsUpgrade = (node: Node): boolean => isOlderThan(node, 2);
-
 export function newerFormatMessage(subject: string, found: number): string {
   return `${subject} has format version ${found}, but this Tallship reads up to version ${formatVersion}; it was left unchanged. Upgrade Tallship on this host`;
 }

@@ -105,7 +105,7 @@ export async function upgrade(host: string): Promise<void> {
   await expectTraffic();
 }
 
-/** A leader that stops hands over to the most up-to-date follower, so the other one is held back meanwhile. */
+/** A leader that stops hands over to the most up-to-date follower, so the other one is paused meanwhile. An election may still differ. */
 export async function makeLeader(host: string): Promise<void> {
   const leader = async (): Promise<string | undefined> =>
     (await listNodes(cluster, { on: host })).find(({ manager }) => manager?.leader)?.description.hostname;
@@ -118,9 +118,9 @@ export async function makeLeader(host: string): Promise<void> {
     try {
       await shell(
         previous,
-        `$old node update --label-add handover=${pid}-${host} ${previous}; kill $(cat /run/lab/agent.pid)`,
+        `$old node update --label-add handover=$$ ${previous}
+        agent=$(cat /run/lab/agent.pid); kill $agent; while [ -e /proc/$agent ]; do sleep 0.1; done`,
       );
-      await eventually(`${previous} has stepped down`, async () => (await leader()) !== previous);
     } finally {
       await shell(other, `kill -CONT ${pid}`);
     }
