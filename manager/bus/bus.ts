@@ -32,10 +32,7 @@ export interface BusOptions {
   readonly ports?: BusPorts;
 }
 
-/**
- * This manager's part of the event bus. It carries hints and history, never truth: nothing here fails or waits for it,
- * but reading logs.
- */
+/** This manager's part of the event bus. It carries notifications and history; Raft is the source of truth. Only reading logs needs it. */
 export class Bus {
   readonly telemetry: Telemetry;
   readonly #options: BusOptions;
@@ -144,7 +141,7 @@ export class Bus {
   }
 }
 
-/** Nodes come and go, and managers among them; their heartbeats and loads do not matter here. */
+/** Only the set of nodes, their roles and the managers' addresses are in the servers' configuration. */
 function concernsServers(batch: Batch): boolean {
   if (batch.overflow) return true;
   return batch.events.some(

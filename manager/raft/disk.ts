@@ -103,7 +103,7 @@ export class Disk implements MemberDisk {
     return this.#latest;
   }
 
-  /** Where a snapshot that comes from a leader waits until the core wants it. */
+  /** Where a leader's snapshot is kept until the core accepts it. */
   receivedPath(snapshot: Snapshot): string {
     const { index, term } = snapshot.metadata;
     return join(this.#directory, `received-${index}-${term}`);
@@ -200,7 +200,7 @@ export class Disk implements MemberDisk {
     await this.#file.compact(this.memory.firstIndex() - 1);
   }
 
-  /** Snapshots that came too late for the core to want them. It never takes one that is older than what it has. */
+  /** Removes received snapshots that the core ignored because it has a newer one. */
   async #removeIgnored(index: number): Promise<void> {
     for (const name of await readdir(this.#directory)) {
       const received = /^received-(\d+)-/.exec(name)?.[1];
@@ -219,7 +219,7 @@ export class Disk implements MemberDisk {
   }
 }
 
-/** Another member waits for what follows from it. */
+/** Whether another member waits for a response to this write. */
 function isAwaited({ responses, from }: Message): boolean {
   return responses.some(({ to }) => to !== from);
 }

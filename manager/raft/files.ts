@@ -31,8 +31,7 @@ export function readChunkSync(path: string, start: number, length: number): Buff
 }
 
 /**
- * Holds up the whole process until the system has taken all of `buffers`. `false`: it has not, and the write must be
- * made again.
+ * Blocks the process during the write. Returns false after a short write, which the caller must repeat.
  */
 export function writeAllSync(file: FileHandle, buffers: readonly Uint8Array[], position: number): boolean {
   try {
@@ -47,11 +46,11 @@ function sizeOf(buffers: readonly Uint8Array[]): number {
   return buffers.reduce((sum, buffer) => sum + buffer.length, 0);
 }
 
-/** Writes all of `buffers` from `position` on, also where the system takes them piece by piece. */
+/** Writes all of `buffers` from `position` on, continuing after short writes. */
 export async function writeAll(file: FileHandle, buffers: readonly Uint8Array[], position: number): Promise<void> {
   const { bytesWritten } = await file.writev(buffers, position);
   if (bytesWritten === sizeOf(buffers)) return;
-  // Rare: a signal, or the last room on the disk. Then the next write tells which.
+  // Rare: a signal, or a full disk. The next write reports which.
   const rest = Buffer.concat(buffers).subarray(bytesWritten);
   await writeAll(file, [rest], position + bytesWritten);
 }
@@ -83,7 +82,7 @@ export async function replaceFileWith(
   await syncDirectory(dirname(path));
 }
 
-/** The disk, or this user's share of it, has no room left. */
+/** The disk is full, or the quota is exceeded. */
 export function isNoSpace(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return code === 'ENOSPC' || code === 'EDQUOT';

@@ -8,8 +8,7 @@ const pauseMs = 500;
 const answerTimeoutMs = 15_000;
 
 /**
- * Asks the cluster for a place, one manager after the other, and follows them to the leader. Waits for a cluster that
- * has no leader at the moment.
+ * Requests membership from each manager in turn, following redirects to the leader. Retries while there is no leader.
  */
 export async function requestJoin(options: RaftOptions, peers: readonly string[]): Promise<RaftJoinAnswer> {
   let last = new AppError('invalid', 'no manager address to join was given');

@@ -9,7 +9,7 @@ export class Liveness {
   readonly #nameOf: (raftId: number) => string;
   readonly #heardAtMs = new Map<number, number>();
   /** Heartbeats that were not answered yet. Those of an earlier term never will be. */
-  readonly #asked = new Map<number, { readonly term: number; readonly atMs: number }>();
+  readonly #unanswered = new Map<number, { readonly term: number; readonly atMs: number }>();
 
   constructor(clock: RaftClock, roundTripSeconds: Histogram<'peer'>, nameOf: (raftId: number) => string) {
     this.#clock = clock;
@@ -18,17 +18,17 @@ export class Liveness {
   }
 
   noteSent({ type, to, term }: Message): void {
-    if (type !== 'heartbeat' || this.#asked.get(to)?.term === term) return;
-    this.#asked.set(to, { term, atMs: this.#clock.now() });
+    if (type !== 'heartbeat' || this.#unanswered.get(to)?.term === term) return;
+    this.#unanswered.set(to, { term, atMs: this.#clock.now() });
   }
 
   noteReceived(message: Message): void {
     const now = this.#clock.now();
     this.#heardAtMs.set(message.from, now);
-    const asked = message.type === 'heartbeatResponse' ? this.#asked.get(message.from) : undefined;
-    if (asked === undefined || asked.term !== message.term) return;
-    this.#asked.delete(message.from);
-    this.#roundTripSeconds.observe({ peer: this.#nameOf(message.from) }, (now - asked.atMs) / 1000);
+    const sent = message.type === 'heartbeatResponse' ? this.#unanswered.get(message.from) : undefined;
+    if (sent === undefined || sent.term !== message.term) return;
+    this.#unanswered.delete(message.from);
+    this.#roundTripSeconds.observe({ peer: this.#nameOf(message.from) }, (now - sent.atMs) / 1000);
   }
 
   /** It closed its stream: take it for dead until it says something. */
@@ -38,7 +38,7 @@ export class Liveness {
 
   /** What was sent may never be answered. */
   noteLost(raftId: number): void {
-    this.#asked.delete(raftId);
+    this.#unanswered.delete(raftId);
   }
 
   isHeard(raftId: number, withinMs: number): boolean {

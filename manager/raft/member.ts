@@ -1,3 +1,4 @@
+import { Notifier } from '../../proto/base/index.ts';
 import { AppError, type NotLeaderError, type Implementation } from '../../proto/rpc/index.ts';
 import { entryDataBytes } from './codec.ts';
 import {
@@ -60,15 +61,14 @@ export class Member implements RaftNode {
   readonly #proposals: Proposals;
   readonly #reads: Reads;
   readonly #membership: Membership;
-  readonly #watch: LeaderWatch;
+  readonly #leaderWatch: LeaderWatch;
   readonly #liveness: Liveness;
-  readonly #metrics: RaftMetrics;
   readonly #waits = new Waits();
   readonly #listeners = new Set<(leadership: Leadership) => void>();
-  readonly #memberListeners = new Set<() => void>();
+  readonly #memberChanges = new Notifier();
   readonly #endTicks: () => void;
   /** The leadership last reported to listeners. */
-  #told: Leadership | undefined;
+  #reported: Leadership | undefined;
   #isTurnDue = false;
   #isInTurn = false;
   #ticksWithoutLead = 0;
@@ -83,15 +83,18 @@ export class Member implements RaftNode {
   constructor(options: MemberOptions) {
     const { disk, clock, tuning, stateMachine, roster } = options;
     this.#options = options;
-    this.#metrics = options.metrics;
     this.#core = this.#createCore();
     this.#replica = new Replica(stateMachine, (disk.latest?.snapshot ?? emptySnapshot).metadata, roster);
-    this.#liveness = new Liveness(clock, this.#metrics.roundTripSeconds, (id) => this.#find(id)?.nodeId ?? String(id));
+    this.#liveness = new Liveness(
+      clock,
+      this.#options.metrics.roundTripSeconds,
+      (id) => this.#find(id)?.nodeId ?? String(id),
+    );
     this.#writer = this.#createWriter();
     this.#snapshotter = this.#createSnapshotter();
     this.#proposals = new Proposals(this.#core, () => this.#leader(), tuning.proposalBytesMax);
     this.#reads = this.#createReads();
-    this.#watch = new LeaderWatch(this.#core, tuning.electionTicks);
+    this.#leaderWatch = new LeaderWatch(this.#core, tuning.electionTicks);
     this.#membership = this.#createMembership();
     this.#transport = options.connect(this.#createHooks());
     this.service = this.#transport.service;
@@ -140,7 +143,7 @@ export class Member implements RaftNode {
   #createWriter(): Writer {
     return new Writer({
       disk: this.#options.disk,
-      syncSeconds: this.#metrics.syncSeconds,
+      syncSeconds: this.#options.metrics.syncSeconds,
       onDone: (messages) => this.#finishWrites(messages),
       onFailure: (error) => this.#fail('failed to write the log', error),
     });
@@ -150,7 +153,6 @@ export class Member implements RaftNode {
     const { tuning } = this.#options;
     return new Snapshotter({
       ...this.#options,
-      metrics: this.#metrics,
       kept: { entries: tuning.entriesKept, bytes: tuning.snapshotLogBytes },
       logBytes: tuning.snapshotLogBytes,
       describe: () => this.#replica.describe(),
@@ -189,7 +191,7 @@ export class Member implements RaftNode {
       add: (node, signal) => this.#membership.add(node, signal),
       onStreamLost: (raftId) => {
         this.#liveness.noteGone(raftId);
-        this.#watch.noteLost(raftId);
+        this.#leaderWatch.noteLost(raftId);
       },
       onRefused: (reason) => (this.#refusal = reason),
       onLost: (raftId) => {
@@ -230,9 +232,9 @@ export class Member implements RaftNode {
           this.#schedule();
           break;
         }
-        this.#carryOut(this.#core.ready());
+        this.#handleReady(this.#core.ready());
       }
-      this.#tellLeadership();
+      this.#notifyLeadership();
       this.#waits.check();
     });
     this.#isInTurn = false;
@@ -255,7 +257,7 @@ export class Member implements RaftNode {
     return this.#core.hasReady();
   }
 
-  #carryOut({ messages, readStates }: Ready): void {
+  #handleReady({ messages, readStates }: Ready): void {
     const isForOthers = ({ to }: Message): boolean => to !== appendThread && to !== applyThread;
     for (const message of messages) if (isForOthers(message)) this.#send(message);
     // Send first, so that followers write in parallel with this member.
@@ -275,7 +277,7 @@ export class Member implements RaftNode {
   #apply({ entries, responses }: Message): void {
     const before = this.#replica.roster;
     this.#replica.apply(this.#core, entries);
-    if (this.#replica.roster !== before) this.#tellMembers();
+    if (this.#replica.roster !== before) this.#notifyMembers();
     this.#proposals.noteApplied(entries);
     for (const entry of entries) this.#membership.noteApplied(entry);
     this.#deliver(responses);
@@ -286,12 +288,12 @@ export class Member implements RaftNode {
   /** Handles durable writes. A snapshot arrives alone and is restored before it is acknowledged. */
   #finishWrites(messages: readonly Message[]): void | Promise<void> {
     const index = messages[0]?.snapshot?.metadata.index;
-    if (index === undefined) return this.#tellWritten(messages);
-    return this.#restore(index).then(() => this.#tellWritten(messages));
+    if (index === undefined) return this.#acknowledgeWrites(messages);
+    return this.#restore(index).then(() => this.#acknowledgeWrites(messages));
   }
 
   /** Delivers the responses that waited for these writes, including those to this member. */
-  #tellWritten(messages: readonly Message[]): void {
+  #acknowledgeWrites(messages: readonly Message[]): void {
     for (const { responses } of messages) this.#deliver(responses);
     // Flush now, because the commit waits for these responses.
     this.#transport.flush();
@@ -304,8 +306,8 @@ export class Member implements RaftNode {
     await this.#replica.restore(disk);
     // Entries that the snapshot covers will not be applied one by one.
     this.#proposals.giveUp();
-    this.#tellMembers();
-    this.#metrics.snapshots.inc({ event: 'restored' });
+    this.#notifyMembers();
+    this.#options.metrics.snapshots.inc({ event: 'restored' });
     this.#options.log.info({ index }, 'restored a Raft snapshot');
   }
 
@@ -322,14 +324,14 @@ export class Member implements RaftNode {
     const result = this.#orFail(() => this.#core.step(message)) ?? 'ignored';
     this.#refusal = undefined;
     this.#liveness.noteReceived(message);
-    this.#watch.noteHeard(message.from);
+    this.#leaderWatch.noteHeard(message.from);
     this.#transport.noteHeard(message.from);
     return result;
   }
 
   #tick(): void {
     if (this.#replica.isOnlyVoter(this.raftId)) this.#leadAlone();
-    this.#watch.tick();
+    this.#leaderWatch.tick();
     this.#core.tick(this.#options.stateMachine.slowdown?.());
     this.#reads.tick();
     this.#membership.tick();
@@ -420,14 +422,15 @@ export class Member implements RaftNode {
     return { term, leading: role === 'leader' && this.#replica.term === term, leader: this.#leader() };
   }
 
-  #tellLeadership(): void {
+  #notifyLeadership(): void {
     const leadership = this.#leadership();
     const { term, leading, leader } = leadership;
-    // Asked in every turn: no text is made for it.
-    const told = this.#told;
-    const isKnown = told?.term === term && told.leading === leading && told.leader?.raftId === leader?.raftId;
-    if (isKnown && told.leader?.address === leader?.address) return;
-    this.#told = leadership;
+    // Runs in every turn, so the fields are compared without building a key.
+    const reported = this.#reported;
+    const isKnown =
+      reported?.term === term && reported.leading === leading && reported.leader?.raftId === leader?.raftId;
+    if (isKnown && reported.leader?.address === leader?.address) return;
+    this.#reported = leadership;
     for (const listener of this.#listeners) listener(leadership);
   }
 
@@ -436,14 +439,13 @@ export class Member implements RaftNode {
     return () => this.#listeners.delete(listener);
   }
 
-  #tellMembers(): void {
+  #notifyMembers(): void {
     this.#transport.noteRoster(this.#replica.roster);
-    for (const listener of this.#memberListeners) listener();
+    this.#memberChanges.notify();
   }
 
   onMembersChange(listener: () => void): () => void {
-    this.#memberListeners.add(listener);
-    return () => this.#memberListeners.delete(listener);
+    return this.#memberChanges.subscribe(listener);
   }
 
   async transferLeader(raftId?: number, signal?: AbortSignal): Promise<void> {
@@ -478,7 +480,7 @@ export class Member implements RaftNode {
   async propose(data: Uint8Array, signal?: AbortSignal): Promise<Proposed> {
     this.#checkAlive();
     if (this.#isDiskFull && this.#core.role === 'leader') throw this.#noSpace();
-    const stopTimer = this.#metrics.proposalSeconds.startTimer();
+    const stopTimer = this.#options.metrics.proposalSeconds.startTimer();
     // With nothing in flight, wait only for the proposals that arrived in the same packet.
     if (this.#proposals.count === 0) queueMicrotask(() => this.#turn());
     else this.#schedule();
@@ -522,7 +524,7 @@ export class Member implements RaftNode {
     });
   }
 
-  // The end.
+  // Shutdown.
 
   async stop({ handOver = true }: { handOver?: boolean } = {}): Promise<void> {
     if (handOver && this.#core.role === 'leader') await this.transferLeader().catch(() => undefined);

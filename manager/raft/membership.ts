@@ -149,7 +149,7 @@ export class Membership {
       if (core.role !== 'leader') pending.ticksWithoutLead += 1;
       if (pending.ticksWithoutLead > timeoutTicks || this.#isReplaced(pending)) this.#giveUp(pending);
     }
-    if (core.role === 'leader') this.#lookAfter();
+    if (core.role === 'leader') this.#maintain();
   }
 
   /** This member was re-elected with a log that ends before the change, so that index may never be filled. */
@@ -169,7 +169,7 @@ export class Membership {
   }
 
   /** On the leader, promotes learners that have caught up and records changed addresses. */
-  #lookAfter(): void {
+  #maintain(): void {
     const status = this.#options.core.status();
     // Use the previous tick's commit index, because under load no follower reaches the current one.
     const committed = this.#committedBefore;

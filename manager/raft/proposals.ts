@@ -28,7 +28,7 @@ const batchBytesMax = 4 * 1024 * 1024;
  * at least 1/N of those in flight. That takes 1/N of a round trip under steady load, and a full one at worst. A single
  * writer never waits.
  */
-const batchesOnTheirWay = 4;
+const batchesInFlight = 4;
 
 export function notLeaderError(leader: RaftPeer | undefined): NotLeaderError {
   if (leader === undefined) return new NotLeaderError('a leader has not been elected yet; try again');
@@ -106,7 +106,7 @@ export class Proposals {
       return;
     }
     this.#dropLost();
-    if (this.#waiting.length === 0 || this.#waiting.length < this.#inLog.size / batchesOnTheirWay) return;
+    if (this.#waiting.length === 0 || this.#waiting.length < this.#inLog.size / batchesInFlight) return;
     const batch = this.#waiting.slice(0, this.#countThatFit());
     if (batch.length === 0 || this.#core.proposeBatch(batch.map((waiter) => waiter.data)) !== 'accepted') return;
     this.#takeWaiting(0, batch.length);

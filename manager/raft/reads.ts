@@ -1,3 +1,4 @@
+import { untilAborted } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { ByteWriter } from './bytes.ts';
 import type { RaftCore, ReadState } from './core/index.ts';
@@ -9,15 +10,15 @@ interface Read {
   readonly since: number;
 }
 
-/** Reads that share one question to the leader. */
+/** Reads that share one ReadIndex request. */
 interface Group {
   readonly reads: readonly Read[];
   readonly context: Uint8Array;
-  readonly askedAt: number;
+  readonly sentAt: number;
 }
 
 /**
- * Linearizable reads. One question to the leader is on its way at a time; reads that come meanwhile wait for the next
+ * Linearizable reads. One ReadIndex request is in flight at a time; reads that arrive meanwhile wait for the next
  * one, so that thousands cost no more than one.
  */
 export class Reads {
@@ -29,7 +30,7 @@ export class Reads {
   #count = 0;
   #now = 0;
   #waiting: Read[] = [];
-  #asked: Group | undefined;
+  #inFlight: Group | undefined;
   #confirmed: { readonly index: number; readonly reads: readonly Read[] }[] = [];
 
   constructor(options: { core: RaftCore; applied: () => number; timeoutTicks: number; run: number }) {
@@ -43,36 +44,33 @@ export class Reads {
     signal?.throwIfAborted();
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.#waiting.push({ resolve, reject, since: this.#now });
-    if (signal === undefined) return promise;
-    const onAbort = (): void => reject(signal.reason);
-    signal.addEventListener('abort', onAbort, { once: true });
-    return promise.finally(() => signal.removeEventListener('abort', onAbort));
+    return signal === undefined ? promise : untilAborted(promise, signal);
   }
 
-  /** Asks for what waits, unless a question is out. */
+  /** Sends a request for the waiting reads, unless one is in flight. */
   flush(): void {
-    if (this.#asked !== undefined || this.#waiting.length === 0) return;
+    if (this.#inFlight !== undefined || this.#waiting.length === 0) return;
     const writer = new ByteWriter(3, 0);
     writer.number(this.#core.id);
     writer.number(this.#run);
     writer.number((this.#count += 1));
     const context = writer.finish();
     if (this.#core.readIndex(context) !== 'accepted') return;
-    this.#asked = { reads: this.#waiting, context, askedAt: this.#now };
+    this.#inFlight = { reads: this.#waiting, context, sentAt: this.#now };
     this.#waiting = [];
   }
 
-  /** Answers to questions. */
+  /** Handles ReadIndex responses. */
   confirm(states: readonly ReadState[]): void {
     for (const { index, context } of states) {
-      if (this.#asked === undefined || !Buffer.from(context).equals(this.#asked.context)) continue;
-      this.#confirmed.push({ index, reads: this.#asked.reads });
-      this.#asked = undefined;
+      if (this.#inFlight === undefined || !Buffer.from(context).equals(this.#inFlight.context)) continue;
+      this.#confirmed.push({ index, reads: this.#inFlight.reads });
+      this.#inFlight = undefined;
     }
     this.release();
   }
 
-  /** Lets go all reads whose index is applied. */
+  /** Resolves all reads whose index is applied. */
   release(): void {
     if (this.#confirmed.length === 0) return;
     const applied = this.#applied();
@@ -81,35 +79,35 @@ export class Reads {
     for (const { reads } of ready) for (const read of reads) read.resolve();
   }
 
-  /** Questions and answers may get lost with a leader: ask again after a third of the patience, give up at its end. */
+  /** A request can be lost with its leader: it is repeated after a third of the timeout. */
   tick(): void {
     this.#now += 1;
-    if (this.#asked !== undefined && this.#now - this.#asked.askedAt > this.#timeoutTicks / 3) {
-      this.#waiting = [...this.#asked.reads, ...this.#waiting];
-      this.#asked = undefined;
+    if (this.#inFlight !== undefined && this.#now - this.#inFlight.sentAt > this.#timeoutTicks / 3) {
+      this.#waiting = [...this.#inFlight.reads, ...this.#waiting];
+      this.#inFlight = undefined;
     }
-    this.#waiting = this.#keepEarly(
+    this.#waiting = this.#dropExpired(
       this.#waiting,
       'the read was not confirmed by a leader: a majority of managers is unreachable; try again',
     );
-    // Who is cut off, or was removed, may never get what is missing.
+    // A partitioned or removed member may never apply the index.
     this.#confirmed = this.#confirmed.flatMap(({ index, reads }) => {
-      const early = this.#keepEarly(reads, 'this manager is lagging behind the leader; retry or use another manager');
+      const early = this.#dropExpired(reads, 'this manager is lagging behind the leader; retry or use another manager');
       return early.length === 0 ? [] : [{ index, reads: early }];
     });
   }
 
   /** Rejects those that have waited for too long. */
-  #keepEarly(reads: readonly Read[], reason: string): Read[] {
+  #dropExpired(reads: readonly Read[], reason: string): Read[] {
     const isLate = ({ since }: Read): boolean => this.#now - since > this.#timeoutTicks;
     for (const read of reads.filter(isLate)) read.reject(new AppError('unavailable', reason));
     return reads.filter((read) => !isLate(read));
   }
 
   rejectAll(error: Error): void {
-    const groups = [this.#waiting, this.#asked?.reads ?? [], ...this.#confirmed.map((group) => group.reads)];
+    const groups = [this.#waiting, this.#inFlight?.reads ?? [], ...this.#confirmed.map((group) => group.reads)];
     this.#waiting = [];
-    this.#asked = undefined;
+    this.#inFlight = undefined;
     this.#confirmed = [];
     for (const read of groups.flat()) read.reject(error);
   }

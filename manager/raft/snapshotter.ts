@@ -1,4 +1,4 @@
-import type { Log } from '../../proto/base/index.ts';
+import { SerialQueue, type Log } from '../../proto/base/index.ts';
 import type { SnapshotMetadata } from './core/index.ts';
 import { isNoSpace } from './files.ts';
 import type { RaftMetrics } from './metrics.ts';
@@ -18,10 +18,10 @@ export interface SnapshotterOptions {
   readonly describe: () => { readonly metadata: SnapshotMetadata; readonly roster: Roster };
 }
 
-/** Takes snapshots of the state machine, one at a time, while the member goes on. */
+/** Takes snapshots of the state machine, one at a time, while the member keeps running. */
 export class Snapshotter {
   readonly #options: SnapshotterOptions;
-  #running: Promise<void> | undefined;
+  readonly #queue = new SerialQueue();
   #bytesSince = 0;
   #entriesSince = 0;
 
@@ -36,9 +36,9 @@ export class Snapshotter {
     if (this.#bytesSince >= this.#options.logBytes || this.#entriesSince >= interval) this.request();
   }
 
-  /** A snapshot is wanted soon; failures are logged, and whoever wants it asks again. */
+  /** Starts a snapshot unless one is running. A failure is logged, and the caller requests again later. */
   request(): void {
-    if (this.#running !== undefined) return;
+    if (this.#queue.size > 0) return;
     this.take().catch((error: unknown) => {
       const text = isNoSpace(error) ? 'no space left on the disk' : 'unexpected error';
       this.#options.metrics.snapshots.inc({ event: 'failed' });
@@ -47,16 +47,9 @@ export class Snapshotter {
   }
 
   /** Resolves when a snapshot of the present state, or of a later one, is on disk. */
-  async take(): Promise<void> {
-    // One that runs may have begun before the caller's last change.
-    while (this.#running !== undefined) await this.#running.catch(() => undefined);
-    const running = this.#take();
-    this.#running = running;
-    try {
-      await running;
-    } finally {
-      this.#running = undefined;
-    }
+  take(): Promise<void> {
+    // A running snapshot may predate the caller's last change.
+    return this.#queue.run(() => this.#take());
   }
 
   async #take(): Promise<void> {
@@ -73,8 +66,8 @@ export class Snapshotter {
     metrics.snapshots.inc({ event: 'taken' });
   }
 
-  async drain(): Promise<void> {
-    await this.#running?.catch(() => undefined);
+  drain(): Promise<void> {
+    return this.#queue.settled();
   }
 }
 

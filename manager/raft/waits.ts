@@ -1,3 +1,5 @@
+import { untilAborted } from '../../proto/base/index.ts';
+
 interface Wait {
   readonly isOver: () => boolean;
   readonly resolve: () => void;
@@ -6,23 +8,18 @@ interface Wait {
   ticksLeft: number;
 }
 
-/** Things that somebody waits for, looked at whenever the member has done something. */
+/** Conditions that callers wait for, checked after each turn of the member's loop. */
 export class Waits {
-  #waits: Wait[] = [];
+  readonly #waits = new Set<Wait>();
 
   /** Resolves once `isOver`; rejects with `error` after `ticks`, or with the signal's reason. */
   async until(isOver: () => boolean, ticks: number, error: Error, signal?: AbortSignal): Promise<void> {
     signal?.throwIfAborted();
     if (isOver()) return;
     const { promise, resolve, reject } = Promise.withResolvers<void>();
-    const onAbort = (): void => reject(signal?.reason);
-    signal?.addEventListener('abort', onAbort, { once: true });
     const wait = { isOver, resolve, reject, error, ticksLeft: ticks };
-    this.#waits.push(wait);
-    await promise.finally(() => {
-      this.#waits = this.#waits.filter((other) => other !== wait);
-      signal?.removeEventListener('abort', onAbort);
-    });
+    this.#waits.add(wait);
+    await (signal === undefined ? promise : untilAborted(promise, signal)).finally(() => this.#waits.delete(wait));
   }
 
   check(): void {

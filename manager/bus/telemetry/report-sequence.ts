@@ -14,7 +14,7 @@ export class ReportSequence {
   #next: number;
   #highest = 0;
   #dropped = 0;
-  #asked = { end: 0, atMs: -Infinity };
+  #requested = { end: 0, atMs: -Infinity };
 
   constructor(stored: Position | undefined, resend: (runId: string, fromSequence: number) => void) {
     this.#runId = stored?.runId;
@@ -29,16 +29,16 @@ export class ReportSequence {
       this.#dropped += Math.max(0, this.#highest + 1 - this.#next);
       this.#next = this.#runId === undefined ? Math.max(oldestSequence, sequence - backfillReportsMax) : 1;
       [this.#previousRunId, this.#runId, this.#highest] = [this.#runId, runId, 0];
-      this.#asked.end = 0;
+      this.#requested.end = 0;
     }
     this.#highest = Math.max(this.#highest, sequence);
     this.#dropped += Math.max(0, oldestSequence - this.#next);
     this.#next = Math.max(this.#next, oldestSequence);
     const isNext = sequence === this.#next;
     if (isNext) this.#next += 1;
-    const isWaiting = this.#next < this.#asked.end && Math.abs(nowMs - this.#asked.atMs) < resendTimeoutMs;
+    const isWaiting = this.#next < this.#requested.end && Math.abs(nowMs - this.#requested.atMs) < resendTimeoutMs;
     if (this.#next <= this.#highest && !isWaiting) {
-      this.#asked = { end: Math.min(this.#next + reportsPerResend, this.#highest + 1), atMs: nowMs };
+      this.#requested = { end: Math.min(this.#next + reportsPerResend, this.#highest + 1), atMs: nowMs };
       this.#resend(runId, this.#next);
     }
     if (!isNext) return undefined;

@@ -30,7 +30,7 @@ describe('the ways to other members', () => {
       onSnapshotSent: () => undefined,
       onSnapshotDamaged: () => undefined,
     });
-    network.stop();
+    network.closeLinks();
     network.send(createMessage({ type: 'appendResponse', from: 1, to: 2 }));
     network.flush();
     await nextTurn();

@@ -24,13 +24,14 @@ export interface NetworkOptions extends Pick<
   readonly snapshotFile: () => SnapshotFile | undefined;
 }
 
-/** The ways to all other members. */
+/** The links to all other members. */
 export class Network {
   readonly #options: NetworkOptions;
   readonly #links = new Map<number, Link>();
   /** The addresses that members advertised, which may be newer than those in the log. */
-  readonly #seen = new Map<number, RaftPeer>();
+  readonly #advertised = new Map<number, RaftPeer>();
   readonly #stopped = new AbortController();
+  protected readonly stopped: AbortSignal = this.#stopped.signal;
 
   constructor(options: NetworkOptions) {
     this.#options = options;
@@ -86,7 +87,7 @@ export class Network {
 
   find(raftId: number): RaftPeer | undefined {
     if (raftId === this.#options.self.raftId) return this.#options.self;
-    return this.#seen.get(raftId) ?? this.#options.roster().members.get(raftId);
+    return this.#advertised.get(raftId) ?? this.#options.roster().members.get(raftId);
   }
 
   #linkTo(raftId: number): Link | undefined {
@@ -105,7 +106,7 @@ export class Network {
 
   /** Records the address that a member advertised on its stream. */
   noteAddress(peer: RaftPeer): void {
-    this.#seen.set(peer.raftId, peer);
+    this.#advertised.set(peer.raftId, peer);
   }
 
   noteHeard(raftId: number): void {
@@ -116,16 +117,16 @@ export class Network {
    * Closes links to removed members. IDs newer than the roster are kept: one may be a leader whose addition is not applied
    * here yet.
    */
-  forgetRemoved({ members, highestId }: Roster): void {
+  noteRoster({ members, highestId }: Roster): void {
     for (const [raftId, link] of this.#links) {
       if (members.has(raftId) || raftId > highestId) continue;
       link.stop();
       this.#links.delete(raftId);
-      this.#seen.delete(raftId);
+      this.#advertised.delete(raftId);
     }
   }
 
-  stop(): void {
+  closeLinks(): void {
     this.#stopped.abort();
     for (const link of this.#links.values()) link.stop();
   }

@@ -12,7 +12,7 @@ export interface Self extends RaftPeer {
 
 export type AdmitsUnknown = (nodeId: string, raftId: number) => boolean;
 
-const strangersMax = 64;
+const unknownPeersMax = 64;
 
 /**
  * Decides who may speak as which member. A raft id belongs to one node forever. Ids above all that this member has
@@ -23,7 +23,7 @@ export class PeerAuthorizer {
   readonly #self: Self;
   readonly #roster: () => Roster;
   readonly #admitsUnknown: AdmitsUnknown;
-  readonly #strangers = new Map<number, string>();
+  readonly #unknownPeers = new Map<number, string>();
 
   constructor(self: Self, roster: () => Roster, admitsUnknown: AdmitsUnknown) {
     this.#admitsUnknown = admitsUnknown;
@@ -57,10 +57,10 @@ export class PeerAuthorizer {
     if (member !== undefined) return member.nodeId === nodeId ? undefined : 'foreignId';
     if (raftId <= roster.highestId) return 'removed';
     if (!this.#admitsUnknown(nodeId, raftId)) return 'notAManager';
-    const known = this.#strangers.get(raftId);
+    const known = this.#unknownPeers.get(raftId);
     if (known !== undefined) return known === nodeId ? undefined : 'foreignId';
-    if (this.#strangers.size >= strangersMax) return 'foreignId';
-    this.#strangers.set(raftId, nodeId);
+    if (this.#unknownPeers.size >= unknownPeersMax) return 'foreignId';
+    this.#unknownPeers.set(raftId, nodeId);
     return undefined;
   }
 }

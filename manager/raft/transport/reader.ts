@@ -5,7 +5,7 @@
 export class Reader<T> {
   readonly #iterator: AsyncIterator<T>;
   #isStopped: boolean;
-  #give: (value: T | undefined) => void = () => undefined;
+  #resolve: (value: T | undefined) => void = () => undefined;
 
   constructor(messages: AsyncIterable<T>, signal: AbortSignal) {
     this.#iterator = messages[Symbol.asyncIterator]();
@@ -16,14 +16,14 @@ export class Reader<T> {
   /** Stops reading, and ends any pending read. */
   stop(): void {
     this.#isStopped = true;
-    this.#give(undefined);
+    this.#resolve(undefined);
   }
 
   /** `undefined`: there will be no more. */
   async next(): Promise<T | undefined> {
     if (this.#isStopped) return undefined;
     return new Promise((resolve) => {
-      this.#give = resolve;
+      this.#resolve = resolve;
       this.#iterator.next().then(
         ({ done, value }) => resolve(done === true ? undefined : value),
         () => resolve(undefined),

@@ -1,24 +1,8 @@
 import type { Counter } from 'prom-client';
 import type { Log } from '../../../proto/base/index.ts';
 
-/** What a peer did that this member does not take. */
-export type Refusal =
-  | 'notAManager'
-  | 'foreignCluster'
-  | 'oldEpoch'
-  | 'newerEpoch'
-  | 'newerProtocol'
-  | 'removed'
-  | 'foreignId'
-  | 'oversized'
-  | 'unexpectedType'
-  | 'misaddressed'
-  | 'malformed'
-  | 'unknownType'
-  | 'implausibleTerm'
-  | 'beyondLog';
-
-const sentences: { readonly [Kind in Refusal]: string } = {
+/** The reasons to reject a peer's message. */
+const descriptions = {
   notAManager: 'only managers of this cluster may send Raft messages',
   foreignCluster: 'the sender belongs to another cluster',
   oldEpoch: 'the sender predates a cluster recovery: it must leave and join again',
@@ -36,41 +20,36 @@ const sentences: { readonly [Kind in Refusal]: string } = {
     'the message refers to entries missing from the local log: if this repeats, remove this manager and rejoin it',
 };
 
+export type Refusal = keyof typeof descriptions;
+
 const peersMax = 1000;
 
 /** Counts all refusals and logs the first of each peer and kind: a hostile peer must not fill the log. */
 export class Refusals {
   readonly #log: Log;
   readonly #counter: Counter<'kind'>;
-  readonly #told = new Set<string>();
+  readonly #logged = new Set<string>();
 
   constructor(log: Log, counter: Counter<'kind'>) {
     this.#log = log;
     this.#counter = counter;
   }
 
-  /** Returns the sentence for the peer. */
+  /** Returns the description for the peer. */
   refuse(peer: string, kind: Refusal): string {
     this.#counter.inc({ kind });
     const key = `${kind} ${peer}`;
-    if (!this.#told.has(key) && this.#told.size < peersMax) {
-      this.#told.add(key);
-      this.#log.warn({ peer, kind }, `rejected a message from ${peer}: ${sentences[kind]}`);
+    if (!this.#logged.has(key) && this.#logged.size < peersMax) {
+      this.#logged.add(key);
+      this.#log.warn({ peer, kind }, `rejected a message from ${peer}: ${descriptions[kind]}`);
     }
-    return sentences[kind];
+    return descriptions[kind];
   }
 }
 
-/** The core's reasons that never come from a healthy member. */
+/** Results of the core's `step` that a healthy peer never causes. */
+const coreRefusals: readonly Refusal[] = ['malformed', 'unknownType', 'misaddressed', 'implausibleTerm', 'beyondLog'];
+
 export function refusalOf(result: string): Refusal | undefined {
-  switch (result) {
-    case 'malformed':
-    case 'unknownType':
-    case 'misaddressed':
-    case 'implausibleTerm':
-    case 'beyondLog':
-      return result;
-    default:
-      return undefined;
-  }
+  return coreRefusals.find((kind) => kind === result);
 }

@@ -13,7 +13,7 @@ import { refusalOf, type Refusal, type Refusals } from './refusals.ts';
 import type { SnapshotReceiver } from './snapshot-receiver.ts';
 
 export interface ServiceOptions extends Pick<TransportHooks, 'step' | 'onBatchEnd' | 'hasCommitted' | 'onStreamLost'> {
-  readonly gate: PeerAuthorizer;
+  readonly authorizer: PeerAuthorizer;
   readonly refusals: Refusals;
   readonly receiver: SnapshotReceiver;
   /** Aborted when the member stops. */
@@ -27,14 +27,14 @@ export interface ServiceOptions extends Pick<TransportHooks, 'step' | 'onBatchEn
 /** One append holds at most one entry that is larger than the usual batch. */
 const messageBytesMax = 12 * 1024 * 1024;
 
-/** Never sent by members: only the leader proposes and hands over, and snapshots have their own way. */
+/** Never sent by members: only the leader proposes and hands over, and snapshots have their own RPC. */
 const unexpectedTypes: ReadonlySet<Message['type']> = new Set<PeerMessageType>([
   'propose',
   'transferLeader',
   'snapshot',
 ]);
 
-const wellEnded: RaftStreamEnd = { reason: '', offset: 0 };
+const normalEnd: RaftStreamEnd = { reason: '', offset: 0 };
 
 /**
  * The receiving side of `RaftTransport`. Whatever a peer sends, it never throws into the core and never changes the
@@ -61,17 +61,17 @@ async function receiveStream(
   batches: AsyncIterable<RaftBatch>,
   context: CallContext,
 ): Promise<RaftStreamEnd> {
-  const { gate } = options;
+  const { authorizer } = options;
   const signal = AbortSignal.any([options.signal, context.signal]);
   const reader = new Reader(batches, signal);
   const first = await reader.next();
-  if (first === undefined) return wellEnded;
+  if (first === undefined) return normalEnd;
   const { sender } = first;
   const nodeId = typeof context.peer === 'object' ? context.peer.nodeId : '';
   const refusal =
-    gate.findStranger(context.peer) ??
-    gate.findForeign(first) ??
-    (sender === undefined ? 'malformed' : gate.findImpostor(nodeId, sender.raftId));
+    authorizer.findStranger(context.peer) ??
+    authorizer.findForeign(first) ??
+    (sender === undefined ? 'malformed' : authorizer.findImpostor(nodeId, sender.raftId));
   if (refusal !== undefined || sender === undefined) return refuse(options, context, refusal ?? 'malformed');
   options.onStreamOpened({ ...sender, nodeId });
   try {
@@ -90,13 +90,13 @@ async function receiveBatches(
 ): Promise<RaftStreamEnd> {
   for (let batch: RaftBatch | undefined = first; batch !== undefined;) {
     // It may be removed while the stream is open.
-    const refusal = options.gate.findImpostor(nameOf(context), raftId);
+    const refusal = options.authorizer.findImpostor(nameOf(context), raftId);
     if (refusal !== undefined) return refuse(options, context, refusal);
     for (const bytes of batch.messages) takeMessage(options, bytes, raftId, context);
     options.onBatchEnd();
     batch = await reader.next();
   }
-  return wellEnded;
+  return normalEnd;
 }
 
 function takeMessage(options: ServiceOptions, bytes: Buffer, raftId: number, context: CallContext): void {
@@ -116,17 +116,17 @@ async function receiveSnapshot(
   chunks: AsyncIterable<RaftSnapshotChunk>,
   context: CallContext,
 ): Promise<RaftStreamEnd> {
-  const { gate } = options;
+  const { authorizer } = options;
   const signal = AbortSignal.any([options.signal, context.signal]);
   const reader = new Reader(chunks, signal);
   const first = await reader.next();
-  if (first === undefined) return wellEnded;
-  const refusal = gate.findStranger(context.peer) ?? gate.findForeign(first);
+  if (first === undefined) return normalEnd;
+  const refusal = authorizer.findStranger(context.peer) ?? authorizer.findForeign(first);
   if (refusal !== undefined) return refuse(options, context, refusal);
   const message = decodeMessage(first.message);
   const content = message?.snapshot && decodeContent(message.snapshot.data);
   if (message?.snapshot === undefined || content === undefined) return refuse(options, context, 'malformed');
-  const impostor = gate.findImpostor(nameOf(context), message.from);
+  const impostor = authorizer.findImpostor(nameOf(context), message.from);
   if (impostor !== undefined) return refuse(options, context, impostor);
   return takeSnapshot(options, message, content, first.offset, reader, context);
 }
@@ -141,7 +141,7 @@ async function takeSnapshot(
 ): Promise<RaftStreamEnd> {
   const { snapshot } = message;
   if (snapshot === undefined) throw new AppError('internal', 'snapshot message has no snapshot');
-  // If its content is here already, the message alone tells the leader so.
+  // If the index is already committed here, stepping the message is enough to inform the leader.
   if (!options.hasCommitted(snapshot.metadata.index)) {
     const target = options.receivedPath(snapshot);
     const end = await options.receiver.receive(snapshot, content, offset, chunks, target);
@@ -149,5 +149,5 @@ async function takeSnapshot(
   }
   const result = refusalOf(options.step(message));
   options.onBatchEnd();
-  return result === undefined ? wellEnded : refuse(options, context, result);
+  return result === undefined ? normalEnd : refuse(options, context, result);
 }

@@ -1,5 +1,5 @@
 import { open } from 'node:fs/promises';
-import { AppError, connect, type Client, type Credentials } from '../../../proto/rpc/index.ts';
+import { AppError, connect, toAppError, type Client, type Credentials } from '../../../proto/rpc/index.ts';
 import { encodeMessage } from '../codec.ts';
 import type { Message } from '../core/index.ts';
 import { readState, type SnapshotFile } from '../snapshot-file.ts';
@@ -17,14 +17,11 @@ export interface SnapshotTransfer {
 
 const attemptsMax = 10;
 
-/**
- * Brings a snapshot to a member that needs it. After a broken connection it goes on where the receiver stopped. Rejects
- * when that does not help.
- */
+/** Sends a snapshot to a member. After a broken connection it resumes at the receiver's offset, up to `attemptsMax` times. */
 export async function sendSnapshot(transfer: SnapshotTransfer): Promise<void> {
   const { peer, credentials, source, signal } = transfer;
   const client = connect('RaftTransport', { address: peer.address, credentials });
-  // Held open: a newer snapshot may take the file's place meanwhile.
+  // Held open: a newer snapshot may replace the file meanwhile.
   const file = await open(source.path, 'r');
   try {
     let offset = 0;
@@ -42,7 +39,7 @@ export async function sendSnapshot(transfer: SnapshotTransfer): Promise<void> {
 
 type Attempt = 'finished' | { readonly offset: number; readonly error: Error };
 
-/** One stream. The receiver may end it early, to say from where on it wants the state. */
+/** One stream. The receiver may end it early, to name the offset to resume from. */
 async function sendFrom(
   client: Client<'RaftTransport'>,
   { self, message, source, signal }: SnapshotTransfer,
@@ -52,7 +49,6 @@ async function sendFrom(
   const { clusterId, epoch } = self;
   const totalBytes = source.content.stateBytes;
   const call = client.sendSnapshot({ signal });
-  let writeError: Error | undefined;
   try {
     await call.write({ clusterId, epoch, message: encodeMessage(message), offset, totalBytes });
     let at = offset;
@@ -62,9 +58,8 @@ async function sendFrom(
     }
     call.end();
   } catch (error) {
-    // Damage on this disk must end the transfer; a stream that has ended has an answer.
-    if (error instanceof AppError && error.code !== 'failedPrecondition') writeError = error;
-    else {
+    // Local corruption ends the transfer. If the stream was closed, its response says why.
+    if (!(error instanceof AppError) || error.code === 'failedPrecondition') {
       call.cancel();
       throw error;
     }
@@ -74,7 +69,6 @@ async function sendFrom(
     if (end.reason === '') return 'finished';
     return { offset: end.offset, error: new AppError('unavailable', end.reason) };
   } catch (error) {
-    const { message: text } = error instanceof Error ? error : (writeError ?? new Error(String(error)));
-    return { offset: 0, error: new AppError('unavailable', text, error) };
+    return { offset: 0, error: new AppError('unavailable', toAppError(error).message, error) };
   }
 }
