@@ -12,9 +12,9 @@ import { guarded } from './streams.ts';
 
 const bodyBytesMax = 16 << 20;
 
-/** How an answer leaves: through Node's own response, or by hand on a connection that has become a plain stream. */
-export interface Answer {
-  /** Begins the answer; the body follows on the result. */
+/** Sends a response through Node's HTTP server, or directly on an upgraded connection. */
+export interface Responder {
+  /** Sends the head, and returns the stream for the body. */
   begin(status: number, headers: Readonly<Record<string, string>>): Writable;
   /** Turns the connection into a stream both ways. */
   hijack(contentType: string): Duplex;
@@ -23,7 +23,7 @@ export interface Answer {
   readonly begun: boolean;
 }
 
-/** One request and its answer, with Docker's ways of writing both. */
+/** One request and its response, in Docker's conventions. */
 export class Exchange {
   readonly version: string;
   readonly parameters: Readonly<Record<string, string>>;
@@ -32,7 +32,7 @@ export class Exchange {
   readonly body: Readable;
   /** Aborts when the client has gone. */
   readonly signal: AbortSignal;
-  readonly #answer: Answer;
+  readonly #responder: Responder;
 
   constructor(
     request: { readonly headers: IncomingMessage['headers']; readonly body: Readable; readonly signal: AbortSignal },
@@ -41,7 +41,7 @@ export class Exchange {
       readonly parameters: Readonly<Record<string, string>>;
       readonly query: URLSearchParams;
     },
-    answer: Answer,
+    responder: Responder,
   ) {
     this.headers = request.headers;
     this.body = guarded(request.body);
@@ -49,11 +49,11 @@ export class Exchange {
     this.version = target.version;
     this.parameters = target.parameters;
     this.query = target.query;
-    this.#answer = answer;
+    this.#responder = responder;
   }
 
   get begun(): boolean {
-    return this.#answer.begun;
+    return this.#responder.begun;
   }
 
   /** A part of the path, such as `id`. */
@@ -77,7 +77,7 @@ export class Exchange {
     return !['', '0', 'no', 'false', 'none'].includes(value.trim().toLowerCase());
   }
 
-  /** Undefined when absent. Throws `invalid` for what is no whole number. */
+  /** Undefined when absent. Throws `invalid` unless it is an integer. */
   number(name: string): number | undefined {
     const value = this.query.get(name);
     if (value === null || value === '') return undefined;
@@ -130,26 +130,26 @@ export class Exchange {
     const text = value === undefined ? '' : `${JSON.stringify(value)}\n`;
     const type = value === undefined ? {} : { 'Content-Type': 'application/json' };
     const length = status === 204 || status === 304 ? {} : { 'Content-Length': String(Buffer.byteLength(text)) };
-    guarded(this.#answer.begin(status, { ...type, ...length, ...headers })).end(text);
+    guarded(this.#responder.begin(status, { ...type, ...length, ...headers })).end(text);
   }
 
   /** A body of unknown length. */
   stream(contentType: string, status = 200, headers: Readonly<Record<string, string>> = {}): Writable {
-    return guarded(this.#answer.begin(status, { 'Content-Type': contentType, ...headers }));
+    return guarded(this.#responder.begin(status, { 'Content-Type': contentType, ...headers }));
   }
 
   /** The body must have been read. */
   hijack(contentType: string): Duplex {
-    return guarded(this.#answer.hijack(contentType));
+    return guarded(this.#responder.hijack(contentType));
   }
 
   /** Throws `invalid` when the client speaks plain HTTP. */
   async webSocket(): Promise<Duplex> {
-    if (this.#answer.webSocket === undefined) throw new AppError('invalid', 'not a websocket request');
-    return guarded(await this.#answer.webSocket());
+    if (this.#responder.webSocket === undefined) throw new AppError('invalid', 'not a websocket request');
+    return guarded(await this.#responder.webSocket());
   }
 
-  /** Hands a stream on and waits until it is out. */
+  /** Sends a stream as the body, and waits for its end. */
   async pipe(source: Readable, contentType: string, headers: Readonly<Record<string, string>> = {}): Promise<void> {
     const target = this.stream(contentType, 200, headers);
     source.on('error', (error) => target.destroy(error));
@@ -180,8 +180,8 @@ async function* inputBehind(request: IncomingMessage): AsyncGenerator<Buffer> {
   }
 }
 
-/** The usual answer of Node's server. */
-export function responseAnswer(response: ServerResponse): Answer {
+/** For requests that were not upgraded. */
+export function httpResponder(response: ServerResponse): Responder {
   return {
     begin(status, headers) {
       response.writeHead(status, headers);

@@ -15,10 +15,7 @@ export interface ResourceEvent {
   readonly attributes: Readonly<Record<string, string>>;
 }
 
-/**
- * What Docker tells beside the events of a container: its volumes are made before it, its networks and volumes come before its
- * start and go after its end.
- */
+/** The volume and network events that Docker emits around a container's create, start, die and destroy events. */
 export class ResourceEvents {
   readonly #sources: ResourceSources;
   readonly #volumes: Set<string>;
@@ -32,14 +29,14 @@ export class ResourceEvents {
     const volumes = volumesOf(container);
     switch (action) {
       case 'create':
-        return volumes.filter(({ name }) => !this.#volumes.has(name)).map((point) => this.#appears(point));
+        return volumes.filter(({ name }) => !this.#volumes.has(name)).map((point) => this.#created(point));
       case 'start':
         return [
           ...this.#networksOf(container, 'connect'),
           ...volumes.map((point) => ({ ...about(point, 'mount'), attributes: describeMount(container, point) })),
         ];
       case 'destroy':
-        return this.#gone(volumes);
+        return this.#destroyed(volumes);
       default:
         return [];
     }
@@ -54,12 +51,12 @@ export class ResourceEvents {
     return [...this.#networksOf(container, 'disconnect'), ...unmounted];
   }
 
-  #appears(point: MountPoint): ResourceEvent {
+  #created(point: MountPoint): ResourceEvent {
     this.#volumes.add(point.name);
     return { ...about(point, 'create'), attributes: { driver: point.driver } };
   }
 
-  #gone(points: readonly MountPoint[]): ResourceEvent[] {
+  #destroyed(points: readonly MountPoint[]): ResourceEvent[] {
     const left = new Set(this.#sources.volumes.list().map(({ name }) => name));
     const gone = points.filter(({ name }) => !left.has(name));
     for (const { name } of gone) this.#volumes.delete(name);

@@ -7,8 +7,8 @@ import { createWebSocketStream, WebSocketServer } from 'ws';
 import { AppError, errorCodes, reasonHeader, toAppError } from '../../proto/rpc/error.ts';
 import { deniedToReadOnly, isReadOnly } from '../../proto/rpc/read-only.ts';
 import { withActor } from './actor.ts';
-import { Exchange, responseAnswer } from './exchange.ts';
-import type { Answer } from './exchange.ts';
+import { Exchange, httpResponder } from './exchange.ts';
+import type { Responder } from './exchange.ts';
 import type { TlsIdentity } from './listen.ts';
 import type { Router } from './router.ts';
 import { apiVersion, splitVersion } from './version.ts';
@@ -20,7 +20,7 @@ export interface ServerLog {
 }
 
 /** Clients end their input and still read, as `docker run -i` does: Node's plain servers allow that by themselves. */
-const onlyKnown = { requestCert: true, rejectUnauthorized: true, allowHalfOpen: true };
+const mutualTls = { requestCert: true, rejectUnauthorized: true, allowHalfOpen: true };
 
 type Headers = Readonly<Record<string, string>>;
 
@@ -34,17 +34,14 @@ function commonHeaders(version: string): Headers {
   };
 }
 
-/**
- * An HTTP server for the routes, with Docker's errors and its connections that become streams. Not listening yet. Every answer says
- * whose it is. With `tls` only clients with a certificate get that far.
- */
+/** Returns a server that is not listening yet. With `tls`, it requires client certificates. */
 export function makeServer(router: Router<Handler>, log: ServerLog, version: string, tls?: TlsIdentity): Server {
   const headers = commonHeaders(version);
-  const answer = (request: IncomingMessage, response: ServerResponse): void => {
+  const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
     for (const [name, value] of Object.entries(headers)) response.setHeader(name, value);
     void serve(router, log, plainCall(request, response));
   };
-  const server = tls === undefined ? createServer(answer) : createTlsServer({ ...tls, ...onlyKnown }, answer);
+  const server = tls === undefined ? createServer(onRequest) : createTlsServer({ ...tls, ...mutualTls }, onRequest);
   server.on('upgrade', (request: IncomingMessage, socket: Duplex, head: Buffer) => {
     void serve(router, log, upgradedCall(request, socket, head, headers));
   });
@@ -58,12 +55,12 @@ export function makeServer(router: Router<Handler>, log: ServerLog, version: str
 interface Call {
   readonly request: IncomingMessage;
   readonly body: Readable;
-  readonly answer: Answer;
+  readonly responder: Responder;
   readonly signal: AbortSignal;
 }
 
 async function serve(router: Router<Handler>, log: ServerLog, call: Call): Promise<void> {
-  const { request, answer } = call;
+  const { request, responder } = call;
   try {
     const url = new URL(request.url ?? '/', 'http://engine');
     const { version, path } = splitVersion(url.pathname);
@@ -71,35 +68,39 @@ async function serve(router: Router<Handler>, log: ServerLog, call: Call): Promi
     if (match === undefined) throw new AppError('unknownRoute', 'page not found');
     if (isReadOnly(request.headers) && match?.role !== 'read-only') throw deniedToReadOnly(`${request.method} ${path}`);
     const target = { version, query: url.searchParams, parameters: match.parameters };
-    const exchange = new Exchange({ headers: request.headers, body: call.body, signal: call.signal }, target, answer);
+    const exchange = new Exchange(
+      { headers: request.headers, body: call.body, signal: call.signal },
+      target,
+      responder,
+    );
     await withActor(request.headers, () => match.handler(exchange));
   } catch (error) {
     fail(toAppError(error), call, log);
   }
 }
 
-function fail(error: AppError, { request, answer, signal }: Call, log: ServerLog): void {
+function fail(error: AppError, { request, responder, signal }: Call, log: ServerLog): void {
   if (signal.aborted) return;
   if (error.code === 'internal') log.warn({ url: request.url, error }, 'API request failed');
-  // Too late for a status: the broken connection is the only way left to say so.
-  if (answer.begun) request.socket.destroy();
-  else sendError(answer, error);
+  // The status has been sent, so only a broken connection can report the error.
+  if (responder.begun) request.socket.destroy();
+  else sendError(responder, error);
 }
 
-export function sendError(answer: Answer, error: AppError): void {
+export function sendError(responder: Responder, error: AppError): void {
   const text = `${JSON.stringify({ message: error.message })}\n`;
   const headers = { 'Content-Type': 'application/json', 'Content-Length': String(Buffer.byteLength(text)) };
   const reason = error.reason === undefined ? {} : { [reasonHeader]: error.reason };
-  answer.begin(errorCodes[error.code].http, { ...headers, ...reason }).end(text);
+  responder.begin(errorCodes[error.code].http, { ...headers, ...reason }).end(text);
 }
 
 function plainCall(request: IncomingMessage, response: ServerResponse): Call {
   const gone = new AbortController();
   response.on('close', () => gone.abort());
-  return { request, body: request, answer: responseAnswer(response), signal: gone.signal };
+  return { request, body: request, responder: httpResponder(response), signal: gone.signal };
 }
 
-/** After an upgrade Node leaves all to us: reading the body that may still come, and writing the answer. */
+/** After an upgrade, Node neither reads the body nor writes the response. */
 function upgradedCall(request: IncomingMessage, socket: Duplex, head: Buffer, common: Headers): Call {
   const gone = new AbortController();
   socket.on('close', () => gone.abort());
@@ -107,14 +108,14 @@ function upgradedCall(request: IncomingMessage, socket: Duplex, head: Buffer, co
   if (head.length > 0 && !wantsWebSocket(request)) socket.unshift(head);
   const length = Number(request.headers['content-length'] ?? 0);
   const body = Readable.from(take(socket, length));
-  return { request, body, signal: gone.signal, answer: socketAnswer(request, socket, head, common) };
+  return { request, body, signal: gone.signal, responder: socketResponder(request, socket, head, common) };
 }
 
 function wantsWebSocket({ headers }: IncomingMessage): boolean {
   return headers.upgrade?.toLowerCase() === 'websocket';
 }
 
-function socketAnswer(request: IncomingMessage, socket: Duplex, head: Buffer, common: Headers): Answer {
+function socketResponder(request: IncomingMessage, socket: Duplex, head: Buffer, common: Headers): Responder {
   let begun = false;
   const begin = (status: string, headers: Headers): Duplex => {
     begun = true;

@@ -5,7 +5,7 @@ import type { OutputChunk, ProcessStreams } from '../runtime/index.ts';
 
 const types = { stdout: 1, stderr: 2 } as const;
 
-/** Docker's way of sending two streams on one connection: eight bytes before each piece, with the stream and the length. */
+/** Docker's multiplexed stream format: an 8-byte header with the stream and the length precedes each chunk. */
 export function frame(chunk: OutputChunk): Buffer {
   return Buffer.concat([frameHead(chunk), chunk.data]);
 }
@@ -33,12 +33,12 @@ export function guarded<Stream extends Readable | Writable>(stream: Stream): Str
 export async function writeAll(target: Writable, data: Buffer | string): Promise<boolean> {
   if (target.destroyed || target.writableEnded) return false;
   if (target.write(data)) return true;
-  await roomOrEnd(target);
+  await drainedOrClosed(target);
   return !target.destroyed;
 }
 
-/** Takes its listeners away again: a long answer waits thousands of times. */
-function roomOrEnd(target: Writable): Promise<void> {
+/** Removes its listeners, because a long response waits thousands of times. */
+function drainedOrClosed(target: Writable): Promise<void> {
   const events = ['drain', 'close', 'error'];
   return new Promise((resolve) => {
     const done = (): void => {
@@ -49,12 +49,12 @@ function roomOrEnd(target: Writable): Promise<void> {
   });
 }
 
-const gatheredBytesMax = 64 * 1024;
+const batchBytesMax = 64 * 1024;
 
-/** Small pieces that come without a pause in between leave together: a write for each costs more than all the rest of a line. */
+/** Batches the chunks of one turn of the event loop: a write for each would dominate the cost of a log line. */
 export class GatheredOutput {
   readonly #target: Writable;
-  #pieces: Buffer[] = [];
+  #chunks: Buffer[] = [];
   #bytes = 0;
   #written = Promise.resolve(true);
 
@@ -63,19 +63,19 @@ export class GatheredOutput {
   }
 
   /** As `writeAll`. Nothing is held back longer than the present turn of the event loop. */
-  write(...pieces: readonly Buffer[]): Promise<boolean> {
+  write(...chunks: readonly Buffer[]): Promise<boolean> {
     if (this.#bytes === 0) process.nextTick(() => this.flush());
-    for (const piece of pieces) {
-      this.#pieces.push(piece);
-      this.#bytes += piece.length;
+    for (const chunk of chunks) {
+      this.#chunks.push(chunk);
+      this.#bytes += chunk.length;
     }
-    return this.#bytes < gatheredBytesMax ? this.#written : this.flush();
+    return this.#bytes < batchBytesMax ? this.#written : this.flush();
   }
 
   flush(): Promise<boolean> {
     if (this.#bytes === 0) return this.#written;
-    const data = Buffer.concat(this.#pieces, this.#bytes);
-    [this.#pieces, this.#bytes] = [[], 0];
+    const data = Buffer.concat(this.#chunks, this.#bytes);
+    [this.#chunks, this.#bytes] = [[], 0];
     return (this.#written = writeAll(this.#target, data));
   }
 }
@@ -93,10 +93,7 @@ export interface StreamSelection {
   readonly onDetach: () => void;
 }
 
-/**
- * Joins a client with a process until one of them is done. The client sees the end only after `ended`: its next question is how
- * the process ended. What `ended` gives are the last words to the client.
- */
+/** Connects a client to a process until either ends. The stream ends with the text of `ended`, when the exit code can be read. */
 export async function join(
   client: Duplex,
   process: ProcessStreams,
@@ -114,9 +111,9 @@ export async function join(
     if (!wanted[chunk.stream]) continue;
     if (!(await writeAll(client, wanted.raw ? chunk.data : frame(chunk)))) break;
   }
-  const words = client.destroyed || client.writableEnded ? '' : await ended;
-  if (words !== '') {
-    const data = Buffer.from(words);
+  const trailer = client.destroyed || client.writableEnded ? '' : await ended;
+  if (trailer !== '') {
+    const data = Buffer.from(trailer);
     await writeAll(client, wanted.raw ? data : frame({ stream: 'stdout', data }));
   }
   client.end();

@@ -144,13 +144,13 @@ function callerOf(client: () => grpc.Client, method: Method, { actor }: ConnectO
       const { metadata, settings } = prepare(options);
       const call = client().makeServerStreamRequest(path, encode, decode, request, metadata, settings);
       cancelWith(call, options?.signal);
-      return answersOf(call, options?.signal);
+      return responsesOf(call, options?.signal);
     };
   }
   if (method.requestStream) {
     return (options?: CallOptions) => {
       const { metadata, settings } = prepare(options);
-      const { callback, answer } = answered(options?.signal);
+      const { callback, answer } = pendingResponse(options?.signal);
       const call = client().makeClientStreamRequest(path, encode, decode, metadata, settings, callback);
       // Avoid an unhandled rejection if the response is never awaited.
       answer.catch(() => undefined);
@@ -159,7 +159,7 @@ function callerOf(client: () => grpc.Client, method: Method, { actor }: ConnectO
   }
   return (request: object, options?: CallOptions) => {
     const { metadata, settings } = prepare(options);
-    const { callback, answer } = answered(options?.signal);
+    const { callback, answer } = pendingResponse(options?.signal);
     cancelWith(client().makeUnaryRequest(path, encode, decode, request, metadata, settings, callback), options?.signal);
     return answer;
   };
@@ -182,7 +182,7 @@ function errorOf(error: grpc.ServiceError, signal: AbortSignal | undefined): App
   return reason instanceof AppError ? reason : fromServiceError(error);
 }
 
-function answered(signal: AbortSignal | undefined): { callback: Callback<object>; answer: Promise<object> } {
+function pendingResponse(signal: AbortSignal | undefined): { callback: Callback<object>; answer: Promise<object> } {
   const { promise, resolve, reject } = Promise.withResolvers<object>();
   const callback: Callback<object> = (error, value) => {
     if (error !== null) reject(errorOf(error, signal));
@@ -205,7 +205,7 @@ function cancelWith(call: Call & Partial<NodeJS.EventEmitter>, signal?: AbortSig
   return ended.signal;
 }
 
-function answersOf(call: Readable & Call, signal: AbortSignal | undefined): Messages {
+function responsesOf(call: Readable & Call, signal: AbortSignal | undefined): Messages {
   const toError = (error: Error): Error => ('details' in error ? errorOf(error as grpc.ServiceError, signal) : error);
   return messagesOf(call, { toError, onLeave: () => call.cancel() });
 }
@@ -223,6 +223,6 @@ function sinkOf(call: Writable, ended: AbortSignal): Sink<object> {
 
 function duplexOf(call: grpc.ClientDuplexStream<object, object>, signal?: AbortSignal): ClientDuplex<object, object> {
   const ended = cancelWith(call, signal);
-  const messages = answersOf(call, signal);
+  const messages = responsesOf(call, signal);
   return { ...sinkOf(call, ended), cancel: () => call.cancel(), [Symbol.asyncIterator]: () => messages };
 }

@@ -2,10 +2,7 @@ import { Metadata, type ServiceError } from '@grpc/grpc-js';
 import type { AppError } from './error.ts';
 import { fromServiceError, toStatus } from './status.ts';
 
-/**
- * What passes on the connection of a direct call: frames of a kind (one byte), a length (four, big endian), and so many
- * bytes.
- */
+/** The wire format of a direct call: frames of a kind (one byte), a length (four bytes, big endian) and a payload. */
 
 const kinds = ['method', 'message', 'end', 'failure'] as const;
 
@@ -59,23 +56,20 @@ export function decodeFailure(bytes: Buffer): AppError {
   return fromServiceError(Object.assign(new Error(details), { code, details, metadata }));
 }
 
-/** Puts frames together again, however the connection has cut them. */
+/** Reassembles frames from the chunks of a connection. */
 export class FrameReader {
-  /** What a frame may hold; may change from one to the next. */
+  /** The payload limit, which may change between frames. */
   bytesMax: number;
   #chunks: Buffer[] = [];
   #length = 0;
-  /** So many bytes make the next frame whole, as far as is known. */
+  /** The length of the next frame, as far as its header has been read. */
   #wanted = headerBytes;
 
   constructor(bytesMax: number) {
     this.bytesMax = bytesMax;
   }
 
-  /**
-   * The frames that are whole now; their bytes are views. Throws a `RangeError` at what is no frame, and then nothing
-   * more can be read.
-   */
+  /** Yields the complete frames, as views. After a `RangeError` for an invalid frame, nothing more can be read. */
   *read(chunk: Buffer): Generator<Frame, void> {
     this.#chunks.push(chunk);
     this.#length += chunk.length;

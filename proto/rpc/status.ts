@@ -5,7 +5,7 @@ const codeKey = 'ts-code';
 /** Metadata entry by which a manager that does not lead names the one that does (`host:port`). */
 export const leaderKey = 'ts-leader';
 
-/** What goes over the wire for a thrown error: its code, reason and message. An internal error's text stays on this side. */
+/** The gRPC status for an error: its code, reason and message. An internal error's text is not sent. */
 export function toStatus(error: unknown): StatusObject {
   const known = toAppError(error);
   const metadata = new Metadata();
@@ -42,7 +42,7 @@ export class NotLeaderError extends AppError {
   }
 }
 
-/** The other side could not prove who it is, and will not before somebody does something about it. */
+/** The server's certificate was rejected. Retrying does not help. */
 export class UntrustedError extends AppError {
   constructor(reason: string) {
     const now = new Date().toISOString();

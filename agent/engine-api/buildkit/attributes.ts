@@ -3,7 +3,7 @@ import { parsePlatform } from '../../build/index.ts';
 import type { BuildRequest, StepSettings } from '../../build/types.ts';
 import { defined } from '../defined.ts';
 
-/** The words in which clients describe a build to BuildKit's Dockerfile frontend (moby/buildkit, frontend/dockerui/config.go). */
+/** The options of BuildKit's Dockerfile frontend (moby/buildkit, frontend/dockerui/config.go). */
 export type Attributes = Readonly<Record<string, string>>;
 
 /** By which clients ask for a cache in the image itself. */
@@ -36,7 +36,7 @@ export function withPrefix(attributes: Attributes, prefix: string): Record<strin
   return Object.fromEntries(entries.map(([name, value]) => [name.slice(prefix.length), value]));
 }
 
-/** What would change the result, if it were passed over. */
+/** Options that would change the result if they were ignored. */
 const unsupported: readonly (readonly [RegExp, string])[] = [
   [/^requestid$/, 'build checks and other frontend calls are not supported: remove --check or --call; got'],
   [/^build-arg:BUILDKIT_SYNTAX$/, 'custom frontend images are not supported: remove BUILDKIT_SYNTAX; got'],

@@ -40,9 +40,9 @@ async function run(
 ): Promise<Draft<'SolveResponse'>> {
   const { context, sessions, jobs } = kit;
   const outcome = Promise.withResolvers<string>();
-  // A client may end the steering of a build that it does not steer.
+  // A client may call Return for a build that does not use the gateway.
   outcome.promise.catch(() => undefined);
-  const trace = new Trace(request.ref, (status) => job.tell(status), context.clock);
+  const trace = new Trace(request.ref, (status) => job.publish(status), context.clock);
   const job = new Job({
     solve: async (own) => {
       await refusePolicies(kit, request, signal);
@@ -57,8 +57,8 @@ async function run(
   try {
     // Refused only now, or the client's other calls would wait for a job that never comes.
     const exports = exportsOf(request);
-    const isSteered = request.frontend === '';
-    const solving = isSteered ? outcome.promise : job.steering.solve(request.frontendAttributes);
+    const usesGateway = request.frontend === '';
+    const solving = usesGateway ? outcome.promise : job.controls.solve(request.frontendAttributes);
     const image = await untilAborted(solving, signal);
     const exporterResponse: Record<string, string> = {};
     const session = (): Promise<ClientSession> => sessions.get(request.session, signal);
@@ -91,7 +91,7 @@ async function refusePolicies(
   );
 }
 
-/** The caches that a client names: those that steer their build do so only here. */
+/** The cache options. Clients that use the gateway send them only in this request. */
 function cachesOf({ frontendAttributes, cache }: Message<'SolveRequest'>): Attributes {
   const isInline = cache?.exports.some(({ type }) => type === 'inline') === true;
   const imports = frontendAttributes['cache-imports'] ?? '';
@@ -116,7 +116,7 @@ function exportsOf({
   return [{ type: request.exporter, attributes: request.exporterAttributes }];
 }
 
-/** BuildKit's own low-level language is not spoken: a Dockerfile is carried out as it is. */
+/** LLB is not supported: Dockerfiles are executed directly. */
 export function refuseOperations(definition: Message<'Definition'> | null): void {
   if (definition === null || definition.operations.length === 0) return;
   throw new AppError('unsupported', 'LLB definitions are not supported: use a Dockerfile');
@@ -136,7 +136,7 @@ async function joinSession(
   await serveSession(sessions, header('uuid'), new ClientSession(streamOfBytes(call), header('sharedkey')));
 }
 
-/** Lends a session to builds until its client ends it. */
+/** Makes a session available to builds until its client closes it. */
 export async function serveSession(
   sessions: PendingRegistry<ClientSession>,
   id: string,

@@ -8,7 +8,7 @@ import type { Draft, Message } from './messages.ts';
 import { sourceCapabilities } from './remote-sources.ts';
 import { describeWorker } from './worker.ts';
 
-/** What a client may ask while it steers its build (moby/buildkit, frontend/gateway/pb/caps.go). */
+/** The gateway capabilities (moby/buildkit, frontend/gateway/pb/caps.go). */
 const capabilities = [
   'solve.base',
   'return',
@@ -22,14 +22,11 @@ const capabilities = [
 /** buildx refuses --max-used-space and --min-free-space without the first. */
 const builderCapabilities = ['gc.freespacefilter', ...sourceCapabilities];
 
-/**
- * Clients such as buildx steer the build: the solve that they start waits until they have solved its parts here and returned one of the
- * results. For an ordinary `docker build` there is one part, the Dockerfile.
- */
+/** buildx drives its build through the gateway: its Solve call waits until it has solved the Dockerfile here and returned the result. */
 export function addGatewayCalls(service: GrpcService, kit: BuildKit): void {
-  const steering = async ({ metadata, signal }: Caller): Promise<GatewayControls> => {
+  const controlsOf = async ({ metadata, signal }: Caller): Promise<GatewayControls> => {
     const ref = String(metadata.get('buildkit-controlapi-buildid')[0] ?? '');
-    return (await kit.jobs.get(ref, signal)).steering;
+    return (await kit.jobs.get(ref, signal)).controls;
   };
   service
     .add('unary', 'Ping', ['Empty', 'Pong'], () => ({
@@ -38,18 +35,18 @@ export function addGatewayCalls(service: GrpcService, kit: BuildKit): void {
       workers: [describeWorker(kit.context)],
     }))
     .add('unary', 'Solve', ['FrontendRequest', 'FrontendResponse'], async (request, caller) =>
-      solvePart(kit, await steering(caller), request),
+      solvePart(kit, await controlsOf(caller), request),
     )
     .add('unary', 'StatFile', ['StatRequest', 'StatResponse'], async ({ reference, path }, caller) => {
-      const { length } = await (await steering(caller)).sources.read(reference, path);
+      const { length } = await (await controlsOf(caller)).sources.read(reference, path);
       return { stat: { path, mode: 0o644, size: length } };
     })
     .add('unary', 'ReadFile', ['FileRequest', 'Bytes'], async ({ reference, path, range }, caller) => {
       if (range !== null) throw new AppError('unsupported', 'reading a range of a file is not supported');
-      return { data: await (await steering(caller)).sources.read(reference, path) };
+      return { data: await (await controlsOf(caller)).sources.read(reference, path) };
     })
     .add('unary', 'Return', ['ReturnRequest', 'Empty'], async ({ result, error }, caller) => {
-      const { finish, fail } = await steering(caller);
+      const { finish, fail } = await controlsOf(caller);
       if (error === null || error.code === 0) finish(result?.reference?.id ?? result?.oldReference ?? '');
       else fail(new AppError(codeOfStatus(error.code) ?? 'failedPrecondition', error.message));
       return {};

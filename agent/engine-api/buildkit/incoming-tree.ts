@@ -36,8 +36,8 @@ interface PendingFile {
  */
 export class IncomingTree {
   readonly #root: string;
-  readonly #kept: string | undefined;
-  readonly #folders = new Map<string, Stat | undefined>([['.', undefined]]);
+  readonly #cache: string | undefined;
+  readonly #directories = new Map<string, Stat | undefined>([['.', undefined]]);
   readonly #pending = new Map<number, PendingFile>();
   #entries = 0;
   #bytes = 0;
@@ -46,7 +46,7 @@ export class IncomingTree {
   /** `kept` caches the files of earlier builds, keyed by their metadata. A cached file is hard-linked instead of transferred. */
   constructor(root: string, kept: string | undefined) {
     this.#root = root;
-    this.#kept = kept;
+    this.#cache = kept;
   }
 
   get bytes(): number {
@@ -62,7 +62,7 @@ export class IncomingTree {
   add(id: number, stat: Stat): boolean {
     this.#entries += 1;
     if (this.#entries > entriesMax) throw refuse(stat.path, `the context has more than ${entriesMax} entries`);
-    const path = this.#placeOf(stat.path);
+    const path = this.#resolve(stat.path);
     const kind = kindOf(stat.mode);
     if (kind === 'file') return this.#makeFile(id, path, stat);
     if (kind === 'directory') this.#makeDirectory(path, stat);
@@ -90,13 +90,13 @@ export class IncomingTree {
   close(): void {
     for (const { descriptor } of this.#pending.values()) if (descriptor !== undefined) closeSync(descriptor);
     this.#pending.clear();
-    for (const [path, stat] of this.#folders) if (stat !== undefined) setTime(join(this.#root, path), stat);
+    for (const [path, stat] of this.#directories) if (stat !== undefined) setTime(join(this.#root, path), stat);
   }
 
-  #placeOf(name: string): string {
+  #resolve(name: string): string {
     const isClean = name.split('/').every((part) => part !== '' && part !== '.' && part !== '..');
     if (!isClean || name.includes('\0')) throw refuse(name, 'the path is outside the build context');
-    if (!this.#folders.has(dirname(name))) throw refuse(name, 'its parent directory has not been sent');
+    if (!this.#directories.has(dirname(name))) throw refuse(name, 'its parent directory has not been sent');
     return join(this.#root, name);
   }
 
@@ -104,12 +104,12 @@ export class IncomingTree {
     onlyNew(() => mkdirSync(path));
     if (!lstatSync(path).isDirectory()) throw refuse(stat.path, 'it was not a directory before');
     chmodSync(path, permissionsOf(stat.mode));
-    this.#folders.set(stat.path, stat);
+    this.#directories.set(stat.path, stat);
   }
 
   #makeFile(id: number, path: string, stat: Stat): boolean {
     if (stat.linkName !== '' && this.#linkTo(stat.linkName, path)) return false;
-    if (this.#takeKept(path, stat)) return false;
+    if (this.#linkCached(path, stat)) return false;
     const isNew = onlyNew(() => closeSync(openSync(path, 'wx', 0o600)));
     if (isNew) this.#pending.set(id, { path, stat });
     return isNew;
@@ -117,14 +117,14 @@ export class IncomingTree {
 
   /** Creates a hard link to an earlier file. Returns false if that file was skipped. */
   #linkTo(name: string, path: string): boolean {
-    const first = this.#placeOf(name);
+    const first = this.#resolve(name);
     if (lstatSync(first, { throwIfNoEntry: false })?.isFile() !== true) return false;
     onlyNew(() => linkSync(first, path));
     return true;
   }
 
-  #takeKept(path: string, stat: Stat): boolean {
-    const kept = this.#keptPath(stat);
+  #linkCached(path: string, stat: Stat): boolean {
+    const kept = this.#cachePath(stat);
     if (kept === undefined || lstatSync(kept, { throwIfNoEntry: false })?.size !== stat.size) return false;
     try {
       onlyNew(() => linkSync(kept, path));
@@ -141,7 +141,7 @@ export class IncomingTree {
     this.#pending.delete(id);
     chmodSync(path, permissionsOf(stat.mode));
     setTime(path, stat);
-    const kept = this.#keptPath(stat);
+    const kept = this.#cachePath(stat);
     if (kept === undefined) return;
     mkdirSync(dirname(kept), { recursive: true, mode: 0o700 });
     // An interrupted build may have left a file here.
@@ -149,12 +149,12 @@ export class IncomingTree {
     linkSync(path, kept);
   }
 
-  #keptPath({ path, mode, size, modTime }: Stat): string | undefined {
-    if (this.#kept === undefined) return undefined;
+  #cachePath({ path, mode, size, modTime }: Stat): string | undefined {
+    if (this.#cache === undefined) return undefined;
     const key = createHash('sha256')
       .update(JSON.stringify([path, mode, size, modTime]))
       .digest('hex');
-    return join(this.#kept, key.slice(0, 2), key.slice(2));
+    return join(this.#cache, key.slice(0, 2), key.slice(2));
   }
 }
 

@@ -6,29 +6,29 @@ import type { RemoteSources } from './remote-sources.ts';
 /** How much of the commands' output is remembered for readers that are yet to come. */
 const logBytesMax = 64 << 20;
 
-/** What a client may do that steers its build by calls of its own. */
+/** The operations of a client that drives its build through the gateway API. */
 export interface GatewayControls {
   /** Builds, and gives the image's id. */
   readonly solve: (attributes: Attributes) => Promise<string>;
   readonly sources: RemoteSources;
-  /** Ends the steering with the image to export; empty for none. */
+  /** Ends the gateway session with the image to export; empty for none. */
   readonly finish: (image: string) => void;
   readonly fail: (error: Error) => void;
 }
 
-/** A running build, for the calls that ask for its progress or steer it. */
+/** A running build, for status and gateway calls. */
 export class Job {
-  readonly steering: GatewayControls;
+  readonly controls: GatewayControls;
   readonly #history: Draft<'Status'>[] = [];
-  #news = Promise.withResolvers<void>();
+  #changed = Promise.withResolvers<void>();
   #isEnded = false;
   #logBytes = 0;
 
-  constructor(steering: GatewayControls) {
-    this.steering = steering;
+  constructor(controls: GatewayControls) {
+    this.controls = controls;
   }
 
-  tell(status: Draft<'Status'>): void {
+  publish(status: Draft<'Status'>): void {
     for (const { data } of status.logs ?? []) this.#logBytes += data?.length ?? 0;
     if (status.logs !== undefined && this.#logBytes > logBytesMax) return;
     this.#history.push(status);
@@ -43,7 +43,7 @@ export class Job {
   /** From the beginning, until the build has ended. */
   async *statuses(signal: AbortSignal): AsyncGenerator<Draft<'Status'>> {
     for (let next = 0; ;) {
-      const { promise } = this.#news;
+      const { promise } = this.#changed;
       for (; next < this.#history.length; next++) yield this.#history[next] ?? {};
       if (this.#isEnded) return;
       await untilAborted(promise, signal);
@@ -51,7 +51,7 @@ export class Job {
   }
 
   #wake(): void {
-    this.#news.resolve();
-    this.#news = Promise.withResolvers();
+    this.#changed.resolve();
+    this.#changed = Promise.withResolvers();
   }
 }

@@ -9,7 +9,7 @@ import type { SolveOptions } from './solve-options.ts';
 import { serveSshAgent } from './ssh-socket.ts';
 import type { Trace } from './trace.ts';
 
-/** Builds an image with what its client lends, and gives the image's id. */
+/** Builds an image with the client's files and secrets, and returns its ID. */
 export async function solve(
   { builder, events }: ApiContext,
   sessions: PendingRegistry<ClientSession>,
@@ -23,15 +23,15 @@ export async function solve(
     ...described,
     stepSettings: { ...stepSettings, limits: { ...options.limits, ...stepSettings?.limits } },
     ...filesOf(options, sessions, trace, signal),
-    ...(session === undefined ? {} : lentBy(session)),
+    ...(session === undefined ? {} : servicesOf(session)),
     signal,
-    onProgress: (progress) => trace.hear(progress),
+    onProgress: (progress) => trace.record(progress),
   });
   events.emit('image', 'build', id, {});
   return id;
 }
 
-function lentBy(session: ClientSession): Pick<BuildRequest, 'secret' | 'sshAgent' | 'registryAuth'> {
+function servicesOf(session: ClientSession): Pick<BuildRequest, 'secret' | 'sshAgent' | 'registryAuth'> {
   return {
     secret: (id, signal) => session.secret(id, signal),
     sshAgent: (id, path, signal) => serveSshAgent(session, id, path, signal),

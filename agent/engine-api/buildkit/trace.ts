@@ -7,12 +7,12 @@ import type { Draft } from './messages.ts';
 
 type Vertex = Draft<'Vertex'> & { readonly digest: string };
 
-/** The words by which clients know a step that has not failed itself. */
+/** Clients recognize a cancelled step by this text. */
 const stopped = 'context canceled';
 
 const streams = { stdout: 1, stderr: 2 } as const;
 
-/** Tells a build's progress as BuildKit does: steps are vertices of a graph, with logs and transfers at them. */
+/** Reports a build's progress as BuildKit does: steps are vertices of a graph, each with its logs and transfers. */
 export class Trace {
   readonly #id: string;
   readonly #emit: (status: Draft<'Status'>) => void;
@@ -29,7 +29,7 @@ export class Trace {
     this.#clock = clock;
   }
 
-  hear(progress: BuildProgress): void {
+  record(progress: BuildProgress): void {
     switch (progress.kind) {
       case 'step':
         return this.#start(progress);

@@ -43,7 +43,7 @@ function addressOf(context: ApiContext, { endpoints, config }: Container): strin
   return owner === undefined ? (endpoints[0]?.ipv4.split('/')[0] ?? '') : addressOf(context, owner);
 }
 
-const notTold = new Set(['HOME', 'PATH']);
+const excludedVariables = new Set(['HOME', 'PATH']);
 
 /** The variables by which programs found each other before there were names (Docker's "legacy container links"). */
 function variables(
@@ -61,11 +61,11 @@ function variables(
     const own = `${prefix}_PORT_${port}_${protocol.toUpperCase()}`;
     return [`${own}=${url}`, `${own}_ADDR=${address}`, `${own}_PORT=${port}`, `${own}_PROTO=${protocol}`];
   });
-  const told = (config.env ?? []).filter((entry) => !notTold.has(entry.split('=', 1)[0] ?? ''));
+  const inherited = (config.env ?? []).filter((entry) => !excludedVariables.has(entry.split('=', 1)[0] ?? ''));
   return [
     ...ports.slice(0, 1).map(({ url }) => `${prefix}_PORT=${url}`),
     ...each,
     `${prefix}_NAME=/${ownName}/${alias}`,
-    ...told.map((entry) => `${prefix}_ENV_${entry}`),
+    ...inherited.map((entry) => `${prefix}_ENV_${entry}`),
   ];
 }

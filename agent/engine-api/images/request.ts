@@ -29,13 +29,13 @@ export function platformOf(exchange: Exchange): Platform | undefined {
   return text === '' ? undefined : parsePlatform(text);
 }
 
-/** Tells the names that a new image got. */
+/** Emits a `tag` event for each name of a new image. */
 export function emitTags(context: ApiContext, id: string, names: readonly string[]): void {
   const image = context.images.inspect(id);
   for (const name of names) emitImage(context, 'tag', image, /:[^/]*$/.test(name) ? name : `${name}:latest`);
 }
 
-/** The image's labels are told too, so that events can be chosen by them. */
+/** The event has the image's labels, so that filters can select by them. */
 export function emitImage({ events }: ApiContext, action: string, { id, config }: Image, name = id): void {
   events.emit('image', action, id, { ...config.config?.Labels, name });
 }

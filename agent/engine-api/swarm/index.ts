@@ -33,7 +33,7 @@ export function openSwarmApi(options: ClusterOptions, own: OwnApi, encryption: S
   ];
 }
 
-/** For the first node of a new cluster, which nobody else can have asked for this yet. */
+/** For the first node of a new cluster, whose spec nobody else can have changed yet. */
 export async function setAvailability(
   options: ClusterOptions,
   nodeId: string,

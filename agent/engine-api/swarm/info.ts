@@ -6,7 +6,7 @@ import type { Cluster } from './cluster.ts';
 import { showCluster } from './swarm-spec.ts';
 import { describeRoot } from './trust.ts';
 
-/** What this host says of itself, with its place in the cluster. */
+/** `/info` and `/_ping`, with this host's cluster state. */
 export function infoRoutes(cluster: Cluster, context: ApiContext): Routes {
   return bindRoutes(cluster, {
     'GET /_ping read-only': (_, exchange) => ping(exchange, stateOf(cluster)),
@@ -26,7 +26,7 @@ function stateOf({ member, lockReason }: Cluster): string {
   return `active/${member.role === 'manager' ? 'manager' : 'worker'}`;
 }
 
-/** People look here when something is wrong: the answer must come also when the managers cannot decide. */
+/** `docker info` must also respond without a quorum. */
 const waitLimitMs = 3000;
 
 /** The part `Swarm`; undefined outside of a cluster. */

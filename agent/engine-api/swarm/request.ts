@@ -1,7 +1,7 @@
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Exchange } from '../exchange.ts';
 
-/** The version that the client has read: without it, it could undo the changes of others unseen. */
+/** The object version that the client has read, which guards against lost updates. */
 export function versionOf(exchange: Exchange, what: string): number {
   const text = exchange.text('version');
   if (/^\d+$/.test(text)) return Number(text);
@@ -11,7 +11,7 @@ export function versionOf(exchange: Exchange, what: string): number {
   );
 }
 
-/** What `X-Registry-Auth` says, to be kept with a service; empty for nobody. */
+/** `X-Registry-Auth` as it is stored with a service; empty if anonymous. */
 export function credentialsOf(exchange: Exchange): string {
   const text = Buffer.from(exchange.header('x-registry-auth'), 'base64url').toString('utf8').trim();
   return text === '' || text === '{}' ? '' : Buffer.from(text).toString('base64');

@@ -7,6 +7,7 @@ import {
   type Service,
   type Task,
 } from '../../../proto/model/index.ts';
+import { isBlocked } from '../../legacy/task-status.ts';
 import { genericResources, ports, taskSpec } from '../mapping/service.ts';
 import { ingressAddresses, ingressNetwork } from './ingress.ts';
 import { showNetworkObject } from './network-object.ts';
@@ -18,7 +19,7 @@ export function showTaskState(state: TaskState): string {
   return state === 'TASK_READY' ? 'ready' : state.toLowerCase();
 }
 
-/** PURE: what becomes of the task, in Docker's words: one that has ended is never wished to run there. */
+/** PURE: the desired state as Docker names it. Docker never shows a finished task as desired to run. */
 export function desiredStateOf(task: Task): string {
   return showTaskState(isFinal(task.status.state) && isDesired(task) ? 'SHUTDOWN' : task.desiredState);
 }
@@ -70,13 +71,10 @@ function isDesired({ desiredState }: Task): boolean {
   return compareTaskStates(desiredState, 'SHUTDOWN') < 0;
 }
 
-/** What managers say of tasks that only wait for their turn. */
-const ordinary = ['', 'created', 'waits for a node'];
-
 function showStatus({ status }: Task): object {
   const { containerId, pid, exitCode, state, message } = status;
-  // Why a task finds no node stands among the errors there, which is where `docker service ps` looks.
-  const isStuck = compareTaskStates(state, 'PENDING') <= 0 && !ordinary.includes(message);
+  // `docker service ps` expects the scheduler's reason in `Err`.
+  const isStuck = compareTaskStates(state, 'PENDING') <= 0 && isBlocked(status);
   return {
     Timestamp: showTime(status.atMs),
     State: showTaskState(state),
