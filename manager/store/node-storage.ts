@@ -4,7 +4,7 @@ import { clusterVersion } from './encoding.ts';
 import type { Transaction } from './transaction.ts';
 import type { View } from './view.ts';
 
-const isSeparate = (view: View): boolean => clusterVersion(view) >= 4;
+const isSeparate = (view: View): boolean => clusterVersion(view) >= 3;
 
 export function storageOf(from: Pick<View, 'get'>, node: Node): StorageContent {
   return from.get('NODE_STORAGE', node.id) ?? embeddedStorageOf(node);

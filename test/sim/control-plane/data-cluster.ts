@@ -6,6 +6,7 @@ import type { ContainerSpecInput } from '../../../proto/gen/tallship/v1/Containe
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { ServiceSpec, ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { StorageState } from '../../../proto/gen/tallship/v1/StorageState.ts';
+import { formatVersion } from '../../../proto/model/format.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
 import type { SimulatedAgent } from './agent.ts';
 import { SimulatedCluster } from './cluster.ts';
@@ -40,10 +41,17 @@ export class DataCluster {
     this.sim = sim;
   }
 
-  static async start(t: TestContext): Promise<DataCluster> {
+  /** A `mixed` cluster stores its state in the form that older managers read. */
+  static async start(t: TestContext, managers: 'current' | 'mixed' = 'current'): Promise<DataCluster> {
     const sim = await SimulatedCluster.start({ seed: 1, nodes: 3 });
     t.after(() => sim.stop());
-    return new DataCluster(sim);
+    const cluster = new DataCluster(sim);
+    if (managers === 'current') await cluster.upgrade();
+    return cluster;
+  }
+
+  async upgrade(): Promise<void> {
+    await this.sim.store.update((tx) => tx.patch('CLUSTER', 'c', { formatVersion }));
   }
 
   settle(): Promise<void> {

@@ -308,3 +308,29 @@ test('the access mode follows the services that mount the volume', async (t) => 
   await cluster.remove('backup');
   assert.deepEqual(modes(), ['copy-per-node']);
 });
+
+test('a changed report does not rewrite the Node, and goes when the node does', async (t) => {
+  const cluster = await DataCluster.start(t);
+  const { store } = cluster.sim;
+  const node = store.view().get('NODE', 'node3');
+  await cluster.setDisk(3, 'db', 'STORAGE_USED');
+  assert.deepEqual(cluster.copies(), ['db node3 unassigned']);
+  assert.equal(store.view().get('NODE', 'node3'), node);
+  await cluster.power(3, 'off');
+  await store.update((tx) => tx.remove('NODE', 'node3'));
+  await cluster.settle();
+  assert.equal(store.view().get('NODE_STORAGE', 'node3'), undefined);
+});
+
+test('data that was reported before the upgrade still holds its tasks, even if its node is down', async (t) => {
+  const cluster = await DataCluster.start(t, 'mixed');
+  await cluster.deploy('db', ['db'], { on: 3 });
+  await cluster.setDisk(3, 'old', 'STORAGE_USED');
+  await cluster.power(3, 'off');
+  await cluster.upgrade();
+  await cluster.deploy('db', ['db']);
+  await cluster.deploy('app', ['old']);
+  cluster.assertWaits('app', /volume old is on node3, which is down/);
+  await cluster.power(3, 'on');
+  assert.deepEqual([cluster.nodesOf('db'), cluster.nodesOf('app')], [[3], [3]]);
+});
