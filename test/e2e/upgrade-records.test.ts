@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import * as lab from '../../deploy/lab/index.ts';
-import { converged, eventually, managers } from './cluster.ts';
+import { converged, eventually, managers, tolerateStalls } from './cluster.ts';
 import {
   cluster,
   describeUpgrade,
@@ -119,6 +119,7 @@ async function changeRecords(cli: Cli, name: string, revision: number, target: s
 
 await describeUpgrade('dd273dc', () => {
   it('starts with every type of record', async () => {
+    await tolerateStalls(cluster);
     await shell(
       'h1',
       `$old cluster update --autolock

@@ -11,7 +11,7 @@ import { formatVersion, versionOf } from '../../proto/model/format.ts';
 import type { StoredObject } from '../../proto/model/index.ts';
 import { readSnapshot } from '../../proto/rpc/snapshot.ts';
 import { skipUnless } from '../../proto/testing/requirements.ts';
-import { eventually, listNodes, managers, onHost, openOwnCluster, tolerateStalls, type Cluster } from './cluster.ts';
+import { eventually, listNodes, managers, onHost, openOwnCluster, type Cluster } from './cluster.ts';
 import { registryLogin, secretData } from './find-secrets.ts';
 
 // What the upgrade tests share: three managers and a worker that run a released commit, with data and open connections.
@@ -176,7 +176,6 @@ async function start(release: string): Promise<void> {
     programs: `${installed}:${work}/dist/tallship/bin`,
   });
   await pushImage(cluster.lab, { name: 'box:1', programs: [], command: ['sleep', '3600'] });
-  await tolerateStalls(cluster);
   await writeCompose('compose.yaml', compose);
   await shell(
     'h1',
