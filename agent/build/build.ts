@@ -3,8 +3,10 @@ import { mkdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import type { Clock } from '../../proto/base/index.ts';
 import type { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import { hostPlatform } from '../host/index.ts';
 import type { ImageConfig } from '../image/index.ts';
 import type { BuildCache } from './cache.ts';
 import { openContext } from './context.ts';
@@ -13,36 +15,37 @@ import { findStage, lastStageName, neededStages, planStages } from './dockerfile
 import type { Stage, StagePlan } from './dockerfile/stages.ts';
 import { keptFilesDirectory } from './kept-files.ts';
 import { NamedContexts } from './named-contexts.ts';
-import { hostPlatform, platformArgs } from './platform.ts';
+import { platformArgs } from './platform.ts';
 import { buildArgOf, ReadableRoots } from './session.ts';
 import type { Session } from './session.ts';
 import { StageBuilder } from './stage-builder.ts';
 import { historyComment } from './state.ts';
 import type { StageState } from './state.ts';
-import type { BuildImages, BuildRequest, BuilderOptions } from './types.ts';
+import type { BuildRequest, BuilderOptions } from './types.ts';
 
 /** Of the roots that builds work on. */
 export const buildPrefix = 'build-';
 
 /** What all builds of this host share. */
-export interface BuilderContext {
-  readonly options: BuilderOptions;
+export interface BuilderContext extends BuilderOptions {
+  readonly clock: Clock;
   readonly cache: BuildCache;
   readonly locks: KeyedLock;
   readonly usedMounts: Set<string>;
 }
 
 export async function buildImage(builderContext: BuilderContext, request: BuildRequest): Promise<string> {
-  const { root, images } = builderContext.options;
+  const { root, images } = builderContext;
   const id = `${buildPrefix}${randomBytes(6).toString('hex')}`;
   const scratch = join(root, 'tmp', id);
-  const memory = join(builderContext.options.runDirectory ?? join(root, 'tmp'), id);
+  const memory = join(builderContext.runDirectory ?? join(root, 'tmp'), id);
   const roots = new ReadableRoots(images, id);
   const ownImages = new Set<string>();
   const stop = new AbortController();
   const signal = request.signal === undefined ? stop.signal : AbortSignal.any([stop.signal, request.signal]);
   mkdirSync(scratch, { recursive: true });
   try {
+    const keptFiles = join(root, keptFilesDirectory);
     const session = await openSession(builderContext, request, {
       id,
       scratch,
@@ -50,7 +53,7 @@ export async function buildImage(builderContext: BuilderContext, request: BuildR
       roots,
       ownImages,
       signal,
-      keptFiles: join(root, keptFilesDirectory),
+      keptFiles,
     });
     return await buildTarget(session, stop);
   } catch (error) {
@@ -67,8 +70,7 @@ export async function buildImage(builderContext: BuilderContext, request: BuildR
 type Own = Pick<Session, 'id' | 'scratch' | 'memory' | 'roots' | 'ownImages' | 'signal' | 'keptFiles'>;
 
 async function openSession(builderContext: BuilderContext, request: BuildRequest, own: Own): Promise<Session> {
-  const { options, cache, locks, usedMounts } = builderContext;
-  const context = await openContext(options.images, request, own);
+  const context = await openContext(builderContext.images, request, own);
   const parsed = parseDockerfile(context.dockerfile);
   const usedArgs = new Set<string>();
   const predefined = platformArgs(request.platform ?? hostPlatform);
@@ -78,20 +80,15 @@ async function openSession(builderContext: BuilderContext, request: BuildRequest
     return buildArgOf(request, name);
   };
   return {
+    ...builderContext,
     ...own,
     request,
     context,
     namedContexts: new NamedContexts(request.contexts),
     plan: planStages(context.dockerfile, parsed, given, predefined),
     escape: parsed.escape,
-    images: options.images,
-    runStep: options.runStep,
-    userNamespace: options.userNamespace,
-    cache,
-    locks,
-    usedMounts,
     usedArgs,
-    cacheMounts: join(options.root, 'mounts'),
+    cacheMounts: join(builderContext.root, 'mounts'),
     report: request.onProgress ?? (() => undefined),
     epochMs: epochOf(request),
     totalSteps: 0,
@@ -153,7 +150,7 @@ async function finish(session: Session, target: Stage, base: StageState, state: 
           ],
   };
   const hasOnlySettings = state.image === base.image && state.history.length > base.history.length;
-  const dated = hasOnlySettings && epochMs === undefined ? withOwnDate(images, state.image, described) : described;
+  const dated = hasOnlySettings && epochMs === undefined ? withOwnDate(session, state.image, described) : described;
   const image = await images.create({ layersOf: state.image, hidden: false, config: dated });
   const result = request.squash === true ? await images.squash(image.id, base.image) : image;
   for (const tag of request.tags ?? []) await images.tag(result.id, tag);
@@ -161,11 +158,11 @@ async function finish(session: Session, target: Stage, base: StageState, state: 
 }
 
 /** New settings make a new image, however old its files are; built again it is the one that is there. */
-function withOwnDate(images: BuildImages, layersOf: string, config: Config): Config {
+function withOwnDate({ images, clock }: Session, layersOf: string, config: Config): Config {
   const { rootfs } = images.inspect(layersOf).config;
   const wanted: unknown = JSON.parse(JSON.stringify({ ...config, rootfs, created: '' }));
   const twin = images.list({ all: true }).find((image) => isDeepStrictEqual({ ...image.config, created: '' }, wanted));
-  return { ...config, created: twin?.config.created ?? new Date().toISOString() };
+  return { ...config, created: twin?.config.created ?? new Date(clock.now()).toISOString() };
 }
 
 type Config = Omit<ImageConfig, 'rootfs'>;

@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { systemClock } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { buildImage, buildPrefix } from './build.ts';
 import { unusedMsOf } from './cache-policy.ts';
@@ -16,10 +17,11 @@ export async function openBuilder(options: BuilderOptions): Promise<Builder> {
   if (options.runDirectory !== undefined) await rm(options.runDirectory, { recursive: true, force: true });
   const rubbish = options.images.rootIds().filter((id) => id.startsWith(buildPrefix));
   await Promise.all(rubbish.map((id) => options.images.removeRoot(id)));
-  const cache = new BuildCache(options.root, options.images);
+  const { clock = systemClock } = options;
+  const cache = new BuildCache(options.root, options.images, clock);
   await cache.open();
   await cache.pruneUploads(unusedMsOf({}));
-  const builderContext = { options, cache, locks: new KeyedLock(), usedMounts: new Set<string>() };
+  const builderContext = { ...options, clock, cache, locks: new KeyedLock(), usedMounts: new Set<string>() };
   return {
     cache,
     buildImage: (request) => cache.during(() => buildImage(builderContext, request)),

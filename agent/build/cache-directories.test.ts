@@ -28,8 +28,8 @@ test('uploads are measured again while a build runs, after it, and after a prune
   isBuilding = false;
   assert.deepEqual(await megabytes(), [3]);
 
-  await directories.pruneUploads(3600_000);
+  await directories.pruneUploads(3600_000, Date.now());
   assert.ok(existsSync(join(context, 'a')));
-  await directories.pruneUploads(0);
+  await directories.pruneUploads(0, Date.now());
   assert.deepEqual(await megabytes(), [0]);
 });

@@ -1,9 +1,9 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { readdir, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import * as z from 'zod';
-import { run } from '../host/index.ts';
+import { readJsonIfValid, run } from '../host/index.ts';
 import { keptFilesDirectory, pruneKeptFiles } from './kept-files.ts';
 import type { CacheRecord } from './types.ts';
 
@@ -49,13 +49,11 @@ export class CacheDirectories {
   }
 
   /** Walks the uploaded files only if one of them can be old enough. */
-  async pruneUploads(unusedMs: number): Promise<void> {
-    const limitMs = Date.now() - unusedMs;
+  async pruneUploads(unusedMs: number, nowMs: number): Promise<void> {
+    const limitMs = nowMs - unusedMs;
     if (limitMs < this.#oldestUploadMs) return;
-    const oldestMs = await pruneKeptFiles(join(this.#root, keptFilesDirectory), limitMs).finally(() =>
-      this.forgetUploads(),
-    );
-    this.#oldestUploadMs = oldestMs;
+    const pruning = pruneKeptFiles(join(this.#root, keptFilesDirectory), limitMs, nowMs);
+    this.#oldestUploadMs = await pruning.finally(() => this.forgetUploads());
   }
 
   async measure(): Promise<DirectoryRecord[]> {
@@ -117,9 +115,5 @@ async function measureDirectory(type: DirectoryType, path: string): Promise<Dire
 }
 
 function readNote(path: string): z.infer<typeof noteSchema> | undefined {
-  try {
-    return noteSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
-  } catch {
-    return undefined;
-  }
+  return noteSchema.safeParse(readJsonIfValid(path)).data;
 }

@@ -1,8 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeFileAtomic } from '../host/index.ts';
+import type { Clock } from '../../proto/base/index.ts';
+import { Reconciler } from '../../proto/base/index.ts';
+import { readJsonIfValid, writeFileAtomic } from '../host/index.ts';
 import { CacheDirectories } from './cache-directories.ts';
 import { ownBytes, planPrune } from './cache-policy.ts';
 import type { BuildImages, CacheRecord, PrunePolicy } from './types.ts';
@@ -30,11 +31,17 @@ export class BuildCache {
   readonly #builds = new Set<Set<string>>();
   readonly #images: BuildImages;
   readonly #steps = new Map<string, CachedStep>();
-  #writing: Promise<void> = Promise.resolve();
-  #isWriting = false;
-  #changed = false;
+  readonly #clock: Clock;
+  readonly #writer: Reconciler;
 
-  constructor(root: string, images: BuildImages) {
+  constructor(root: string, images: BuildImages, clock: Clock) {
+    this.#clock = clock;
+    // A cache that cannot be written, as on a full disk, only makes the next build slower.
+    this.#writer = new Reconciler({
+      clock,
+      reconcile: () => this.#save().catch(() => undefined),
+      onError: () => undefined,
+    });
     this.#path = join(root, 'cache.json');
     this.#root = root;
     this.#directories = new CacheDirectories(root, (record) => this.#isInUse(record));
@@ -43,7 +50,7 @@ export class BuildCache {
 
   /** Drops steps without an image, and images of steps that were forgotten. */
   async open(): Promise<void> {
-    for (const [key, step] of readSteps(this.#path)) {
+    for (const [key, step] of readJsonIfValid<[string, CachedStep][]>(this.#path) ?? []) {
       if (this.#images.resolve(step.image) !== undefined) this.#steps.set(key, step);
     }
     const known = new Set([...this.#steps.values()].map(({ image }) => image));
@@ -77,10 +84,9 @@ export class BuildCache {
   put(key: string, step: Omit<CachedStep, 'lastUsedMs'>): void {
     const replaced = this.#steps.get(key);
     if (replaced !== undefined && replaced.image !== step.image) this.#retire(replaced);
-    this.#steps.set(key, { ...step, lastUsedMs: Date.now(), usageCount: (step.usageCount ?? 0) + 1 });
+    this.#steps.set(key, { ...step, lastUsedMs: this.#clock.now(), usageCount: (step.usageCount ?? 0) + 1 });
     this.#hold(key);
-    this.#changed = true;
-    if (!this.#isWriting) this.#writing = this.#write();
+    this.#writer.markDirty();
   }
 
   /** Call before a step looks for the directory of a cache mount. */
@@ -90,12 +96,12 @@ export class BuildCache {
 
   /** Deletes single files of uploaded contexts. */
   async pruneUploads(unusedMs: number): Promise<void> {
-    if (!this.isBuilding()) await this.#directories.pruneUploads(unusedMs);
+    if (!this.isBuilding()) await this.#directories.pruneUploads(unusedMs, this.#clock.now());
   }
 
   /** Resolves when everything is on the disk. */
   async settle(): Promise<void> {
-    await this.#writing;
+    await this.#writer.applied();
   }
 
   /** The steps alone, which need no measuring. */
@@ -127,7 +133,10 @@ export class BuildCache {
   async prune(policy: PrunePolicy): Promise<{ removed: string[]; records: CacheRecord[]; bytesReclaimed: number }> {
     const { bavail, bsize } = await statfs(this.#root);
     const records: CacheRecord[] = [];
-    for (const record of planPrune(await this.usage(), policy, { nowMs: Date.now(), freeBytes: bavail * bsize })) {
+    for (const record of planPrune(await this.usage(), policy, {
+      nowMs: this.#clock.now(),
+      freeBytes: bavail * bsize,
+    })) {
       // A build may have begun since the plan was made.
       if (this.#isInUse(record)) continue;
       if (record.type === 'regular') await this.#removeStep(record.id);
@@ -163,28 +172,7 @@ export class BuildCache {
     return this.#builds.values().some((used) => type === 'source.local' || used.has(id));
   }
 
-  /** Steps that end while the file is being written wait for the next round together. */
-  async #write(): Promise<void> {
-    this.#isWriting = true;
-    try {
-      while (this.#changed) await this.#save();
-    } catch {
-      // A cache that cannot be written (a full disk) only makes the next build slower.
-    } finally {
-      this.#isWriting = false;
-    }
-  }
-
   async #save(): Promise<void> {
-    this.#changed = false;
     await writeFileAtomic(this.#path, JSON.stringify([...this.#steps]));
-  }
-}
-
-function readSteps(path: string): [string, CachedStep][] {
-  try {
-    return JSON.parse(readFileSync(path, 'utf8'));
-  } catch {
-    return [];
   }
 }

@@ -3,13 +3,13 @@ import { createReadStream, createWriteStream, existsSync, readFileSync, statSync
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
+import { SerialQueue } from '../../proto/base/index.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
-import { download, readInside } from '../host/index.ts';
+import { download, hostPlatform, readInside } from '../host/index.ts';
 import type { IdMap } from '../host/index.ts';
 import type { Image } from '../image/index.ts';
 import { joinDirectory } from './dockerfile/config.ts';
 import { checkDockerfileSize, Source } from './dockerfile/source.ts';
-import { hostPlatform } from './platform.ts';
 import { scratchDirectory } from './session.ts';
 import type { Session } from './session.ts';
 import { cloneRepository, isRepository } from './steps/git.ts';
@@ -140,7 +140,7 @@ function openRemote(remote: RemoteDirectory, { keptFiles: kept, ...place }: Plac
   const into = scratchDirectory(place);
   const asked = new Set<string>();
   const everything = JSON.stringify([]);
-  let last: Promise<void> = Promise.resolve();
+  const queue = new SerialQueue();
   const next = async (wanted: readonly string[], ignore: readonly string[]): Promise<void> => {
     const paths = wanted.map(followedPath);
     const key = JSON.stringify(paths.includes('') ? [] : paths);
@@ -148,7 +148,7 @@ function openRemote(remote: RemoteDirectory, { keptFiles: kept, ...place }: Plac
     await remote.bring({ into, kept, paths: key === everything ? [] : paths, ignore, signal: place.signal });
     asked.add(key);
   };
-  return { folder: into, bring: (paths, ignore) => (last = last.then(() => next(paths, ignore))) };
+  return { folder: into, bring: (paths, ignore) => queue.run(() => next(paths, ignore)) };
 }
 
 /** The form that clients expect: relative, normalized, and cut at the first wildcard that spans directories. */

@@ -68,7 +68,7 @@ async function makeLayer(
     await makeDirectories(session, state, { id, path });
     await work({ id, path });
     session.signal.throwIfAborted();
-    const created = new Date(epochMs ?? Date.now()).toISOString();
+    const created = new Date(epochMs ?? session.clock.now()).toISOString();
     const latest = epochMs === undefined ? {} : { latestTime: Math.floor(epochMs / 1000) };
     const image = await images.commit(id, { hidden: true, created, createdBy, ...latest });
     return { image: image.id, created };

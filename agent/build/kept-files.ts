@@ -8,8 +8,8 @@ export const keptFilesDirectory = 'files';
  * Deletes files of clients that no build has used since `limitMs`. A build links those that it uses, which changes the time of the file's entry
  * (`ctime`) and nothing that the build sees. Returns a time before which no remaining file was last used.
  */
-export async function pruneKeptFiles(folder: string, limitMs: number): Promise<number> {
-  let oldestMs = Date.now();
+export async function pruneKeptFiles(folder: string, limitMs: number, nowMs: number): Promise<number> {
+  let oldestMs = nowMs;
   const entries = await readdir(folder, { recursive: true, withFileTypes: true }).catch(() => []);
   for (const entry of entries.filter((one) => one.isFile())) {
     const path = join(entry.parentPath, entry.name);

@@ -1,13 +1,6 @@
 import { AppError } from '../../proto/rpc/error.ts';
+import { hostPlatform, platformText } from '../host/index.ts';
 import type { Platform } from '../image/index.ts';
-
-const architectures: Readonly<Record<string, string>> = { x64: 'amd64', ia32: '386', arm64: 'arm64', arm: 'arm' };
-
-export const hostPlatform: Platform = { os: 'linux', architecture: architectures[process.arch] ?? process.arch };
-
-function platformText({ os, architecture, variant }: Platform): string {
-  return [os, architecture, variant].filter(Boolean).join('/');
-}
 
 const otherNames: Readonly<Record<string, string>> = { x86_64: 'amd64', 'x86-64': 'amd64', aarch64: 'arm64' };
 const knownArchitectures = ['amd64', '386', 'arm64', 'arm', 'ppc64le', 's390x', 'riscv64', 'loong64', 'mips64le'];

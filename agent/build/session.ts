@@ -1,7 +1,7 @@
-import { createHash, randomBytes } from 'node:crypto';
-import { closeSync, mkdirSync, readlinkSync } from 'node:fs';
+import { hash, randomBytes } from 'node:crypto';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { openFlags, openInside } from '../host/index.ts';
+import type { Clock } from '../../proto/base/index.ts';
 import type { IdMap } from '../host/index.ts';
 import type { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { BuildCache } from './cache.ts';
@@ -30,7 +30,8 @@ export interface Session {
   readonly images: BuildImages;
   readonly cache: BuildCache;
   readonly runStep: StepRunner;
-  readonly userNamespace: IdMap | undefined;
+  readonly userNamespace?: IdMap;
+  readonly clock: Clock;
   readonly roots: ReadableRoots;
   /** Temporary images, deleted after the build. */
   readonly ownImages: Set<string>;
@@ -82,7 +83,7 @@ export function buildArgOf({ buildArgs = {} }: BuildRequest, name: string): stri
 
 /** A deterministic cache key. */
 export function keyOf(...parts: readonly unknown[]): string {
-  return createHash('sha256').update(JSON.stringify(parts)).digest('hex');
+  return hash('sha256', JSON.stringify(parts));
 }
 
 /** Creates an empty temporary directory. */
@@ -90,14 +91,4 @@ export function scratchDirectory({ scratch }: Pick<Session, 'scratch'>): string 
   const folder = join(scratch, randomBytes(6).toString('hex'));
   mkdirSync(folder, { recursive: true });
   return folder;
-}
-
-/** Resolves a path inside an untrusted root, so that symlinks cannot escape to the host. */
-export function resolveInRoot(root: string, path: string): string {
-  const descriptor = openInside(root, path, openFlags.path);
-  try {
-    return readlinkSync(`/proc/self/fd/${descriptor}`);
-  } finally {
-    closeSync(descriptor);
-  }
 }

@@ -1,9 +1,10 @@
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import { hostPlatform } from '../host/index.ts';
 import type { Image, Platform } from '../image/index.ts';
 import { contextImage } from './context.ts';
 import { stageReferencesOf } from './dockerfile/stages.ts';
 import type { Stage } from './dockerfile/stages.ts';
-import { hostPlatform, parsePlatform } from './platform.ts';
+import { parsePlatform } from './platform.ts';
 import type { Session } from './session.ts';
 import { continueFrom, reported, runStage, startFrom } from './stage-run.ts';
 import type { StageState } from './state.ts';

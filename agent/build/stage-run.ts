@@ -11,7 +11,7 @@ import type { WordRules } from './dockerfile/words.ts';
 import { finishDirectories } from './file-step.ts';
 import { buildArgOf, keyOf } from './session.ts';
 import type { Session } from './session.ts';
-import { variablesOf, withEmptyStep } from './state.ts';
+import { withEmptyStep, wordRules } from './state.ts';
 import type { StageState } from './state.ts';
 import { copyStep } from './steps/copy.ts';
 import { runCommand } from './steps/run.ts';
@@ -133,7 +133,7 @@ async function runInstruction(
   const context = { session, sources, stage, state };
   if (keyword === 'RUN') return await runCommand(context, instruction, step);
   if (keyword === 'COPY' || keyword === 'ADD') return await copyStep(context, instruction, step);
-  const rules = { escape: session.escape, variables: variablesOf(state), budget: session.context.dockerfile.budget };
+  const rules = wordRules(session, state);
   if (keyword === 'ARG') return withEmptyStep(withArgs(session, state, instruction, rules), original);
   const settings = applySetting(state.settings, instruction, rules);
   if (settings === undefined) throw new Error(`${keyword} is not allowed here`);

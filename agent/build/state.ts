@@ -1,7 +1,8 @@
 import type { HistoryEntry, ImageConfig } from '../image/index.ts';
 import { valueIn } from './dockerfile/changes.ts';
 import type { Settings } from './dockerfile/config.ts';
-import type { Variables } from './dockerfile/words.ts';
+import type { Variables, WordRules } from './dockerfile/words.ts';
+import type { Session } from './session.ts';
 
 /** Where a stage stands after an instruction. Nothing in it is ever changed: other stages may start from it. */
 export interface StageState {
@@ -25,8 +26,9 @@ export interface StageState {
 }
 
 /** Of an ARG and an ENV with the same name, the later one applies, as in BuildKit. */
-export function variablesOf({ settings, args }: StageState): Variables {
-  return (name) => args.get(name) ?? valueIn(settings.config.Env, name);
+export function wordRules({ escape, context }: Session, { settings, args }: StageState): WordRules {
+  const variables: Variables = (name) => args.get(name) ?? valueIn(settings.config.Env, name);
+  return { escape, variables, budget: context.dockerfile.budget };
 }
 
 /** The state after an instruction that changed no files. */

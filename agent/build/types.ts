@@ -1,3 +1,4 @@
+import type { Clock } from '../../proto/base/index.ts';
 import type { IdMap } from '../host/index.ts';
 import type { ContainerDefaults, ImageStore, Platform, Progress, RegistryAuth } from '../image/index.ts';
 import type { ContainerConfig } from '../runtime/config.ts';
@@ -68,6 +69,7 @@ export interface BuilderOptions {
   /** The ID map for steps that need no host privileges. If absent, all steps use host IDs. */
   readonly userNamespace?: IdMap;
   readonly log?: { warn(details: object, message: string): void };
+  readonly clock?: Clock;
 }
 
 /** A client's directory, whose files are transferred on demand. */

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { untilAborted } from '../../proto/base/index.ts';
+import { untilAborted, type Clock } from '../../proto/base/index.ts';
 import type { ContentCommand } from '../../proto/gen/tallship/v1/ContentCommand.ts';
 import type { ContentReportInput } from '../../proto/gen/tallship/v1/ContentReport.ts';
 import type { ReplicationStatus } from '../../proto/gen/tallship/v1/ReplicationStatus.ts';
@@ -13,6 +13,7 @@ import { ContentStore } from './store.ts';
 
 export interface ContentOptions extends Omit<ProjectFilesOptions, 'store'> {
   readonly images: Pick<ImageStore, 'exportBlobs' | 'importBlobs' | 'findBlob' | 'resolve' | 'list' | 'remove'>;
+  readonly clock: Clock;
 }
 
 /** The current session with the leader. */
@@ -41,6 +42,7 @@ export class Content {
       store,
       request: (request, signal) => this.#client.fetchContent(request, { signal }),
       findLocal: (digest) => options.images.findBlob(digest),
+      clock: options.clock,
       signal: this.#closed.signal,
     });
   }

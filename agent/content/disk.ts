@@ -1,6 +1,5 @@
-import { open } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { runOrThrow } from '../host/index.ts';
+import { fsyncPath, runOrThrow } from '../host/index.ts';
 
 /** Files up to this size are read and written synchronously: trips through the thread pool would cost more than the I/O. */
 export const smallFileBytes: number = 256 * 1024;
@@ -14,9 +13,5 @@ export async function flush(paths: readonly string[]): Promise<void> {
     await runOrThrow('sync', ['-f', dirname(paths[0] ?? '')]);
     return;
   }
-  const sync = async (path: string): Promise<void> => {
-    await using file = await open(path);
-    await file.sync();
-  };
-  await Promise.all(paths.map(sync));
+  await Promise.all(paths.map(fsyncPath));
 }

@@ -1,4 +1,4 @@
-import { createHash, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import {
   closeSync,
   constants,
@@ -22,6 +22,7 @@ import {
 import { copyFile, open } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import type { ContentBlob, TreeEntry } from '../../proto/model/content.ts';
+import { digestOfStream, hasErrorCode } from '../host/index.ts';
 import { smallFileBytes } from './disk.ts';
 
 export interface WriteOptions {
@@ -64,8 +65,8 @@ export class EntryHandle implements Disposable {
       return new EntryHandle(parent, names.at(-1) ?? '');
     } catch (error) {
       if (parent !== undefined) closeSync(parent);
-      if (hasCode(error, 'ENOENT')) return 'missing';
-      if (hasCode(error, 'ENOTDIR', 'ELOOP')) return 'blocked';
+      if (hasErrorCode(error, 'ENOENT')) return 'missing';
+      if (hasErrorCode(error, 'ENOTDIR', 'ELOOP')) return 'blocked';
       throw error;
     }
   }
@@ -82,9 +83,7 @@ export class EntryHandle implements Disposable {
     if (entry.type === 'symlink') return stats.isSymbolicLink() && readlinkSync(this.#path) === entry.target;
     if (!stats.isFile() || stats.size !== entry.size) return false;
     await using file = await open(this.#path, O_NOFOLLOW | O_NONBLOCK);
-    const hash = createHash('sha256');
-    for await (const chunk of file.createReadStream({ end: entry.size })) hash.update(chunk as Buffer);
-    return `sha256:${hash.digest('hex')}` === entry.digest;
+    return (await digestOfStream(file.createReadStream({ end: entry.size }))) === entry.digest;
   }
 
   /** False if the entry changed since the handle was opened, or is a directory that is not empty. */
@@ -96,7 +95,7 @@ export class EntryHandle implements Disposable {
       else unlinkSync(this.#path);
       return true;
     } catch (error) {
-      if (hasCode(error, 'ENOTEMPTY', 'EBUSY')) return false;
+      if (hasErrorCode(error, 'ENOTEMPTY', 'EBUSY')) return false;
       throw error;
     }
   }
@@ -148,8 +147,4 @@ export class EntryHandle implements Disposable {
 
 function pathAt(directory: number, name: string): string {
   return `/proc/self/fd/${directory}/${name}`;
-}
-
-function hasCode(error: unknown, ...codes: readonly string[]): boolean {
-  return error instanceof Error && 'code' in error && codes.includes(String(error.code));
 }

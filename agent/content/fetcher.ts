@@ -1,10 +1,11 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { ByteReader } from '../../proto/base/byte-reader.ts';
+import type { Clock } from '../../proto/base/index.ts';
+import { backoffMs, sleep } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { FetchContentRequest } from '../../proto/gen/tallship/v1/FetchContentRequest.ts';
 import { manifestBytesMax } from '../../proto/model/content.ts';
 import { AppError, toAppError } from '../../proto/rpc/error.ts';
-import { digestOf } from './manifest.ts';
+import { digestOf } from '../host/index.ts';
 import type { ContentStore, Ingest } from './store.ts';
 
 export interface FetcherOptions {
@@ -12,11 +13,12 @@ export interface FetcherOptions {
   readonly request: (request: FetchContentRequest, signal: AbortSignal) => AsyncIterable<{ readonly data: Uint8Array }>;
   /** The path of a blob that the node's image store already has. */
   readonly findLocal: (digest: string) => string | undefined;
+  readonly clock: Clock;
   readonly signal: AbortSignal;
 }
 
-/** Together they outlast an election. */
-const retryDelaysMs = [0, 100, 500, 1000, 2000, 4000, 4000];
+/** Together the delays outlast an election. */
+const retry = { firstMs: 60, maxMs: 4000, count: 8 };
 /** A holder that loses power sends no error. */
 const stallMs = 20_000;
 
@@ -68,10 +70,12 @@ export class ContentFetcher {
   async #transfer<T>(request: FetchContentRequest, consume: (reader: ByteReader) => Promise<T>): Promise<T> {
     const done = new AbortController();
     const frames = this.#options.request(request, AbortSignal.any([done.signal, this.#options.signal]));
-    const stall = setTimeout(() => done.abort(), stallMs);
+    const armTimeout = (): (() => void) => this.#options.clock.after(stallMs, () => done.abort());
+    let cancelTimeout = armTimeout();
     async function* chunks(): AsyncGenerator<Uint8Array> {
       for await (const { data } of frames) {
-        stall.refresh();
+        cancelTimeout();
+        cancelTimeout = armTimeout();
         yield data;
       }
     }
@@ -80,7 +84,7 @@ export class ContentFetcher {
     } catch (error) {
       throw done.signal.aborted ? new AppError('timeout', 'the transfer stalled', error) : error;
     } finally {
-      clearTimeout(stall);
+      cancelTimeout();
       done.abort();
     }
   }
@@ -90,9 +94,8 @@ export class ContentFetcher {
       try {
         return await work(attempt);
       } catch (error) {
-        const delayMs = retryDelaysMs[attempt];
-        if (delayMs === undefined) throw new AppError('unavailable', toAppError(error).message, error);
-        await sleep(delayMs, undefined, { signal: this.#options.signal });
+        if (attempt === retry.count) throw new AppError('unavailable', toAppError(error).message, error);
+        await sleep(this.#options.clock, backoffMs(retry, attempt), this.#options.signal);
       }
     }
   }

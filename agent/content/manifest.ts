@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto';
 import * as z from 'zod';
 import {
   treeBytesMax,
@@ -8,8 +7,9 @@ import {
   type TreeManifest,
 } from '../../proto/model/content.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import { digestPattern } from '../host/index.ts';
 
-const blob = { digest: z.string().regex(/^sha256:[a-f0-9]{64}$/), size: z.int().nonnegative() };
+const blob = { digest: z.string().regex(digestPattern), size: z.int().nonnegative() };
 const attributes = { path: z.string(), mode: z.int().min(0).max(0o7777), uid: z.uint32(), gid: z.uint32() };
 const entry = z.discriminatedUnion('type', [
   z.object({ type: z.literal('directory'), ...attributes }),
@@ -24,10 +24,6 @@ const schema = z.discriminatedUnion('kind', [
   }),
   z.object({ kind: z.literal('tree'), entries: z.array(entry).min(1).max(treeEntriesMax) }),
 ]);
-
-export function digestOf(data: Uint8Array | string): string {
-  return `sha256:${createHash('sha256').update(data).digest('hex')}`;
-}
 
 /** The file name for a digest. Throws `invalid` for anything else, so the result is safe in a path. */
 export function fileNameOf(digest: string): string {

@@ -9,9 +9,9 @@ import { isWithin, managedPathOf, type SyncPreview, type TreeEntry } from '../..
 import { isWritableProjectFile } from '../../proto/model/data-mounts.ts';
 import type { SyncRecords } from '../../proto/model/volume-move.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { writeFileAtomic } from '../host/index.ts';
+import { digestOf, writeFileAtomic } from '../host/index.ts';
 import { flush } from './disk.ts';
-import { digestOf, fileNameOf, requireTree } from './manifest.ts';
+import { fileNameOf, requireTree } from './manifest.ts';
 import { mergeTree, type TreeLocation } from './merge.ts';
 import type { ContentStore } from './store.ts';
 import { foundPaths, mergeBase, type SyncState } from './sync-state.ts';

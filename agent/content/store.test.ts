@@ -3,8 +3,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'n
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
+import { systemClock } from '../../proto/base/index.ts';
+import { digestOf } from '../host/index.ts';
 import { ContentFetcher } from './fetcher.ts';
-import { digestOf, parseManifest } from './manifest.ts';
+import { parseManifest } from './manifest.ts';
 import { ContentStore } from './store.ts';
 import { manifestOf, storeTree } from './testing/trees.ts';
 
@@ -54,6 +56,7 @@ describe('the content store', () => {
     const fetcher = new ContentFetcher({
       store,
       findLocal: () => undefined,
+      clock: systemClock,
       signal: new AbortController().signal,
       async *request({ blobs, attempt }) {
         requests.push(blobs);

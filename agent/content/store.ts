@@ -1,4 +1,4 @@
-import { createHash, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { createReadStream, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { link, mkdir, open, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,9 +6,9 @@ import { setImmediate as yieldToEvents } from 'node:timers/promises';
 import { ByteReader } from '../../proto/base/byte-reader.ts';
 import { blobsOf, type ContentBlob, type ContentManifest } from '../../proto/model/content.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { writeFileAtomic } from '../host/index.ts';
+import { digestOf, digestOfStream, writeFileAtomic } from '../host/index.ts';
 import { fileBatchMax, flush, smallFileBytes } from './disk.ts';
-import { digestOf, fileNameOf, parseManifest } from './manifest.ts';
+import { fileNameOf, parseManifest } from './manifest.ts';
 
 /** A manifest whose blobs are arriving. They are safe from collection until it is disposed. */
 export interface Ingest extends AsyncDisposable {
@@ -173,10 +173,5 @@ async function writeHashed(path: string, reader: ByteReader, size: number): Prom
     return digestOf(data);
   }
   await using file = await open(path, 'wx', 0o600);
-  const hash = createHash('sha256');
-  for await (const chunk of reader.take(size)) {
-    hash.update(chunk);
-    await file.writeFile(chunk);
-  }
-  return `sha256:${hash.digest('hex')}`;
+  return await digestOfStream(reader.take(size), (chunk) => file.writeFile(chunk));
 }

@@ -22,8 +22,7 @@ export class ArpSocket extends RawReader {
   readonly #descriptor: number;
 
   constructor(onReply: (address: string, mac: string) => void, namespace?: string) {
-    const open = (): number => openPacketSocket(arpEtherType, [replyToProbe]);
-    const descriptor = namespace === undefined ? open() : inNamespace(namespace, open);
+    const descriptor = inNamespace(namespace, () => openPacketSocket(arpEtherType, [replyToProbe]));
     super(descriptor, (packet) => onReply(readAddress(packet.subarray(14, 18)), readMac(packet.subarray(8, 14))));
     this.#descriptor = descriptor;
   }

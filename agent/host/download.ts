@@ -1,5 +1,5 @@
 import type { Readable } from 'node:stream';
-import { AppError } from '../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { Transport } from './transport.ts';
 
 export interface Download {
@@ -36,5 +36,5 @@ export async function download(url: string, signal?: AbortSignal): Promise<Downl
 /** A host with several addresses fails with one error for each. */
 function reasonOf(error: unknown): string {
   if (error instanceof AggregateError) return error.errors.map(reasonOf).join('; ');
-  return error instanceof Error ? error.message : String(error);
+  return toAppError(error).message;
 }

@@ -1,8 +1,8 @@
-import { closeSync } from 'node:fs';
 import { randomInt } from 'node:crypto';
 import { isIPv6 } from 'node:net';
 import { Burst } from './burst.ts';
 import type { BurstOptions, BurstResult } from './burst.ts';
+import { Descriptor } from './descriptors.ts';
 import { checked } from './libc.ts';
 import { inNamespace } from './namespace.ts';
 import { addressBytes } from './netlink/index.ts';
@@ -59,8 +59,9 @@ export async function sendEchoes(address: string, options: EchoOptions): Promise
 }
 
 function openRaw({ domain, protocol }: Family, namespace: string | undefined): number {
-  const open = (): number => checked(socketCall(domain, rawNonBlockingCloseOnExec, protocol), 'open an ICMP socket');
-  return namespace === undefined ? open() : inNamespace(namespace, open);
+  return inNamespace(namespace, () =>
+    checked(socketCall(domain, rawNonBlockingCloseOnExec, protocol), 'open an ICMP socket'),
+  );
 }
 
 /**
@@ -71,13 +72,9 @@ export function notePathMtu(from: string, to: string, mtu: number, namespace?: s
   const tooBig = isIPv6(to) ? [2, 0] : [3, 4];
   const message = Buffer.concat([Buffer.from([...tooBig, 0, 0, 0, 0, mtu >> 8, mtu & 0xff]), echoPacket(from, to, 0)]);
   message.writeUInt16BE(checksum(message), 2);
-  const socket = openRaw(familyOf(to), namespace);
-  try {
-    const name = socketAddress(from, 0);
-    sendTo(socket, message, message.length, 0, name, name.length);
-  } finally {
-    closeSync(socket);
-  }
+  using socket = new Descriptor(openRaw(familyOf(to), namespace));
+  const name = socketAddress(from, 0);
+  sendTo(socket.fd, message, message.length, 0, name, name.length);
 }
 
 /** An echo request with enough of an IP header to be recognized, but not to be routed. */

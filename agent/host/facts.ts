@@ -13,10 +13,6 @@ export type CgroupMode = 'v1' | 'hybrid' | 'v2' | 'none';
 export interface HostFacts {
   readonly kernelRelease: string;
   readonly cgroupMode: CgroupMode;
-  /** Controllers that can be used, e.g. `memory`, `pids`. */
-  readonly cgroupControllers: readonly string[];
-  /** File systems that the kernel knows now; a module may add more. */
-  readonly fileSystems: readonly string[];
   readonly hasAppArmor: boolean;
   readonly hasSeccomp: boolean;
   /** Shares of a disk can be weighed: that takes a scheduler or a cost model which kernels may lack. */
@@ -24,16 +20,9 @@ export interface HostFacts {
 }
 
 export function hostFacts(): HostFacts {
-  const mounts = mountInfo();
-  const cgroupMode = cgroupModeOf(mounts);
   return {
     kernelRelease: release(),
-    cgroupMode,
-    cgroupControllers: cgroupMode === 'v2' ? unifiedControllers() : legacyControllers(mounts),
-    fileSystems: readFileSync('/proc/filesystems', 'utf8')
-      .split('\n')
-      .map((line) => line.split('\t')[1] ?? '')
-      .filter(Boolean),
+    cgroupMode: cgroupModeOf(mountInfo()),
     hasAppArmor: existsSync('/sys/kernel/security/apparmor/profiles'),
     hasSeccomp: /^Seccomp:/m.test(readFileSync('/proc/self/status', 'utf8')),
     hasBlockWeights: hasBlockWeights(readFileSync('/proc/self/cgroup', 'utf8')),
@@ -55,20 +44,6 @@ function cgroupModeOf(mounts: readonly MountEntry[]): CgroupMode {
   if (under.some(({ mountPoint, type }) => mountPoint === '/sys/fs/cgroup' && type === 'cgroup2')) return 'v2';
   if (under.some(({ type }) => type === 'cgroup2')) return 'hybrid';
   return under.some(({ type }) => type === 'cgroup') ? 'v1' : 'none';
-}
-
-function unifiedControllers(): string[] {
-  return readFileSync('/sys/fs/cgroup/cgroup.controllers', 'utf8').trim().split(' ').filter(Boolean);
-}
-
-function legacyControllers(mounts: readonly MountEntry[]): string[] {
-  const known = new Set(
-    readFileSync('/proc/cgroups', 'utf8')
-      .split('\n')
-      .map((line) => line.split('\t')[0] ?? ''),
-  );
-  const options = mounts.filter(({ type }) => type === 'cgroup').flatMap(({ superOptions }) => superOptions);
-  return [...new Set(options)].filter((option) => known.has(option));
 }
 
 /** Whether the kernel has IPv6 at all: `ipv6.disable=1` at its start takes it away, which some operators use. */

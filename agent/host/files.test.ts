@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { lstatSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { lstatSync, mkdtempSync, existsSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { getAttribute, listAttributes, makeNode, setAttribute, writeFileAtomic } from './files.ts';
-import { bindMount, mountInfo, parseMountInfo, unmount } from './mount.ts';
+import { mount, mountFlags, mountInfo, parseMountInfo, unmount } from './mount.ts';
 import { hostFacts } from './facts.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ts-host-'));
@@ -45,12 +45,12 @@ test('an atomic write replaces the content and leaves no other file', async () =
   );
 });
 
-test('a read-only bind mount is seen in the mount table and can be taken away twice', () => {
+test('a bind mount is seen in the mount table and can be taken away twice', () => {
   const [source, target] = [join(folder, 'a b'), join(folder, 'target')];
   writeFileSync(source, 'x');
   writeFileSync(target, '');
-  bindMount(source, target, { readOnly: true });
-  assert.throws(() => writeFileSync(target, 'y'), /EROFS/);
+  mount(source, target, '', mountFlags.bind);
+  assert.equal(readFileSync(target, 'utf8'), 'x');
   const entry = mountInfo().find(({ mountPoint }) => mountPoint === target);
   assert.match(entry?.root ?? '', /a b$/);
   unmount(target);
@@ -76,6 +76,6 @@ test('a line of the mount table is taken apart', () => {
   });
 });
 
-test('the host tells its control groups', () => {
-  assert.ok(hostFacts().cgroupControllers.length > 0 || hostFacts().cgroupMode === 'none');
+test('the cgroup mode matches what is mounted', () => {
+  assert.equal(hostFacts().cgroupMode === 'v2', existsSync('/sys/fs/cgroup/cgroup.controllers'));
 });

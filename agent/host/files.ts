@@ -1,7 +1,8 @@
-import { writeSync } from 'node:fs';
-import { open, rename, rm } from 'node:fs/promises';
+import { constants, openSync, readFileSync, renameSync, rmSync, writeFileSync, writeSync } from 'node:fs';
+import { open, rename, rm, writeFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
+import { Descriptor } from './descriptors.ts';
 import { KernelError, checked, lastErrno, libc } from './libc.ts';
 
 const mknod: (path: FilePath, mode: number, device: bigint) => number = libc.func(
@@ -114,13 +115,53 @@ export function writeFully(descriptor: number, data: Uint8Array, position?: numb
   }
 }
 
-/** Makes names created, renamed or removed in a directory survive a power cut. */
-export async function fsyncDirectory(path: string): Promise<void> {
-  const directory = await open(path, 'r');
+/** Makes a file's content, or the entries of a directory, survive a power failure. */
+export async function fsyncPath(path: string): Promise<void> {
+  await using file = await open(path, 'r');
+  await file.sync();
+}
+
+/** Writes to a FIFO without waiting for a reader. False if it has none, or does not exist. */
+export function writeToFifo(path: string, text: string): boolean {
   try {
-    await directory.sync();
-  } finally {
-    await directory.close();
+    using fifo = new Descriptor(openSync(path, constants.O_WRONLY | constants.O_NONBLOCK));
+    return writeSync(fifo.fd, text) > 0;
+  } catch {
+    return false;
+  }
+}
+
+/** For files whose loss is harmless: any error gives undefined. */
+export function readTextIfReadable(path: string): string | undefined {
+  try {
+    return readFileSync(path, 'utf8');
+  } catch {
+    return undefined;
+  }
+}
+
+/** The result's type is not checked. */
+export function parseJsonIfValid<T = unknown>(text: string | Buffer | undefined): T | undefined {
+  try {
+    return JSON.parse(String(text));
+  } catch {
+    return undefined;
+  }
+}
+
+export function readJsonIfValid<T = unknown>(path: string): T | undefined {
+  return parseJsonIfValid<T>(readTextIfReadable(path));
+}
+
+/** Like `writeFileAtomic`, but without an fsync: it is atomic if the process is killed, but not in a power failure. */
+export function replaceFileSync(path: string, data: string | Uint8Array): void {
+  const temporary = `${path}.tmp`;
+  try {
+    writeFileSync(temporary, data, { mode: 0o600 });
+    renameSync(temporary, path);
+  } catch (error) {
+    rmSync(temporary, { force: true });
+    throw error;
   }
 }
 
@@ -139,17 +180,11 @@ async function replaceDurably(path: string, data: string | Uint8Array, mode: num
   const temporary = `${path}.tmp`;
   try {
     await rm(temporary, { force: true });
-    const file = await open(temporary, 'wx', mode);
-    try {
-      await file.writeFile(data);
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    await writeFile(temporary, data, { flag: 'wx', mode, flush: true });
     await rename(temporary, path);
   } catch (error) {
     await rm(temporary, { force: true });
     throw error;
   }
-  await fsyncDirectory(dirname(path));
+  await fsyncPath(dirname(path));
 }

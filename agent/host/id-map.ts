@@ -26,7 +26,7 @@ function toContainer(ranges: readonly IdRange[], id: number): number {
   return range === undefined ? overflowId : id - range.hostId + range.containerId;
 }
 
-type Owner = Pick<Stats, 'uid' | 'gid'>;
+export type Owner = Readonly<Pick<Stats, 'uid' | 'gid'>>;
 
 /** Who owns a file on the host's disk that belongs to these ids in the container. */
 export function hostOwner({ uid, gid }: Owner, map: IdMap | undefined): Owner {

@@ -1,38 +1,44 @@
 /** The agent's edge to the kernel: every syscall and subprocess of the agent goes through this directory. */
 export { KernelError, returnFreeMemory } from './libc.ts';
-export { createPipe, streamOf, tryLock } from './descriptors.ts';
-export { killGroup, signalProcess, spawnProcess } from './spawn.ts';
+export { createPipe, Descriptor, streamOf, tryLock } from './descriptors.ts';
+export { killGroup, signalProcess, spawnPiped, spawnProcess } from './spawn.ts';
 export type { Child, ChildExit, SpawnOptions } from './spawn.ts';
 export { run, runOrThrow, spawnDetached } from './run.ts';
 export type { RunOptions, RunResult } from './run.ts';
 export { mount, mountFlags, mountInfo, unmount } from './mount.ts';
-export type { BindOptions, MountEntry, UnmountOptions } from './mount.ts';
+export type { MountEntry, UnmountOptions } from './mount.ts';
 export {
-  fsyncDirectory,
+  fsyncPath,
+  fsyncPath as fsyncDirectory,
   getAttribute,
   listAttributes,
   makeNode,
+  parseJsonIfValid,
+  readJsonIfValid,
+  readTextIfReadable,
+  replaceFileSync,
   setAttribute,
   splitDevice,
   writeFileAtomic,
   writeFully,
+  writeToFifo,
 } from './files.ts';
 export type { DeviceNode, FilePath } from './files.ts';
 export { diskFileOptions, makeDiskFile } from './disk-file.ts';
 export { download } from './download.ts';
-export { readBody, Transport, type HttpResponse } from './transport.ts';
+export { readBody, Transport, type HttpRequest, type HttpResponse } from './transport.ts';
 export { exchangePaths } from './exchange-paths.ts';
 export { runStreaming, type ByteStreams } from './run-streaming.ts';
 export { FastGunzip } from './fast-gunzip.ts';
 export { createNamespace, deleteNamespace, inNamespace, isNamespace, userNamespaceOf } from './namespace.ts';
 export { containerOwner, hostOwner } from './id-map.ts';
-export type { IdMap, IdRange } from './id-map.ts';
+export type { IdMap, IdRange, Owner } from './id-map.ts';
 export { subordinateIds } from './subordinate-ids.ts';
 export { createOwnedNamespace, mountIdMapped, openUserNamespace } from './id-mapped.ts';
 export { hasIpv6, hostFacts } from './facts.ts';
 export type { CgroupMode, HostFacts } from './facts.ts';
 export { connectDatagrams, connectPackets } from './packet-socket.ts';
-export { findInside, openFlags, openInside, readInside } from './inside-root.ts';
+export { findInside, openFlags, openInside, readInside, realPathInside } from './inside-root.ts';
 export { endHolder, holdDescriptors, takeHeld } from './holder.ts';
 export { ArpSocket } from './arp.ts';
 export type { BurstOptions, BurstResult } from './burst.ts';
@@ -46,3 +52,9 @@ export { boundPort, openSocket } from './sockets.ts';
 export type { BoundSocket, SocketOptions } from './sockets.ts';
 export * from './netlink/index.ts';
 export { prepareCgroupMove } from './cgroup-lock.ts';
+export { errorCodeOf, hasErrorCode } from './errors.ts';
+export { TimeSlice } from './time-slice.ts';
+export { pollUntil, settlesWithin } from './wait.ts';
+
+export { digestOf, digestOfStream, digestPattern, finishDigest } from './digest.ts';
+export { hostPlatform, platformText, type Platform } from './platform.ts';

@@ -1,8 +1,10 @@
-import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
+import { constants, fstatSync, openSync, readlinkSync, readSync } from 'node:fs';
 import { AppError } from '../../proto/rpc/error.ts';
+import { Descriptor } from './descriptors.ts';
+import { hasErrorCode } from './errors.ts';
 import { toCall } from './files.ts';
 import type { FilePath } from './files.ts';
-import { KernelError, lastErrno, libc } from './libc.ts';
+import { closeOnExec, KernelError, lastErrno, libc } from './libc.ts';
 
 const openat2: (number: number, directory: number, path: FilePath, how: BigUint64Array, size: number) => number =
   libc.func('long syscall(long number, int directory, const char *path, void *how, size_t size)');
@@ -11,8 +13,6 @@ const openat2: (number: number, directory: number, path: FilePath, how: BigUint6
 const openat2Number = 437;
 const insideRoot = 0x10;
 const noMagicLinks = 0x02;
-
-const closeOnExec = 0o2000000;
 
 /** Flags of open(2) that matter here; `path` gives a handle that only names the file. */
 export const openFlags = {
@@ -25,20 +25,22 @@ export const openFlags = {
  * Opens a path as a process would that has `root` as its root: no link and no `..` leads out of it, also while a hostile
  * container moves things about. Gives the descriptor, for the caller to close. Throws a `KernelError`.
  */
-export function openInside(root: FilePath, path: FilePath, flags = 0, mode = 0): number {
-  const directory = openSync(root, 'r');
-  try {
-    const how = BigUint64Array.from([BigInt(flags | closeOnExec), BigInt(mode), BigInt(insideRoot | noMagicLinks)]);
-    for (;;) {
-      const descriptor = openat2(openat2Number, directory, toCall(path), how, how.byteLength);
-      if (descriptor >= 0) return descriptor;
-      const error = new KernelError(`open ${String(path)} in ${String(root)}`, lastErrno());
-      // A rename elsewhere can disturb the look-up: the kernel then asks to try again.
-      if (error.errno !== 'EAGAIN') throw error;
-    }
-  } finally {
-    closeSync(directory);
+export function openInside(root: FilePath, path: FilePath, flags = 0): number {
+  using directory = new Descriptor(openSync(root, 'r'));
+  const how = BigUint64Array.from([BigInt(flags | closeOnExec), 0n, BigInt(insideRoot | noMagicLinks)]);
+  for (;;) {
+    const descriptor = openat2(openat2Number, directory.fd, toCall(path), how, how.byteLength);
+    if (descriptor >= 0) return descriptor;
+    const error = new KernelError(`open ${String(path)} in ${String(root)}`, lastErrno());
+    // The kernel asks for a retry when a concurrent rename may have affected the lookup.
+    if (error.errno !== 'EAGAIN') throw error;
   }
+}
+
+/** The host path to which `openInside` resolves a path. */
+export function realPathInside(root: FilePath, path: FilePath): string {
+  using file = new Descriptor(openInside(root, path, openFlags.path));
+  return readlinkSync(file.path);
 }
 
 /** As `openInside`; undefined when nothing is there, or no root. */
@@ -46,37 +48,25 @@ export function findInside(root: FilePath, path: FilePath, flags = 0): number | 
   try {
     return openInside(root, path, flags);
   } catch (error) {
-    const isRoots = error instanceof Error && 'code' in error && error.code === 'ENOENT';
-    if (isRoots || (error instanceof KernelError && ['ENOENT', 'ENOTDIR', 'ELOOP'].includes(error.errno)))
-      return undefined;
+    const isMissing = error instanceof KernelError && ['ENOENT', 'ENOTDIR', 'ELOOP'].includes(error.errno);
+    if (isMissing || hasErrorCode(error, 'ENOENT')) return undefined;
     throw error;
   }
 }
 
 const textBytesMax = 4 << 20;
 
-/** The text of a small file inside a root; undefined when there is none. What only looks like one must not hold us up or fill us. */
+/** The text of a small regular file inside a root; undefined if there is none. */
 export function readInside(root: string, path: string): string | undefined {
+  // O_PATH lets us check the type first: opening a FIFO or reading a device could block forever.
   const descriptor = findInside(root, path, openFlags.path);
   if (descriptor === undefined) return undefined;
-  try {
-    return readText(descriptor, path);
-  } finally {
-    closeSync(descriptor);
-  }
-}
-
-/** A pipe or a device may wait forever, or never end: the handle only names it, so that it can be looked at first. */
-function readText(handle: number, path: string): string | undefined {
-  const stats = fstatSync(handle);
+  using handle = new Descriptor(descriptor);
+  const stats = fstatSync(handle.fd);
   if (!stats.isFile()) return undefined;
   if (stats.size > textBytesMax)
     throw new AppError('invalid', `${path} in the container is too large: ${stats.size} bytes`);
-  const descriptor = openSync(`/proc/self/fd/${handle}`, 'r');
-  try {
-    const text = Buffer.alloc(stats.size);
-    return text.toString('utf8', 0, readSync(descriptor, text));
-  } finally {
-    closeSync(descriptor);
-  }
+  using file = new Descriptor(openSync(handle.path, 'r'));
+  const text = Buffer.alloc(stats.size);
+  return text.toString('utf8', 0, readSync(file.fd, text));
 }

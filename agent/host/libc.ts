@@ -6,6 +6,9 @@ import type { ErrorCode } from '../../proto/rpc/error.ts';
 /** The C library, for the calls that Node lacks. Only this directory may use it. */
 export const libc = koffi.load('libc.so.6');
 
+/** O_CLOEXEC, which has the same value in the flags of every call. */
+export const closeOnExec = 0o2000000;
+
 const trim: (kept: number) => number = libc.func('int malloc_trim(size_t kept)');
 
 /** Gives memory that the C library has free back to the system: it does so by itself only from the end of its heaps. */

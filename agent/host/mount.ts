@@ -1,28 +1,13 @@
 import { readFileSync } from 'node:fs';
-import { KernelError, checked, lastErrno, libc } from './libc.ts';
+import { Descriptor } from './descriptors.ts';
+import { checked, closeOnExec, KernelError, lastErrno, libc } from './libc.ts';
 
 const mountCall: (source: string, target: string, type: string | null, flags: number, data: string | null) => number =
   libc.func('int mount(const char *source, const char *target, const char *type, ulong flags, const char *data)');
 const umount2: (target: string, flags: number) => number = libc.func('int umount2(const char *target, int flags)');
 
 /** The kernel's mount flags (mount(2)), to be combined with `|`. */
-export const mountFlags = {
-  readOnly: 1,
-  noSuid: 2,
-  noDevices: 4,
-  noExec: 8,
-  synchronous: 16,
-  remount: 32,
-  noAccessTime: 1024,
-  bind: 4096,
-  move: 8192,
-  recursive: 16384,
-  unbindable: 1 << 17,
-  private: 1 << 18,
-  slave: 1 << 19,
-  shared: 1 << 20,
-  relativeAccessTime: 1 << 21,
-} as const;
+export const mountFlags = { noSuid: 2, noDevices: 4, noExec: 8, bind: 4096, recursive: 16384 } as const;
 
 /** mount(2) as it is. Throws a `KernelError` that names the target. */
 export function mount(source: string, target: string, type: string, flags = 0, data = ''): void {
@@ -30,22 +15,30 @@ export function mount(source: string, target: string, type: string, flags = 0, d
   checked(result, `mount ${source} at ${target}`);
 }
 
-export interface BindOptions {
-  readonly recursive?: boolean;
-  readonly readOnly?: boolean;
+const mountApi: (number: number, a: number, b: string, c: number, d: BigUint64Array | string, e: number) => number =
+  libc.func('long syscall(long number, long a, const char *b, long c, void *d, long e)');
+
+/** The same on every architecture that Node runs on. */
+const calls = { openTree: 428, moveMount: 429, mountSetAttr: 442 } as const;
+const atCwd = -100;
+
+/** A detached bind mount of `source` (open_tree(2)). */
+export function cloneMount(source: string): Descriptor {
+  const clone = 1;
+  return new Descriptor(
+    checked(mountApi(calls.openTree, atCwd, source, clone | closeOnExec, '', 0), `clone the mount of ${source}`),
+  );
 }
 
-/** Shows a file or directory at a second place. Read-only needs a second call: the kernel ignores the flag in the first. */
-export function bindMount(source: string, target: string, options: BindOptions = {}): void {
-  const depth = options.recursive === true ? mountFlags.recursive : 0;
-  mount(source, target, '', mountFlags.bind | depth);
-  if (options.readOnly !== true) return;
-  try {
-    mount(source, target, '', mountFlags.bind | mountFlags.remount | mountFlags.readOnly);
-  } catch (error) {
-    unmount(target, { lazy: true });
-    throw error;
-  }
+/** `attributes` are the fields of struct mount_attr: flags to set, flags to clear, propagation, user namespace. */
+export function setMountAttributes(tree: Descriptor, attributes: readonly bigint[], action: string): void {
+  const [emptyPath, struct] = [0x1000, BigUint64Array.from(attributes)];
+  checked(mountApi(calls.mountSetAttr, tree.fd, '', emptyPath, struct, struct.byteLength), action);
+}
+
+export function moveMount(tree: Descriptor, target: string, action: string): void {
+  const fromEmptyPath = 4;
+  checked(mountApi(calls.moveMount, tree.fd, '', atCwd, target, fromEmptyPath), action);
 }
 
 export interface UnmountOptions {
@@ -82,8 +75,8 @@ export interface MountEntry {
 }
 
 /** All mounts that this process sees, in the kernel's order: a later one at the same place covers the earlier. */
-export function mountInfo(path = '/proc/self/mountinfo'): MountEntry[] {
-  return parseMountInfo(readFileSync(path, 'utf8'));
+export function mountInfo(): MountEntry[] {
+  return parseMountInfo(readFileSync('/proc/self/mountinfo', 'utf8'));
 }
 
 export function parseMountInfo(text: string): MountEntry[] {

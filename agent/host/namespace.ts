@@ -1,10 +1,11 @@
-import { closeSync, mkdirSync, openSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
+import { Descriptor } from './descriptors.ts';
 import { checked, libc } from './libc.ts';
-import { bindMount, unmount } from './mount.ts';
+import { mount, mountFlags, unmount } from './mount.ts';
 
-const unshare: (flags: number) => number = libc.func('int unshare(int flags)');
-const setns: (descriptor: number, type: number) => number = libc.func('int setns(int fd, int type)');
+export const unshare: (flags: number) => number = libc.func('int unshare(int flags)');
+export const setns: (descriptor: number, type: number) => number = libc.func('int setns(int fd, int type)');
 
 const newNetwork = 0x40000000;
 /** The calling thread's own: Node runs JavaScript on one thread, the others never leave the agent's namespace. */
@@ -12,19 +13,16 @@ const ownNamespace = '/proc/thread-self/ns/net';
 let home = -1;
 
 /**
- * Calls the function inside another network namespace and comes back, whatever happens. The function must do all its work at
- * once: nothing it leaves for later (promises, timers, first use of Node's thread pool) would run in that namespace.
+ * Calls `work` in a network namespace, or in the agent's own if `path` is undefined. Only its synchronous part runs there:
+ * promises, timers and the first use of Node's thread pool do not.
  */
-export function inNamespace<T>(path: string, work: () => T): T {
-  const target = openSync(path, 'r');
-  try {
-    return away(() => {
-      checked(setns(target, newNetwork), `enter network namespace ${path}`);
-      return work();
-    });
-  } finally {
-    closeSync(target);
-  }
+export function inNamespace<T>(path: string | undefined, work: () => T): T {
+  if (path === undefined) return work();
+  using target = new Descriptor(openSync(path, 'r'));
+  return away(() => {
+    checked(setns(target.fd, newNetwork), `enter network namespace ${path}`);
+    return work();
+  });
 }
 
 /** An agent that cannot come home would program the wrong host: then it must end, and its supervisor starts it anew. */
@@ -50,7 +48,7 @@ export function holdNamespace(source: string, path: string): void {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, '', { flag: 'wx', mode: 0o444 });
   try {
-    bindMount(source, path);
+    mount(source, path, '', mountFlags.bind);
   } catch (error) {
     rmSync(path, { force: true });
     throw error;

@@ -2,20 +2,15 @@ import { closeSync, openSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { OnReadOpts } from 'node:net';
 import { basename, dirname } from 'node:path';
-import { createSocketPair } from './descriptors.ts';
-import { checked, libc } from './libc.ts';
-import { connect, socketCall } from './socket-calls.ts';
+import { createSocketPair, Descriptor } from './descriptors.ts';
+import { checked, closeOnExec, libc } from './libc.ts';
+import { connect, doNotWait, receive, socketCall } from './socket-calls.ts';
 
-const receive: (descriptor: number, buffer: Buffer, length: number, flags: number) => number = libc.func(
-  'long recv(int fd, _Out_ void *buffer, size_t length, int flags)',
-);
 const dup3: (from: number, to: number, flags: number) => number = libc.func('int dup3(int from, int to, int flags)');
 
 const unixDomain = 1;
 const datagrams = 2;
 const sequencedPackets = 5;
-const doNotWait = 0x40;
-const closeOnExec = 0o2000000;
 const nonBlockingCloseOnExec = 0o4000 | closeOnExec;
 
 /**
@@ -47,41 +42,32 @@ export function connectPackets(path: string, packetBytesMax: number, onPacket: (
 
 /** Connects to a Unix datagram socket, such as /dev/log. One `write` is one message. */
 export function connectDatagrams(path: string): Socket {
-  const messages = connected(datagrams, path);
-  try {
-    return streamOver(messages, { buffer: Buffer.alloc(64), callback: () => true });
-  } finally {
-    closeSync(messages);
-  }
+  using messages = new Descriptor(connected(datagrams, path));
+  return streamOver(messages.fd, { buffer: Buffer.alloc(64), callback: () => true });
 }
 
 /** A stream with a descriptor of its own for the same connection; the given one stays the caller's. */
 export function streamOver(connection: number, onread: OnReadOpts): Socket {
   const [ours, other] = createSocketPair();
-  try {
-    // The stream first polls the descriptor after this function: by then it is the right one.
-    const stream = new Socket({ fd: ours, readable: true, writable: true, allowHalfOpen: true, onread });
-    checked(dup3(connection, ours, closeOnExec), 'duplicate a socket descriptor');
-    return stream;
-  } finally {
-    closeSync(other);
-  }
+  closeSync(other);
+  // The stream first polls the descriptor after this function, when it has been replaced.
+  const stream = new Socket({ fd: ours, readable: true, writable: true, allowHalfOpen: true, onread });
+  checked(dup3(connection, ours, closeOnExec), 'duplicate a socket descriptor');
+  return stream;
 }
 
 /** The address holds 107 bytes at most, so the directory is named through its descriptor, whatever the length of its path. */
 function connected(type: number, path: string): number {
-  const directory = openSync(dirname(path), 'r');
+  using directory = new Descriptor(openSync(dirname(path), 'r'));
   const descriptor = checked(socketCall(unixDomain, type | nonBlockingCloseOnExec, 0), 'create a packet socket');
   try {
     const address = Buffer.alloc(110);
     address.writeUInt16LE(unixDomain, 0);
-    address.write(`/proc/self/fd/${directory}/${basename(path)}`, 2);
+    address.write(`${directory.path}/${basename(path)}`, 2);
     checked(connect(descriptor, address, address.length), `connect to ${path}`);
     return descriptor;
   } catch (error) {
     closeSync(descriptor);
     throw error;
-  } finally {
-    closeSync(directory);
   }
 }

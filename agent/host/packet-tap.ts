@@ -2,7 +2,7 @@ import { closeSync } from 'node:fs';
 import koffi from 'koffi';
 import { checked, libc } from './libc.ts';
 import { inNamespace } from './namespace.ts';
-import { bind, setsockopt, socketCall } from './socket-calls.ts';
+import { bind, setOption, setsockopt, socketCall } from './socket-calls.ts';
 
 const receiveFrom: (
   descriptor: number,
@@ -51,8 +51,7 @@ export class PacketTap implements Disposable {
 
   /** `namespace`: path; the agent's own when empty. */
   constructor(namespace: string, patterns: readonly (readonly PacketCondition[])[]) {
-    const open = (): number => openPacketSocket(allProtocols, patterns);
-    this.#descriptor = namespace === '' ? open() : inNamespace(namespace, open);
+    this.#descriptor = inNamespace(namespace || undefined, () => openPacketSocket(allProtocols, patterns));
   }
 
   /** What passed since the last call. */
@@ -87,9 +86,7 @@ export function openPacketSocket(etherType: number, patterns: readonly (readonly
   const descriptor = checked(socketCall(domain, type, 0), 'open a packet capture socket');
   try {
     attachFilter(descriptor, patterns);
-    const queueSize = Buffer.alloc(4);
-    queueSize.writeUInt32LE(queueBytes);
-    setsockopt(descriptor, filterOption.level, forceReceiveBuffer, queueSize, queueSize.length);
+    setOption(descriptor, filterOption.level, forceReceiveBuffer, queueBytes);
     const everyDevice = linkLayerAddress(etherType);
     checked(bind(descriptor, everyDevice, everyDevice.length), 'bind a packet capture socket');
     return descriptor;

@@ -1,8 +1,8 @@
-import { closeSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
+import { Descriptor } from './descriptors.ts';
 import { checked, libc } from './libc.ts';
-import { openSocket, setFlag, socketAddress } from './sockets.ts';
-import { connect } from './socket-calls.ts';
+import { openSocket, socketAddress } from './sockets.ts';
+import { connect, setOption } from './socket-calls.ts';
 
 const getsockopt: (descriptor: number, level: number, option: number, value: number[], size: number[]) => number =
   libc.func('int getsockopt(int fd, int level, int option, _Out_ int *value, _Inout_ uint *size)');
@@ -16,25 +16,17 @@ export const optionsOf = (address: string) =>
 export function setDontFragment(socket: number, address: string): void {
   const { level, discover } = optionsOf(address);
   const probing = 3;
-  setFlag(socket, { level, option: discover }, probing);
+  setOption(socket, level, discover, probing);
 }
 
 /** The path MTU that the kernel currently assumes. Throws if there is no route. */
 export function pathMtu(address: string, namespace?: string): number {
   const { level, mtu } = optionsOf(address);
-  const local = {
-    address: isIPv6(address) ? '::' : '0.0.0.0',
-    port: 0,
-    ...(namespace === undefined ? {} : { namespace }),
-  };
-  const { descriptor } = openSocket({ protocol: 'udp', ...local });
-  try {
-    const name = socketAddress(address, 9);
-    checked(connect(descriptor, name, name.length), `find a route to ${address}`);
-    const value = [0];
-    checked(getsockopt(descriptor, level, mtu, value, [4]), `read the path MTU to ${address}`);
-    return value[0] ?? 0;
-  } finally {
-    closeSync(descriptor);
-  }
+  const local = isIPv6(address) ? '::' : '0.0.0.0';
+  using socket = new Descriptor(openSocket({ protocol: 'udp', address: local, port: 0, namespace }).descriptor);
+  const name = socketAddress(address, 9);
+  checked(connect(socket.fd, name, name.length), `find a route to ${address}`);
+  const value = [0];
+  checked(getsockopt(socket.fd, level, mtu, value, [4]), `read the path MTU to ${address}`);
+  return value[0] ?? 0;
 }

@@ -1,5 +1,4 @@
 import { closeSync } from 'node:fs';
-import { once } from 'node:events';
 import { libc } from './libc.ts';
 import { streamOver } from './packet-socket.ts';
 
@@ -21,8 +20,5 @@ export async function processEnd(pid: number): Promise<void> {
   // The kernel then says that there is something to read, and refuses to be read from: the stream fails.
   const stream = streamOver(descriptor, { buffer: Buffer.alloc(1), callback: () => true }).unref();
   closeSync(descriptor);
-  await once(
-    stream.on('error', () => undefined),
-    'close',
-  ).catch(() => undefined);
+  await new Promise((resolve) => stream.on('error', () => undefined).on('close', resolve));
 }

@@ -1,13 +1,8 @@
 import { closeSync } from 'node:fs';
 import type { Socket } from 'node:net';
-import { libc } from './libc.ts';
 import { streamOver } from './packet-socket.ts';
+import { doNotWait, receive } from './socket-calls.ts';
 
-const receive: (descriptor: number, buffer: Buffer, length: number, flags: number) => number = libc.func(
-  'long recv(int fd, _Out_ void *buffer, size_t length, int flags)',
-);
-
-const doNotWait = 0x40;
 const drainedPacketsMax = 100_000;
 /** Each packet is handled before the next is read, so all readers share it. */
 const buffer = Buffer.allocUnsafeSlow(8192);

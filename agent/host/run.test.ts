@@ -4,7 +4,8 @@ import { test } from 'node:test';
 import { AppError } from '../../proto/rpc/error.ts';
 import { closeSync } from 'node:fs';
 import { createPipe, streamOf } from './descriptors.ts';
-import { run, runOrThrow, spawnDetached } from './run.ts';
+import { run, runOrThrow } from './run.ts';
+import { spawnProcess } from './spawn.ts';
 
 const codeIs = (code: string) => (error: unknown) => error instanceof AppError && error.code === code;
 
@@ -60,7 +61,7 @@ test('a daemon that keeps the pipes open does not hold up the result', async () 
 test('a detached program leads a session of its own and gets exactly the descriptors given', async () => {
   const pipe = createPipe();
   const script = 'ps -o sid= -p $$ >&3; ls /proc/$$/fd >&3';
-  const child = spawnDetached('sh', ['-c', script], { descriptors: { 3: pipe.write } });
+  const child = spawnProcess('sh', ['-c', script], { newSession: true, descriptors: { 3: pipe.write } });
   closeSync(pipe.write);
   let text = '';
   for await (const chunk of streamOf(pipe.read, 'read')) text += String(chunk);

@@ -23,3 +23,15 @@ export const sendTo: (
 ) => number = libc.func(
   'long sendto(int fd, const void *data, size_t length, int flags, const void *address, uint size)',
 );
+
+export const receive: (descriptor: number, buffer: Buffer, length: number, flags: number) => number = libc.func(
+  'long recv(int fd, _Out_ void *buffer, size_t length, int flags)',
+);
+
+/** MSG_DONTWAIT. */
+export const doNotWait = 0x40;
+
+/** Sets an integer socket option, and ignores a failure. */
+export function setOption(descriptor: number, level: number, option: number, value = 1): void {
+  setsockopt(descriptor, level, option, Buffer.from(Int32Array.of(value).buffer), 4);
+}

@@ -1,23 +1,23 @@
 import { closeSync } from 'node:fs';
 import { isIPv6 } from 'node:net';
-import { checked, libc } from './libc.ts';
+import { checked, closeOnExec, libc } from './libc.ts';
 import { inNamespace } from './namespace.ts';
 import { addressBytes } from './netlink/index.ts';
-import { bind, setsockopt, socketCall } from './socket-calls.ts';
+import { bind, setOption, socketCall } from './socket-calls.ts';
 
 const listen: (socket: number, backlog: number) => number = libc.func('int listen(int fd, int backlog)');
 const getsockname: (socket: number, address: Buffer, size: number[]) => number = libc.func(
   'int getsockname(int fd, void *address, _Inout_ uint *size)',
 );
 
-const closeOnExec = 0o2000000;
 const socketTypes = { tcp: 1, udp: 2 } as const;
-const reuseAddress = { level: 1, option: 2 };
-const ipv6Only = { level: 41, option: 26 };
+const reuseAddress = [1, 2] as const;
+const ipv6Only = [41, 26] as const;
+const backlog = 511;
 
 export interface SocketOptions {
   /** Path of the network namespace; the agent's own when absent. */
-  readonly namespace?: string;
+  readonly namespace?: string | undefined;
   readonly protocol: 'tcp' | 'udp';
   readonly address: string;
   /** 0 for a free one. */
@@ -36,20 +36,14 @@ export interface BoundSocket {
  * Binds a socket in a network namespace; a TCP one listens only if asked to. Throws `alreadyExists` (`EADDRINUSE`) when the port is
  * taken there.
  */
-export function openSocket(request: SocketOptions): BoundSocket {
-  const open = (): BoundSocket => openNow(request);
-  return request.namespace === undefined ? open() : inNamespace(request.namespace, open);
-}
-
-const backlog = 511;
-
-function openNow({ protocol, address, port, listens }: SocketOptions): BoundSocket {
+export function openSocket({ namespace, protocol, address, port, listens }: SocketOptions): BoundSocket {
   const action = `listen on ${protocol} ${isIPv6(address) ? `[${address}]` : address}:${port}`;
-  const descriptor = checked(socketCall(isIPv6(address) ? 10 : 2, socketTypes[protocol] | closeOnExec, 0), action);
+  const [domain, type] = [isIPv6(address) ? 10 : 2, socketTypes[protocol] | closeOnExec];
+  const descriptor = inNamespace(namespace, () => checked(socketCall(domain, type, 0), action));
   try {
     // Else a port whose last connection has just ended would count as taken for a minute.
-    if (protocol === 'tcp') setFlag(descriptor, reuseAddress);
-    if (isIPv6(address)) setFlag(descriptor, ipv6Only);
+    if (protocol === 'tcp') setOption(descriptor, ...reuseAddress);
+    if (isIPv6(address)) setOption(descriptor, ...ipv6Only);
     const name = socketAddress(address, port);
     checked(bind(descriptor, name, name.length), action);
     if (listens === true) checked(listen(descriptor, backlog), action);
@@ -59,14 +53,6 @@ function openNow({ protocol, address, port, listens }: SocketOptions): BoundSock
     closeSync(descriptor);
     throw error;
   }
-}
-
-export function setFlag(
-  descriptor: number,
-  { level, option }: { readonly level: number; readonly option: number },
-  value = 1,
-): void {
-  setsockopt(descriptor, level, option, Buffer.from([value, 0, 0, 0]), 4);
 }
 
 /** struct sockaddr_in or sockaddr_in6. */

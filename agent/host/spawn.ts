@@ -1,6 +1,9 @@
 import { closeSync, openSync } from 'node:fs';
+import type { Socket } from 'node:net';
 import { constants } from 'node:os';
+import { createPipe, streamOf } from './descriptors.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import { hasErrorCode } from './errors.ts';
 import { KernelError, checked, libc } from './libc.ts';
 import { inNamespace } from './namespace.ts';
 
@@ -92,11 +95,38 @@ let nullDevice = -1;
  * the call. Throws `notFound` when there is no such program.
  */
 export function spawnProcess(command: string, args: readonly string[], options: SpawnOptions = {}): Child {
-  listenForExits();
-  const start = (): number => spawnNow(command, args, options);
-  const pid = options.networkNamespace === undefined ? start() : inNamespace(options.networkNamespace, start);
+  // Before the child starts: a quick one exits before posix_spawn returns.
+  if (!process.listeners('SIGCHLD').includes(reapChildren)) process.on('SIGCHLD', reapChildren);
+  const pid = inNamespace(options.networkNamespace, () => spawnNow(command, args, options));
   const detached = options.newSession === true;
   return { pid, exited: new Promise((resolve) => watchChild(pid, { resolve, detached })) };
+}
+
+const stdio = { stdin: 0, stdout: 1, stderr: 2 } as const;
+
+/** Like `spawnProcess`, with a pipe for each of the named streams. The caller reads, ends or destroys them. */
+export function spawnPiped<Name extends keyof typeof stdio>(
+  command: string,
+  args: readonly string[],
+  names: readonly Name[],
+  options: Omit<SpawnOptions, 'descriptors'> = {},
+): Child & Record<Name, Socket> {
+  const descriptors: Record<number, number> = {};
+  const streams = {} as Record<Name, Socket>;
+  try {
+    for (const name of names) {
+      const { read, write } = createPipe();
+      descriptors[stdio[name]] = name === 'stdin' ? read : write;
+      // A program may exit without reading its input.
+      streams[name] = name === 'stdin' ? streamOf(write, 'write').on('error', () => undefined) : streamOf(read, 'read');
+    }
+    return { ...spawnProcess(command, args, { ...options, descriptors }), ...streams };
+  } catch (error) {
+    for (const stream of Object.values<Socket>(streams)) stream.destroy();
+    throw error;
+  } finally {
+    for (const descriptor of Object.values(descriptors)) closeSync(descriptor);
+  }
 }
 
 function spawnNow(command: string, args: readonly string[], options: SpawnOptions): number {
@@ -114,16 +144,13 @@ function spawnNow(command: string, args: readonly string[], options: SpawnOption
     attributesFlags(attributes, spawnFlags.setSignalDefaults | spawnFlags.setSignalMask | session);
     const pid = [0];
     const errno = spawnp(pid, command, actions, attributes, [command, ...args, null], environmentOf(options.env));
-    if (errno !== 0) throw new KernelError(`start ${command}${placeOf(options)}`, errno);
+    if (errno !== 0)
+      throw new KernelError(`start ${command}${options.cwd === undefined ? '' : ` in ${options.cwd}`}`, errno);
     return pid[0] ?? 0;
   } finally {
     actionsDestroy(actions);
     for (const descriptor of moved) closeSync(descriptor);
   }
-}
-
-function placeOf(options: SpawnOptions): string {
-  return options.cwd === undefined ? '' : ` in ${options.cwd}`;
 }
 
 function environmentOf(env: Readonly<Record<string, string | undefined>> = process.env): (string | null)[] {
@@ -151,16 +178,8 @@ function addDescriptors(actions: Buffer, wanted: Readonly<Record<number, number>
   actionsCloseFrom(actions, highest + 1);
 }
 
-/** Before the first child starts, and for good: a quick one ends before the call that started it returns. */
-function listenForExits(): void {
-  if (!process.listeners('SIGCHLD').includes(reapChildren)) process.on('SIGCHLD', reapChildren);
-}
-
 function watchChild(pid: number, child: Watched): void {
-  if (children.size === 0) {
-    process.on('SIGCHLD', reapChildren);
-    reapTimer = setInterval(reapChildren, reapPeriodMs);
-  }
+  if (children.size === 0) reapTimer = setInterval(reapChildren, reapPeriodMs);
   children.set(pid, child);
   holdLoop();
 }
@@ -175,9 +194,7 @@ function reapChildren(): void {
     resolve(result === pid ? exitOf(status[0] ?? 0) : { code: null, signal: null });
   }
   holdLoop();
-  if (children.size > 0) return;
-  process.off('SIGCHLD', reapChildren);
-  clearInterval(reapTimer);
+  if (children.size === 0) clearInterval(reapTimer);
 }
 
 /** The agent's own end waits for the programs whose results it wants. */
@@ -190,17 +207,8 @@ function holdLoop(): void {
 function exitOf(status: number): ChildExit {
   const signalNumber = status & 0x7f;
   if (signalNumber === 0) return { code: (status >> 8) & 0xff, signal: null };
-  return { code: null, signal: signalName(signalNumber) };
-}
-
-function signalName(number: number): NodeJS.Signals {
-  for (const name of signalNames()) if (constants.signals[name] === number) return name;
-  return 'SIGKILL';
-}
-
-function signalNames(): NodeJS.Signals[] {
-  const isSignal = (name: string): name is NodeJS.Signals => name in constants.signals;
-  return Object.keys(constants.signals).filter(isSignal);
+  const name = Object.entries(constants.signals).find(([, number]) => number === signalNumber)?.[0];
+  return { code: null, signal: (name ?? 'SIGKILL') as NodeJS.Signals };
 }
 
 /** Does nothing when the process has ended by itself. */
@@ -208,8 +216,7 @@ export function signalProcess(pid: number, signal: NodeJS.Signals | number): voi
   try {
     process.kill(pid, signal);
   } catch (error) {
-    if (!(error instanceof Error && 'code' in error && error.code === 'ESRCH'))
-      throw new AppError('internal', `cannot signal process ${pid}`, error);
+    if (!hasErrorCode(error, 'ESRCH')) throw new AppError('internal', `cannot signal process ${pid}`, error);
   }
 }
 

@@ -1,5 +1,5 @@
-import { readFileSync } from 'node:fs';
 import { AppError } from '../../proto/rpc/error.ts';
+import { readTextIfReadable } from './files.ts';
 import type { IdMap, IdRange } from './id-map.ts';
 
 /** The ids that /etc/subuid and /etc/subgid set aside for `user[:group]` (subuid(5)), as the ids of a user namespace from 0 on. */
@@ -10,7 +10,8 @@ export function subordinateIds(name: string): IdMap {
 
 function rangesOf(file: string, owner: string): IdRange[] {
   let next = 0;
-  const ranges = linesOf(file)
+  const ranges = (readTextIfReadable(file) ?? '')
+    .split('\n')
     .map((line) => line.split(':'))
     .filter(([name]) => name === owner)
     .map(([, hostId, size]) => {
@@ -23,12 +24,4 @@ function rangesOf(file: string, owner: string): IdRange[] {
     'failedPrecondition',
     `${file} has no subordinate IDs for ${owner}: add a line such as ${owner}:100000:65536`,
   );
-}
-
-function linesOf(file: string): string[] {
-  try {
-    return readFileSync(file, 'utf8').split('\n');
-  } catch {
-    return [];
-  }
 }

@@ -4,7 +4,7 @@ import { Burst } from './burst.ts';
 import type { BurstOptions, BurstResult } from './burst.ts';
 import { macBytes } from './netlink/wire.ts';
 import { optionsOf, setDontFragment } from './path-mtu.ts';
-import { sendTo } from './socket-calls.ts';
+import { doNotWait, sendTo } from './socket-calls.ts';
 import { openSocket, socketAddress } from './sockets.ts';
 
 /** The local end of a VXLAN segment. */
@@ -22,7 +22,6 @@ export interface VxlanTarget {
   readonly ipv4: string;
 }
 
-const doNotWait = 0x40;
 const ipv4EtherType = 0x0800;
 const unusedMac = '02:00:00:00:00:00';
 

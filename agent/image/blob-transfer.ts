@@ -1,7 +1,8 @@
 import { readFile } from 'node:fs/promises';
 import type { ImageManifest } from '../../proto/model/content.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { chainIds, digestOf } from './digest.ts';
+import { digestOf } from '../host/index.ts';
+import { chainIds } from './digest.ts';
 import { parseConfig } from './manifest.ts';
 import { forCluster } from './origin.ts';
 import { nameOf, normalize, parseReference } from './reference.ts';
@@ -50,18 +51,20 @@ async function importBlobs(
     let below: LayerRecord | undefined;
     for (const [index, blob] of manifest.layers.entries()) {
       const source = { kind: 'file', path: pathOf(blob.digest) } as const;
-      below = await ensureLayer(
-        parts,
-        { chainId: chain[index] ?? '', diffId: diffIds[index] ?? '', blob, source, below },
-        {},
-      );
+      below = await ensureLayer(parts, {
+        chainId: chain[index] ?? '',
+        diffId: diffIds[index] ?? '',
+        blob,
+        source,
+        below,
+      });
     }
     parts.blobs.write(config);
     parts.catalog.add({
       id,
       manifest: '',
       parent: '',
-      lastTaggedMs: Date.now(),
+      lastTaggedMs: parts.clock.now(),
       ...parts.catalog.record(id),
       hidden: false,
     });

@@ -4,7 +4,7 @@ import type { NewLayer } from './store/create-image.ts';
 import { withErrorContext } from './store/context.ts';
 import type { StoreContext, Pin } from './store/context.ts';
 import type { RootRecord } from './store/roots.ts';
-import { nameImage } from './tag.ts';
+import { withName } from './tag.ts';
 import { toText } from './tar/entry.ts';
 import type { TreeChange } from './tree/changes.ts';
 import type { Change, CommitOptions, Image } from './types.ts';
@@ -43,7 +43,7 @@ export async function commitContainer(
       const below = base.config.rootfs.diff_ids;
       if (!isEmptyLayer(layer.diffId)) pin((await addLayer(parts, below, layer)).chainId);
       const step = {
-        created: options.created ?? new Date().toISOString(),
+        created: options.created ?? new Date(parts.clock.now()).toISOString(),
         created_by: options.createdBy ?? '',
         ...(options.author === undefined ? {} : { author: options.author }),
         ...(options.message === undefined ? {} : { comment: options.message }),
@@ -56,14 +56,8 @@ export async function commitContainer(
       const hidden = options.hidden ?? false;
       // The build cache looks after its steps itself.
       const parent = hidden ? '' : base.id;
-      const image = await createImage(parts, pin, {
-        config: withStep(config, step, layer.diffId),
-        parent,
-        hidden,
-      });
-      if (options.reference === undefined) return image;
-      await nameImage(parts, image.id, options.reference);
-      return parts.catalog.get(image.id) ?? image;
+      const image = await createImage(parts, pin, { config: withStep(config, step, layer.diffId), parent, hidden });
+      return await withName(parts, image, options.reference);
     }),
   );
 }
@@ -75,14 +69,9 @@ export async function packChanges(
   pin: Pin,
   latestTime?: number,
 ): Promise<NewLayer> {
-  const blobPath = parts.blobs.incomingPath();
-  try {
-    const { diffId, size } = await parts.helpers.run('packLayer', { ...changes, blobPath, latestTime });
-    pin(diffId);
-    parts.blobs.adopt(blobPath, diffId);
-    return { diffId, blob: { mediaType: plainLayerType, digest: diffId, size } };
-  } catch (error) {
-    await parts.blobs.discardIncoming(blobPath);
-    throw error;
-  }
+  await using incoming = parts.blobs.incoming();
+  const { diffId, size } = await parts.helpers.run('packLayer', { ...changes, blobPath: incoming.path, latestTime });
+  pin(diffId);
+  parts.blobs.adopt(incoming.path, diffId);
+  return { diffId, blob: { mediaType: plainLayerType, digest: diffId, size } };
 }

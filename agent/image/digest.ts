@@ -1,13 +1,7 @@
-import { createHash } from 'node:crypto';
+import { digestOf } from '../host/index.ts';
 
 /** `sha256:<64 hex digits>`: the name of a content. */
 export type Digest = string;
-
-export const digestPattern = /^sha256:[a-f0-9]{64}$/;
-
-export function digestOf(data: string | Uint8Array): Digest {
-  return `sha256:${createHash('sha256').update(data).digest('hex')}`;
-}
 
 /** The hexadecimal part, used as a file's name. */
 export function hexOf(digest: Digest): string {
@@ -27,4 +21,9 @@ export function chainIds(diffIds: readonly Digest[]): Digest[] {
     chain.push(parent === undefined ? diffId : digestOf(`${parent} ${diffId}`));
   }
   return chain;
+}
+
+/** A blob's path in an OCI image layout. */
+export function blobName(digest: Digest): string {
+  return `blobs/sha256/${hexOf(digest)}`;
 }

@@ -1,10 +1,11 @@
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import { digestOf } from './digest.ts';
+import { digestOf } from '../host/index.ts';
 import type { Digest } from './digest.ts';
 import { parseManifest } from './manifest.ts';
 import type { Descriptor } from './manifest.ts';
 import type { LayerRecord } from './store/layers.ts';
 import type { StoreContext } from './store/context.ts';
+import { plainLayerType } from './store/create-image.ts';
 import type { Image } from './types.ts';
 import { compressionOf } from './work/compression.ts';
 
@@ -20,7 +21,6 @@ export interface ExportedImage {
 
 const manifestType = 'application/vnd.oci.image.manifest.v1+json';
 const configType = 'application/vnd.oci.image.config.v1+json';
-const layerType = 'application/vnd.oci.image.layer.v1.tar';
 
 /** The manifest that the image came with, where its archives are still those; else a new one (OCI image manifest). */
 export function exportedImageOf(parts: StoreContext, image: Image): ExportedImage {
@@ -49,8 +49,8 @@ export function exportedImageOf(parts: StoreContext, image: Image): ExportedImag
 
 /** Docker's media types say the same in other words, but a manifest may not mix them. */
 function ociLayerType(mediaType: string): string {
-  if (mediaType.endsWith('gzip')) return `${layerType}+gzip`;
-  return mediaType.endsWith('zstd') ? `${layerType}+zstd` : layerType;
+  if (mediaType.endsWith('gzip')) return `${plainLayerType}+gzip`;
+  return mediaType.endsWith('zstd') ? `${plainLayerType}+zstd` : plainLayerType;
 }
 
 const lock = new KeyedLock();
@@ -61,33 +61,19 @@ export async function compressLayers(
   image: Image,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const compress = async (layer: LayerRecord): Promise<void> => {
-    const path = parts.blobs.path(layer.blob.digest);
-    if (layer.blob.mediaType !== layerType) return;
-    const blobPath = parts.blobs.incomingPath();
-    try {
-      const { digest, size } = await parts.helpers.run('compress', { path, blobPath }, { signal });
-      await parts.pins.during(async (pin) => {
-        pin(digest);
-        parts.blobs.adopt(blobPath, digest);
-        parts.layers.add({ ...layer, blob: { digest, size, mediaType: `${layerType}+gzip` } });
-      });
-    } finally {
-      await parts.blobs.discardIncoming(blobPath);
-    }
+  const compress = async (layer: LayerRecord | undefined): Promise<void> => {
+    if (layer?.blob.mediaType !== plainLayerType) return;
+    await using incoming = parts.blobs.incoming();
+    const job = { path: parts.blobs.path(layer.blob.digest), blobPath: incoming.path };
+    const { digest, size } = await parts.helpers.run('compress', job, { signal });
+    parts.blobs.adopt(incoming.path, digest);
+    parts.layers.add({ ...layer, blob: { digest, size, mediaType: `${plainLayerType}+gzip` } });
   };
-  await Promise.all(
-    image.layers.map(({ chainId }) =>
-      lock.run(chainId, async () => {
-        const layer = parts.layers.get(chainId);
-        if (layer !== undefined) await compress(layer);
-      }),
-    ),
-  );
+  await Promise.all(image.layers.map(({ chainId }) => lock.run(chainId, () => compress(parts.layers.get(chainId)))));
 }
 
 /** The media type for an archive as it lies there, judged by its first bytes. */
 export function layerTypeOf(start: Buffer): string {
   const compression = compressionOf(start);
-  return compression === 'none' ? layerType : `${layerType}+${compression}`;
+  return compression === 'none' ? plainLayerType : `${plainLayerType}+${compression}`;
 }

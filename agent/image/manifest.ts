@@ -1,6 +1,6 @@
 import * as z from 'zod';
 import { AppError } from '../../proto/rpc/error.ts';
-import { digestPattern } from './digest.ts';
+import { digestPattern, parseJsonIfValid } from '../host/index.ts';
 import type { ImageConfig, Platform } from './types.ts';
 
 /**
@@ -70,12 +70,8 @@ export type Manifest = z.infer<typeof manifestSchema>;
 export type Index = z.infer<typeof indexSchema>;
 
 function parse<T>(schema: z.ZodType<T>, body: Buffer, what: string): T {
-  let value: unknown;
-  try {
-    value = JSON.parse(body.toString('utf8'));
-  } catch (error) {
-    throw new AppError('invalid', `${what} is not valid JSON`, error);
-  }
+  const value = parseJsonIfValid(body);
+  if (value === undefined) throw new AppError('invalid', `${what} is not valid JSON`);
   const result = schema.safeParse(value);
   if (result.success) return result.data;
   const [issue] = result.error.issues;
@@ -104,17 +100,6 @@ export function parseConfig(body: Buffer, what: string): ImageConfig {
   const clean = (value: object): object =>
     Object.fromEntries(Object.entries(value).filter(([, entry]) => entry !== null));
   return { ...clean(config), config: clean(config.config ?? {}) } as ImageConfig;
-}
-
-/** Formats a platform as for `--platform`. */
-export function platformText({ os, architecture, variant }: Platform): string {
-  return [os, architecture, variant].filter(Boolean).join('/');
-}
-
-const architectures: Readonly<Record<string, string>> = { x64: 'amd64', ia32: '386', arm64: 'arm64', arm: 'arm' };
-
-export function hostPlatform(): Platform {
-  return { os: 'linux', architecture: architectures[process.arch] ?? process.arch };
 }
 
 const architectureAliases: Readonly<Record<string, readonly [architecture: string, variant?: string]>> = {

@@ -1,14 +1,7 @@
 import { AppError } from '../../proto/rpc/error.ts';
-import { chainIds, digestOf, shortDigest } from './digest.ts';
+import { chainIds, shortDigest } from './digest.ts';
 import type { Digest } from './digest.ts';
-import {
-  choosePlatform,
-  hostPlatform,
-  parseConfig,
-  parseManifest,
-  platformDistance,
-  platformText,
-} from './manifest.ts';
+import { choosePlatform, parseConfig, parseManifest, platformDistance } from './manifest.ts';
 import type { Descriptor, Manifest } from './manifest.ts';
 import { defaultTag, locate, nameOf, parseReference, taggedName } from './reference.ts';
 import type { Location, Reference } from './reference.ts';
@@ -16,7 +9,7 @@ import { accessTo } from './registry/access.ts';
 import { RegistryClient } from './registry/client.ts';
 import type { RegistryAccess, RemoteManifest } from './registry/client.ts';
 import { withRetry } from './registry/retry.ts';
-import { readBody } from '../host/index.ts';
+import { digestOf, hostPlatform, platformText, readBody } from '../host/index.ts';
 import { ensureLayer } from './store/ensure-layer.ts';
 import type { LayerRecord } from './store/layers.ts';
 import { withErrorContext } from './store/context.ts';
@@ -44,15 +37,11 @@ export async function pullImage(parts: StoreContext, text: string, options: Pull
   const reference = localReference(parts, parseReference(text));
   const location = locate(reference, parts.registries);
   const access = await accessTo(parts.registries, location.registry, options.auth);
-  const client = new RegistryClient(access);
+  using client = new RegistryClient(access);
   const report = options.onProgress ?? (() => undefined);
-  try {
-    return await withErrorContext(`cannot pull "${text}":`, () =>
-      parts.pins.during((pin) => pullPinned({ parts, reference, location, access, client, options, report, pin })),
-    );
-  } finally {
-    client.close();
-  }
+  return await withErrorContext(`cannot pull "${text}":`, () =>
+    parts.pins.during((pin) => pullPinned({ parts, reference, location, access, client, options, report, pin })),
+  );
 }
 
 async function pullPinned(pull: Pull): Promise<Image> {
@@ -68,11 +57,11 @@ async function pullPinned(pull: Pull): Promise<Image> {
   checkPlatform(pull, config);
   await fetchLayers(pull, manifest, config);
 
-  const before = parts.catalog.byTag(taggedName(reference))?.id;
+  const before = parts.catalog.byName(taggedName(reference))?.id;
   const id = parts.blobs.write(configBody);
   pull.pin(digestOf(body));
   const manifestDigest = parts.blobs.write(body);
-  parts.catalog.add({ id, manifest: manifestDigest, parent: '', hidden: false, lastTaggedMs: Date.now() });
+  parts.catalog.add({ id, manifest: manifestDigest, parent: '', hidden: false, lastTaggedMs: parts.clock.now() });
   const byDigest = `${nameOf(reference)}@${top.digest}`;
   await parts.catalog.name(id, reference.digest === '' ? [taggedName(reference), byDigest] : [byDigest]);
   report({ id: '', status: `Digest: ${top.digest}` });
@@ -86,9 +75,9 @@ async function pullPinned(pull: Pull): Promise<Image> {
   return image;
 }
 
-async function fetchManifest({ client, location, options }: Pull, reference: string): Promise<RemoteManifest> {
+async function fetchManifest({ parts, client, location, options }: Pull, reference: string): Promise<RemoteManifest> {
   const { signal } = options;
-  return await withRetry({ attempts: attemptsMax, signal }, () =>
+  return await withRetry({ attempts: attemptsMax, signal, clock: parts.clock }, () =>
     client.fetchManifest(location.repository, reference, signal),
   );
 }
@@ -97,7 +86,7 @@ async function fetchManifest({ client, location, options }: Pull, reference: str
 async function chooseManifest(pull: Pull, found: RemoteManifest): Promise<{ manifest: Manifest; body: Buffer }> {
   const parsed = parseManifest(found.body, 'its manifest');
   if (!('manifests' in parsed)) return { manifest: parsed, body: found.body };
-  const platform = pull.options.platform ?? hostPlatform();
+  const platform = pull.options.platform ?? hostPlatform;
   const chosen = choosePlatform(parsed, platform);
   if (chosen === undefined)
     throw new AppError('notFound', `no matching manifest for ${platformText(platform)} in the manifest list entries`);
@@ -113,7 +102,7 @@ async function fetchConfig({ parts, client, location, options, pin }: Pull, conf
   if (config.size > configBytesMax)
     throw new AppError('invalid', `its configuration is too large (${config.size} bytes)`);
   const { signal } = options;
-  return await withRetry({ attempts: attemptsMax, signal }, async () => {
+  return await withRetry({ attempts: attemptsMax, signal, clock: parts.clock }, async () => {
     const { body } = await client.openBlob(location.repository, config.digest, 0, signal);
     const data = await readBody(body, configBytesMax);
     if (digestOf(data) === config.digest) return data;
@@ -126,7 +115,7 @@ async function fetchConfig({ parts, client, location, options, pin }: Pull, conf
 
 /** Only a platform that was asked for by name is a reason to refuse. */
 function checkPlatform({ options, report }: Pull, config: ImageConfig): void {
-  const wanted = options.platform ?? hostPlatform();
+  const wanted = options.platform ?? hostPlatform;
   // What the config leaves out fits any platform.
   const { os, architecture, variant = wanted.variant ?? '' } = config;
   if (platformDistance({ os, architecture: architecture || wanted.architecture, variant }, wanted) !== undefined)

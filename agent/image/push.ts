@@ -33,25 +33,16 @@ export async function pushImage(
 ): Promise<{ digest: string; size: number }> {
   const reference = localReference(parts, parseReference(text));
   const name = taggedName(reference);
-  const image = parts.catalog.byTag(name);
+  const image = parts.catalog.byName(name);
   if (image === undefined) throw new AppError('notFound', `An image does not exist locally with the tag: ${name}`);
   const location = locate(reference, parts.registries);
-  const client = new RegistryClient(await accessTo(parts.registries, location.registry, options.auth));
-  const push: Push = {
-    parts,
-    client,
-    location,
-    signal: options.signal,
-    report: options.onProgress ?? (() => undefined),
-  };
+  using client = new RegistryClient(await accessTo(parts.registries, location.registry, options.auth));
+  const { signal, onProgress: report = () => undefined } = options;
+  const push: Push = { parts, client, location, signal, report };
   push.report({ id: '', status: `The push refers to repository [${location.registry}/${location.repository}]` });
-  try {
-    return await withErrorContext(`cannot push "${text}":`, () =>
-      parts.pins.during((pin) => pushPinned(push, image, reference, pin)),
-    );
-  } finally {
-    client.close();
-  }
+  return await withErrorContext(`cannot push "${text}":`, () =>
+    parts.pins.during((pin) => pushPinned(push, image, reference, pin)),
+  );
 }
 
 async function pushPinned(
@@ -69,7 +60,7 @@ async function pushPinned(
   await Promise.all(layers.map((layer) => pushBlob(push, layer, sourceOf(push, image, layer))));
   await pushBlob(push, config, undefined);
   const tag = reference.tag || defaultTag;
-  await withRetry({ attempts: attemptsMax, signal }, () =>
+  await withRetry({ attempts: attemptsMax, signal, clock: push.parts.clock }, () =>
     client.putManifest(location.repository, tag, mediaType, manifest, signal),
   );
   pin(digest);
@@ -101,7 +92,7 @@ async function pushBlob(push: Push, blob: Descriptor, from: string | undefined):
   const { client, location, signal, report } = push;
   const { repository } = location;
   const id = shortDigest(blob.digest);
-  await withRetry({ attempts: attemptsMax, signal }, async () => {
+  await withRetry({ attempts: attemptsMax, signal, clock: push.parts.clock }, async () => {
     if (await client.hasBlob(repository, blob.digest, signal)) {
       report({ id, status: 'Layer already exists' });
       return;

@@ -1,5 +1,6 @@
 import { canonicalRegistry, dockerHub, isRegistryHost } from '../../proto/model/registry.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import { digestPattern } from '../host/index.ts';
 import type { RegistrySettings } from './types.ts';
 
 /**
@@ -20,7 +21,6 @@ const pathPattern = new RegExp(`^${component}(?:/${component})*$`);
 const domainPattern =
   /^(?:(?:[a-zA-Z0-9]|[a-zA-Z0-9][a-zA-Z0-9-]*[a-zA-Z0-9])(?:\.(?:[a-zA-Z0-9]|[a-zA-Z0-9][a-zA-Z0-9-]*[a-zA-Z0-9]))*|\[[a-fA-F0-9:]+\])(?::[0-9]+)?$/;
 const tagPattern = /^\w[\w.-]{0,127}$/;
-const digestPattern = /^sha256:[a-f0-9]{64}$/;
 const nameLengthMax = 255;
 
 export const defaultTag = 'latest';

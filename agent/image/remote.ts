@@ -6,23 +6,19 @@ import { accessTo } from './registry/access.ts';
 import { RegistryClient } from './registry/client.ts';
 import { withRetry } from './registry/retry.ts';
 import { readBody } from '../host/index.ts';
-import { withErrorContext } from './store/context.ts';
+import { withErrorContext, type StoreContext } from './store/context.ts';
 import type { Platform, RegistryAuth, RegistrySettings, RemoteImage, TransferOptions } from './types.ts';
 
 /** Questions to registries that change nothing on this host. */
 
 async function withClient<T>(
-  settings: RegistrySettings,
+  { registries, clock }: StoreContext,
   registry: string,
   { auth, signal }: TransferOptions,
   work: (client: RegistryClient) => Promise<T>,
 ): Promise<T> {
-  const client = new RegistryClient(await accessTo(settings, registry, auth));
-  try {
-    return await withRetry({ attempts: 3, signal }, () => work(client));
-  } finally {
-    client.close();
-  }
+  using client = new RegistryClient(await accessTo(registries, registry, auth));
+  return await withRetry({ attempts: 3, signal, clock }, () => work(client));
 }
 
 function chosenRegistry(settings: RegistrySettings, registry: string): string {
@@ -32,16 +28,17 @@ function chosenRegistry(settings: RegistrySettings, registry: string): string {
 }
 
 /** Throws `unauthenticated` when the registry refuses the user. */
-export async function checkLogin(settings: RegistrySettings, registry: string, auth: RegistryAuth): Promise<void> {
-  await withClient(settings, chosenRegistry(settings, registry), { auth }, (client) => client.checkLogin());
+export async function checkLogin(parts: StoreContext, registry: string, auth: RegistryAuth): Promise<void> {
+  await withClient(parts, chosenRegistry(parts.registries, registry), { auth }, (client) => client.checkLogin());
 }
 
 /** Repositories of a registry's catalogue whose name holds the term. */
 export async function searchRepositories(
-  settings: RegistrySettings,
+  parts: StoreContext,
   term: string,
   options: TransferOptions,
 ): Promise<string[]> {
+  const settings = parts.registries;
   const slash = term.indexOf('/');
   const named = slash > 0 && /[.:]/.test(term.slice(0, slash));
   const registry = chosenRegistry(settings, named ? term.slice(0, slash) : '');
@@ -52,34 +49,30 @@ export async function searchRepositories(
     );
   }
   const wanted = named ? term.slice(slash + 1) : term;
-  const names = await withClient(settings, registry, options, (client) => client.catalog(options.signal));
+  const names = await withClient(parts, registry, options, (client) => client.catalog(options.signal));
   const prefix = registry === defaultRegistryOf(settings) ? '' : `${registry}/`;
   return names.filter((name) => name.includes(wanted)).map((name) => `${prefix}${name}`);
 }
 
 /** All versions that a registry has of a repository, as whole references. */
-export async function listVersions(
-  settings: RegistrySettings,
-  text: string,
-  options: TransferOptions,
-): Promise<string[]> {
-  const { registry, repository } = locate(normalize(parseReference(text), settings), settings);
+export async function listVersions(parts: StoreContext, text: string, options: TransferOptions): Promise<string[]> {
+  const { registry, repository } = locate(normalize(parseReference(text), parts.registries), parts.registries);
   return await withErrorContext(`cannot list the tags of "${text}":`, async () => {
-    const tags = await withClient(settings, registry, options, (client) => client.tags(repository, options.signal));
+    const tags = await withClient(parts, registry, options, (client) => client.tags(repository, options.signal));
     return tags.map((tag) => `${text}:${tag}`);
   });
 }
 
 /** What a registry has under a name, without fetching it. */
 export async function describeRemote(
-  settings: RegistrySettings,
+  parts: StoreContext,
   text: string,
   options: TransferOptions,
 ): Promise<RemoteImage> {
-  const reference = normalize(parseReference(text), settings);
-  const { registry, repository } = locate(reference, settings);
+  const reference = normalize(parseReference(text), parts.registries);
+  const { registry, repository } = locate(reference, parts.registries);
   return await withErrorContext(`cannot look up "${text}":`, () =>
-    withClient(settings, registry, options, async (client) => {
+    withClient(parts, registry, options, async (client) => {
       const wanted = reference.digest || reference.tag || defaultTag;
       const { body, digest, mediaType } = await client.fetchManifest(repository, wanted, options.signal);
       const manifest = parseManifest(body, 'its manifest');
@@ -105,10 +98,6 @@ function toPlatform({
   os,
   architecture,
   variant,
-}: {
-  os: string;
-  architecture: string;
-  variant?: string | undefined;
-}): Platform {
+}: Omit<Platform, 'variant'> & { variant?: string | undefined }): Platform {
   return { os, architecture, ...(variant === undefined ? {} : { variant }) };
 }

@@ -143,8 +143,7 @@ async function deleteImage(
   parts.catalog.remove(id);
   removed.push({ deleted: id });
   const left = new Set(parts.catalog.all().flatMap(({ layers }) => layers.map(({ chainId }) => chainId)));
-  for (const { top } of parts.roots.all())
-    if (top !== '') for (const { chainId } of parts.layers.stack(top)) left.add(chainId);
+  for (const { top } of parts.roots.all()) for (const { chainId } of parts.layers.stack(top)) left.add(chainId);
   removed.push(
     ...image.layers.flatMap(({ chainId }) => (left.has(chainId) ? [] : [{ deleted: chainId }])).toReversed(),
   );

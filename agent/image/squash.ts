@@ -17,9 +17,7 @@ export async function squashImage(parts: StoreContext, image: string, onto: stri
   if (below.some(({ chainId }, index) => whole.layers[index]?.chainId !== chainId)) {
     throw new AppError('invalid', `image ${image} is not based on ${onto}, so it cannot be squashed`);
   }
-  const lower = below
-    .map(({ chainId }) => parts.layers.folder({ folder: parts.layers.get(chainId)?.folder ?? '' }))
-    .toReversed();
+  const lower = parts.layers.lowerDirectories(below.at(-1)?.chainId ?? '');
   const container = {
     containerId: `${squashPrefix}${randomBytes(6).toString('hex')}`,
     imageId: whole.id,

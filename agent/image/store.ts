@@ -1,7 +1,8 @@
-import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
+import { closeSync, mkdirSync, openSync } from 'node:fs';
 import { join } from 'node:path';
+import { systemClock } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { tryLock, writeFileAtomic } from '../host/index.ts';
+import { readTextIfReadable, tryLock, writeFileAtomic } from '../host/index.ts';
 import type { RootDriver } from './drivers/driver.ts';
 import { importImage } from './archive/import.ts';
 import { receiveArchive } from './archive/incoming.ts';
@@ -19,7 +20,7 @@ import { normalize, parseReference, storedName } from './reference.ts';
 import { checkLogin, describeRemote, listVersions, searchRepositories } from './remote.ts';
 import { pruneImages, removeImage } from './remove.ts';
 import { squashImage, squashPrefix } from './squash.ts';
-import { tagImage } from './tag.ts';
+import { nameImage } from './tag.ts';
 import { toByteString, toText } from './tar/entry.ts';
 import { packTree } from './tree/pack.ts';
 import { cleanPath } from './tree/paths.ts';
@@ -40,7 +41,7 @@ import type { TreeLimits } from './tree/writer.ts';
 import type { Image, ImageLog, ImageStore, ImageStoreOptions, StorageDriverName, UnpackLimits } from './types.ts';
 import { WorkerPool } from './work/worker-pool.ts';
 
-const silent: ImageLog = { info: () => undefined, warn: () => undefined };
+const silent: ImageLog = { warn: () => undefined };
 
 function driverOf(name: StorageDriverName, root: string, helpers: WorkerPool): RootDriver {
   switch (name) {
@@ -68,15 +69,15 @@ function limitsOf(limits: UnpackLimits = {}): TreeLimits {
  * process has it open, and `failedPrecondition` when the driver cannot work there.
  */
 export async function openImageStore(options: ImageStoreOptions): Promise<ImageStore> {
-  const { root, log = silent } = options;
+  const { root, log = silent, clock = systemClock } = options;
   mkdirSync(root, { recursive: true, mode: 0o711 });
   const lock = lockStore(root);
   try {
-    const helpers = new WorkerPool();
+    const helpers = new WorkerPool(clock);
     const driver = await chooseDriver(root, options.driver, helpers);
     const blobs = new BlobStore(root);
     const layers = new LayerStore(root);
-    const catalog = new Catalog(root, blobs, layers);
+    const catalog = new Catalog(root, blobs, layers, clock);
     const roots = new RootStore(root, layers, driver);
     const parts: StoreContext = {
       blobs,
@@ -84,8 +85,9 @@ export async function openImageStore(options: ImageStoreOptions): Promise<ImageS
       catalog,
       roots,
       log,
+      clock,
       helpers,
-      durability: new Durability(root, log),
+      durability: new Durability(root, clock, log),
       pins: new Pins(),
       registries: options.registries ?? {},
       limits: limitsOf(options.limits),
@@ -129,7 +131,7 @@ async function chooseDriver(
   helpers: WorkerPool,
 ): Promise<RootDriver> {
   const path = join(root, 'driver');
-  const stored = readIfThere(path);
+  const stored = readTextIfReadable(path)?.trim();
   const name = wanted ?? (stored === undefined ? 'overlay' : driverName(stored));
   if (stored !== undefined && stored !== name) {
     throw new AppError(
@@ -150,21 +152,13 @@ function driverName(text: string): StorageDriverName {
   throw new AppError('invalid', `unknown storage driver "${text}"`);
 }
 
-function readIfThere(path: string): string | undefined {
-  try {
-    return readFileSync(path, 'utf8').trim();
-  } catch {
-    return undefined;
-  }
-}
-
 function makeStore(parts: StoreContext, lock: number): ImageStore {
   return {
     resolve: (reference) => resolveImage(parts, reference),
     inspect: (reference) => requireImage(parts, reference),
     list: ({ all = false } = {}) => listImages(parts, all),
     history: (reference) => historyOf(requireImage(parts, reference)),
-    tag: (source, target) => parts.durability.during(() => tagImage(parts, source, target)),
+    tag: (source, target) => parts.durability.during(() => nameImage(parts, requireImage(parts, source).id, target)),
     remove: async (reference, options = {}) => {
       const removed = await removeImage(parts, reference, options);
       await collectGarbage(parts);
@@ -206,10 +200,10 @@ function transfers(
   return {
     pull: (reference, options = {}) => cleaning(parts, () => pullImage(parts, reference, options)),
     push: (reference, options = {}) => parts.durability.during(() => pushImage(parts, reference, options)),
-    checkLogin: (registry, auth) => checkLogin(parts.registries, registry, auth),
-    search: (term, options = {}) => searchRepositories(parts.registries, term, options),
-    listVersions: (reference, options = {}) => listVersions(parts.registries, reference, options),
-    describeRemote: (reference, options = {}) => describeRemote(parts.registries, reference, options),
+    checkLogin: (registry, auth) => checkLogin(parts, registry, auth),
+    search: (term, options = {}) => searchRepositories(parts, term, options),
+    listVersions: (reference, options = {}) => listVersions(parts, reference, options),
+    describeRemote: (reference, options = {}) => describeRemote(parts, reference, options),
     save: (references, output) => saveImages(parts, references, output),
     load: (input, { platform } = {}) => cleaning(parts, () => loadImages(parts, input, platform)),
     import: (input, options = {}) => cleaning(parts, () => importImage(parts, input, options)),
@@ -265,19 +259,16 @@ function buildTools(
       const target = parts.roots.driver.rootPath(parts.roots.place(root));
       const to = cleanPath(toByteString(request.to), true);
       const job = { unpack: false, parents: false, ...request, to: toText(to), toDirectory: request.to.endsWith('/') };
-      const scratch = blobs.incomingPath();
-      await helpers.run('copyFiles', { ...job, target, scratch, limits, idMap: root.idMap }, { signal });
+      await using scratch = blobs.incoming();
+      await helpers.run('copyFiles', { ...job, target, scratch: scratch.path, limits, idMap: root.idMap }, { signal });
     },
     digestFiles: ({ root, paths, ignore, owners, parents }, signal) =>
       helpers.run('digestFiles', { root, paths, ignore, owners, parents }, { signal }),
     unpackArchive: (input, folder) =>
       withErrorContext('cannot unpack: the archive', async () => {
-        const { path } = await receiveArchive(blobs, input);
-        try {
-          await helpers.run('unpackArchive', { path, folder, limits });
-        } finally {
-          await blobs.discardIncoming(path);
-        }
+        await using incoming = blobs.incoming();
+        await receiveArchive(input, incoming.path);
+        await helpers.run('unpackArchive', { path: incoming.path, folder, limits });
       }),
   };
 }

@@ -1,12 +1,13 @@
 import { AppError } from '../../proto/rpc/error.ts';
 import { nameOf, parseReference, taggedName } from './reference.ts';
 import type { StoreContext } from './store/context.ts';
-import { localReference, requireImage } from './store/resolve.ts';
+import { localReference } from './store/resolve.ts';
+import type { Image } from './types.ts';
 
-/** Gives an image one more name, taking it from another image if need be. */
-export async function tagImage(parts: StoreContext, source: string, target: string): Promise<void> {
-  const image = requireImage(parts, source);
-  await nameImage(parts, image.id, target);
+/** Tags a new image, if a reference is given. */
+export async function withName(parts: StoreContext, image: Image, reference: string | undefined): Promise<Image> {
+  if (reference !== undefined) await nameImage(parts, image.id, reference);
+  return parts.catalog.get(image.id) ?? image;
 }
 
 /** Names an image `name:tag`, with `latest` where the target has no tag. */
@@ -18,7 +19,7 @@ export async function nameImage(parts: StoreContext, id: string, target: string)
   if (nameOf(reference) === 'sha256') throw new AppError('invalid', `refusing to create an ambiguous tag: "${target}"`);
   const record = parts.catalog.record(id);
   if (record === undefined) throw new AppError('notFound', `No such image: ${id}`);
-  parts.catalog.add({ ...record, hidden: false, lastTaggedMs: Date.now() });
+  parts.catalog.add({ ...record, hidden: false, lastTaggedMs: parts.clock.now() });
   await parts.catalog.name(id, [taggedName(reference)]);
 }
 

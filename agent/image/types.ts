@@ -3,8 +3,12 @@
  * Docker's extensions to it), because the same object is hashed, stored and shown to users.
  */
 
+import type { Clock } from '../../proto/base/index.ts';
 import type { ImageManifest } from '../../proto/model/content.ts';
-import type { IdMap } from '../host/index.ts';
+import type { IdMap, Platform } from '../host/index.ts';
+import type { Owner } from '../host/index.ts';
+
+export type { Platform };
 
 /** Health check as images carry it; durations in nanoseconds, 0 or absent for the default. */
 export interface HealthcheckConfig {
@@ -89,12 +93,6 @@ export interface Image {
   readonly clusterUsedMs?: number | undefined;
 }
 
-export interface Platform {
-  readonly os: string;
-  readonly architecture: string;
-  readonly variant?: string;
-}
-
 /** What a registry wants to know of a user. A `token` is an identity token (OAuth2 refresh token), `bearer` is sent as it is. */
 export interface RegistryAuth {
   readonly username?: string;
@@ -167,10 +165,7 @@ export interface UnpackLimits {
 }
 
 /** The part of a logger that the store uses (pino's loggers fit). */
-export interface ImageLog {
-  info(details: object, message: string): void;
-  warn(details: object, message: string): void;
-}
+export type ImageLog = Record<'warn', (details: object, message: string) => void>;
 
 export interface ImageStoreOptions {
   /** Directory of the store, e.g. `/var/lib/tallship/images`; made when absent. One process at a time may open it. */
@@ -180,6 +175,7 @@ export interface ImageStoreOptions {
   readonly driver?: StorageDriverName;
   readonly limits?: UnpackLimits;
   readonly log?: ImageLog;
+  readonly clock?: Clock;
 }
 
 export interface RootOptions {
@@ -284,7 +280,7 @@ export interface CopyFilesRequest extends FileSelection {
   /** Absolute path in the container; a closing slash makes it a directory. Missing directories are made. */
   readonly to: string;
   /** For everything that is made; the sources' own when absent. */
-  readonly owner?: { readonly uid: number; readonly gid: number };
+  readonly owner?: Owner;
   /** For everything that is copied, as chmod(1) takes it: `755` or `u=rwX,go-w`. */
   readonly mode?: string;
   /** Archives among the sources are unpacked (ADD). */
@@ -395,7 +391,7 @@ export interface ImageStore {
   /** Bytes that a container wrote (`SizeRw`). */
   rootBytes(containerId: string): Promise<number>;
   diskUsage(): Promise<ImageDiskUsage>;
-  /** Deletes blobs and layers that no image and no container needs. Runs by itself after `remove`. */
+  /** Deletes blobs and layers that no image and no container needs. `remove` and `prune` do this too. */
   garbageCollect(): Promise<{ readonly bytesReclaimed: number }>;
   /** Waits for running work and stops the helper threads. Mounted roots stay mounted: containers run on. */
   close(): Promise<void>;

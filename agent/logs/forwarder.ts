@@ -1,6 +1,8 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
+import type { Clock } from '../../proto/base/index.ts';
+import { backoffMs, sleep } from '../../proto/base/index.ts';
+import { readJsonIfValid } from '../host/index.ts';
 import type { LiveLog } from './live-log.ts';
 import { followRecords } from './read.ts';
 import type { LogLine, LogSink } from './sinks/sink.ts';
@@ -9,8 +11,7 @@ import type { LogRecord } from './types.ts';
 
 /** Longer lines go out in pieces, as in Docker. */
 const lineBytesMax = 16 * 1024;
-const firstRetryMs = 100;
-const retryMsMax = 10_000;
+const sendBackoff = { firstMs: 100, maxMs: 10_000 };
 const noteEvery = 256;
 
 /**
@@ -18,14 +19,16 @@ const noteEvery = 256;
  * could not be sent yet is on the disk, not in memory. After a crash the last few lines may be sent twice.
  */
 export class Forwarder {
-  readonly #directory: string;
+  readonly #positionPath: string;
+  readonly #clock: Clock;
   readonly #sink: LogSink;
   readonly #abort = new AbortController();
   /** Settles when everything has been sent, or the forwarder was stopped. */
   readonly finished: Promise<void>;
 
-  constructor(directory: string, live: LiveLog, sink: LogSink) {
-    this.#directory = directory;
+  constructor(live: LiveLog, sink: LogSink, clock: Clock) {
+    this.#positionPath = join(live.directory, 'forwarded.json');
+    this.#clock = clock;
     this.#sink = sink;
     this.finished = this.#run(live);
   }
@@ -37,10 +40,9 @@ export class Forwarder {
   async #run(live: LiveLog): Promise<void> {
     const { signal } = this.#abort;
     const assembler = new LineAssembler();
-    let position = await this.#load();
+    let position = readJsonIfValid<Position>(this.#positionPath);
     let count = 0;
-    const start = position === undefined ? {} : { from: position };
-    for await (const placed of followRecords(this.#directory, live, { ...start, follow: true, signal })) {
+    for await (const placed of followRecords(live.directory, live, { from: position, follow: true, signal })) {
       const line = assembler.add(placed.record);
       if (line !== undefined) await this.#send(line);
       if (signal.aborted) break;
@@ -54,32 +56,19 @@ export class Forwarder {
   }
 
   async #send(line: LogLine): Promise<void> {
-    for (let waitMs = firstRetryMs; !this.#abort.signal.aborted; waitMs = Math.min(waitMs * 2, retryMsMax)) {
-      const sent = await this.#sink.send(line).then(
-        () => true,
-        () => false,
-      );
-      if (sent) return;
-      await sleep(waitMs, undefined, { signal: this.#abort.signal }).catch(() => undefined);
-    }
-  }
-
-  get #notePath(): string {
-    return join(this.#directory, 'forwarded.json');
-  }
-
-  async #load(): Promise<Position | undefined> {
-    try {
-      const position: Position = JSON.parse(await readFile(this.#notePath, 'utf8'));
-      return position;
-    } catch {
-      return undefined;
+    const { signal } = this.#abort;
+    for (let failures = 0; !signal.aborted; failures++) {
+      try {
+        return await this.#sink.send(line);
+      } catch {
+        await sleep(this.#clock, backoffMs(sendBackoff, failures), signal).catch(() => undefined);
+      }
     }
   }
 
   /** The directory may have gone with its container. */
   async #note(position: Position): Promise<void> {
-    await writeFile(this.#notePath, JSON.stringify(position)).catch(() => undefined);
+    await writeFile(this.#positionPath, JSON.stringify(position)).catch(() => undefined);
   }
 }
 

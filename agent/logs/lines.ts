@@ -1,3 +1,5 @@
+import type { Clock } from '../../proto/base/index.ts';
+import { systemClock } from '../../proto/base/index.ts';
 import type { LogCursor } from '../../proto/gen/tallship/v1/LogCursor.ts';
 import type { LiveLog } from './live-log.ts';
 import { followBatches, type PlacedRecord } from './read.ts';
@@ -19,6 +21,7 @@ export async function* readLines(
   live: LiveLog | undefined,
   after: LogCursor,
   signal: AbortSignal,
+  clock: Clock = systemClock,
 ): AsyncGenerator<LineBatch> {
   const from = parsePosition(after.stdout < after.stderr ? after.stdout : after.stderr);
   const oldest = (await closedSegments(directory))[0] ?? live?.number ?? (await currentNumber(directory));
@@ -30,7 +33,7 @@ export async function* readLines(
     yield* assembler.take();
   }
   signal.throwIfAborted();
-  assembler.finish();
+  assembler.finish(clock.now());
   yield* assembler.take();
 }
 
@@ -87,10 +90,10 @@ class LineAssembler {
     this.#gap = formatPosition({ number, offset: 0 });
   }
 
-  finish(): void {
+  finish(gapAtMs: number): void {
     this.#endLine('stdout', `${this.#position}.1`);
     this.#endLine('stderr', `${this.#position}.2`);
-    this.#reportGap(Date.now());
+    this.#reportGap(gapAtMs);
   }
 
   take(): LineBatch[] {

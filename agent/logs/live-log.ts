@@ -1,8 +1,11 @@
-import { closeSync, constants, existsSync, openSync, watch, writeSync } from 'node:fs';
+import { existsSync, watch } from 'node:fs';
 import type { FSWatcher } from 'node:fs';
 import { rename, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { untilAborted } from '../../proto/base/abort.ts';
+import type { Clock } from '../../proto/base/index.ts';
+import { SerialQueue } from '../../proto/base/index.ts';
+import { pollUntil, writeToFifo } from '../host/index.ts';
 import {
   closedSegments,
   compressSegment,
@@ -12,6 +15,7 @@ import {
   reserveNumber,
   segmentName,
 } from './segments.ts';
+import type { LogTarget } from './types.ts';
 
 export interface Retention {
   /** A file is closed when it is longer; Infinity for no limit. */
@@ -23,18 +27,21 @@ export interface Retention {
 
 /** A busy container changes its file thousands of times a second: its length is looked at this often. */
 const checkPeriodMs = 200;
-const reopenMsMax = 10_000;
-const askAgainMs = 2;
+const reopenPolling = { periodMs: 2, timeoutMs: 10_000 };
 /** conmon's control message for "open your log file anew". */
 const reopenMessage = '2 0 0\n';
+
+interface LiveLogOptions extends Pick<LogTarget, 'directory' | 'controlPath'> {
+  readonly retention: Retention;
+  readonly clock: Clock;
+  readonly onError: (error: unknown) => void;
+}
 
 /** The log of a running container: tells readers of news, and turns the files over when they are full. */
 export class LiveLog {
   readonly directory: string;
-  readonly #controlPath: string;
-  readonly #retention: Retention;
+  readonly #options: LiveLogOptions;
   readonly #watcher: FSWatcher;
-  readonly #complain: (error: unknown) => void;
   /** Number of the file that is being written. */
   number: number;
   ended = false;
@@ -43,21 +50,14 @@ export class LiveLog {
   /** Grows with everything that readers might want to look at. */
   news = 0;
   #waiting = Promise.withResolvers<void>();
-  #checkTimer: NodeJS.Timeout | undefined;
-  #turning: Promise<void> = Promise.resolve();
-  #tidying: Promise<void> = Promise.resolve();
+  #cancelCheck: (() => void) | undefined;
+  readonly #renames = new SerialQueue();
+  readonly #cleanups = new SerialQueue();
 
-  private constructor(
-    target: { readonly directory: string; readonly controlPath: string },
-    retention: Retention,
-    number: number,
-    complain: (error: unknown) => void,
-  ) {
-    this.directory = target.directory;
-    this.#controlPath = target.controlPath;
-    this.#retention = retention;
+  private constructor(options: LiveLogOptions, number: number) {
+    this.#options = options;
+    this.directory = options.directory;
     this.number = number;
-    this.#complain = complain;
     this.#watcher = watch(this.directory, (_, name) => {
       if (name !== currentName) return;
       this.#tell();
@@ -65,14 +65,10 @@ export class LiveLog {
     });
   }
 
-  static async open(
-    target: { readonly directory: string; readonly controlPath: string },
-    retention: Retention,
-    complain: (error: unknown) => void,
-  ): Promise<LiveLog> {
-    const log = new LiveLog(target, retention, await currentNumber(target.directory), complain);
+  static async open(options: LiveLogOptions): Promise<LiveLog> {
+    const log = new LiveLog(options, await currentNumber(options.directory));
     // An agent that died while it turned the file over has left conmon writing to the closed one.
-    if (!existsSync(join(log.directory, currentName))) log.#askToReopen();
+    if (!existsSync(join(log.directory, currentName))) writeToFifo(options.controlPath, reopenMessage);
     log.#checkSoon();
     return log;
   }
@@ -93,9 +89,9 @@ export class LiveLog {
   /** All that the container wrote is in the file. */
   async end(): Promise<void> {
     this.#over = true;
-    clearTimeout(this.#checkTimer);
-    await this.#turning;
-    await this.#tidying;
+    this.#cancelCheck?.();
+    await this.#renames.settled();
+    await this.#cleanups.settled();
     this.#watcher.close();
     this.ended = true;
     this.#tell();
@@ -103,65 +99,42 @@ export class LiveLog {
 
   /** Runs a task while the files keep their names. */
   undisturbed<T>(task: () => Promise<T>): Promise<T> {
-    const result = this.#turning.then(task);
-    this.#turning = result.then(
-      () => undefined,
-      () => undefined,
-    );
-    return result;
+    return this.#renames.run(task);
   }
 
   #checkSoon(): void {
-    if (this.#retention.bytesMax === Infinity) return;
-    this.#checkTimer ??= setTimeout(() => {
-      this.#checkTimer = undefined;
-      void this.undisturbed(() => this.#turnIfFull()).catch(this.#complain);
-    }, checkPeriodMs).unref();
+    const { retention, clock, onError } = this.#options;
+    if (retention.bytesMax === Infinity) return;
+    this.#cancelCheck ??= clock.after(checkPeriodMs, () => {
+      this.#cancelCheck = undefined;
+      this.#renames.run(() => this.#turnIfFull()).catch(onError);
+    });
   }
 
   async #turnIfFull(): Promise<void> {
     const path = join(this.directory, currentName);
-    const length = await stat(path)
-      .then(({ size }) => size)
-      .catch(() => 0);
-    if (length <= this.#retention.bytesMax || this.ended) return;
+    const { retention, controlPath, clock, onError } = this.#options;
+    const length = (await stat(path).catch(() => undefined))?.size ?? 0;
+    if (length <= retention.bytesMax || this.ended) return;
     await rename(path, join(this.directory, segmentName(this.number)));
-    if (this.#askToReopen()) await appears(path, () => this.#over);
+    // conmon closes the old file before it opens the new one. It opens none if its container has just exited.
+    if (writeToFifo(controlPath, reopenMessage))
+      await pollUntil(clock, reopenPolling, () => this.#over || existsSync(path));
     this.number += 1;
     this.#tell();
-    this.#tidying = this.#tidying.then(() => this.#tidy()).catch(this.#complain);
-  }
-
-  /** conmon closes the old file before it opens the new one, so that nothing is written to the old one after. */
-  #askToReopen(): boolean {
-    let descriptor = -1;
-    try {
-      descriptor = openSync(this.#controlPath, constants.O_WRONLY | constants.O_NONBLOCK);
-      return writeSync(descriptor, reopenMessage) > 0;
-    } catch {
-      return false;
-    } finally {
-      if (descriptor !== -1) closeSync(descriptor);
-    }
+    this.#cleanups.run(() => this.#tidy()).catch(onError);
   }
 
   async #tidy(): Promise<void> {
+    const { retention, onError } = this.#options;
     const closed = await closedSegments(this.directory);
-    const keep = Math.max(0, this.#retention.filesMax - 1);
+    const keep = Math.max(0, retention.filesMax - 1);
     const kept = keep === 0 ? [] : closed.slice(-keep);
-    if (keep === 0 && closed.length > 0) await reserveNumber(this.directory, Math.max(...closed)).catch(this.#complain);
+    if (keep === 0 && closed.length > 0) await reserveNumber(this.directory, Math.max(...closed)).catch(onError);
     for (const number of closed.slice(0, closed.length - kept.length)) await deleteSegment(this.directory, number);
-    if (!this.#retention.compress) return;
+    if (!retention.compress) return;
     for (const number of kept) {
       if (existsSync(join(this.directory, segmentName(number)))) await compressSegment(this.directory, number);
     }
-  }
-}
-
-/** A conmon whose container has just ended makes no new file: the next run does. Neither does one that hangs, until it goes on. */
-async function appears(path: string, isOver: () => boolean): Promise<void> {
-  const deadline = Date.now() + reopenMsMax;
-  while (!existsSync(path) && !isOver() && Date.now() < deadline) {
-    await new Promise((resolve) => setTimeout(resolve, askAgainMs));
   }
 }

@@ -1,6 +1,9 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { Clock } from '../../proto/base/index.ts';
+import { systemClock } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
+import { settlesWithin } from '../host/index.ts';
 import { Forwarder } from './forwarder.ts';
 import { readLines } from './lines.ts';
 import { LiveLog } from './live-log.ts';
@@ -18,6 +21,7 @@ import type { ContainerLogs, LogQuery, LogRecord, LogSetting, LogSource, LogTarg
 export interface LogsOptions {
   /** For containers that name no driver, and for those of this driver the options that they leave out; `local` when absent. */
   readonly defaults?: LogSetting;
+  readonly clock?: Clock;
   readonly log: { warn(details: object, message: string): void };
 }
 
@@ -43,10 +47,12 @@ export function openLogs(options: LogsOptions): ContainerLogs {
 
 class Logs implements ContainerLogs {
   readonly #options: LogsOptions;
+  readonly #clock: Clock;
   readonly #running = new Map<string, Running>();
 
   constructor(options: LogsOptions) {
     this.#options = options;
+    this.#clock = options.clock ?? systemClock;
   }
 
   check(target: LogTarget): void {
@@ -70,9 +76,10 @@ class Logs implements ContainerLogs {
     await mkdir(target.directory, { recursive: true, mode: 0o710 });
     const complain = (error: unknown): void =>
       this.#options.log.warn({ id: target.id, error }, 'failed to rotate a log file');
-    const live = await LiveLog.open(target, retentionOf(target.driver, target.options), complain);
+    const retention = retentionOf(target.driver, target.options);
+    const live = await LiveLog.open({ ...target, retention, clock: this.#clock, onError: complain });
     const sink = sinks[target.driver]?.(target);
-    const forwarder = sink === undefined ? undefined : new Forwarder(target.directory, live, sink);
+    const forwarder = sink === undefined ? undefined : new Forwarder(live, sink, this.#clock);
     this.#running.set(target.id, { live, forwarder });
     return `k8s-file:${join(target.directory, currentName)}`;
   }
@@ -82,11 +89,7 @@ class Logs implements ContainerLogs {
     if (running === undefined) return;
     this.#running.delete(id);
     await running.live.end();
-    if (running.forwarder === undefined) return;
-    const { promise, resolve } = Promise.withResolvers<void>();
-    const timer = setTimeout(resolve, farewellMs);
-    await Promise.race([running.forwarder.finished, promise]);
-    clearTimeout(timer);
+    if (running.forwarder !== undefined) await settlesWithin(this.#clock, running.forwarder.finished, farewellMs);
   }
 
   async *read(target: LogTarget, query: LogQuery): AsyncGenerator<LogRecord> {
@@ -99,7 +102,7 @@ class Logs implements ContainerLogs {
   source({ id, driver, directory }: LogTarget): LogSource | undefined {
     if (driver === 'none') return undefined;
     const live = this.#running.get(id)?.live;
-    return { directory, lines: (after, signal) => readLines(directory, live, after, signal) };
+    return { directory, lines: (after, signal) => readLines(directory, live, after, signal, this.#clock) };
   }
 
   async close(): Promise<void> {

@@ -27,7 +27,7 @@ export async function* readRecords(
   const from = query.tail === undefined ? undefined : await findTail(directory, last, query.tail);
   // The container writes on while we read: who does not follow wants the lines that were there.
   let linesLeft = query.follow === true ? Infinity : (query.tail ?? Infinity);
-  for await (const batch of followBatches(directory, live, { ...query, ...(from === undefined ? {} : { from }) })) {
+  for await (const batch of followBatches(directory, live, { ...query, from })) {
     for (const { record } of batch) {
       if (linesLeft <= 0) return;
       if (record.data.at(-1) === lineFeed) linesLeft -= 1;
@@ -39,7 +39,7 @@ export async function* readRecords(
 }
 
 export interface FollowOptions {
-  readonly from?: Position;
+  readonly from?: Position | undefined;
   readonly follow?: boolean;
   readonly signal?: AbortSignal;
 }

@@ -1,9 +1,9 @@
 import { createReadStream, createWriteStream } from 'node:fs';
-import { readdir, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { open, readdir, rename, rm, writeFile, type FileHandle } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
+import { toAppError } from '../../proto/rpc/error.ts';
 
 /*
  * A container's log is a row of numbered files. conmon writes `current.log`, which has the highest number; when it is full it gets
@@ -42,38 +42,29 @@ export async function reserveNumber(directory: string, number: number): Promise<
   await (previous === undefined ? writeFile(path, '') : rename(join(directory, previous), path));
 }
 
-/** The content of a closed file from a position on; undefined when it has been deleted. */
-export async function openClosed(
-  directory: string,
-  number: number,
-  start = 0,
-): Promise<AsyncIterable<Buffer> | undefined> {
+/** The content of a closed file; undefined when it has been deleted. */
+export async function openClosed(directory: string, number: number): Promise<AsyncIterable<Buffer> | undefined> {
   const path = join(directory, segmentName(number));
-  const plain = await opened(createReadStream(path, { start }));
-  if (plain !== undefined) return plain;
-  const packed = await opened(createReadStream(`${path}.gz`));
-  return packed && decompress(packed, `${path}.gz`);
+  const plain = await open(path).catch(() => undefined);
+  if (plain !== undefined) return plain.createReadStream();
+  const file = await open(`${path}.gz`).catch(() => undefined);
+  return file && decompress(file, `${path}.gz`);
 }
 
 /** Damage becomes a record in the log. An error would keep every reader from ever reaching the later files. */
-async function* decompress(packed: Readable, path: string): AsyncGenerator<Buffer> {
+async function* decompress(file: FileHandle, path: string): AsyncGenerator<Buffer> {
+  const { mtime } = await file.stat();
+  const packed = file.createReadStream();
   const gunzip = createGunzip({ chunkSize: unpackedBytes });
   try {
     yield* packed.on('error', (error) => gunzip.destroy(error)).pipe(gunzip);
   } catch (error) {
-    const modified = (await stat(path).catch(() => undefined))?.mtime ?? new Date();
-    const time = modified.toISOString().replace('Z', '000000+00:00');
-    const reason = `${basename(path)} is damaged (${error instanceof Error ? error.message : String(error)})`;
+    const time = mtime.toISOString().replace('Z', '000000+00:00');
+    const reason = `${basename(path)} is damaged (${toAppError(error).message})`;
     yield Buffer.from(`\n${time} stderr F tallship: lines may be missing here: ${reason}\n`);
   } finally {
     packed.destroy();
   }
-}
-
-function opened(stream: Readable): Promise<Readable | undefined> {
-  return new Promise((resolve) => {
-    stream.once('open', () => resolve(stream)).once('error', () => resolve(undefined));
-  });
 }
 
 /** Replaces a closed file by its compressed self; a crash in between leaves the plain one. */

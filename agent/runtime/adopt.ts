@@ -25,24 +25,17 @@ export async function adoptAll(context: Context, lifecycle: Lifecycle): Promise<
   const known = new Set([...units.map(({ id }) => id), ...quarantined.keys()]);
   const bundles = await readdir(dirname(context.paths.bundle('x'))).catch(() => []);
   const strangers = new Set([...remains, ...bundles.filter((id) => !known.has(id))]);
+  const report = (id: string) => (error: unknown) => context.log.error({ id, error }, 'failed to restore a container');
   await Promise.all([
-    ...units.map((unit) =>
-      adoptOne(context, lifecycle, unit).catch((error: unknown) => report(context, unit.id, error)),
-    ),
-    ...[...quarantined].map(([id, reason]) =>
-      quarantine(context, id, reason).catch((error: unknown) => report(context, id, error)),
-    ),
-    ...[...strangers].map((id) => clearStranger(context, id).catch((error: unknown) => report(context, id, error))),
+    ...units.map((unit) => adoptOne(context, lifecycle, unit).catch(report(unit.id))),
+    ...[...quarantined].map(([id, reason]) => quarantine(context, id, reason).catch(report(id))),
+    ...[...strangers].map((id) => clearStranger(context, id).catch(report(id))),
   ]);
   for (const id of await missedExits(context.paths.exits)) {
     const unit = context.units.find(id);
-    if (unit !== undefined) await lifecycle.ended(unit).catch((error: unknown) => report(context, id, error));
+    if (unit !== undefined) await lifecycle.ended(unit).catch(report(id));
   }
   for (const unit of units) if (wantsToRun(unit)) lifecycle.revive(unit);
-}
-
-function report(context: Context, id: string, error: unknown): void {
-  context.log.error({ id, error }, 'failed to restore a container');
 }
 
 /** Keeps all of the container's files. Its process is killed, because a replacement task would write to the same volumes. */

@@ -4,9 +4,7 @@ import { hostFacts, run } from '../host/index.ts';
 import { defaultProfileName, renderDefaultProfile } from './apparmor-profile.ts';
 import type { Security } from './config.ts';
 
-interface WarningLog {
-  warn(details: object, message: string): void;
-}
+type WarningLog = Record<'warn', (details: object, message: string) => void>;
 
 export interface AppArmorHost {
   readonly parser: string;

@@ -2,23 +2,24 @@ import { closeSync, lstatSync, mkdirSync, readlinkSync, statSync } from 'node:fs
 import type { Stats } from 'node:fs';
 import { basename, dirname, join, normalize, resolve } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
-import { findInside, openFlags, openInside } from '../host/index.ts';
+import { Descriptor, findInside, openFlags, openInside, realPathInside } from '../host/index.ts';
+import type { MountPoint } from './container.ts';
 import type { Context } from './context.ts';
 import type { PathStat } from './port.ts';
 import type { Unit } from './unit.ts';
 
 /** A container's file tree as seen from outside, and how to let go of it. */
-export interface FileView {
+export interface FileView extends AsyncDisposable {
   /** Stands for the container's `/`. Only to be used with `openInside`: the tree may hold hostile links. */
   readonly root: string;
-  release(): Promise<void>;
 }
 
 /** A running container shows its tree with all mounts; of another one the layer is mounted for the time of the visit. */
 export async function viewFiles(context: Context, unit: Unit): Promise<FileView> {
-  if (unit.container.pid > 0) return { root: `/proc/${unit.container.pid}/root`, release: async () => {} };
+  if (unit.container.pid > 0)
+    return { root: `/proc/${unit.container.pid}/root`, [Symbol.asyncDispose]: async () => {} };
   const { path, leave } = await context.images.visitRoot(unit.id);
-  return { root: path, release: leave };
+  return { root: path, [Symbol.asyncDispose]: leave };
 }
 
 /** Where a path of a container is found. */
@@ -36,13 +37,18 @@ export function resolveContainerPath(unit: Unit, view: FileView, request: string
   const usual = { root: view.root, path: inside, inside };
   if (unit.container.pid > 0) return usual;
   const mounts = unit.container.mounts.filter(({ source }) => source !== '');
-  const fits = mounts.filter(({ destination }) => `${inside}/`.startsWith(`${destination}/`));
-  const deepest = fits.toSorted((a, b) => b.destination.length - a.destination.length)[0];
+  const deepest = mountContaining(mounts, inside);
   if (deepest === undefined) return usual;
   const { source, destination } = deepest;
   const rest = inside.slice(destination.length);
   if (statSync(source).isDirectory()) return { root: source, path: rest || '/', inside };
   return { root: dirname(source), path: join('/', basename(source), rest), inside };
+}
+
+/** The innermost mount at or above a path. */
+export function mountContaining(mounts: readonly MountPoint[], path: string): MountPoint | undefined {
+  const above = mounts.filter(({ destination }) => `${path}/`.startsWith(`${destination}/`));
+  return above.toSorted((a, b) => b.destination.length - a.destination.length)[0];
 }
 
 const linksMax = 40;
@@ -65,31 +71,28 @@ export function followPath(unit: Unit, view: FileView, path: string, shown: stri
 }
 
 function linkAt(place: ResolvedPath, shown: string): string | undefined {
-  const held = holdPath(place, shown);
-  try {
-    const isLink = lstatSync(held.path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
-    return isLink ? readlinkSync(held.path) : undefined;
-  } finally {
-    held.close();
-  }
+  using held = holdPath(place, shown);
+  const isLink = lstatSync(held.path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
+  return isLink ? readlinkSync(held.path) : undefined;
 }
 
 /** A file's folder, held open, and its name in it: what happens to the way there does not matter any more. */
-export interface HeldName {
+export interface HeldName extends Disposable {
   /** Path through the descriptor, for calls that do not follow a last link. */
   readonly path: string;
   readonly folder: string;
   readonly name: string;
-  close(): void;
 }
 
 /** Throws `notFound` with Docker's text when the folder is missing. */
 export function holdName(root: string, path: string, shown = path): HeldName {
-  const name = basename(path);
   const descriptor = findInside(root, dirname(path), openFlags.path | openFlags.directory);
   if (descriptor === undefined) throw missing(shown);
-  const folder = `/proc/${process.pid}/fd/${descriptor}`;
-  return { path: `${folder}/${name}`, folder, name, close: () => closeSync(descriptor) };
+  return heldName(new Descriptor(descriptor), basename(path));
+}
+
+function heldName(parent: Descriptor, name: string): HeldName {
+  return { path: `${parent.path}/${name}`, folder: parent.path, name, [Symbol.dispose]: () => closeSync(parent.fd) };
 }
 
 /**
@@ -102,16 +105,12 @@ export function makeDirectories(root: string, path: string, linksLeft = 40): voi
   } catch (error) {
     if (path === '/' || !(error instanceof AppError && error.code === 'notFound')) throw error;
     makeDirectories(root, dirname(path), linksLeft);
-    const held = holdName(root, path);
-    try {
-      const present = lstatSync(held.path, { throwIfNoEntry: false });
-      if (present === undefined) mkdirSync(held.path, 0o755);
-      else if (present.isSymbolicLink() && linksLeft > 0)
-        makeDirectories(root, resolve(dirname(path), readlinkSync(held.path)), linksLeft - 1);
-      else throw new AppError('invalid', `Cannot mkdir: ${path} is not a directory`);
-    } finally {
-      held.close();
-    }
+    using held = holdName(root, path);
+    const present = lstatSync(held.path, { throwIfNoEntry: false });
+    if (present === undefined) mkdirSync(held.path, 0o755);
+    else if (present.isSymbolicLink() && linksLeft > 0)
+      makeDirectories(root, resolve(dirname(path), readlinkSync(held.path)), linksLeft - 1);
+    else throw new AppError('invalid', `Cannot mkdir: ${path} is not a directory`);
   }
 }
 
@@ -125,8 +124,7 @@ export function holdPath({ root, path }: ResolvedPath, shown: string): HeldName 
     closeSync(other);
     throw new AppError('invalid', `${shown} is not a directory`);
   }
-  const folder = `/proc/${process.pid}/fd/${descriptor}`;
-  return { path: `${folder}/.`, folder, name: '.', close: () => closeSync(descriptor) };
+  return heldName(new Descriptor(descriptor), '.');
 }
 
 function missing(shown: string): AppError {
@@ -139,20 +137,16 @@ export function shownPath({ container }: Unit, path: string): string {
 }
 
 export function statResolvedPath(place: ResolvedPath, shown: string): PathStat {
-  const held = holdPath(place, shown);
-  try {
-    const stats = lstatSync(held.path, { throwIfNoEntry: false });
-    if (stats === undefined) throw missing(shown);
-    return {
-      name: basename(place.inside) || '/',
-      size: stats.size,
-      mode: goMode(stats),
-      mtime: stats.mtime.toISOString(),
-      linkTarget: stats.isSymbolicLink() ? linkTarget(place, readlinkSync(held.path)) : '',
-    };
-  } finally {
-    held.close();
-  }
+  using held = holdPath(place, shown);
+  const stats = lstatSync(held.path, { throwIfNoEntry: false });
+  if (stats === undefined) throw missing(shown);
+  return {
+    name: basename(place.inside) || '/',
+    size: stats.size,
+    mode: goMode(stats),
+    mtime: stats.mtime.toISOString(),
+    linkTarget: stats.isSymbolicLink() ? linkTarget(place, readlinkSync(held.path)) : '',
+  };
 }
 
 /** Where a link ends, as an absolute path of the container; for a broken one where it points. */
@@ -160,9 +154,7 @@ function linkTarget({ root, path, inside }: ResolvedPath, text: string): string 
   const next = normalize(join(text.startsWith('/') ? '/' : dirname(inside), text));
   if (path !== inside) return next;
   try {
-    const descriptor = openInside(root, path, openFlags.path);
-    const end = readlinkSync(`/proc/self/fd/${descriptor}`);
-    closeSync(descriptor);
+    const end = realPathInside(root, path);
     return end === root || end.startsWith(`${root}/`) ? end.slice(root.length) || '/' : end;
   } catch {
     return next;

@@ -1,3 +1,4 @@
+import type { Clock } from '../../proto/base/index.ts';
 import type { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { HostFacts, IdMap } from '../host/index.ts';
 import type { TarSink } from '../image/tar/reader.ts';
@@ -15,11 +16,7 @@ import type { Paths } from './paths.ts';
 import type { Units } from './units.ts';
 
 /** The part of a logger that the runtime uses; pino's fit. */
-export interface RuntimeLog {
-  info(details: object, message: string): void;
-  warn(details: object, message: string): void;
-  error(details: object, message: string): void;
-}
+export type RuntimeLog = Record<'info' | 'warn' | 'error', (details: object, message: string) => void>;
 
 /** The runtime's share of the image store. */
 export type RuntimeImages = Pick<
@@ -58,12 +55,12 @@ export interface Context {
   /** For containers that do not ask for the host's. */
   readonly userNamespace?: IdMap;
   readonly bindSource?: BindSourceResolver;
-  readonly now: () => number;
+  readonly clock: Clock;
 }
 
-/** A time as the API prints it. */
-export function timestamp(ms: number): string {
-  return new Date(ms).toISOString().replace('Z', '000000Z');
+/** The current time in the API's format. */
+export function timestamp(clock: Clock): string {
+  return new Date(clock.now()).toISOString().replace('Z', '000000Z');
 }
 
 /** Maps a bind mount's source to the host path that is really mounted, given the container's labels. */

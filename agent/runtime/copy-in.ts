@@ -1,7 +1,14 @@
 import type { Readable } from 'node:stream';
 import { AppError } from '../../proto/rpc/error.ts';
-import { followPath, holdPath, resolveContainerPath, shownPath, viewFiles } from './container-files.ts';
-import type { ArchiveReader, Context } from './context.ts';
+import {
+  followPath,
+  holdPath,
+  mountContaining,
+  resolveContainerPath,
+  shownPath,
+  viewFiles,
+} from './container-files.ts';
+import type { Context } from './context.ts';
 import type { CopyInOptions } from './port.ts';
 import { userIn } from './spec-context.ts';
 import type { Unit } from './unit.ts';
@@ -16,32 +23,21 @@ export async function copyIn(
   archive: Readable,
   options: CopyInOptions = {},
 ): Promise<void> {
-  const view = await viewFiles(context, unit);
-  try {
-    const shown = shownPath(unit, path);
-    const folder = followPath(unit, view, path, shown);
-    const place = resolveContainerPath(unit, view, folder);
-    const target = place.path.replace(/(.)\/$/, '$1');
-    holdPath({ ...place, path: `${target}/` }, shown).close();
-    checkWritable(unit, folder);
-    const { user = '' } = unit.container.config;
-    const owner = options.copyUidGid === true && user !== '' ? userIn(view.root, user) : undefined;
-    const unpacker = new Unpacker(place.root, target, {
-      noOverwriteDirNonDir: options.noOverwriteDirNonDir === true,
-      owner,
-      idMap: idMapOf(unit.container.config),
-    });
-    await feed(context.readArchive(unpacker), unpacker, archive);
-  } finally {
-    await view.release();
-  }
-}
-
-async function feed(
-  reader: ReturnType<ArchiveReader>,
-  unpacker: Unpacker,
-  archive: AsyncIterable<Buffer>,
-): Promise<void> {
+  await using view = await viewFiles(context, unit);
+  const shown = shownPath(unit, path);
+  const folder = followPath(unit, view, path, shown);
+  const place = resolveContainerPath(unit, view, folder);
+  const target = place.path.replace(/(.)\/$/, '$1');
+  holdPath({ ...place, path: `${target}/` }, shown)[Symbol.dispose]();
+  checkWritable(unit, folder);
+  const { user = '' } = unit.container.config;
+  const owner = options.copyUidGid === true && user !== '' ? userIn(view.root, user) : undefined;
+  const unpacker = new Unpacker(place.root, target, {
+    noOverwriteDirNonDir: options.noOverwriteDirNonDir === true,
+    owner,
+    idMap: idMapOf(unit.container.config),
+  });
+  const reader = context.readArchive(unpacker);
   try {
     for await (const chunk of archive) reader.write(chunk);
     reader.finish();
@@ -56,8 +52,7 @@ async function feed(
 
 function checkWritable(unit: Unit, path: string): void {
   const { config, mounts } = unit.container;
-  const below = mounts.filter(({ destination }) => `${path}/`.startsWith(`${destination}/`));
-  const mount = below.toSorted((a, b) => b.destination.length - a.destination.length)[0];
+  const mount = mountContaining(mounts, path);
   if (mount?.readOnly === true) throw new AppError('forbidden', 'mounted volume is marked read-only');
   if (mount === undefined && config.readonlyRootfs === true) {
     throw new AppError('forbidden', 'container rootfs is marked read-only');

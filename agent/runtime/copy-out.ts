@@ -1,9 +1,8 @@
-import { closeSync } from 'node:fs';
 import { basename } from 'node:path';
 import { PassThrough } from 'node:stream';
 import type { Readable } from 'node:stream';
 import { AppError } from '../../proto/rpc/error.ts';
-import { createPipe, spawnProcess, streamOf } from '../host/index.ts';
+import { spawnPiped } from '../host/index.ts';
 import { holdPath, resolveContainerPath, shownPath, statResolvedPath, viewFiles } from './container-files.ts';
 import type { HeldName } from './container-files.ts';
 import type { Context } from './context.ts';
@@ -24,34 +23,29 @@ export async function copyOut(
     const shown = basename(path) === '.' ? '.' : basename(place.inside) || '.';
     // GNU tar never follows links while it packs a tree, and starts in a folder that we hold.
     const archive = pack(held, shown, () => {
-      held.close();
-      view.release().catch((error: unknown) => {
+      held[Symbol.dispose]();
+      Promise.resolve(view[Symbol.asyncDispose]()).catch((error: unknown) => {
         context.log.warn({ id: unit.id, error }, 'failed to release a container file system');
       });
     });
     return { stat, archive };
   } catch (error) {
-    await view.release();
+    await view[Symbol.asyncDispose]();
     throw error;
   }
 }
 
 function pack({ folder, name }: HeldName, shown: string, done: () => void): Readable {
-  const pipe = createPipe();
   // All names start with the one that is packed; what links point to stays as it is.
   const renamed = name === shown ? [] : [`--transform=s|^[^/]*|${shown.replace(/[\\&|]/g, '\\$&')}|S`];
   const format = ['--numeric-owner', '--format=pax', '--xattrs', '--xattrs-include=security.capability'];
-  const child = spawnProcess('tar', ['--create', '--file=-', ...format, ...renamed, '--', name], {
-    cwd: folder,
-    descriptors: { 1: pipe.write },
-  });
-  closeSync(pipe.write);
+  const args = ['--create', '--file=-', ...format, ...renamed, '--', name];
+  const { stdout: output, exited } = spawnPiped('tar', args, ['stdout'], { cwd: folder });
   const archive = new PassThrough();
-  const output = streamOf(pipe.read, 'read');
   output.pipe(archive, { end: false });
   archive.on('close', () => output.destroy());
   const ended = new Promise<void>((resolve) => output.on('close', () => resolve()));
-  void Promise.all([child.exited, ended]).then(([{ code }]) => {
+  void Promise.all([exited, ended]).then(([{ code }]) => {
     done();
     // 1 says that a file changed while it was read, which is normal in a running container.
     if (code === 0 || code === 1) archive.end();

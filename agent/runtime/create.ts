@@ -31,10 +31,16 @@ export async function createUnit(context: Context, request: ContainerConfig): Pr
   const [path = '', ...args] = commandOf({ ...config, init: false }, undefined);
   const id = randomBytes(32).toString('hex');
   const name = request.name === '' ? makeName((taken) => context.units.isClaimed(taken)) : request.name;
-  const unit = new Unit(
-    { ...blankContainer, id, name, config, imageId: image.id, path, args, createdAt: timestamp(context.now()) },
-    { stoppedByHand: false, pidTicks: '', anonymousVolumes: [] },
-  );
+  const unit = new Unit({
+    ...blankContainer,
+    id,
+    name,
+    config,
+    imageId: image.id,
+    path,
+    args,
+    createdAt: timestamp(context.clock),
+  });
   context.logs.check(logTarget(context, unit));
   context.units.claimName(name, id);
   let unreserve: (() => void) | undefined;

@@ -19,23 +19,25 @@ export async function endUnit(context: Context, unit: Unit): Promise<number | un
   const { shutdownExit } = unit.hidden;
   const exitCode = shutdownExit?.exitCode ?? (await readExitCode(context.paths.exits, unit.id)) ?? unknownExitCode;
   const oomKilled = existsSync(join(context.paths.bundle(unit.id), 'oom'));
-  unit.health?.stop();
+  unit.healthChecks?.abort();
   if (oomKilled) context.events.emit(unit.container, 'oom');
   await clearRun(context, unit.id).catch((error: unknown) => {
     // The container is over whatever is left of it; the next start or removal cleans up again.
     context.log.warn({ id: unit.id, error }, 'failed to clean up an exited container');
   });
-  const ranMs = context.now() - Date.parse(unit.container.startedAt);
-  const delayMs = restartDelay({
-    policy: unit.container.config.restart ?? { name: 'no' },
-    // An interrupted container has not completed its work, even if it exited with 0.
-    exitCode: shutdownExit === undefined ? exitCode : unknownExitCode,
-    stoppedByHand: unit.hidden.stoppedByHand,
-    restartCount: unit.container.restartCount,
-    ranMs,
-    lastDelayMs: unit.lastDelayMs,
-  });
-  const over = { pid: 0, exitCode, oomKilled, finishedAt: timestamp(context.now()), sandboxPath: '', endpoints: [] };
+  const ranMs = context.clock.now() - Date.parse(unit.container.startedAt);
+  const delayMs = restartDelay(
+    {
+      policy: unit.container.config.restart ?? { name: 'no' },
+      // An interrupted container has not completed its work, even if it exited with 0.
+      exitCode: shutdownExit === undefined ? exitCode : unknownExitCode,
+      stoppedByHand: unit.hidden.stoppedByHand,
+      restartCount: unit.container.restartCount,
+      ranMs,
+    },
+    unit.restartBackoff,
+  );
+  const over = { pid: 0, exitCode, oomKilled, finishedAt: timestamp(context.clock), sandboxPath: '', endpoints: [] };
   unit.change({ ...over, status: delayMs === undefined ? 'exited' : 'restarting' }, { pidTicks: '' });
   if (shutdownExit !== undefined)
     unit.change({ ...shutdownExit, error: 'stopped by a host shutdown' }, { shutdownExit: undefined });

@@ -1,3 +1,4 @@
+import type { Clock } from '../../proto/base/index.ts';
 import type { Container } from './container.ts';
 import type { RuntimeEvent } from './port.ts';
 
@@ -9,10 +10,10 @@ export function attributesOf({ config, name }: Container): Record<string, string
 /** Tells everyone who asked what happens to containers, in order. */
 export class Events {
   readonly #listeners = new Set<(event: RuntimeEvent) => void>();
-  readonly #now: () => number;
+  readonly #clock: Clock;
 
-  constructor(now: () => number) {
-    this.#now = now;
+  constructor(clock: Clock) {
+    this.#clock = clock;
   }
 
   subscribe(listener: (event: RuntimeEvent) => void): () => void {
@@ -22,7 +23,7 @@ export class Events {
 
   emit(container: Container, action: string, more: Readonly<Record<string, string>> = {}): void {
     const attributes = { ...attributesOf(container), ...more };
-    const event = { action, containerId: container.id, container, attributes, timeMs: this.#now() };
+    const event = { action, containerId: container.id, container, attributes, timeMs: this.#clock.now() };
     for (const listener of this.#listeners) listener(event);
   }
 }

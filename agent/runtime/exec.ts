@@ -3,13 +3,13 @@ import { closeSync, mkdirSync, writeFileSync, writeSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
-import { createPipe, prepareCgroupMove, spawnDetached, streamOf } from '../host/index.ts';
+import { createPipe, prepareCgroupMove, spawnProcess, streamOf } from '../host/index.ts';
 import type { ContainerConfig } from './config.ts';
 import type { Context } from './context.ts';
 import { specText } from './bundle.ts';
 import { readExitCode } from './exits.ts';
 import { monitorEnd } from './liveness.ts';
-import { commonArgs, environment, firstLine, parseMessage, runtimeMessage } from './monitor.ts';
+import { commonArgs, environment, firstLine, parseMessage, runtimeMessage, shellExitCode } from './monitor.ts';
 import { buildProcess } from './oci/build-spec.ts';
 import type { OciProcess } from './oci/spec.ts';
 import type { Exec, ExecConfig, ProcessStreams } from './port.ts';
@@ -24,12 +24,7 @@ export class ExecSession {
   readonly config: ExecConfig;
   readonly #begun = Promise.withResolvers<void>();
   readonly #ended = Promise.withResolvers<number>();
-  #state: { started: boolean; pid: number; exitCode: number | undefined; error: string } = {
-    started: false,
-    pid: 0,
-    exitCode: undefined,
-    error: '',
-  };
+  #state = { started: false, pid: 0, exitCode: undefined as number | undefined, error: '' };
 
   constructor(unit: Unit, config: ExecConfig) {
     this.unit = unit;
@@ -146,7 +141,8 @@ function spawnExecMonitor(context: Context, session: ExecSession, directory: str
   const messages = streamOf(sync.read, 'read');
   const ready = firstLine(attach.read);
   try {
-    spawnDetached(context.tools.conmon, [...commonArgs(context.tools, launch), ...own], {
+    spawnProcess(context.tools.conmon, [...commonArgs(context.tools, launch), ...own], {
+      newSession: true,
       cwd: directory,
       env: environment({ _OCI_SYNCPIPE: '3', _OCI_STARTPIPE: '4', _OCI_ATTACHPIPE: '5' }),
       descriptors: { 3: sync.write, 4: start.read, 5: attach.write },
@@ -182,8 +178,7 @@ async function follow(
   let first = true;
   try {
     for await (const chunk of messages) {
-      text += chunk.toString('utf8');
-      const lines = text.split('\n');
+      const lines = (text + chunk.toString('utf8')).split('\n');
       text = lines.pop() ?? '';
       for (const line of lines) {
         const { data, message } = parseMessage(line);
@@ -215,10 +210,7 @@ async function exitCodeInFile(context: Context, { unit }: ExecSession, directory
 
 /** What crun said when it could not run the command: as shells count it. */
 function failureCode(data: number, message: string): number {
-  const text = runtimeMessage(message);
-  if (/not found|no such file/i.test(text)) return 127;
-  if (/permission denied|is a directory/i.test(text)) return 126;
-  return data < -1 ? -data : 126;
+  return shellExitCode(runtimeMessage(message)) ?? (data < -1 ? -data : 126);
 }
 
 function processOf(context: Context, { config, unit }: ExecSession): OciProcess {

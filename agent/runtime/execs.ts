@@ -1,5 +1,5 @@
 import { AppError } from '../../proto/rpc/error.ts';
-import { signalProcess } from '../host/index.ts';
+import { settlesWithin, signalProcess } from '../host/index.ts';
 import { collectOutput } from './collect.ts';
 import type { Context } from './context.ts';
 import { resizeTerminal } from './control.ts';
@@ -10,10 +10,19 @@ import type { Unit } from './unit.ts';
 /** How long the result of an ended command can be asked for. */
 const keepMs = 5 * 60_000;
 
+export interface CollectOptions {
+  readonly timeoutMs?: number;
+  readonly maxBytes?: number;
+}
+
+export type CollectedOutput = { exitCode: number; output: string };
+
 /** The commands that were run in containers beside process 1. */
 export class Execs {
   readonly #context: Context;
   readonly #sessions = new Map<string, ExecSession>();
+  /** When each ended session is forgotten, earliest first. */
+  readonly #expiries = new Map<string, number>();
 
   constructor(context: Context) {
     this.#context = context;
@@ -36,10 +45,20 @@ export class Execs {
   #retire(session: ExecSession): void {
     const { unit } = session;
     unit.change({ execIds: unit.container.execIds.filter((id) => id !== session.id) });
-    setTimeout(() => this.#sessions.delete(session.id), keepMs).unref();
+    this.#expiries.set(session.id, this.#context.clock.now() + keepMs);
+    this.#expire();
+  }
+
+  #expire(): void {
+    for (const [id, atMs] of this.#expiries) {
+      if (atMs > this.#context.clock.now()) return;
+      this.#expiries.delete(id);
+      this.#sessions.delete(id);
+    }
   }
 
   get(id: string): ExecSession {
+    this.#expire();
     const session = this.#sessions.get(id);
     if (session === undefined) throw new AppError('notFound', `No such exec instance: ${id}`);
     return session;
@@ -69,27 +88,18 @@ export class Execs {
   async collect(
     unit: Unit,
     config: ExecConfig,
-    options: { readonly timeoutMs?: number; readonly maxBytes?: number } = {},
-  ): Promise<{ exitCode: number; output: string }> {
+    { timeoutMs = -1, maxBytes }: CollectOptions = {},
+  ): Promise<CollectedOutput> {
     const session = this.create(unit, config);
     const streams = await runExec(this.#context, session);
     streams.stdin.end();
-    let late = false;
-    const timer = setTimeout(
-      () => {
-        late = true;
-        const { pid } = session.snapshot;
-        if (pid > 0) signalProcess(pid, 'SIGKILL');
-        streams.close();
-      },
-      options.timeoutMs ?? 2 ** 31 - 1,
-    );
     try {
-      const output = await collectOutput(streams, options.maxBytes);
-      if (!late) return { exitCode: await session.ended, output };
-      return { exitCode: -1, output: `exceeded timeout (${(options.timeoutMs ?? 0) / 1000}s)` };
+      const output = collectOutput(streams, maxBytes);
+      if (await settlesWithin(this.#context.clock, Promise.all([output, session.ended]), timeoutMs))
+        return { exitCode: await session.ended, output: await output };
+      if (session.snapshot.pid > 0) signalProcess(session.snapshot.pid, 'SIGKILL');
+      return { exitCode: -1, output: `exceeded timeout (${timeoutMs / 1000}s)` };
     } finally {
-      clearTimeout(timer);
       streams.close();
     }
   }

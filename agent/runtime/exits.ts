@@ -22,10 +22,6 @@ export async function missedExits(directory: string): Promise<string[]> {
 
 /** The exit code as conmon noted it, 128 + signal for a killed process; undefined when there is no note. */
 export async function readExitCode(directory: string, id: string): Promise<number | undefined> {
-  try {
-    const code = Number.parseInt(await readFile(join(directory, id), 'utf8'), 10);
-    return Number.isNaN(code) ? undefined : code;
-  } catch {
-    return undefined;
-  }
+  const code = Number.parseInt(await readFile(join(directory, id), 'utf8').catch(() => ''), 10);
+  return Number.isNaN(code) ? undefined : code;
 }

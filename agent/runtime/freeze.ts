@@ -1,6 +1,6 @@
 import { AppError } from '../../proto/rpc/error.ts';
-import { runOrThrow } from '../host/index.ts';
 import type { Context } from './context.ts';
+import { runOciCommand } from './monitor.ts';
 import { saveState } from './records.ts';
 import type { Unit } from './unit.ts';
 
@@ -11,8 +11,7 @@ export async function setFrozen(context: Context, unit: Unit, frozen: boolean): 
   if (paused === frozen) {
     throw new AppError('conflict', `Container ${unit.id} is ${paused ? 'already' : 'not'} paused`);
   }
-  const { runtime, runtimeArgs } = context.tools;
-  await runOrThrow(runtime, [...runtimeArgs, frozen ? 'pause' : 'resume', unit.id]);
+  await runOciCommand(context.tools, frozen ? 'pause' : 'resume', unit.id);
   unit.change({ status: frozen ? 'paused' : 'running' });
   await saveState(context, unit);
   context.events.emit(unit.container, frozen ? 'pause' : 'unpause');

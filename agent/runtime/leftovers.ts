@@ -1,27 +1,25 @@
 import { readFile, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
-import { signalProcess } from '../host/index.ts';
+import { pollUntil, signalProcess } from '../host/index.ts';
 import { removeGroups } from './groups.ts';
 import { clearRun } from './start.ts';
 import type { Context } from './context.ts';
 
-const waitMsMax = 10_000;
-const askAgainMs = 5;
+const polling = { periodMs: 5, timeoutMs: 10_000 };
 
 /**
  * Takes away a run of which nobody knows how far it came, because the agent died in the middle of a start. conmon and crun may
  * still be at work on it: they are ended first, or they would finish after we have cleaned up.
  */
 export async function clearUnfinishedRun(context: Context, id: string): Promise<void> {
-  const deadline = Date.now() + waitMsMax;
-  for (;;) {
-    const pids = await processesOf(context.paths.bundle(id));
-    if (pids.length === 0) break;
-    if (Date.now() > deadline) throw new AppError('timeout', `container processes ${pids.join(', ')} did not exit`);
+  let pids: number[] = [];
+  const haveExited = await pollUntil(context.clock, polling, async () => {
+    pids = await processesOf(context.paths.bundle(id));
     for (const pid of pids) signalProcess(pid, 'SIGKILL');
-    await new Promise((resolve) => setTimeout(resolve, askAgainMs));
-  }
+    return pids.length === 0;
+  });
+  if (!haveExited) throw new AppError('timeout', `container processes ${pids.join(', ')} did not exit`);
   await clearRun(context, id);
   await removeGroups(join(context.cgroupParent, id));
 }

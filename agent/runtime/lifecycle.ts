@@ -1,12 +1,11 @@
 import { constants } from 'node:os';
 import { AppError } from '../../proto/rpc/error.ts';
-import type { ContainerConfig } from './config.ts';
 import type { Context } from './context.ts';
-import { createUnit, forget } from './create.ts';
+import { forget } from './create.ts';
 import { endUnit } from './end.ts';
 import { thaw } from './freeze.ts';
-import { HealthMonitor } from './health.ts';
-import type { ProbeRunner } from './health.ts';
+import type { Execs } from './execs.ts';
+import { monitorHealth } from './health.ts';
 import { monitorEnd } from './liveness.ts';
 import { probePlan, startingHealth } from './health-plan.ts';
 import { saveState, saveDesiredState } from './records.ts';
@@ -29,16 +28,12 @@ export function withContainerLock<T>(context: Context, unit: Unit, change: () =>
  */
 export class Lifecycle {
   readonly #context: Context;
-  readonly #probe: ProbeRunner;
+  readonly #execs: Execs;
   #isClosed = false;
 
-  constructor(context: Context, probe: ProbeRunner) {
+  constructor(context: Context, execs: Execs) {
     this.#context = context;
-    this.#probe = probe;
-  }
-
-  create(config: ContainerConfig): Promise<Unit> {
-    return createUnit(this.#context, config);
+    this.#execs = execs;
   }
 
   /** Starts it by hand: counts and waits of the restart policy begin anew. */
@@ -50,7 +45,7 @@ export class Lifecycle {
         throw new AppError('conflict', 'container is marked for removal and cannot be started');
       }
       if (unit.alive) return;
-      unit.lastDelayMs = 0;
+      unit.restartBackoff.reset();
       unit.change({ restartCount: 0 });
       try {
         await this.#startNow(unit);
@@ -62,7 +57,7 @@ export class Lifecycle {
   }
 
   async #startNow(unit: Unit): Promise<void> {
-    clearTimeout(unit.restartTimer);
+    unit.cancelRestart?.();
     if (probePlan(unit.container.config.healthcheck) !== undefined) unit.change({ health: startingHealth });
     await startUnit(this.#context, unit);
     this.watch(unit);
@@ -70,8 +65,9 @@ export class Lifecycle {
 
   /** Begins what accompanies a running container. */
   watch(unit: Unit): void {
-    unit.health?.stop();
-    unit.health = HealthMonitor.start(this.#context, unit, this.#probe);
+    unit.healthChecks?.abort();
+    unit.healthChecks = new AbortController();
+    void monitorHealth(this.#context, this.#execs, unit, unit.healthChecks.signal);
     this.followMonitor(unit);
   }
 
@@ -83,7 +79,16 @@ export class Lifecycle {
     const { pid } = unit.container;
     monitorEnd(this.#context, unit.id)
       .then(() => (this.#isClosed ? undefined : this.ended(unit, pid)))
-      .catch((error: unknown) => this.#context.log.error({ id: unit.id, error }, 'failed to handle a container exit'));
+      .catch((error: unknown) => this.#logExitError(unit, error));
+  }
+
+  /** Like `ended`, in the background. */
+  onExit(unit: Unit): void {
+    this.ended(unit).catch((error: unknown) => this.#logExitError(unit, error));
+  }
+
+  #logExitError({ id }: Unit, error: unknown): void {
+    this.#context.log.error({ id, error }, 'failed to handle a container exit');
   }
 
   /** Called when process 1 of the run with this number has ended, or must. */
@@ -108,14 +113,14 @@ export class Lifecycle {
   }
 
   #restartLater(unit: Unit, delayMs: number): void {
-    unit.restartTimer = setTimeout(() => {
-      void this.#locked(unit, () => this.#restartNow(unit, delayMs));
-    }, delayMs);
+    unit.cancelRestart = this.#context.clock.after(
+      delayMs,
+      () => void this.#locked(unit, () => this.#restartNow(unit)),
+    );
   }
 
-  async #restartNow(unit: Unit, delayMs: number): Promise<void> {
+  async #restartNow(unit: Unit): Promise<void> {
     if (unit.container.status !== 'restarting') return;
-    unit.lastDelayMs = delayMs;
     unit.change({ restartCount: unit.container.restartCount + 1 });
     try {
       await this.#startNow(unit);
@@ -153,7 +158,7 @@ export class Lifecycle {
   #keepDown(unit: Unit): Promise<boolean> {
     return this.#locked(unit, async () => {
       if (unit.container.status === 'removing') return false;
-      clearTimeout(unit.restartTimer);
+      unit.cancelRestart?.();
       unit.change(unit.container.status === 'restarting' ? { status: 'exited' } : {}, { stoppedByHand: true });
       // Before the signal: the policy must not bring back what an agent that crashes now was told to stop.
       await saveDesiredState(this.#context, unit);
@@ -162,7 +167,7 @@ export class Lifecycle {
   }
 
   async remove(unit: Unit, options: { force?: boolean; volumes?: boolean } = {}): Promise<void> {
-    if (options.force === true) await this.#killForGood(unit);
+    if (options.force === true) await this.stop(unit, { signal: 'SIGKILL', timeoutMs: -1 });
     await this.#locked(unit, async () => {
       if (this.#context.units.find(unit.id) !== unit) return;
       const { status, name } = unit.container;
@@ -175,10 +180,6 @@ export class Lifecycle {
       }
       await this.#removeNow(unit, options.volumes === true);
     });
-  }
-
-  async #killForGood(unit: Unit): Promise<void> {
-    await this.stop(unit, { signal: 'SIGKILL', timeoutMs: -1 });
   }
 
   /** The status is written first, so that a crash in the middle is finished at the next start. */
@@ -207,8 +208,8 @@ export class Lifecycle {
   close(): void {
     this.#isClosed = true;
     for (const unit of this.#context.units.all()) {
-      unit.health?.stop();
-      clearTimeout(unit.restartTimer);
+      unit.healthChecks?.abort();
+      unit.cancelRestart?.();
     }
   }
 

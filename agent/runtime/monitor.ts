@@ -1,7 +1,7 @@
 import { closeSync, constants, openSync, rmSync, unlinkSync, writeSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
-import { createPipe, runOrThrow, spawnDetached, streamOf } from '../host/index.ts';
+import { createPipe, Descriptor, runOrThrow, spawnProcess, streamOf } from '../host/index.ts';
 
 /** The programs that hold containers, and where they keep their notes. */
 export interface Tools {
@@ -38,7 +38,8 @@ export async function launchContainer(tools: Tools, launch: Launch): Promise<num
   const pipe = createPipe();
   const answer = firstLine(pipe.read);
   try {
-    const { exited } = spawnDetached(tools.conmon, args, {
+    const { exited } = spawnProcess(tools.conmon, args, {
+      newSession: true,
       cwd: launch.bundle,
       env: environment({ _OCI_SYNCPIPE: '3' }),
       descriptors: { 3: pipe.write },
@@ -95,10 +96,8 @@ export interface MonitorMessage {
 
 /** conmon says `{"data": 17}` or `{"data": -1, "message": "why"}`. */
 export function parseMessage(line: string): MonitorMessage {
-  const fields: unknown = line.trim() === '' ? {} : JSON.parse(line);
-  if (typeof fields !== 'object' || fields === null) return { data: -1, message: '' };
-  const data = 'data' in fields && typeof fields.data === 'number' ? fields.data : -1;
-  return { data, message: 'message' in fields && typeof fields.message === 'string' ? fields.message : '' };
+  const { data, message }: Record<string, unknown> = Object(line.trim() === '' ? {} : JSON.parse(line));
+  return { data: typeof data === 'number' ? data : -1, message: typeof message === 'string' ? message : '' };
 }
 
 function pidOf(line: string, id: string): number {
@@ -135,24 +134,31 @@ export function runtimeMessage(text: string): string {
  */
 export async function startProcess(tools: Tools, id: string, hasHooks: boolean): Promise<void> {
   if (!hasHooks && basename(tools.runtime) === 'crun' && release(join(tools.stateDirectory, id, 'exec.fifo'))) return;
-  await runOrThrow(tools.runtime, [...tools.runtimeArgs, 'start', id]);
+  await runOciCommand(tools, 'start', id);
 }
 
 function release(pipe: string): boolean {
-  let descriptor = -1;
   try {
-    descriptor = openSync(pipe, constants.O_WRONLY | constants.O_NONBLOCK);
+    using fifo = new Descriptor(openSync(pipe, constants.O_WRONLY | constants.O_NONBLOCK));
     // Its absence is how crun tells a started container from a created one.
     unlinkSync(pipe);
-    return writeSync(descriptor, Buffer.of(0)) === 1;
+    return writeSync(fifo.fd, Buffer.of(0)) === 1;
   } catch {
     return false;
-  } finally {
-    if (descriptor !== -1) closeSync(descriptor);
   }
 }
 
 /** Forgets an ended container: its control groups and the runtime's notes. With `force` it is killed first. */
 export async function deleteContainer(tools: Tools, id: string): Promise<void> {
-  await runOrThrow(tools.runtime, [...tools.runtimeArgs, 'delete', '--force', id]);
+  await runOciCommand(tools, 'delete', '--force', id);
+}
+
+export async function runOciCommand({ runtime, runtimeArgs }: Tools, ...args: readonly string[]): Promise<void> {
+  await runOrThrow(runtime, [...runtimeArgs, ...args]);
+}
+
+/** As in shells: 127 for a missing program, 126 for one that cannot be executed. The OCI runtime reports only a message. */
+export function shellExitCode(message: string): number | undefined {
+  if (/not found|no such file/i.test(message)) return 127;
+  return /permission denied|is a directory/i.test(message) ? 126 : undefined;
 }

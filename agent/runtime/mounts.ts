@@ -1,7 +1,7 @@
-import { chownSync, closeSync, existsSync, mkdirSync, readdirSync, statSync } from 'node:fs';
+import { chownSync, existsSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import { normalize } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
-import { findInside, hostOwner, openFlags, openInside, runOrThrow } from '../host/index.ts';
+import { Descriptor, findInside, hostOwner, openFlags, openInside, runOrThrow } from '../host/index.ts';
 import type { IdMap } from '../host/index.ts';
 import type { BindMount, ContainerConfig, ImageMount, MountSpec, TmpfsMount, VolumeMount } from './config.ts';
 import type { MountPoint } from './container.ts';
@@ -23,7 +23,7 @@ export async function resolveMounts(
   for (const [index, mount] of (config.mounts ?? []).entries()) {
     checkTarget(mount);
     if (mount.type === 'bind') points.push(bindPoint(mount, hostPathOf(context, config, mount)));
-    else if (mount.type === 'tmpfs') points.push(tmpfsPoint(mount));
+    else if (mount.type === 'tmpfs') points.push({ ...blankPoint(mount), source: '' });
     else if (mount.type === 'image') points.push(await imagePoint(context, mountedRoot(id, index), mount, config));
     else {
       const point = await volumePoint(context, mount, mount.source || (names.shift() ?? ''));
@@ -73,15 +73,7 @@ function bindPoint(mount: BindMount, hostPath: string): MountPoint {
     }
     mkdirSync(mount.source, { recursive: true });
   }
-  return {
-    ...blankPoint(mount),
-    source: mount.source,
-    propagation: mount.propagation ?? 'rprivate',
-  };
-}
-
-function tmpfsPoint(mount: TmpfsMount): MountPoint {
-  return { ...blankPoint(mount), source: '' };
+  return { ...blankPoint(mount), source: mount.source, propagation: mount.propagation ?? 'rprivate' };
 }
 
 /** An image is mounted as the root of a container that never runs: so its layers stay as long as this one is there. */
@@ -131,17 +123,13 @@ function blankPoint(mount: MountSpec): Omit<MountPoint, 'source'> {
 async function copyUp(context: Context, id: string, point: MountPoint, rootPath: string): Promise<void> {
   const source = findInside(rootPath, point.destination, openFlags.directory);
   if (source === undefined) return;
+  // The descriptor names the directory that was checked, whatever symlinks the image has.
+  using directory = new Descriptor(source);
+  const target = await context.volumes.mount(point.name, id);
   try {
-    const target = await context.volumes.mount(point.name, id);
-    try {
-      // The descriptor names the very folder that was checked, whatever links the image holds.
-      const from = `/proc/${process.pid}/fd/${source}`;
-      if (readdirSync(target).length === 0) await runOrThrow('cp', ['-a', '.', target], { cwd: from });
-    } finally {
-      await context.volumes.release(id);
-    }
+    if (readdirSync(target).length === 0) await runOrThrow('cp', ['-a', '.', target], { cwd: directory.path });
   } finally {
-    closeSync(source);
+    await context.volumes.release(id);
   }
 }
 
@@ -186,11 +174,8 @@ function holdSubpath(context: Context, id: string, index: number, volume: string
   } catch (error) {
     throw new AppError('invalid', `cannot access path ${subpath} in the mount source`, error);
   }
-  try {
-    return holdMount(context, id, String(index), descriptor);
-  } finally {
-    closeSync(descriptor);
-  }
+  using source = new Descriptor(descriptor);
+  return holdMount(context, id, String(index), source.fd);
 }
 
 function bindMount(mount: BindMount | VolumeMount | ImageMount, point: MountPoint, source: string): OciMount {

@@ -1,9 +1,11 @@
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
+import type { Clock } from '../../proto/base/index.ts';
+import { systemClock } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { hostFacts } from '../host/index.ts';
+import { hostFacts, run } from '../host/index.ts';
 import type { IdMap } from '../host/index.ts';
 import type { ContainerLogs } from '../logs/types.ts';
 import type { ContainerNetwork } from '../network/types.ts';
@@ -21,7 +23,7 @@ import type { HostDefaults } from './host-defaults.ts';
 import { Paths } from './paths.ts';
 import type { Runtime } from './port.ts';
 import { ContainerRuntime } from './runtime.ts';
-import { warnAboutRuntime } from './safe-versions.ts';
+import { versionWarningFor } from './safe-versions.ts';
 import { SeccompCache } from './seccomp-cache.ts';
 import { SeccompProfiles } from './seccomp-profiles.ts';
 import { Units } from './units.ts';
@@ -38,9 +40,9 @@ export interface RuntimeOptions {
   readonly readArchive: ArchiveReader;
   readonly logs: ContainerLogs;
   readonly log: RuntimeLog;
+  readonly clock?: Clock;
   /** OCI runtime, by name or path; `crun` when absent. */
   readonly runtimePath?: string;
-  readonly conmonPath?: string;
   /** Parent of all containers' control groups; `/tallship` when absent. */
   readonly cgroupParent?: string;
   readonly defaults?: HostDefaults;
@@ -61,13 +63,16 @@ const initPaths = [
 /** Opens the runtime on its folders and takes over the containers that are there. One process at a time may do that. */
 export async function openRuntime(options: RuntimeOptions): Promise<Runtime> {
   const context = await makeContext(options);
-  await warnAboutRuntime(context.tools.runtime, options.log);
+  // Only a warning, because distributions backport fixes without changing the version.
+  const warning = versionWarningFor((await run(context.tools.runtime, ['--version'])).stdout);
+  if (warning !== undefined) options.log.warn({ path: context.tools.runtime }, warning);
   const runtime = new ContainerRuntime(context);
   await runtime.open();
   return runtime;
 }
 
 async function makeContext(options: RuntimeOptions): Promise<Context> {
+  const { clock = systemClock } = options;
   const paths = new Paths(options.root, options.runDirectory);
   await mkdir(paths.exits, { recursive: true, mode: 0o710 });
   await mkdir(paths.root, { recursive: true, mode: 0o710 });
@@ -82,7 +87,7 @@ async function makeContext(options: RuntimeOptions): Promise<Context> {
     tools: findTools(options, paths),
     seccompCache: new SeccompCache(paths.runtimeState),
     units: new Units(),
-    events: new Events(Date.now),
+    events: new Events(clock),
     locks: new KeyedLock(),
     facts,
     appArmor: new AppArmor(appArmorHost, options.log),
@@ -90,14 +95,14 @@ async function makeContext(options: RuntimeOptions): Promise<Context> {
     initPath: initPaths.find((path) => existsSync(path)),
     cgroupParent: options.cgroupParent ?? '/tallship',
     defaults: options.defaults ?? { ulimits: [] },
-    now: Date.now,
+    clock,
   };
 }
 
-export function findTools(options: Pick<RuntimeOptions, 'runtimePath' | 'conmonPath'>, paths: Paths): Context['tools'] {
+export function findTools(options: Pick<RuntimeOptions, 'runtimePath'>, paths: Paths): Context['tools'] {
   const runtime = programPath(options.runtimePath ?? 'crun');
   return {
-    conmon: programPath(options.conmonPath ?? 'conmon'),
+    conmon: programPath('conmon'),
     runtime,
     // runc writes to the control groups itself unless told otherwise, and has no such option.
     runtimeArgs: [

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Backoff } from '../../proto/base/index.ts';
 import type { ContainerConfig } from './config.ts';
 import { afterProbe, nextProbeMs, probePlan, startingHealth } from './health-plan.ts';
 import { withDefaults } from './host-defaults.ts';
@@ -8,7 +9,7 @@ import { capabilityNames, capabilitySets, namesOfMask } from './oci/capabilities
 import { toResources } from './oci/resources.ts';
 import { resolveProfile } from './oci/seccomp.ts';
 import { resolveUser } from './oci/user.ts';
-import { restartDelay } from './restart-policy.ts';
+import { restartBackoff, restartDelay } from './restart-policy.ts';
 import type { EndedRun } from './restart-policy.ts';
 import { hasRecursiveReadOnly, versionWarningFor } from './safe-versions.ts';
 import { signalNumber } from './stop.ts';
@@ -54,17 +55,17 @@ test('restarts wait twice as long each time, up to a limit, until a run was good
     stoppedByHand: false,
     restartCount: 0,
     ranMs: 5,
-    lastDelayMs: 0,
   };
-  assert.equal(restartDelay(run), 100);
-  assert.equal(restartDelay({ ...run, lastDelayMs: 100 }), 200);
-  assert.equal(restartDelay({ ...run, lastDelayMs: 50_000 }), 60_000);
-  assert.equal(restartDelay({ ...run, lastDelayMs: 50_000, ranMs: 10_000 }), 100);
-  assert.equal(restartDelay({ ...run, stoppedByHand: true }), undefined);
+  const backoff = new Backoff(restartBackoff);
+  const delays = Array.from({ length: 12 }, () => restartDelay(run, backoff));
+  assert.deepEqual(delays, [100, 200, 400, 800, 1600, 3200, 6400, 12_800, 25_600, 51_200, 60_000, 60_000]);
+  assert.equal(restartDelay({ ...run, ranMs: 10_000 }, backoff), 100);
+  backoff.reset();
+  assert.equal(restartDelay({ ...run, stoppedByHand: true }, backoff), undefined);
   const failing = { ...run, policy: { name: 'on-failure', maximumRetries: 2 } } as const;
-  assert.equal(restartDelay(failing), undefined);
-  assert.equal(restartDelay({ ...failing, exitCode: 1, restartCount: 1 }), 100);
-  assert.equal(restartDelay({ ...failing, exitCode: 1, restartCount: 2 }), undefined);
+  assert.equal(restartDelay(failing, backoff), undefined);
+  assert.equal(restartDelay({ ...failing, exitCode: 1, restartCount: 1 }, backoff), 100);
+  assert.equal(restartDelay({ ...failing, exitCode: 1, restartCount: 2 }, backoff), undefined);
 });
 
 test('failures in the start period do not count, later ones make it unhealthy, one success heals', () => {

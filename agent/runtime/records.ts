@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, readdir, rename, rm, writeFile } from 'node:fs/promises';
-import { writeFileAtomic } from '../host/index.ts';
+import { hasErrorCode, writeFileAtomic } from '../host/index.ts';
 import type { Container } from './container.ts';
 import type { Context } from './context.ts';
 import type { Paths } from './paths.ts';
@@ -96,19 +96,17 @@ function withOwner(container: Container): Container {
 }
 
 /** Errors of the file itself affect one container. Others, such as EMFILE, must not quarantine a healthy one. */
-function ignoreUnreadable(error: NodeJS.ErrnoException): undefined {
-  if (!['EIO', 'EISDIR', 'EACCES'].includes(error.code ?? '')) throw error;
+function ignoreUnreadable(error: unknown): undefined {
+  if (!hasErrorCode(error, 'EIO', 'EISDIR', 'EACCES')) throw error;
   return undefined;
 }
 
 /** Undefined for a file that is missing, or that a power cut left empty. Others throw: what cannot be read now may be whole. */
 export async function readJson<T>(path: string): Promise<T | undefined> {
   try {
-    const value: T = JSON.parse(await readFile(path, 'utf8'));
-    return value;
+    return JSON.parse(await readFile(path, 'utf8'));
   } catch (error) {
-    const isMissing = error instanceof Error && 'code' in error && ['ENOENT', 'ENOTDIR'].includes(String(error.code));
-    if (isMissing || error instanceof SyntaxError) return undefined;
+    if (hasErrorCode(error, 'ENOENT', 'ENOTDIR') || error instanceof SyntaxError) return undefined;
     throw error;
   }
 }

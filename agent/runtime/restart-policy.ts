@@ -1,3 +1,4 @@
+import type { Backoff, BackoffOptions } from '../../proto/base/index.ts';
 import type { RestartPolicy } from './config.ts';
 
 export interface EndedRun {
@@ -7,20 +8,17 @@ export interface EndedRun {
   /** Restarts since the last start by hand. */
   readonly restartCount: number;
   readonly ranMs: number;
-  /** Wait before this run; 0 for one that was started by hand. */
-  readonly lastDelayMs: number;
 }
 
-const firstDelayMs = 100;
-const delayMsMax = 60_000;
+export const restartBackoff: BackoffOptions = { firstMs: 100, maxMs: 60_000 };
 /** A run of this length counts as good: the waiting starts anew. */
 const goodRunMs = 10_000;
 
 /** Milliseconds to wait before the next start, or undefined when the container stays down. */
-export function restartDelay(run: EndedRun): number | undefined {
+export function restartDelay(run: EndedRun, backoff: Backoff): number | undefined {
   if (run.stoppedByHand || !wanted(run)) return undefined;
-  if (run.lastDelayMs === 0 || run.ranMs >= goodRunMs) return firstDelayMs;
-  return Math.min(run.lastDelayMs * 2, delayMsMax);
+  if (run.ranMs >= goodRunMs) backoff.reset();
+  return backoff.next();
 }
 
 function wanted({ policy, exitCode, restartCount }: EndedRun): boolean {

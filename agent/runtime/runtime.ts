@@ -12,7 +12,8 @@ import type { Context } from './context.ts';
 import { resizeTerminal } from './control.ts';
 import { copyIn } from './copy-in.ts';
 import { copyOut } from './copy-out.ts';
-import { Execs } from './execs.ts';
+import { createUnit } from './create.ts';
+import { Execs, type CollectedOutput, type CollectOptions } from './execs.ts';
 import { watchExits } from './exits.ts';
 import { setFrozen } from './freeze.ts';
 import { Lifecycle, withContainerLock } from './lifecycle.ts';
@@ -56,20 +57,16 @@ export class ContainerRuntime implements Runtime {
     this.#context = context;
     this.#execs = new Execs(context);
     this.runStep = stepRunner(context);
-    this.#lifecycle = new Lifecycle(context, (unit, config, options) => this.#execs.collect(unit, config, options));
+    this.#lifecycle = new Lifecycle(context, this.#execs);
   }
 
   /** Takes over the containers of an earlier agent, and looks after all of them from now on. */
   async open(): Promise<void> {
     this.#watcher = watchExits(this.#context.paths.exits, (id) => {
       const unit = this.#context.units.find(id);
-      if (unit !== undefined) void this.#lifecycle.ended(unit).catch((error: unknown) => this.#complain(id, error));
+      if (unit !== undefined) this.#lifecycle.onExit(unit);
     });
     await adoptAll(this.#context, this.#lifecycle);
-  }
-
-  #complain(id: string, error: unknown): void {
-    this.#context.log.error({ id, error }, 'failed to handle a container exit');
   }
 
   #unit(ref: string): Unit {
@@ -84,7 +81,7 @@ export class ContainerRuntime implements Runtime {
   }
 
   async create(config: ContainerConfig): Promise<Container> {
-    return (await this.#lifecycle.create(config)).container;
+    return (await createUnit(this.#context, config)).container;
   }
 
   async start(ref: string): Promise<Container> {
@@ -207,11 +204,7 @@ export class ContainerRuntime implements Runtime {
     this.#execs.resize(execId, size);
   }
 
-  execCollect(
-    ref: string,
-    config: ExecConfig,
-    options: { readonly timeoutMs?: number; readonly maxBytes?: number } = {},
-  ): Promise<{ exitCode: number; output: string }> {
+  execCollect(ref: string, config: ExecConfig, options?: CollectOptions): Promise<CollectedOutput> {
     return this.#execs.collect(this.#unit(ref), config, options);
   }
 
@@ -247,12 +240,8 @@ export class ContainerRuntime implements Runtime {
 
   async statPath(ref: string, path: string): Promise<PathStat> {
     const unit = this.#unit(ref);
-    const view = await viewFiles(this.#context, unit);
-    try {
-      return statResolvedPath(resolveContainerPath(unit, view, path), shownPath(unit, path));
-    } finally {
-      await view.release();
-    }
+    await using view = await viewFiles(this.#context, unit);
+    return statResolvedPath(resolveContainerPath(unit, view, path), shownPath(unit, path));
   }
 
   async connect(ref: string, attachment: AttachmentRequest): Promise<void> {

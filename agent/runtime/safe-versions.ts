@@ -1,6 +1,3 @@
-import { run } from '../host/index.ts';
-import type { RuntimeLog } from './context.ts';
-
 /**
  * The oldest releases without a published way for containers to get out: crun up to 1.4.3 kept inheritable capabilities
  * (CVE-2022-27650), runc up to 1.2.7 and 1.3.2 could be led to write to the host's /proc by races on mounts (CVE-2025-31133, -52565,
@@ -34,18 +31,11 @@ function parseVersion(versionText: string): { name: string; version: string } {
   return { name, version };
 }
 
-function isOlder(version: string, than: string): boolean {
+export function isOlder(version: string, than: string): boolean {
   const [own, wanted] = [version, than].map((text) => text.split('.').map((part) => Number.parseInt(part, 10)));
   for (const [index, part] of (wanted ?? []).entries()) {
     const difference = (own?.[index] ?? 0) - part;
     if (difference !== 0) return difference < 0;
   }
   return false;
-}
-
-/** Distributions repair old versions without a new number: so it is a warning, not a refusal. */
-export async function warnAboutRuntime(path: string, log: RuntimeLog): Promise<void> {
-  const { stdout } = await run(path, ['--version']);
-  const complaint = versionWarningFor(stdout);
-  if (complaint !== undefined) log.warn({ path }, complaint);
 }

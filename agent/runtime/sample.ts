@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { cgroupRoot } from './groups.ts';
 
 export interface UsageSample {
   readonly cpuTotalNs: number;
@@ -8,8 +9,6 @@ export interface UsageSample {
   /** 0 for no limit. */
   readonly memoryLimitBytes: number;
 }
-
-const cgroupRoot = '/sys/fs/cgroup';
 
 /** The part of a container's usage that is cheap enough to poll. The files are in memory, so reading them synchronously costs least. */
 export function sampleUsage(cgroupMode: string, path: string): UsageSample {

@@ -1,6 +1,6 @@
-import { createHash } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { digestOf } from '../host/index.ts';
 import type { OciSpec } from './oci/spec.ts';
 
 const compiledFilter = 'run.oci.seccomp_bpf_data';
@@ -22,21 +22,19 @@ export class SeccompCache {
   /** The configuration with the compiled filter, where there is one. A filter that came from outside is never let through. */
   withFilter(spec: OciSpec): OciSpec {
     const { [compiledFilter]: _, ...annotations } = spec.annotations ?? {};
-    const filter = this.#filters.get(digestOf(spec));
+    const filter = this.#filters.get(profileDigest(spec));
     return { ...spec, annotations: filter === undefined ? annotations : { ...annotations, [compiledFilter]: filter } };
   }
 
   /** Keeps what crun compiled for a container that has just been made. */
   async learn(id: string, spec: OciSpec): Promise<void> {
-    const key = digestOf(spec);
+    const key = profileDigest(spec);
     if (spec.linux.seccomp === undefined || this.#filters.has(key) || this.#filters.size >= entriesMax) return;
     const filter = await readFile(join(this.#runtimeState, id, 'seccomp.bpf')).catch(() => undefined);
     if (filter !== undefined && filter.length > 0) this.#filters.set(key, filter.toString('base64'));
   }
 }
 
-function digestOf(spec: OciSpec): string {
-  return createHash('sha256')
-    .update(JSON.stringify(spec.linux.seccomp ?? null))
-    .digest('hex');
+function profileDigest(spec: OciSpec): string {
+  return digestOf(JSON.stringify(spec.linux.seccomp ?? null));
 }

@@ -1,7 +1,7 @@
 import { existsSync, lstatSync, mkdirSync, readFileSync, unlinkSync } from 'node:fs';
-import { arch, hostname, release } from 'node:os';
+import { hostname, release } from 'node:os';
 import { join } from 'node:path';
-import { readInside, userNamespaceOf } from '../host/index.ts';
+import { hostPlatform, readInside, userNamespaceOf } from '../host/index.ts';
 import type { Sandbox } from '../network/types.ts';
 import { commandOf, initMount, writeOwnFiles, secretMounts } from './bundle.ts';
 import type { Context } from './context.ts';
@@ -15,8 +15,6 @@ import { resolveUser } from './oci/user.ts';
 import type { ResolvedUser } from './oci/user.ts';
 import { adaptReadOnlyMounts } from './read-only-mounts.ts';
 import type { Unit } from './unit.ts';
-
-const goArchitectures: Readonly<Record<string, string>> = { x64: 'amd64', arm64: 'arm64' };
 
 export interface Prepared {
   readonly rootPath: string;
@@ -57,7 +55,7 @@ export async function gatherSpecContext(context: Context, unit: Unit, prepared: 
     ...context.seccomp.select(config.security),
     appArmorProfile: await context.appArmor.select(config.security),
     capabilities: ownCapabilities(),
-    architecture: goArchitectures[arch()] ?? arch(),
+    architecture: hostPlatform.architecture,
     kernel: release(),
   };
 }

@@ -1,6 +1,6 @@
 import { mkdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { AppError } from '../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { prepareCgroupMove, unmount } from '../host/index.ts';
 import type { LogTarget } from '../logs/types.ts';
 import type { PortBinding, Sandbox, SandboxRequest } from '../network/types.ts';
@@ -11,7 +11,7 @@ import { timestamp } from './context.ts';
 import { removeGroups } from './groups.ts';
 import { dropMounts } from './held-mounts.ts';
 import type { Context } from './context.ts';
-import { deleteContainer, launchContainer, startProcess } from './monitor.ts';
+import { deleteContainer, launchContainer, shellExitCode, startProcess } from './monitor.ts';
 import { buildSpec } from './oci/build-spec.ts';
 import { capabilityNames } from './oci/capabilities.ts';
 import type { OciSpec } from './oci/spec.ts';
@@ -33,7 +33,7 @@ export async function startUnit(context: Context, unit: Unit): Promise<void> {
         ...freshRun,
         pid,
         appArmorProfile,
-        startedAt: timestamp(context.now()),
+        startedAt: timestamp(context.clock),
         endpoints: sandbox.endpoints,
         ports: sandbox.ports,
         sandboxPath: sandbox.namespacePath,
@@ -153,12 +153,8 @@ export function logTarget(context: Context, unit: Unit): LogTarget {
 
 /** Field 22 of /proc/PID/stat; the second field may hold spaces and brackets. Empty when the process has gone already. */
 export async function startTicks(pid: number): Promise<string> {
-  try {
-    const text = await readFile(`/proc/${pid}/stat`, 'utf8');
-    return text.slice(text.lastIndexOf(')') + 2).split(' ')[19] ?? '';
-  } catch {
-    return '';
-  }
+  const text = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '');
+  return text.slice(text.lastIndexOf(')') + 2).split(' ')[19] ?? '';
 }
 
 /** Takes away what a run leaves on the host, also of containers that nobody knows any more. Every step is safe to repeat. */
@@ -200,22 +196,16 @@ export async function removeBundle(context: Context, id: string): Promise<void> 
 }
 
 async function failStart(context: Context, unit: Unit, error: unknown): Promise<void> {
-  const message = error instanceof Error ? error.message : String(error);
+  const { message } = toAppError(error);
+  const exitCode = (error instanceof AppError ? shellExitCode(message) : undefined) ?? 128;
   await clearRun(context, unit.id).catch((failure: unknown) => {
     context.log.warn({ id: unit.id, error: failure }, 'cannot clean up after a failed start');
   });
   await removeGroups(cgroupPathOf(context, unit));
   const status = unit.container.startedAt === '' || unit.container.finishedAt === '' ? 'created' : 'exited';
-  unit.change({ status, pid: 0, error: message, exitCode: exitCodeOf(error), sandboxPath: '' }, { pidTicks: '' });
+  unit.change({ status, pid: 0, error: message, exitCode, sandboxPath: '' }, { pidTicks: '' });
   for (const streams of unit.awaited) streams.close();
   unit.awaited.clear();
   unit.ended();
   await saveState(context, unit);
-}
-
-/** As shells have it: 127 for a program that is not there, 126 for one that cannot run, 128 for the rest. */
-function exitCodeOf(error: unknown): number {
-  const text = error instanceof AppError ? error.message : '';
-  if (/not found|no such file/i.test(text)) return 127;
-  return /permission denied|is a directory/i.test(text) ? 126 : 128;
 }

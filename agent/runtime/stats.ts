@@ -3,11 +3,11 @@ import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { timestamp } from './context.ts';
 import type { Context } from './context.ts';
+import { cgroupRoot } from './groups.ts';
 import type { NetworkUsage, Usage } from './port.ts';
 import { cgroupPathOf } from './spec-context.ts';
 import type { Unit } from './unit.ts';
 
-export const cgroupRoot = '/sys/fs/cgroup';
 /** USER_HZ is 100 on every architecture that Node runs on. */
 const nsPerTick = 1e7;
 
@@ -19,7 +19,7 @@ export async function readUsage(context: Context, unit: Unit): Promise<Usage> {
     networkUsage(unit.container.pid),
     hostCpu(),
   ]);
-  return { readAt: timestamp(context.now()), hostCpuNs, onlineCpus: availableParallelism(), networks, ...groups };
+  return { readAt: timestamp(context.clock), hostCpuNs, onlineCpus: availableParallelism(), networks, ...groups };
 }
 
 type GroupUsage = Omit<Usage, 'readAt' | 'hostCpuNs' | 'onlineCpus' | 'networks'>;
@@ -35,8 +35,6 @@ async function unifiedUsage(folder: string): Promise<GroupUsage> {
     readNumber(join(folder, 'pids.max')),
     readText(join(folder, 'io.stat')),
   ]);
-  const sum = (key: string): number =>
-    [...io.matchAll(new RegExp(`${key}=(\\d+)`, 'g'))].reduce((total, match) => total + Number(match[1]), 0);
   return {
     cpuTotalNs: (cpu['usage_usec'] ?? 0) * 1000,
     cpuUserNs: (cpu['user_usec'] ?? 0) * 1000,
@@ -50,8 +48,8 @@ async function unifiedUsage(folder: string): Promise<GroupUsage> {
     memoryDetail: memory,
     pids,
     pidsLimit: pidsMax,
-    blockReadBytes: sum('rbytes'),
-    blockWriteBytes: sum('wbytes'),
+    blockReadBytes: sumOf(io, /rbytes=(\d+)/g),
+    blockWriteBytes: sumOf(io, /wbytes=(\d+)/g),
   };
 }
 
@@ -70,8 +68,6 @@ async function legacyUsage(path: string): Promise<GroupUsage> {
     readNumber(file('pids', 'pids.max')),
     readText(file('blkio', 'blkio.throttle.io_service_bytes_recursive')),
   ]);
-  const sum = (operation: string): number =>
-    [...io.matchAll(new RegExp(`${operation} (\\d+)`, 'g'))].reduce((all, match) => all + Number(match[1]), 0);
   return {
     cpuTotalNs: total,
     cpuUserNs: (ticks['user'] ?? 0) * nsPerTick,
@@ -86,8 +82,8 @@ async function legacyUsage(path: string): Promise<GroupUsage> {
     memoryDetail: memory,
     pids,
     pidsLimit: pidsMax,
-    blockReadBytes: sum('Read'),
-    blockWriteBytes: sum('Write'),
+    blockReadBytes: sumOf(io, /Read (\d+)/g),
+    blockWriteBytes: sumOf(io, /Write (\d+)/g),
   };
 }
 
@@ -133,4 +129,8 @@ export async function processIds(context: Context, unit: Unit): Promise<number[]
   const path = cgroupPathOf(context, unit);
   const folder = context.facts.cgroupMode === 'v2' ? join(cgroupRoot, path) : join(cgroupRoot, 'pids', path);
   return (await readText(join(folder, 'cgroup.procs'))).split('\n').filter(Boolean).map(Number);
+}
+
+function sumOf(text: string, pattern: RegExp): number {
+  return text.matchAll(pattern).reduce((total, match) => total + Number(match[1]), 0);
 }

@@ -1,10 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { closeSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { StepMount, StepNetwork, StepRequest, StepRunner } from '../build/types.ts';
-import { createPipe, killGroup, spawnProcess, streamOf } from '../host/index.ts';
+import { killGroup, spawnPiped } from '../host/index.ts';
 import { specText } from './bundle.ts';
 import type { ContainerConfig, NetworkConfig } from './config.ts';
 import type { Context } from './context.ts';
@@ -26,19 +25,8 @@ const buildNetwork = 'bridge';
 export function stepRunner(context: Context): StepRunner {
   return async (request) => {
     const id = randomBytes(32).toString('hex');
-    const unit = new Unit(
-      {
-        ...blankContainer,
-        id,
-        name: `build-${request.id}`,
-        config: configOf(request),
-        imageId: '',
-        path: '',
-        args: [],
-        createdAt: '',
-      },
-      { stoppedByHand: false, pidTicks: '', anonymousVolumes: [] },
-    );
+    const [name, config] = [`build-${request.id}`, configOf(request)];
+    const unit = new Unit({ ...blankContainer, id, name, config, imageId: '', path: '', args: [], createdAt: '' });
     try {
       await writeStep(context, unit, request);
       return await execute(context, id, request);
@@ -96,26 +84,18 @@ function mountOf(mount: StepMount): OciMount {
 async function execute(context: Context, id: string, request: StepRequest): Promise<number> {
   if (request.signal.aborted) throw new AppError('cancelled', 'the build was cancelled');
   const { runtime, runtimeArgs } = context.tools;
-  const [output, errors] = [createPipe(), createPipe()];
-  const child = spawnProcess(runtime, [...runtimeArgs, 'run', '--bundle', context.paths.bundle(id), id], {
-    descriptors: { 1: output.write, 2: errors.write },
-  });
-  closeSync(output.write);
-  closeSync(errors.write);
+  const streams = ['stdout', 'stderr'] as const;
+  const child = spawnPiped(runtime, [...runtimeArgs, 'run', '--bundle', context.paths.bundle(id), id], streams);
   const stop = (): void => {
     void deleteContainer(context.tools, id).catch(() => killGroup(child.pid, 'SIGKILL'));
   };
   request.signal.addEventListener('abort', stop, { once: true });
-  await Promise.all([
-    forward(output.read, (chunk) => request.onOutput(chunk, 'stdout')),
-    forward(errors.read, (chunk) => request.onOutput(chunk, 'stderr')),
-  ]);
+  const forward = async (name: (typeof streams)[number]): Promise<void> => {
+    for await (const chunk of child[name]) request.onOutput(chunk, name);
+  };
+  await Promise.all(streams.map(forward));
   const exit = await child.exited;
   request.signal.removeEventListener('abort', stop);
   if (request.signal.aborted) throw new AppError('cancelled', 'the build was cancelled');
   return exit.code ?? 137;
-}
-
-async function forward(descriptor: number, onChunk: (chunk: Buffer) => void): Promise<void> {
-  for await (const chunk of streamOf(descriptor, 'read')) onChunk(chunk);
 }

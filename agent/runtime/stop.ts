@@ -1,6 +1,6 @@
 import { constants } from 'node:os';
 import { AppError } from '../../proto/rpc/error.ts';
-import { signalProcess } from '../host/index.ts';
+import { settlesWithin, signalProcess } from '../host/index.ts';
 import type { Context } from './context.ts';
 import { thaw } from './freeze.ts';
 import { startTicks } from './start.ts';
@@ -53,20 +53,8 @@ export async function stopUnit(context: Context, unit: Unit, options: StopOption
   const gone = unit.gone();
   await sendSignal(context, unit, signal);
   await thaw(context, unit);
-  if (!(await within(gone, graceMs))) {
+  if (!(await settlesWithin(context.clock, gone, graceMs))) {
     await sendSignal(context, unit, constants.signals.SIGKILL);
     await gone;
   }
-}
-
-/** Whether the promise settled in time; a negative time waits for ever. */
-export async function within(promise: Promise<void>, limitMs: number): Promise<boolean> {
-  if (limitMs < 0) return promise.then(() => true);
-  let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<boolean>((resolve) => {
-    timer = setTimeout(() => resolve(false), limitMs);
-  });
-  const inTime = await Promise.race([promise.then(() => true), late]);
-  clearTimeout(timer);
-  return inTime;
 }

@@ -103,13 +103,11 @@ export class AwaitedStreams implements ProcessStreams {
   readonly output: AsyncIterable<OutputChunk> = this.#read();
   #closed = false;
 
-  /** False when the client has gone meanwhile. */
-  connect(socketPath: string): boolean {
-    if (this.#closed) return false;
+  connect(socketPath: string): void {
+    if (this.#closed) return;
     const streams = connectStreams(socketPath);
     this.#input.pipe(streams.stdin);
     this.#connected.resolve(streams);
-    return true;
   }
 
   close(): void {

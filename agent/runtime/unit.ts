@@ -1,4 +1,6 @@
+import { Backoff } from '../../proto/base/index.ts';
 import type { Container } from './container.ts';
+import { restartBackoff } from './restart-policy.ts';
 import type { AwaitedStreams } from './streams.ts';
 
 /** What the runtime must remember of a container beyond what it shows. */
@@ -20,20 +22,23 @@ export class Unit {
   #private: InternalState;
   /** Set while process 1 lives; resolves when its end has been dealt with. */
   #running: PromiseWithResolvers<void> | undefined;
-  readonly #ends = new Set<() => void>();
+  #nextEnd = Promise.withResolvers<void>();
   /** Resolves when the container has been removed. */
   readonly removed = Promise.withResolvers<void>();
-  /** Armed while the container waits to be started again. */
-  restartTimer: NodeJS.Timeout | undefined;
-  /** The wait before the present run; 0 when it was started by hand. */
-  lastDelayMs = 0;
+  /** Set while a restart is scheduled. */
+  cancelRestart: (() => void) | undefined;
+  readonly restartBackoff = new Backoff(restartBackoff);
   /** Stopped by hand only to be started again: `autoRemove` must wait. */
   comesBack = false;
   /** Clients that attached before the start. */
   readonly awaited = new Set<AwaitedStreams>();
-  health: { stop(): void } | undefined;
+  /** Ends the health checks of the current run. */
+  healthChecks: AbortController | undefined;
 
-  constructor(container: Container, hidden: InternalState) {
+  constructor(
+    container: Container,
+    hidden: InternalState = { stoppedByHand: false, pidTicks: '', anonymousVolumes: [] },
+  ) {
     this.id = container.id;
     this.#container = container;
     this.#private = hidden;
@@ -71,12 +76,11 @@ export class Unit {
     const running = this.#running;
     this.#running = undefined;
     running?.resolve();
-    for (const listener of this.#ends) listener();
+    this.#nextEnd.resolve();
+    this.#nextEnd = Promise.withResolvers<void>();
   }
 
-  /** Calls the listener at the next end. */
-  onEnd(listener: () => void): () => void {
-    this.#ends.add(listener);
-    return () => this.#ends.delete(listener);
+  nextEnd(): Promise<void> {
+    return this.#nextEnd.promise;
   }
 }

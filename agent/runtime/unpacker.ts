@@ -16,8 +16,8 @@ import {
 } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
-import { hostOwner, makeNode, setAttribute, writeFully } from '../host/index.ts';
-import type { IdMap } from '../host/index.ts';
+import { Descriptor, hostOwner, makeNode, setAttribute, writeFully } from '../host/index.ts';
+import type { IdMap, Owner } from '../host/index.ts';
 import type { TarEntry } from '../image/tar/entry.ts';
 import type { TarSink } from '../image/tar/reader.ts';
 import { holdName, makeDirectories } from './container-files.ts';
@@ -30,11 +30,6 @@ export interface UnpackOptions {
   readonly owner?: Owner | undefined;
   /** Of a container whose ids are not the host's. */
   readonly idMap?: IdMap | undefined;
-}
-
-interface Owner {
-  readonly uid: number;
-  readonly gid: number;
 }
 
 /**
@@ -61,12 +56,8 @@ export class Unpacker implements TarSink {
     const path = this.#pathOf(entry.path);
     if (path === this.#target) return;
     makeDirectories(this.#root, dirname(path));
-    const held = holdName(this.#root, path);
-    try {
-      this.#make(entry, held);
-    } finally {
-      held.close();
-    }
+    using held = holdName(this.#root, path);
+    this.#make(entry, held);
   }
 
   data(chunk: Buffer, position: number): void {
@@ -89,9 +80,8 @@ export class Unpacker implements TarSink {
   /** After the last entry. */
   finish(): void {
     for (const [path, mtime] of this.#directoryTimes) {
-      const held = holdName(this.#root, path);
+      using held = holdName(this.#root, path);
       lutimesSync(held.path, mtime, mtime);
-      held.close();
     }
   }
 
@@ -146,18 +136,13 @@ export class Unpacker implements TarSink {
   }
 
   #setDirectoryMode(held: HeldName, mode: number): void {
-    const descriptor = openSync(held.path, constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW);
-    fchmodSync(descriptor, mode);
-    closeSync(descriptor);
+    using directory = new Descriptor(openSync(held.path, constants.O_DIRECTORY | constants.O_NOFOLLOW));
+    fchmodSync(directory.fd, mode);
   }
 
   #link(entry: TarEntry, held: HeldName): void {
-    const source = holdName(this.#root, this.#pathOf(entry.linkPath));
-    try {
-      linkSync(source.path, held.path);
-    } finally {
-      source.close();
-    }
+    using source = holdName(this.#root, this.#pathOf(entry.linkPath));
+    linkSync(source.path, held.path);
   }
 
   /** Makes room for an entry. True when nothing more is to be done before it: it is no folder, or the folder is there already. */

@@ -2,15 +2,15 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { withoutV1Limits } from '../../proto/model/cgroup-limits.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { runOrThrow } from '../host/index.ts';
 import type { HostFacts } from '../host/index.ts';
 import type { ContainerConfig, Limits } from './config.ts';
 import type { Context } from './context.ts';
 import { deviceNumbers } from './devices.ts';
+import { cgroupRoot } from './groups.ts';
+import { runOciCommand } from './monitor.ts';
 import { toResources } from './oci/resources.ts';
 import type { ContainerUpdate } from './port.ts';
 import { saveUnit } from './records.ts';
-import { cgroupRoot } from './stats.ts';
 import { cgroupPathOf } from './spec-context.ts';
 import type { Unit } from './unit.ts';
 
@@ -50,8 +50,7 @@ async function applyLimits(context: Context, unit: Unit, limits: Limits): Promis
   const isMemory = limits.memoryBytes !== undefined || limits.memorySwapBytes !== undefined;
   const changed = isMemory ? { memoryBytes, memorySwapBytes, ...limits } : limits;
   await writeFile(file, JSON.stringify(toResources(changed, deviceNumbers)));
-  const { runtime, runtimeArgs } = context.tools;
-  await runOrThrow(runtime, [...runtimeArgs, 'update', '--resources', file, unit.id]);
+  await runOciCommand(context.tools, 'update', '--resources', file, unit.id);
   await liftLimits(context, unit, limits);
 }
 

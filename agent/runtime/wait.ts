@@ -18,12 +18,7 @@ function reached(unit: Unit, condition: WaitCondition): Promise<void> {
     case 'not-running':
       return unit.gone();
     case 'next-exit':
-      return new Promise((resolve) => {
-        const forget = unit.onEnd(() => {
-          forget();
-          resolve();
-        });
-      });
+      return unit.nextEnd();
     case 'removed':
       return unit.removed.promise;
   }

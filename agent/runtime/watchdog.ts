@@ -1,7 +1,7 @@
-import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
-import { spawnDetached } from '../host/index.ts';
+import { readTextIfReadable, replaceFileSync, spawnProcess } from '../host/index.ts';
 import { environment, type Tools } from './monitor.ts';
 
 /** Milliseconds since boot. This clock cannot be set, counts during suspend, and is the same for every process. */
@@ -11,18 +11,13 @@ export function uptimeMs(): number {
 
 /** The uptime until which a lease file lets its containers run; 0 when it cannot be read. */
 export function readDeadline(leaseFile: string): number {
-  try {
-    return Number(readFileSync(leaseFile, 'utf8')) || 0;
-  } catch {
-    return 0;
-  }
+  return Number(readTextIfReadable(leaseFile)) || 0;
 }
 
 /** Synchronous, because the file is on a tmpfs and must not queue behind disk I/O. */
 export function writeDeadline(leaseFile: string, deadlineMs: number): void {
   mkdirSync(dirname(leaseFile), { recursive: true, mode: 0o700 });
-  writeFileSync(`${leaseFile}.new`, `${Math.floor(deadlineMs)}\n`);
-  renameSync(`${leaseFile}.new`, leaseFile);
+  replaceFileSync(leaseFile, `${Math.floor(deadlineMs)}\n`);
 }
 
 /**
@@ -61,7 +56,11 @@ interface Guarded {
 export function startWatchdog(tools: Pick<Tools, 'runtime' | 'runtimeArgs'>, container: Guarded): void {
   const { id, pid, pidTicks, runMark, leaseFile } = container;
   const args = [leaseFile, String(pid), pidTicks, id, tools.runtime, ...tools.runtimeArgs];
-  spawnDetached('sh', ['-c', script, 'lease-watchdog', ...args], { cwd: '/', env: environment({ MARK: runMark }) });
+  spawnProcess('sh', ['-c', script, 'lease-watchdog', ...args], {
+    newSession: true,
+    cwd: '/',
+    env: environment({ MARK: runMark }),
+  });
   if (readDeadline(leaseFile) <= uptimeMs()) {
     throw new AppError('failedPrecondition', 'the container belongs to a fenced task that holds no lease');
   }

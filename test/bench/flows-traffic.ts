@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { closeSync, readSync, writeSync } from 'node:fs';
 import { checked, libc } from '../../agent/host/libc.ts';
 import { inNamespace } from '../../agent/host/namespace.ts';
-import { connect, socketCall } from '../../agent/host/socket-calls.ts';
-import { openSocket, setFlag, socketAddress } from '../../agent/host/sockets.ts';
+import { connect, setOption, socketCall } from '../../agent/host/socket-calls.ts';
+import { openSocket, socketAddress } from '../../agent/host/sockets.ts';
 import { quantile } from './samples.ts';
 
 /**
@@ -81,7 +81,7 @@ class Ends {
     if (this.#stream === undefined || round % roundsPerStream === 0) {
       for (const socket of this.#stream ?? []) closeSync(socket);
       this.#stream = this.#open();
-      setFlag(this.#stream[0], noDelay);
+      setOption(this.#stream[0], noDelay.level, noDelay.option);
     }
     const [client, server] = this.#stream;
     return medianRate(turn.blocks, () => {

@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { nanosecondsPerMs, parseDuration } from '../../../proto/base/duration.ts';
 import type { ContainerDefaults, HealthcheckConfig } from '../../image/index.ts';
 import type { Instruction } from './parse.ts';
@@ -97,12 +98,7 @@ function keysOf(names: readonly string[]): Record<string, object> {
 
 /** A relative directory is one below the last; always absolute and clean. */
 export function joinDirectory(current: string | undefined, path: string): string {
-  const parts: string[] = [];
-  for (const part of `${path.startsWith('/') ? '' : (current ?? '')}/${path}`.split('/')) {
-    if (part === '..') parts.pop();
-    else if (part !== '' && part !== '.') parts.push(part);
-  }
-  return `/${parts.join('/')}`;
+  return posix.resolve('/', current ?? '', path);
 }
 
 function shellOf(text: string): string[] {

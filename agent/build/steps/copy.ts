@@ -10,7 +10,7 @@ import type { StepRoot } from '../file-step.ts';
 import { ownerIn } from '../owner.ts';
 import { scratchDirectory } from '../session.ts';
 import type { Session } from '../session.ts';
-import { variablesOf } from '../state.ts';
+import { wordRules } from '../state.ts';
 import type { StageState } from '../state.ts';
 import type { MountContext } from './mounts.ts';
 import { cloneRepository, isRepository } from './git.ts';
@@ -41,7 +41,7 @@ interface CopyFlags {
 export async function copyStep(context: MountContext, instruction: Instruction, step: number): Promise<StageState> {
   const { session, state } = context;
   const { keyword, original } = instruction;
-  const rules = { escape: session.escape, variables: variablesOf(state), budget: session.context.dockerfile.budget };
+  const rules = wordRules(session, state);
   const flags = readFlags(instruction, rules);
   const { text, heredocs } = instruction;
   const words = (execForm(text) ?? (heredocs.length > 0 ? heredocWords(text) : text.split(/\s+/)))

@@ -1,7 +1,7 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { runOrThrow } from '../../host/index.ts';
-import { resolveInRoot, scratchDirectory } from '../session.ts';
+import { realPathInside, runOrThrow } from '../../host/index.ts';
+import { scratchDirectory } from '../session.ts';
 import type { Session } from '../session.ts';
 
 export interface CloneOptions {
@@ -93,7 +93,7 @@ export async function cloneRepository(
     });
   }
   await (keepGitDirectory === true ? removeCredentials(cwd) : removeGitDirectories(cwd));
-  return resolveInRoot(cwd, directory === '' ? '.' : directory);
+  return realPathInside(cwd, directory === '' ? '.' : directory);
 }
 
 /** Git refuses to check out a path named `.git`, so every match is its own. */

@@ -1,15 +1,16 @@
 import { chmodSync, chownSync, existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { randomBytes } from 'node:crypto';
 import { dirname, join } from 'node:path';
-import { hostOwner, runOrThrow } from '../../host/index.ts';
+import { parseSize } from '../../../proto/base/size.ts';
+import { hostOwner, realPathInside, runOrThrow } from '../../host/index.ts';
 import type { IdMap } from '../../host/index.ts';
 import { copyContext } from '../context.ts';
 import { joinDirectory } from '../dockerfile/config.ts';
 import type { Stage } from '../dockerfile/stages.ts';
 import { expandWord } from '../dockerfile/words.ts';
-import { keyOf, resolveInRoot, scratchDirectory } from '../session.ts';
+import { keyOf, scratchDirectory } from '../session.ts';
 import type { Session } from '../session.ts';
-import { variablesOf } from '../state.ts';
+import { wordRules } from '../state.ts';
 import type { StageState } from '../state.ts';
 import type { StepMount } from '../types.ts';
 import { flagOf, modeOf, numberOf, readMountOptions } from './mount-options.ts';
@@ -45,11 +46,7 @@ export interface MountContext {
 
 /** `request`: the value of `--mount`; `index`: its number among the step's mounts. Errors are plain `Error`s. */
 export async function planMount(context: MountContext, request: string, index: number): Promise<PlannedMount> {
-  const rules = {
-    escape: context.session.escape,
-    variables: variablesOf(context.state),
-    budget: context.session.context.dockerfile.budget,
-  };
+  const rules = wordRules(context.session, context.state);
   const { type, options } = readMountOptions(request, (value) => expandWord(value, rules));
   const text = JSON.stringify([type, ...options]);
   switch (type) {
@@ -91,7 +88,7 @@ async function bindMount(context: MountContext, options: MountOptions, text: str
     input: [text, digest],
     open: async (idMap) => {
       const { path, ...root } = await openRoot(session, { image, source, readOnly, idMap });
-      return { ...root, mount: { type: 'bind', source: resolveInRoot(path, source), target, readOnly } };
+      return { ...root, mount: { type: 'bind', source: realPathInside(path, source), target, readOnly } };
     },
   };
 }
@@ -167,7 +164,7 @@ async function makeCacheDirectory(
     const image = await imageFrom(session, sources, stage, from);
     const source = options.get('source') ?? '/';
     const { path } = await openRoot(session, { image, source, readOnly: true, idMap });
-    await runOrThrow('cp', ['-a', `${resolveInRoot(path, source)}/.`, fresh]);
+    await runOrThrow('cp', ['-a', `${realPathInside(path, source)}/.`, fresh]);
   }
   give(fresh, options, 0o755, idMap);
   mkdirSync(dirname(folder), { recursive: true });
@@ -181,15 +178,12 @@ function give(path: string, options: MountOptions, mode: number, idMap: IdMap | 
   chmodSync(path, modeOf(options, mode));
 }
 
-const sizeUnits: Readonly<Record<string, number>> = { '': 1, k: 1024, m: 1024 ** 2, g: 1024 ** 3, t: 1024 ** 4 };
-
 function tmpfsMount(context: MountContext, options: MountOptions, text: string): PlannedMount {
   const target = targetOf(context, options);
   const request = options.get('size');
-  const [, number, unit = ''] = /^(\d+(?:\.\d+)?) ?(?:([kmgt])i?)?b?$/i.exec(request ?? '') ?? [];
-  if (request !== undefined && number === undefined) throw new Error(`invalid size "${request}" for a tmpfs mount`);
-  const size =
-    number === undefined ? {} : { sizeBytes: Math.floor(Number(number) * (sizeUnits[unit.toLowerCase()] ?? 1)) };
+  const sizeBytes = request === undefined ? undefined : parseSize(request);
+  if (request !== undefined && sizeBytes === undefined) throw new Error(`invalid size "${request}" for a tmpfs mount`);
+  const size = sizeBytes === undefined ? {} : { sizeBytes };
   return { input: text, open: async () => ({ mount: { type: 'tmpfs', target, ...size } }) };
 }
 

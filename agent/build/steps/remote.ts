@@ -1,8 +1,8 @@
-import { createHash } from 'node:crypto';
-import { createWriteStream, utimesSync } from 'node:fs';
+import { utimesSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { pipeline } from 'node:stream/promises';
-import { download } from '../../host/index.ts';
+import { addAbortSignal } from 'node:stream';
+import { digestOfStream, download } from '../../host/index.ts';
 import { scratchDirectory } from '../session.ts';
 import type { Session } from '../session.ts';
 import { isRepository } from './git.ts';
@@ -30,15 +30,8 @@ export async function downloadFile(
   const { body, modifiedMs } = await download(url, session.signal);
   const root = scratchDirectory(session);
   const path = join(root, name);
-  const hash = createHash('sha256');
-  async function* hashed(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-    for await (const chunk of source) {
-      hash.update(chunk);
-      yield chunk;
-    }
-  }
-  await pipeline(body, hashed, createWriteStream(path, { mode: 0o600 }), { signal: session.signal });
-  const digest = `sha256:${hash.digest('hex')}`;
+  await using file = await open(path, 'w', 0o600);
+  const digest = await digestOfStream(addAbortSignal(session.signal, body), (chunk) => file.writeFile(chunk));
   if (checksum !== undefined && checksum !== digest)
     throw new Error(`digest mismatch for ${url}: ${digest}, expected ${checksum}`);
   if (modifiedMs !== undefined) utimesSync(path, modifiedMs / 1000, modifiedMs / 1000);

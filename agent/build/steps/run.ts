@@ -1,7 +1,7 @@
-import { closeSync, lstatSync, readdirSync, rmSync, rmdirSync, writeFileSync } from 'node:fs';
+import { lstatSync, readdirSync, rmSync, rmdirSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { KernelError, openFlags, openInside } from '../../host/index.ts';
+import { Descriptor, KernelError, openFlags, openInside } from '../../host/index.ts';
 import { valueIn } from '../dockerfile/changes.ts';
 import { commandOf, withEnvironment } from '../dockerfile/config.ts';
 import { heredocWords, isHeredoc } from '../dockerfile/parse.ts';
@@ -17,6 +17,16 @@ import type { MountContext, OpenMount, PlannedMount } from './mounts.ts';
 
 /** Given to every RUN without an ARG, and no part of its key (Dockerfile reference, "Predefined ARGs"). */
 const proxyNames = ['HTTP_PROXY', 'HTTPS_PROXY', 'FTP_PROXY', 'NO_PROXY', 'ALL_PROXY'];
+
+/** A RUN instruction's command has failed. */
+export class CommandError extends AppError {
+  readonly exitCode: number;
+
+  constructor(command: readonly string[], exitCode: number) {
+    super('failedPrecondition', `The command '${command.join(' ')}' returned a non-zero code: ${exitCode}`);
+    this.exitCode = exitCode;
+  }
+}
 
 interface Command {
   readonly argv: readonly string[];
@@ -171,8 +181,7 @@ async function execute({ runStep }: Session, request: StepRequest): Promise<void
   const code = await runStep(request);
   removeStubs(rootDirectory, stubs);
   signal.throwIfAborted();
-  if (code !== 0)
-    throw new AppError('failedPrecondition', `The command '${command.join(' ')}' returned a non-zero code: ${code}`);
+  if (code !== 0) throw new CommandError(command, code);
 }
 
 /** Places that a container's runtime makes for its mounts; they are no part of the image. */
@@ -215,9 +224,6 @@ function atPlace<T>(root: string, path: string, use: (held: string) => T): T | u
     if (error instanceof KernelError) return undefined;
     throw error;
   }
-  try {
-    return use(`/proc/${process.pid}/fd/${folder}/${basename(path)}`);
-  } finally {
-    closeSync(folder);
-  }
+  using parent = new Descriptor(folder);
+  return use(`${parent.path}/${basename(path)}`);
 }

@@ -1,7 +1,7 @@
 import { Readable } from 'node:stream';
 import { ByteReader } from '../../../proto/base/byte-reader.ts';
 import type { TreeEntry } from '../../../proto/model/content.ts';
-import { digestOf } from '../manifest.ts';
+import { digestOf } from '../../host/index.ts';
 import type { ContentStore } from '../store.ts';
 
 /** Text by path. `/` stands for a directory and `->target` for a symlink. The root is a directory unless the empty path says otherwise. */

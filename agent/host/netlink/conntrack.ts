@@ -38,8 +38,7 @@ export async function deleteConntrackEntries(
   netlink: Netlink,
   choose: (conntrackEntry: ConntrackEntry) => boolean,
 ): Promise<void> {
-  const entries = await netlink.dump(getEntries, Buffer.alloc(4));
-  const chosen = entries.filter((entry) => {
+  const chosen = (await netlink.dump(getEntries, Buffer.alloc(4))).filter((entry) => {
     const conntrackEntry = parseConntrackEntry(entry, udp);
     return conntrackEntry !== undefined && choose(conntrackEntry);
   });

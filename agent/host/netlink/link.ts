@@ -75,13 +75,8 @@ const infoAttribute = { kind: 1, data: 2, slaveKind: 4, slaveData: 5 };
 const vxlanAttribute = { id: 1, local: 4, learning: 7, port: 15, proxy: 11, local6: 17 };
 const upFlag = 1;
 
-interface LinkHeader {
-  readonly index?: number;
-  readonly up?: boolean;
-}
-
-/** struct ifinfomsg; `change` says which flags count. */
-function header({ index = 0, up }: LinkHeader): Buffer {
+/** struct ifinfomsg, whose last field says which flags are given. */
+function header({ index = 0, up }: { readonly index?: number; readonly up?: boolean | undefined }): Buffer {
   const buffer = Buffer.alloc(16);
   buffer.writeInt32LE(index, 4);
   buffer.writeUInt32LE(up === true ? upFlag : 0, 8);
@@ -96,23 +91,23 @@ export function createLink(link: NewLink): KernelRequest {
   const attributes: Attribute[] = [
     ...commonAttributes(link),
     ...('parentIndex' in link.kind ? [{ type: attribute.link, value: u32(link.kind.parentIndex) }] : []),
-    ...(link.masterIndex === undefined ? [] : [{ type: attribute.master, value: u32(link.masterIndex) }]),
     { type: attribute.info, value: info },
   ];
   return {
     action: `create ${link.kind.kind} ${link.name}`,
     type: linkMessage.create,
     flags: requestFlag.create | requestFlag.exclusive,
-    body: Buffer.concat([header(link.up === undefined ? {} : { up: link.up }), encodeAttributes(attributes)]),
+    body: Buffer.concat([header({ up: link.up }), encodeAttributes(attributes)]),
   };
 }
 
-function commonAttributes(link: Pick<NewLink, 'name' | 'mac' | 'mtu' | 'namespace'>): Attribute[] {
+function commonAttributes(link: LinkChange): Attribute[] {
   return [
-    { type: attribute.name, value: text(link.name) },
+    ...(link.name === undefined ? [] : [{ type: attribute.name, value: text(link.name) }]),
     ...(link.mac === undefined ? [] : [{ type: attribute.mac, value: macBytes(link.mac) }]),
     ...(link.mtu === undefined ? [] : [{ type: attribute.mtu, value: u32(link.mtu) }]),
     ...(link.namespace === undefined ? [] : [{ type: attribute.namespace, value: u32(link.namespace) }]),
+    ...(link.masterIndex === undefined ? [] : [{ type: attribute.master, value: u32(link.masterIndex) }]),
   ];
 }
 
@@ -155,19 +150,11 @@ export interface LinkChange {
 }
 
 export function changeLink(index: number, change: LinkChange, label = String(index)): KernelRequest {
-  const attributes: Attribute[] = [
-    ...(change.name === undefined ? [] : [{ type: attribute.name, value: text(change.name) }]),
-    ...(change.namespace === undefined ? [] : [{ type: attribute.namespace, value: u32(change.namespace) }]),
-    ...(change.mac === undefined ? [] : [{ type: attribute.mac, value: macBytes(change.mac) }]),
-    ...(change.mtu === undefined ? [] : [{ type: attribute.mtu, value: u32(change.mtu) }]),
-    ...(change.masterIndex === undefined ? [] : [{ type: attribute.master, value: u32(change.masterIndex) }]),
-  ];
-  const fixed = header(change.up === undefined ? { index } : { index, up: change.up });
   return {
     action: `change link ${label}`,
     type: linkMessage.set,
     flags: 0,
-    body: Buffer.concat([fixed, encodeAttributes(attributes)]),
+    body: Buffer.concat([header({ index, up: change.up }), encodeAttributes(commonAttributes(change))]),
   };
 }
 
@@ -198,15 +185,12 @@ export function changePort(index: number, change: PortChange, label = String(ind
   };
 }
 
-export function removeLink(name: string): KernelRequest {
-  const attributes = encodeAttributes([{ type: attribute.name, value: text(name) }]);
-  return {
-    action: `remove link ${name}`,
-    type: linkMessage.remove,
-    flags: 0,
-    body: Buffer.concat([header({}), attributes]),
-  };
+function requestByName(type: number, verb: string, name: string): KernelRequest {
+  const body = Buffer.concat([header({}), encodeAttributes(commonAttributes({ name }))]);
+  return { action: `${verb} link ${name}`, type, flags: 0, body };
 }
+
+export const removeLink = (name: string): KernelRequest => requestByName(linkMessage.remove, 'remove', name);
 
 export function getLink(name: string): KernelRequest {
   const attributes = encodeAttributes([{ type: attribute.name, value: text(name) }]);

@@ -11,7 +11,7 @@ import {
   readMac,
   u32,
 } from './wire.ts';
-import type { Message } from './wire.ts';
+import type { Attribute, Message } from './wire.ts';
 
 /** `address` is reached at `mac`: the ARP or neighbour-discovery answer, given by us instead of the wire. */
 export interface Neighbour {
@@ -43,59 +43,35 @@ function header(family: number, index: number, rest: { state?: number; flags?: n
   return buffer;
 }
 
-export function replaceNeighbour({ index, address, mac }: Neighbour): KernelRequest {
+const destinationOf = (address: string): Attribute => ({ type: attribute.destination, value: addressBytes(address) });
+const macOf = (mac: string): Attribute => ({ type: attribute.mac, value: macBytes(mac) });
+
+function request(verb: 'set' | 'remove', what: string, fixed: Buffer, attributes: readonly Attribute[]): KernelRequest {
   return {
-    action: `set neighbour ${address}`,
-    type: neighbourMessage.create,
-    flags: requestFlag.create | requestFlag.replace,
-    body: Buffer.concat([
-      header(familyOf(address), index, { state: permanentState }),
-      encodeAttributes([
-        { type: attribute.destination, value: addressBytes(address) },
-        { type: attribute.mac, value: macBytes(mac) },
-      ]),
-    ]),
+    action: `${verb} ${what}`,
+    type: verb === 'set' ? neighbourMessage.create : neighbourMessage.remove,
+    flags: verb === 'set' ? requestFlag.create | requestFlag.replace : 0,
+    body: Buffer.concat([fixed, encodeAttributes(attributes)]),
   };
 }
 
+export function replaceNeighbour({ index, address, mac }: Neighbour): KernelRequest {
+  const fixed = header(familyOf(address), index, { state: permanentState });
+  return request('set', `neighbour ${address}`, fixed, [destinationOf(address), macOf(mac)]);
+}
+
 export function removeNeighbour({ index, address }: Omit<Neighbour, 'mac'>): KernelRequest {
-  return {
-    action: `remove neighbour ${address}`,
-    type: neighbourMessage.remove,
-    flags: 0,
-    body: Buffer.concat([
-      header(familyOf(address), index),
-      encodeAttributes([{ type: attribute.destination, value: addressBytes(address) }]),
-    ]),
-  };
+  return request('remove', `neighbour ${address}`, header(familyOf(address), index), [destinationOf(address)]);
 }
 
 /** REPLACE, never APPEND: an entry with two tunnels would send every frame to both, the stale one too. */
 export function replaceForwarding({ index, mac, vtep }: ForwardingEntry): KernelRequest {
-  return {
-    action: `set FDB entry ${mac} to ${vtep}`,
-    type: neighbourMessage.create,
-    flags: requestFlag.create | requestFlag.replace,
-    body: Buffer.concat([
-      header(familyNumber.bridge, index, { state: permanentState, flags: ownDevice }),
-      encodeAttributes([
-        { type: attribute.mac, value: macBytes(mac) },
-        { type: attribute.destination, value: addressBytes(vtep) },
-      ]),
-    ]),
-  };
+  const fixed = header(familyNumber.bridge, index, { state: permanentState, flags: ownDevice });
+  return request('set', `FDB entry ${mac} to ${vtep}`, fixed, [macOf(mac), destinationOf(vtep)]);
 }
 
 export function removeForwarding({ index, mac }: Omit<ForwardingEntry, 'vtep'>): KernelRequest {
-  return {
-    action: `remove FDB entry ${mac}`,
-    type: neighbourMessage.remove,
-    flags: 0,
-    body: Buffer.concat([
-      header(familyNumber.bridge, index, { flags: ownDevice }),
-      encodeAttributes([{ type: attribute.mac, value: macBytes(mac) }]),
-    ]),
-  };
+  return request('remove', `FDB entry ${mac}`, header(familyNumber.bridge, index, { flags: ownDevice }), [macOf(mac)]);
 }
 
 /** Neighbours of both families on one link. */

@@ -1,6 +1,15 @@
-import { change, expression, numbered, type NftExpression, type NftSet } from './nftables.ts';
+import {
+  change,
+  expression,
+  getElements,
+  messageBody,
+  named,
+  numbered,
+  type NftExpression,
+  type NftSet,
+} from './nftables.ts';
 import type { KernelRequest, Netlink } from './socket.ts';
-import { decodeAttributes, decodeList, encodeAttributes, familyNumber, text } from './wire.ts';
+import { decodeAttributes, decodeList } from './wire.ts';
 
 /** nftables sets that rules fill with packet counters, keyed by conntrack fields. Numbers are from linux/netfilter/nf_tables.h. */
 
@@ -37,7 +46,6 @@ export function conntrackAddress(
 /** NFT_REG32_00, the first four bytes of the register that `matches` reads. */
 const register = 8;
 const dynamicSetFlag = 0x20;
-const getElements = (10 << 8) | 13;
 
 export const keyBytes = (fields: readonly ConntrackField[]): number =>
   fields.reduce((total, { bytes }) => total + bytes, 0);
@@ -46,8 +54,7 @@ export const keyBytes = (fields: readonly ConntrackField[]): number =>
 export function newCounterSet({ table, name }: NftSet, fields: readonly ConntrackField[], size: number): KernelRequest {
   const keyType = fields.reduce((all, { type }) => (all << 6) | type, 0);
   return change('newSet', table, `set ${name}`, [
-    { type: 1, value: text(table.name) },
-    { type: 2, value: text(name) },
+    named(2, name),
     ...numbered([3, dynamicSetFlag], [4, keyType], [5, keyBytes(fields)], [10, 0]),
     { type: 9, value: numbered([1, size]) },
   ]);
@@ -63,7 +70,7 @@ export function countIn(set: string, fields: readonly ConntrackField[]): NftExpr
   return [
     ...fields.map((field, index) => loadConntrack(field, keyBytes(fields.slice(0, index)))),
     expression('dynset', [
-      { type: 1, value: text(set) },
+      named(1, set),
       ...numbered([3, 0], [4, register]),
       { type: 7, value: expression('counter', []) },
     ]),
@@ -103,14 +110,7 @@ export interface SetCounter {
 
 /** Throws ENOENT if there is no such set. While the kernel resizes the set, an element may be missing or repeated. */
 export async function readCounters(netlink: Netlink, { table, name }: NftSet): Promise<SetCounter[]> {
-  const filter = encodeAttributes([
-    { type: 1, value: text(table.name) },
-    { type: 2, value: text(name) },
-  ]);
-  const messages = await netlink.dumpInline(
-    getElements,
-    Buffer.concat([Buffer.from([familyNumber[table.family], 0, 0, 0]), filter]),
-  );
+  const messages = await netlink.dumpInline(getElements, messageBody(table, [named(2, name)]));
   return messages.flatMap(({ body }) => decodeList(decodeAttributes(body.subarray(4)).get(3)).flatMap(parseCounter));
 }
 

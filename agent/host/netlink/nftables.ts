@@ -1,7 +1,16 @@
 import { KernelError } from '../libc.ts';
 import { requestFlag } from './socket.ts';
 import type { KernelRequest, Netlink } from './socket.ts';
-import { decodeAttributes, decodeList, encodeAttributes, readAddress, readText, text, u8 } from './wire.ts';
+import {
+  decodeAttributes,
+  decodeList,
+  encodeAttributes,
+  familyNumber,
+  readAddress,
+  readText,
+  text,
+  u8,
+} from './wire.ts';
 import type { Attribute, Message } from './wire.ts';
 
 /**
@@ -34,7 +43,6 @@ const message = {
   newElements: 12,
   deleteElements: 14,
 } as const;
-const families = { ipv4: 2, ipv6: 10 } as const;
 const hookNumbers = { input: 1, output: 3 } as const;
 const setFlag = { anonymous: 1, constant: 2, map: 8 };
 /** Kinds of values as the `nft` program shows them; the kernel looks at verdicts only. */
@@ -50,27 +58,35 @@ function u32be(value: number): Buffer {
   return buffer;
 }
 
+export const named = (type: number, name: string): Attribute => ({ type, value: text(name) });
+
+/** struct nfgenmsg, then the table's name, which is the first attribute of every message. */
+export function messageBody({ family, name }: NftTable, attributes: readonly Attribute[]): Buffer {
+  return Buffer.concat([
+    Buffer.from([familyNumber[family], 0, 0, 0]),
+    encodeAttributes([named(1, name), ...attributes]),
+  ]);
+}
+
 export function change(
   kind: keyof typeof message,
-  { family, name }: NftTable,
+  table: NftTable,
   what: string,
   attributes: readonly Attribute[],
 ): KernelRequest {
   const creates = kind.startsWith('new');
   const append = kind === 'newRule' ? requestFlag.append : 0;
   return {
-    action: `change ${what} of table ${name} (${family})`,
+    action: `change ${what} of table ${table.name} (${table.family})`,
     type: subsystem | message[kind],
     flags: creates ? requestFlag.create | append : 0,
-    body: Buffer.concat([Buffer.from([families[family], 0, 0, 0]), encodeAttributes(attributes)]),
+    body: messageBody(table, attributes),
   };
 }
 
-export const newTable = (table: NftTable): KernelRequest =>
-  change('newTable', table, 'itself', [{ type: 1, value: text(table.name) }]);
+export const newTable = (table: NftTable): KernelRequest => change('newTable', table, 'itself', []);
 
-export const deleteTable = (table: NftTable): KernelRequest =>
-  change('deleteTable', table, 'itself', [{ type: 1, value: text(table.name) }]);
+export const deleteTable = (table: NftTable): KernelRequest => change('deleteTable', table, 'itself', []);
 
 export interface NftHook {
   readonly type: 'nat' | 'filter';
@@ -81,43 +97,23 @@ export interface NftHook {
 
 /** With a hook it sees all packets that programs in the namespace send, or receive. */
 export function newChain({ table, name }: NftChain, hook?: NftHook): KernelRequest {
-  const hooked: Attribute[] =
+  const hooked =
     hook === undefined
       ? []
-      : [
-          {
-            type: 4,
-            value: [
-              { type: 1, value: u32be(hookNumbers[hook.at ?? 'output']) },
-              { type: 2, value: u32be(hook.priority) },
-            ],
-          },
-          { type: 7, value: text(hook.type) },
-        ];
-  return change('newChain', table, `chain ${name}`, [
-    { type: 1, value: text(table.name) },
-    { type: 3, value: text(name) },
-    ...hooked,
-  ]);
+      : [{ type: 4, value: numbered([1, hookNumbers[hook.at ?? 'output']], [2, hook.priority]) }, named(7, hook.type)];
+  return change('newChain', table, `chain ${name}`, [named(3, name), ...hooked]);
 }
 
 export const deleteChain = ({ table, name }: NftChain): KernelRequest =>
-  change('deleteChain', table, `chain ${name}`, [
-    { type: 1, value: text(table.name) },
-    { type: 3, value: text(name) },
-  ]);
+  change('deleteChain', table, `chain ${name}`, [named(3, name)]);
 
 /** Removes all rules of a chain. */
 export const flushChain = ({ table, name }: NftChain): KernelRequest =>
-  change('deleteRule', table, `chain ${name}`, [
-    { type: 1, value: text(table.name) },
-    { type: 2, value: text(name) },
-  ]);
+  change('deleteRule', table, `chain ${name}`, [named(2, name)]);
 
 export function newRule({ table, name }: NftChain, expressions: readonly NftExpression[]): KernelRequest {
   return change('newRule', table, `chain ${name}`, [
-    { type: 1, value: text(table.name) },
-    { type: 2, value: text(name) },
+    named(2, name),
     { type: 4, value: expressions.map((expression) => ({ type: 1, value: expression })) },
   ]);
 }
@@ -133,17 +129,10 @@ const addressBytesOf = { ipv4: 4, ipv6: 16 } as const;
 
 /** A set of addresses, or a map from addresses to chains. */
 export function newAddressSet({ table, name }: NftSet, kind: 'set' | 'chains'): KernelRequest {
-  const verdicts: Attribute[] = [
-    { type: 3, value: u32be(setFlag.map) },
-    { type: 6, value: u32be(valueType.verdict) },
-    { type: 7, value: u32be(0) },
-  ];
+  const verdicts = numbered([3, setFlag.map], [6, valueType.verdict], [7, 0]);
   return change('newSet', table, `set ${name}`, [
-    { type: 1, value: text(table.name) },
-    { type: 2, value: text(name) },
-    { type: 4, value: u32be(valueType[table.family]) },
-    { type: 5, value: u32be(addressBytesOf[table.family]) },
-    { type: 10, value: u32be(0) },
+    named(2, name),
+    ...numbered([4, valueType[table.family]], [5, addressBytesOf[table.family]], [10, 0]),
     ...(kind === 'chains' ? verdicts : []),
   ]);
 }
@@ -163,14 +152,15 @@ export function newNumberMap(table: NftTable, id: number, addresses: readonly Ui
 /** An empty map from numbers to addresses. */
 export function newSlotMap({ table, name, id = 0 }: NftSet): KernelRequest {
   return change('newSet', table, 'a map', [
-    { type: 1, value: text(table.name) },
-    { type: 2, value: text(name) },
-    { type: 3, value: u32be(setFlag.map | (name === unnamed ? setFlag.anonymous | setFlag.constant : 0)) },
-    { type: 4, value: u32be(valueType.number) },
-    { type: 5, value: u32be(4) },
-    { type: 6, value: u32be(valueType[table.family]) },
-    { type: 7, value: u32be(addressBytesOf[table.family]) },
-    { type: 10, value: u32be(id) },
+    named(2, name),
+    ...numbered([3, setFlag.map | (name === unnamed ? setFlag.anonymous | setFlag.constant : 0)]),
+    ...numbered(
+      [4, valueType.number],
+      [5, 4],
+      [6, valueType[table.family]],
+      [7, addressBytesOf[table.family]],
+      [10, id],
+    ),
     { type: 13, value: hostByteOrder },
   ]);
 }
@@ -189,16 +179,13 @@ export const removeSlots = (map: NftSet, slots: readonly number[]): KernelReques
   removeAddresses(map, slots.map(slotKey));
 
 export const deleteSet = ({ table, name }: NftSet): KernelRequest =>
-  change('deleteSet', table, `set ${name}`, [
-    { type: 1, value: text(table.name) },
-    { type: 2, value: text(name) },
-  ]);
+  change('deleteSet', table, `set ${name}`, [named(2, name)]);
 
 /** Loads a random one of a named map's first `count` slots. The rule ends if that slot is empty. */
 export function loadRandom(map: string, count: number): NftExpression[] {
   return [
     expression('numgen', numbered([1, register], [2, count], [3, 1])),
-    expression('lookup', [{ type: 1, value: text(map) }, ...numbered([2, register], [3, register])]),
+    expression('lookup', [named(1, map), ...numbered([2, register], [3, register])]),
   ];
 }
 
@@ -217,15 +204,8 @@ function elements(kind: 'newElements' | 'deleteElements', set: NftSet, all: read
       type: 1,
       value: [{ type: 1, value: [{ type: 1, value: key }] }, ...(data === undefined ? [] : [{ type: 2, value: data }])],
     }));
-    const id = set.id === undefined ? [] : [{ type: 4, value: u32be(set.id) }];
-    requests.push(
-      change(kind, set.table, `set ${set.name}`, [
-        { type: 1, value: text(set.table.name) },
-        { type: 2, value: text(set.name) },
-        { type: 3, value: list },
-        ...id,
-      ]),
-    );
+    const id = set.id === undefined ? [] : numbered([4, set.id]);
+    requests.push(change(kind, set.table, `set ${set.name}`, [named(2, set.name), { type: 3, value: list }, ...id]));
   }
   return requests;
 }
@@ -246,25 +226,12 @@ export const removeAddresses = (set: NftSet, addresses: readonly Uint8Array[]): 
   );
 
 export function addJump(map: NftSet, address: Uint8Array, chain: string): KernelRequest[] {
-  const code = Buffer.alloc(4);
-  code.writeInt32BE(jumpCode);
-  const verdict: Attribute[] = [
-    {
-      type: 2,
-      value: [
-        { type: 1, value: code },
-        { type: 2, value: text(chain) },
-      ],
-    },
-  ];
+  const verdict = [{ type: 2, value: [...numbered([1, jumpCode]), named(2, chain)] }];
   return elements('newElements', map, [{ key: address, data: verdict }]);
 }
 
 export function expression(name: string, attributes: readonly Attribute[]): Attribute[] {
-  return [
-    { type: 1, value: text(name) },
-    { type: 2, value: attributes },
-  ];
+  return [named(1, name), { type: 2, value: attributes }];
 }
 
 export const numbered = (...values: readonly (readonly [type: number, value: number])[]): Attribute[] =>
@@ -288,18 +255,17 @@ export function matches(value: Uint8Array): NftExpression {
 }
 
 /** Goes on only if what was loaded is in the set. */
-export const isIn = (set: string): NftExpression =>
-  expression('lookup', [{ type: 1, value: text(set) }, ...numbered([2, register])]);
+export const isIn = (set: string): NftExpression => expression('lookup', [named(1, set), ...numbered([2, register])]);
 
 /** Jumps to the chain that the map has for what was loaded; goes on when it has none. */
 export const jumpBy = (map: string): NftExpression =>
-  expression('lookup', [{ type: 1, value: text(map) }, ...numbered([2, register], [3, verdictRegister])]);
+  expression('lookup', [named(1, map), ...numbered([2, register], [3, verdictRegister])]);
 
 /** Loads the next of the unnamed map's `count` addresses, in turn. */
 export function loadNext(mapId: number, count: number): NftExpression[] {
   return [
     expression('numgen', numbered([1, register], [2, count], [3, 0])),
-    expression('lookup', [{ type: 1, value: text(unnamed) }, ...numbered([2, register], [3, register], [4, mapId])]),
+    expression('lookup', [named(1, unnamed), ...numbered([2, register], [3, register], [4, mapId])]),
   ];
 }
 
@@ -313,7 +279,7 @@ export const loadValue = (value: Uint8Array, place: 'address' | 'port' = 'addres
 /** Sends the connection to the loaded address, and port if one was loaded. */
 export function redirect(family: 'ipv4' | 'ipv6', what: 'address' | 'address and port' = 'address'): NftExpression {
   const port = what === 'address' ? [] : numbered([5, secondRegister]);
-  return expression('nat', [...numbered([1, 1], [2, families[family]], [3, register]), ...port]);
+  return expression('nat', [...numbered([1, 1], [2, familyNumber[family]], [3, register]), ...port]);
 }
 
 /** Refuses as a closed port would, or as a router that knows no such host. */
@@ -336,7 +302,7 @@ export interface ObservedBalance {
 }
 
 const getRules = subsystem | 7;
-const getElements = subsystem | 13;
+export const getElements = subsystem | 13;
 
 /**
  * Reads back what `addJump` and the rules behind it have put into a table: for each address of the map the addresses in turn. The socket
@@ -344,7 +310,7 @@ const getElements = subsystem | 13;
  */
 export async function readBalances(netlink: Netlink, map: NftSet): Promise<ObservedBalance[]> {
   const chains = await readElements(netlink, map.table, map.name);
-  const rules = await dumpTable(netlink, map.table, getRules, [{ type: 1, value: text(map.table.name) }]);
+  const rules = await dumpTable(netlink, map.table, getRules, []);
   const targetsOf = new Map<string, Promise<readonly string[]>>();
   for (const { body } of rules) {
     const rule = decodeAttributes(body.subarray(4));
@@ -378,11 +344,7 @@ async function readTargets(
 }
 
 async function readElements(netlink: Netlink, table: NftTable, set: string) {
-  const filter = [
-    { type: 1, value: text(table.name) },
-    { type: 2, value: text(set) },
-  ];
-  const answers = await dumpTable(netlink, table, getElements, filter);
+  const answers = await dumpTable(netlink, table, getElements, [named(2, set)]);
   return answers.flatMap(({ body }) =>
     decodeList(decodeAttributes(body.subarray(4)).get(3)).map((element) => {
       const parts = decodeAttributes(element);
@@ -391,15 +353,9 @@ async function readElements(netlink: Netlink, table: NftTable, set: string) {
   );
 }
 
-async function dumpTable(
-  netlink: Netlink,
-  { family }: NftTable,
-  type: number,
-  filter: readonly Attribute[],
-): Promise<Message[]> {
-  const body = Buffer.concat([Buffer.from([families[family], 0, 0, 0]), encodeAttributes(filter)]);
+async function dumpTable(netlink: Netlink, table: NftTable, type: number, filter: Attribute[]): Promise<Message[]> {
   try {
-    return await netlink.dump(type, body);
+    return await netlink.dump(type, messageBody(table, filter));
   } catch (error) {
     if (error instanceof KernelError && error.errno === 'ENOENT') return [];
     throw error;

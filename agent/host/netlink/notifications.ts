@@ -1,5 +1,5 @@
-import { closeSync } from 'node:fs';
 import type { Socket } from 'node:net';
+import { Descriptor } from '../descriptors.ts';
 import { streamOver } from '../packet-socket.ts';
 import { openNoticesSocket } from './socket.ts';
 import type { NetlinkProtocol } from './socket.ts';
@@ -49,19 +49,14 @@ export class NetlinkNotifications implements Disposable {
 
   #listen(): Socket {
     const { namespacePath, protocol = 'route', groups, hear } = this.#request;
-    const socket = openNoticesSocket(namespacePath, protocol, groups);
-    try {
-      const callback = (bytes: number): boolean => {
-        hear(decodeMessages(Buffer.from(buffer.subarray(0, bytes))));
-        return true;
-      };
-      const stream = streamOver(socket, { buffer, callback });
-      // A full queue (ENOBUFS) ends the stream.
-      stream.on('error', () => undefined).on('close', () => this.#listenAgain());
-      return stream;
-    } finally {
-      closeSync(socket);
-    }
+    using socket = new Descriptor(openNoticesSocket(namespacePath, protocol, groups));
+    const callback = (bytes: number): boolean => {
+      hear(decodeMessages(Buffer.from(buffer.subarray(0, bytes))));
+      return true;
+    };
+    const stream = streamOver(socket.fd, { buffer, callback });
+    // A full queue (ENOBUFS) ends the stream.
+    return stream.on('error', () => undefined).on('close', () => this.#listenAgain());
   }
 
   #listenAgain(): void {

@@ -1,11 +1,12 @@
 import { close, closeSync } from 'node:fs';
 import { promisify } from 'node:util';
+import { SerialQueue } from '../../../proto/base/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { KernelError, checked, lastErrno, libc } from '../libc.ts';
 import { inNamespace } from '../namespace.ts';
 import { decodeAttributes, decodeMessages, encodeMessage, readText } from './wire.ts';
 import type { Message } from './wire.ts';
-import { bind, setsockopt, socketCall } from '../socket-calls.ts';
+import { bind, doNotWait, setOption, setsockopt, socketCall } from '../socket-calls.ts';
 
 interface Asynchronous<Arguments extends unknown[]> {
   (...args: Arguments): number;
@@ -30,7 +31,6 @@ const receiveTimeout = 20;
 const extendedErrors = 11;
 const strictCheck = 12;
 const addMembership = 1;
-const doNotWait = 0x40;
 
 /** Answers to one send must fit the receive buffer, or the kernel drops some. */
 const batchMessagesMax = 256;
@@ -67,12 +67,8 @@ export interface KernelRequest {
 export type NetlinkProtocol = 'route' | 'netfilter';
 const protocols: Readonly<Record<NetlinkProtocol, number>> = { route: 0, netfilter: 12 };
 
-let closing = Promise.resolve();
-
-/** Closing a netfilter socket waits an RCU grace period for deleted rules to be freed. One thread does that for all sockets. */
-function closeInBackground(socket: number): void {
-  closing = closing.then(() => promisify(close)(socket));
-}
+/** Closing a netfilter socket waits an RCU grace period for deleted rules to be freed, so all share one thread. */
+const netfilterCloses = new SerialQueue();
 
 /**
  * A netlink socket of one network namespace. It keeps that namespace alive until it is closed. Calls wait on threads of their
@@ -82,7 +78,7 @@ export class Netlink implements Disposable {
   readonly #socket: number;
   readonly #protocol: NetlinkProtocol;
   #sequence = 1;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #queue = new SerialQueue();
   #closed = false;
 
   private constructor(socket: number, protocol: NetlinkProtocol) {
@@ -149,10 +145,12 @@ export class Netlink implements Disposable {
   }
 
   /** All objects of a kind. Asks again when the list changed while it was read. */
-  dump(type: number, body: Buffer, extraFlags = 0): Promise<Message[]> {
+  dump(type: number, body: Buffer): Promise<Message[]> {
     return this.#exclusive(async () => {
       for (let attempt = 0; attempt < 5; attempt++) {
-        const { messages, interrupted } = await this.#dumpOnce(type, body, extraFlags);
+        const sequence = this.#sequence++;
+        await this.#send(dumpRequest(type, sequence, body));
+        const { messages, interrupted } = await readDump(sequence, () => this.#receive());
         if (!interrupted) return messages;
       }
       throw new AppError('unavailable', 'netlink dump was repeatedly interrupted by concurrent changes');
@@ -166,23 +164,14 @@ export class Netlink implements Disposable {
   dumpInline(type: number, body: Buffer): Promise<Message[]> {
     return this.#exclusive(async () => {
       const sequence = this.#sequence++;
-      const request = encodeMessage({ type, flags: requestFlag.request | requestFlag.dump, sequence }, body);
+      const request = dumpRequest(type, sequence, body);
       checked(send(this.#socket, request, request.length, 0), 'send a netlink message');
-      const messages: Message[] = [];
-      while (messages.length < inlineMessagesMax) {
-        const bytes = checked(
-          receive(this.#socket, inlineBuffer, inlineBuffer.length, doNotWait),
-          'read a netlink dump',
-        );
-        for (const message of decodeMessages(Buffer.from(inlineBuffer.subarray(0, bytes)))) {
-          if (message.sequence !== sequence) continue;
-          if (message.type === messageType.done) return messages;
-          const error = message.type === messageType.error ? refusal(message, 'read a netlink dump') : undefined;
-          if (error !== undefined) throw error;
-          messages.push(message);
-        }
-      }
-      throw new AppError('internal', 'a netlink dump is larger than expected');
+      const receiveInline = (count: number): Message[] => {
+        if (count >= inlineMessagesMax) throw new AppError('internal', 'a netlink dump is larger than expected');
+        const bytes = receive(this.#socket, inlineBuffer, inlineBuffer.length, doNotWait);
+        return decodeMessages(Buffer.from(inlineBuffer.subarray(0, checked(bytes, 'read a netlink dump'))));
+      };
+      return (await readDump(sequence, receiveInline)).messages;
     });
   }
 
@@ -206,7 +195,11 @@ export class Netlink implements Disposable {
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
-    void this.#last.then(() => (this.#protocol === 'netfilter' ? closeInBackground : closeSync)(this.#socket));
+    void this.#queue.run(() =>
+      this.#protocol === 'netfilter'
+        ? netfilterCloses.run(() => promisify(close)(this.#socket))
+        : closeSync(this.#socket),
+    );
   }
 
   [Symbol.dispose](): void {
@@ -215,9 +208,7 @@ export class Netlink implements Disposable {
 
   #exclusive<T>(work: () => Promise<T>): Promise<T> {
     if (this.#closed) return Promise.reject(new AppError('internal', 'the netlink socket is closed'));
-    const result = this.#last.then(work);
-    this.#last = result.catch(() => undefined);
-    return result;
+    return this.#queue.run(work);
   }
 
   async #applyBatch(requests: readonly KernelRequest[]): Promise<(KernelError | undefined)[]> {
@@ -239,25 +230,6 @@ export class Netlink implements Disposable {
       }
     }
     return results;
-  }
-
-  async #dumpOnce(type: number, body: Buffer, extra: number): Promise<{ messages: Message[]; interrupted: boolean }> {
-    const interruptedFlag = 0x10;
-    const sequence = this.#sequence++;
-    const flags = requestFlag.request | requestFlag.dump | extra;
-    await this.#send(encodeMessage({ type, flags, sequence }, body));
-    const messages: Message[] = [];
-    let interrupted = false;
-    for (;;) {
-      for (const message of await this.#receive()) {
-        if (message.sequence !== sequence) continue;
-        interrupted ||= (message.flags & interruptedFlag) !== 0;
-        if (message.type === messageType.done) return { messages, interrupted };
-        const error = message.type === messageType.error ? refusal(message, 'read a netlink dump') : undefined;
-        if (error !== undefined) throw error;
-        messages.push(message);
-      }
-    }
   }
 
   #send(data: Buffer): Promise<number> {
@@ -294,6 +266,30 @@ const spareBuffersMax = 8;
 const inlineBuffer = Buffer.allocUnsafeSlow(64 << 10);
 const inlineMessagesMax = 128;
 
+function dumpRequest(type: number, sequence: number, body: Buffer): Buffer {
+  return encodeMessage({ type, flags: requestFlag.request | requestFlag.dump, sequence }, body);
+}
+
+/** `receiveNext` is told how many messages have arrived so far. */
+async function readDump(
+  sequence: number,
+  receiveNext: (count: number) => Message[] | Promise<Message[]>,
+): Promise<{ messages: Message[]; interrupted: boolean }> {
+  const interruptedFlag = 0x10;
+  const messages: Message[] = [];
+  let interrupted = false;
+  for (;;) {
+    for (const message of await receiveNext(messages.length)) {
+      if (message.sequence !== sequence) continue;
+      interrupted ||= (message.flags & interruptedFlag) !== 0;
+      if (message.type === messageType.done) return { messages, interrupted };
+      const error = message.type === messageType.error ? refusal(message, 'read a netlink dump') : undefined;
+      if (error !== undefined) throw error;
+      messages.push(message);
+    }
+  }
+}
+
 function receiveWaiting(socket: number, buffer: Buffer): Promise<number> {
   return new Promise((resolve) => {
     receive.async(socket, buffer, buffer.length, 0, (error, bytes) => resolve(error === null ? bytes : -1));
@@ -301,21 +297,21 @@ function receiveWaiting(socket: number, buffer: Buffer): Promise<number> {
 }
 
 function openNetlinkSocket(namespacePath: string | undefined, protocol: NetlinkProtocol, flags = 0): number {
-  const create = (): number =>
-    checked(socketCall(netlinkFamily, rawCloseOnExec | flags, protocols[protocol]), 'open a netlink socket');
-  const socket = namespacePath === undefined ? create() : inNamespace(namespacePath, create);
+  const socket = inNamespace(namespacePath, () =>
+    checked(socketCall(netlinkFamily, rawCloseOnExec | flags, protocols[protocol]), 'open a netlink socket'),
+  );
   setOption(socket, socketLevel, receiveBufferForce, socketBufferBytes);
   setOption(socket, socketLevel, sendBufferForce, socketBufferBytes);
-  setsockopt(socket, socketLevel, receiveTimeout, timeValue(receiveTimeoutSeconds), 16);
+  setsockopt(
+    socket,
+    socketLevel,
+    receiveTimeout,
+    Buffer.from(BigInt64Array.of(BigInt(receiveTimeoutSeconds), 0n).buffer),
+    16,
+  );
   setOption(socket, netlinkLevel, extendedErrors, 1);
   if (protocol === 'route') setOption(socket, netlinkLevel, strictCheck, 1);
   return socket;
-}
-
-function setOption(socket: number, level: number, option: number, value: number): void {
-  const bytes = Buffer.alloc(4);
-  bytes.writeInt32LE(value);
-  setsockopt(socket, level, option, bytes, bytes.length);
 }
 
 /**
@@ -333,12 +329,6 @@ export function openNoticesSocket(
   checked(bind(socket, anyPort, anyPort.length), 'bind a netlink socket');
   for (const group of groups) setOption(socket, netlinkLevel, addMembership, group);
   return socket;
-}
-
-function timeValue(seconds: number): Buffer {
-  const value = Buffer.alloc(16);
-  value.writeBigInt64LE(BigInt(seconds));
-  return value;
 }
 
 /** The kernel's own words, where it has some, say more than the errno: "Device already has a master". */

@@ -1,46 +1,27 @@
-import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import { AppError } from '../../../proto/rpc/error.ts';
-import type { BlobStore } from '../store/blobs.ts';
+import { digestOfStream } from '../../host/index.ts';
 import { TarReader } from '../tar/reader.ts';
 import type { ByteString } from '../tar/entry.ts';
 import { cleanPath } from '../tree/paths.ts';
 import { batched } from '../work/compression.ts';
-import { explainFault, parseArchive } from '../work/faults.ts';
+import { parseArchive } from '../work/faults.ts';
 import { plainArchive } from './plain.ts';
 
-/** An archive that arrived as a stream and now lies in a file, uncompressed. */
-export interface IncomingArchive {
-  readonly path: string;
-  readonly size: number;
-  readonly digest: string;
-}
-
-/** The caller adopts or deletes the file. `onChunk` sees the plain content as it passes. */
+/** Writes an archive to a file, decompressed. `onChunk` sees the content as it passes. */
 export async function receiveArchive(
-  blobs: BlobStore,
   input: NodeJS.ReadableStream,
-  onChunk: (chunk: Buffer) => void = () => undefined,
-): Promise<IncomingArchive> {
-  const path = blobs.incomingPath();
-  const hash = createHash('sha256');
-  let size = 0;
-  const file = await open(path, 'wx', 0o600);
-  try {
-    for await (const chunk of batched(plainArchive(input))) {
-      hash.update(chunk);
-      onChunk(chunk);
-      await file.writeFile(chunk);
-      size += chunk.length;
-    }
-    if (size === 0) throw new AppError('invalid', 'is empty');
-    return { path, size, digest: `sha256:${hash.digest('hex')}` };
-  } catch (error) {
-    await blobs.discardIncoming(path);
-    throw explainFault(error);
-  } finally {
-    await file.close();
-  }
+  path: string,
+  onChunk?: (chunk: Buffer) => void,
+): Promise<{ size: number; digest: string }> {
+  await using file = await open(path, 'wx', 0o600);
+  const digest = await digestOfStream(batched(plainArchive(input)), (chunk) => {
+    onChunk?.(chunk);
+    return file.writeFile(chunk);
+  });
+  const { size } = await file.stat();
+  if (size === 0) throw new AppError('invalid', 'is empty');
+  return { size, digest };
 }
 
 export interface Member {

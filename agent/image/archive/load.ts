@@ -1,9 +1,10 @@
-import { closeSync, openSync, readSync } from 'node:fs';
+import { openSync, readSync } from 'node:fs';
 import * as z from 'zod';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { chainIds, digestOf, hexOf } from '../digest.ts';
+import { Descriptor, digestOf, hostPlatform, parseJsonIfValid } from '../../host/index.ts';
+import { blobName, chainIds } from '../digest.ts';
 import type { Digest } from '../digest.ts';
-import { choosePlatform, hostPlatform, parseConfig, parseManifest } from '../manifest.ts';
+import { choosePlatform, parseConfig, parseManifest } from '../manifest.ts';
 import type { Manifest } from '../manifest.ts';
 import { layerTypeOf } from '../exported-image.ts';
 import { ensureLayer } from '../store/ensure-layer.ts';
@@ -58,12 +59,8 @@ class OpenArchive {
 
   #slice(offset: number, size: number): Buffer {
     const buffer = Buffer.alloc(size);
-    const descriptor = openSync(this.path, 'r');
-    try {
-      readSync(descriptor, buffer, 0, size, offset);
-    } finally {
-      closeSync(descriptor);
-    }
+    using file = new Descriptor(openSync(this.path, 'r'));
+    readSync(file.fd, buffer, 0, size, offset);
     return buffer;
   }
 }
@@ -76,20 +73,15 @@ export async function loadImages(
 ): Promise<string[]> {
   return await withErrorContext('cannot load images: the archive', async () => {
     const members = new Members();
-    const { path } = await receiveArchive(parts.blobs, input, (chunk) => members.write(chunk));
-    try {
-      members.finish();
-      const archive = new OpenArchive(path, members);
-      const packed = archive.has('manifest.json')
-        ? dockerImages(archive)
-        : ociImages(archive, platform ?? hostPlatform());
-      if (packed.length === 0) throw new AppError('invalid', 'contains no image');
-      const names: string[] = [];
-      for (const image of packed) names.push(...(await loadImage(parts, archive, image)));
-      return names;
-    } finally {
-      await parts.blobs.discardIncoming(path);
-    }
+    await using incoming = parts.blobs.incoming();
+    await receiveArchive(input, incoming.path, (chunk) => members.write(chunk));
+    members.finish();
+    const archive = new OpenArchive(incoming.path, members);
+    const packed = archive.has('manifest.json') ? dockerImages(archive) : ociImages(archive, platform ?? hostPlatform);
+    if (packed.length === 0) throw new AppError('invalid', 'contains no image');
+    const names: string[] = [];
+    for (const image of packed) names.push(...(await loadImage(parts, archive, image)));
+    return names;
   });
 }
 
@@ -98,7 +90,9 @@ const dockerManifest = z.array(
 );
 
 function dockerImages(archive: OpenArchive): Packed[] {
-  const entries = dockerManifest.safeParse(parseJson(archive.read('manifest.json')));
+  const value = parseJsonIfValid(archive.read('manifest.json'));
+  if (value === undefined) throw new AppError('invalid', 'has a manifest.json that is not valid JSON');
+  const entries = dockerManifest.safeParse(value);
   if (!entries.success) throw new AppError('invalid', 'has a damaged manifest.json', entries.error);
   return entries.data.map(({ Config, RepoTags, Layers }) => ({
     names: RepoTags ?? [],
@@ -107,16 +101,6 @@ function dockerImages(archive: OpenArchive): Packed[] {
     manifest: undefined,
   }));
 }
-
-function parseJson(body: Buffer): unknown {
-  try {
-    return JSON.parse(body.toString('utf8'));
-  } catch (error) {
-    throw new AppError('invalid', 'has a manifest.json that is not valid JSON', error);
-  }
-}
-
-const blobName = (digest: Digest): string => `blobs/sha256/${hexOf(digest)}`;
 
 /** The index of a layout lists images; an entry may itself be an index of platforms. */
 function ociImages(archive: OpenArchive, platform: Platform): Packed[] {
@@ -163,7 +147,7 @@ async function loadImage(parts: StoreContext, archive: OpenArchive, image: Packe
     const manifest = image.manifest === undefined ? '' : digestOf(image.manifest);
     pin(manifest);
     if (image.manifest !== undefined) parts.blobs.write(image.manifest);
-    parts.catalog.add({ id, manifest, parent: '', hidden: false, lastTaggedMs: Date.now() });
+    parts.catalog.add({ id, manifest, parent: '', hidden: false, lastTaggedMs: parts.clock.now() });
     for (const name of image.names) await nameImage(parts, id, name);
   });
   return image.names.length === 0 ? [id] : [...image.names];
@@ -181,7 +165,7 @@ async function loadLayers(parts: StoreContext, archive: OpenArchive, image: Pack
     const source = { kind: 'file', path: archive.path, offset } as const;
     const blob = { mediaType: layerTypeOf(archive.start({ offset, size })), digest: '', size };
     const wanted = { chainId: chain[index] ?? '', diffId: diffIds[index] ?? '', blob, source, below };
-    below = ensureLayer(parts, wanted, {});
+    below = ensureLayer(parts, wanted);
     below.catch(() => undefined);
     return below;
   });

@@ -1,5 +1,5 @@
 import { AppError } from '../../../proto/rpc/error.ts';
-import { hexOf } from '../digest.ts';
+import { blobName, hexOf } from '../digest.ts';
 import type { Digest } from '../digest.ts';
 import { defaultTag, nameOf, normalize, parseReference, taggedName } from '../reference.ts';
 import { exportedImageOf } from '../exported-image.ts';
@@ -97,10 +97,6 @@ function* archiveOf(parts: StoreContext, saved: readonly Saved[]): Generator<Arc
 
 function json(value: unknown): Buffer {
   return Buffer.from(JSON.stringify(value));
-}
-
-function blobName(digest: Digest): string {
-  return `blobs/sha256/${hexOf(digest)}`;
 }
 
 function dockerEntry({ tags, exportedImage }: Saved): object {

@@ -1,13 +1,12 @@
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { TimeSlice } from '../../host/index.ts';
 import { openContent, readContent } from '../tree/pack.ts';
 import type { ArchivePart, FileContent } from '../tree/pack.ts';
 import { chunkBytes } from '../work/compression.ts';
 
 /** Files up to this size are read at once: opening a stream for each would take longer. */
 const smallFileBytes = 64 << 10;
-const turnMsMax = 10;
 
 /** Writes an archive to a stream no faster than that takes it, and ends it. The event loop goes on meanwhile. */
 export async function sendArchive(parts: Iterable<ArchivePart>, output: NodeJS.WritableStream): Promise<void> {
@@ -22,14 +21,12 @@ export async function sendArchive(parts: Iterable<ArchivePart>, output: NodeJS.W
     if (!output.write(chunk)) await Promise.race([once(output, 'drain'), broken]);
   };
   const small = Buffer.allocUnsafe(smallFileBytes);
-  let turnStartedMs = performance.now();
+  const slice = new TimeSlice(10);
   for (const part of parts) {
     if (part instanceof Uint8Array) await send(part);
     else if (part.size <= smallFileBytes) for (const chunk of readContent(part, small)) await send(Buffer.from(chunk));
     else for await (const chunk of largeContent(part)) await send(chunk);
-    if (performance.now() - turnStartedMs < turnMsMax) continue;
-    await nextTurn();
-    turnStartedMs = performance.now();
+    await slice.yieldIfOver();
   }
   const finished = once(output, 'finish');
   output.end();

@@ -1,7 +1,6 @@
 import { chmodSync, lchownSync, realpathSync } from 'node:fs';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { hostOwner } from '../../host/index.ts';
+import { hostOwner, TimeSlice, type Owner } from '../../host/index.ts';
 import type { IdMap } from '../../host/index.ts';
 import { fsPath, toByteString } from '../tar/entry.ts';
 import type { ByteString } from '../tar/entry.ts';
@@ -16,7 +15,7 @@ import { isOctalMode, parseModeChange } from './mode.ts';
 import type { ModeChange } from './mode.ts';
 import { checkWildcardDirectories, selectParents, selectSources } from './select.ts';
 import type { SelectedFile, SelectedSource, Selection } from './select.ts';
-import { findArchive, unpackFile, type Owner } from './unpack.ts';
+import { unpackIfArchive } from './unpack.ts';
 
 export interface CopyJob extends Selection {
   /** Root of the container's files. */
@@ -80,7 +79,7 @@ class Copier {
   /** As in BuildKit, an octal mode also applies to the directories that lead to the destination. */
   readonly #directoryMode: number;
   #hasUnpacked = false;
-  #turnStartedMs = performance.now();
+  readonly #slice = new TimeSlice();
 
   constructor(job: CopyJob, context: JobContext) {
     this.#job = job;
@@ -95,24 +94,15 @@ class Copier {
   async copy(source: SelectedSource, destination: ByteString, destinationExists: boolean): Promise<boolean> {
     const [first] = source.files;
     const mayUnpack = this.#job.unpack && first?.stat.isFile() === true;
-    const archive = mayUnpack ? await findArchive(first.place, this.#job.scratch) : undefined;
-    if (archive !== undefined) {
-      try {
-        await unpackFile(archive.path, toByteString(this.#job.to), this.#writer, this.#job.owner);
-      } finally {
-        archive.discard();
-      }
+    if (mayUnpack && (await unpackIfArchive(first.place, this.#job, this.#writer))) {
       this.#hasUnpacked = true;
       return true;
     }
     for (const file of source.files) {
       const isDestination = file.path === '' && source.isDirectory && !this.#job.parents;
-      if (!isDestination) this.copyFile(file, joinFile(destination, file.path));
+      if (!isDestination) this.copyFile(file, file.path === '' ? destination : joinPath(destination, file.path));
       else if (!destinationExists) this.#createDestination(file, destination);
-      if (performance.now() - this.#turnStartedMs < 50) continue;
-      await nextTurn();
-      this.#context.signal.throwIfAborted();
-      this.#turnStartedMs = performance.now();
+      await this.#slice.yieldIfOver(this.#context.signal);
     }
     return source.isDirectory;
   }
@@ -172,10 +162,6 @@ function isRealDirectory(path: ByteString): boolean {
   } catch {
     return false;
   }
-}
-
-function joinFile(destination: ByteString, path: ByteString): ByteString {
-  return path === '' ? destination : joinPath(destination, path);
 }
 
 function modeChangeOf(mode: string): ModeChange {

@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { finishDigest, TimeSlice } from '../../host/index.ts';
 import { describeFile, readContent } from '../tree/pack.ts';
 import { chunkBytes } from '../work/compression.ts';
 import type { JobContext } from '../work/layer.ts';
@@ -13,7 +13,7 @@ import type { Selection } from './select.ts';
 export async function digestFiles(selection: Selection, { signal }: JobContext): Promise<string> {
   const hash = createHash('sha256');
   const buffer = Buffer.allocUnsafe(chunkBytes);
-  let turnStartedMs = performance.now();
+  const slice = new TimeSlice();
   for (const source of selectSources(selection)) {
     hash.update(JSON.stringify([source.name, source.isDirectory]));
     for (const { path, place, stat } of selectParents(selection, source).concat(source.files)) {
@@ -24,11 +24,8 @@ export async function digestFiles(selection: Selection, { signal }: JobContext):
       const extended = [...attributes].map(([name, value]) => [name, value.toString('hex')]);
       hash.update(JSON.stringify([path, type, mode, linkPath, size, deviceMajor, deviceMinor, extended, ...owner]));
       if (type === 'file') for (const chunk of readContent({ file: place, size }, buffer)) hash.update(chunk);
-      if (performance.now() - turnStartedMs < 50) continue;
-      await nextTurn();
-      signal.throwIfAborted();
-      turnStartedMs = performance.now();
+      await slice.yieldIfOver(signal);
     }
   }
-  return `sha256:${hash.digest('hex')}`;
+  return finishDigest(hash);
 }

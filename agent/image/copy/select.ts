@@ -1,8 +1,9 @@
-import { closeSync, readdirSync, readlinkSync } from 'node:fs';
+import { readdirSync, readlinkSync } from 'node:fs';
 import type { Stats } from 'node:fs';
 import ignore from '@balena/dockerignore';
+import { posix } from 'node:path';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { findInside, openFlags } from '../../host/index.ts';
+import { Descriptor, findInside, openFlags } from '../../host/index.ts';
 import { fsPath, toByteString, toText } from '../tar/entry.ts';
 import type { ByteString } from '../tar/entry.ts';
 import { baseName, joinPath, parentOf } from '../tree/paths.ts';
@@ -78,12 +79,7 @@ export function selectParents({ root, parents }: Selection, { name, kept }: Sele
 
 /** `..` cannot lead out: it stops at the root. */
 function cleanSource(path: string): string {
-  const parts: string[] = [];
-  for (const part of path.split('/')) {
-    if (part === '..') parts.pop();
-    else if (part !== '' && part !== '.') parts.push(part);
-  }
-  return parts.join('/');
+  return posix.resolve('/', path).slice(1);
 }
 
 function ignoreFilter(rules: readonly string[]): Filter {
@@ -166,9 +162,6 @@ function resolveInside(root: ByteString, name: ByteString): ByteString | undefin
   }
   const descriptor = findInside(toText(root), toText(name) || '.', openFlags.path);
   if (descriptor === undefined) return undefined;
-  try {
-    return readlinkSync(`/proc/self/fd/${descriptor}`, 'latin1');
-  } finally {
-    closeSync(descriptor);
-  }
+  using file = new Descriptor(descriptor);
+  return readlinkSync(file.path, 'latin1');
 }

@@ -1,66 +1,37 @@
 import { spawnSync } from 'node:child_process';
-import { closeSync, createReadStream, openSync, readSync, rmSync } from 'node:fs';
+import { createReadStream, openSync, readSync } from 'node:fs';
+import { Descriptor, type Owner } from '../../host/index.ts';
 import { fsPath, toByteString } from '../tar/entry.ts';
-import type { ByteString, TarEntry } from '../tar/entry.ts';
+import type { ByteString } from '../tar/entry.ts';
 import { parseHeader } from '../tar/header.ts';
 import { TarReader } from '../tar/reader.ts';
-import type { TarSink } from '../tar/reader.ts';
 import { cleanPath, joinPath } from '../tree/paths.ts';
 import { TreeWriter } from '../tree/writer.ts';
 import type { TreeLimits } from '../tree/writer.ts';
-import { chunkBytes, decompressed } from '../work/compression.ts';
+import { chunkBytes, decompressed, decompressorOf } from '../work/compression.ts';
 import { parseArchive } from '../work/faults.ts';
 
-export interface Owner {
-  readonly uid: number;
-  readonly gid: number;
-}
-
-const programs = [
-  { name: 'xz', magic: Buffer.from([0xfd, 0x37, 0x7a, 0x58, 0x5a, 0x00]) },
-  { name: 'bzip2', magic: Buffer.from('BZh') },
-];
-
-export interface FoundArchive {
-  readonly path: ByteString;
-  discard(): void;
-}
-
 /**
- * The tar archive that a file holds, compressed or not; undefined for every other file, as ADD copies those. Formats that Node
- * cannot read are first turned into a plain file, `scratch`, by a program that this thread can wait for.
+ * Unpacks a file below `to` if it is a tar archive, compressed or not. ADD copies any other file. A format that Node cannot read is
+ * first decompressed into `scratch`, synchronously, because a worker thread gets no SIGCHLD.
  */
-export async function findArchive(place: ByteString, scratch: string): Promise<FoundArchive | undefined> {
-  const program = programOf(startOf(place));
-  const archive = program === undefined ? { path: place, discard: () => undefined } : expand(place, program, scratch);
-  if (await startsWithHeader(archive.path)) return archive;
-  archive.discard();
-  return undefined;
-}
-
-function startOf(place: ByteString): Buffer {
+export async function unpackIfArchive(
+  place: ByteString,
+  { to, scratch, owner }: { readonly to: string; readonly scratch: string; readonly owner?: Owner },
+  writer: TreeWriter,
+): Promise<boolean> {
+  using input = new Descriptor(openSync(fsPath(place), 'r'));
   const start = Buffer.alloc(8);
-  const descriptor = openSync(fsPath(place), 'r');
-  try {
-    return start.subarray(0, readSync(descriptor, start, 0, start.length, 0));
-  } finally {
-    closeSync(descriptor);
+  readSync(input.fd, start, 0, start.length, 0);
+  const program = decompressorOf(start);
+  if (program !== undefined) {
+    using output = new Descriptor(openSync(scratch, 'w', 0o600));
+    spawnSync(program, ['-dc'], { stdio: [input.fd, output.fd, 'ignore'] });
   }
-}
-
-function programOf(start: Buffer): string | undefined {
-  return programs.find(({ magic }) => start.subarray(0, magic.length).equals(magic))?.name;
-}
-
-function expand(place: ByteString, program: string, scratch: string): FoundArchive {
-  const [input, output] = [openSync(fsPath(place), 'r'), openSync(scratch, 'wx', 0o600)];
-  try {
-    spawnSync(program, ['-dc'], { stdio: [input, output, 'ignore'] });
-  } finally {
-    closeSync(input);
-    closeSync(output);
-  }
-  return { path: scratch, discard: () => rmSync(scratch, { force: true }) };
+  const path = program === undefined ? place : scratch;
+  const isArchive = await startsWithHeader(path);
+  if (isArchive) await unpackFile(path, toByteString(to), writer, owner);
+  return isArchive;
 }
 
 async function startsWithHeader(path: ByteString): Promise<boolean> {
@@ -85,41 +56,17 @@ async function* plainChunks(path: ByteString): AsyncGenerator<Buffer> {
   }
 }
 
-/** Puts every entry below a directory, and gives it an owner. */
-class Below implements TarSink {
-  readonly #writer: TreeWriter;
-  readonly #folder: ByteString;
-  readonly #owner: Owner | undefined;
-
-  constructor(writer: TreeWriter, folder: ByteString, owner: Owner | undefined) {
-    this.#writer = writer;
-    this.#folder = folder;
-    this.#owner = owner;
-  }
-
-  entry(entry: TarEntry): void {
-    const place = (path: ByteString): ByteString => joinPath(this.#folder, cleanPath(path, true));
-    const linkPath = entry.type === 'hardlink' ? place(entry.linkPath) : entry.linkPath;
-    this.#writer.entry({ ...entry, ...this.#owner, path: place(entry.path), linkPath });
-  }
-
-  data(chunk: Buffer, position: number): void {
-    this.#writer.data(chunk, position);
-  }
-
-  end(): void {
-    this.#writer.end();
-  }
-}
-
 /** Unpacks an archive of this host below a directory of the tree. */
-export async function unpackFile(
-  path: ByteString,
-  folder: ByteString,
-  writer: TreeWriter,
-  owner?: Owner,
-): Promise<void> {
-  const reader = new TarReader(new Below(writer, folder, owner));
+async function unpackFile(path: ByteString, folder: ByteString, writer: TreeWriter, owner?: Owner): Promise<void> {
+  const below = (name: ByteString): ByteString => joinPath(folder, cleanPath(name, true));
+  const reader = new TarReader({
+    entry(entry) {
+      const linkPath = entry.type === 'hardlink' ? below(entry.linkPath) : entry.linkPath;
+      writer.entry({ ...entry, ...owner, path: below(entry.path), linkPath });
+    },
+    data: (chunk, position) => writer.data(chunk, position),
+    end: () => writer.end(),
+  });
   for await (const chunk of plainChunks(path)) parseArchive(() => reader.write(chunk));
   parseArchive(() => reader.finish());
 }

@@ -1,9 +1,8 @@
 import { existsSync, mkdirSync, readdirSync, renameSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
-import { AppError } from '../../../proto/rpc/error.ts';
-import { runOrThrow } from '../../host/index.ts';
-import { digestOf } from '../digest.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { digestOf, runOrThrow } from '../../host/index.ts';
 import type { WorkerPool } from '../work/worker-pool.ts';
 import type { RootDriver, RootLocation } from './driver.ts';
 
@@ -22,13 +21,12 @@ export function btrfsDriver(root: string, helpers: WorkerPool): RootDriver {
     check: async () => {
       const probe = join(root, 'btrfs-check');
       try {
-        await createSubvolume(probe);
-        await deleteSubvolume(probe);
+        await btrfs('create', probe);
+        await btrfs('delete', probe);
       } catch (error) {
-        const reason = error instanceof Error ? error.message : String(error);
         throw new AppError(
           'failedPrecondition',
-          `the btrfs storage driver needs btrfs-progs and a btrfs file system at ${root}: ${reason}`,
+          `the btrfs storage driver needs btrfs-progs and a btrfs file system at ${root}: ${toAppError(error).message}`,
           error,
         );
       }
@@ -44,7 +42,7 @@ export function btrfsDriver(root: string, helpers: WorkerPool): RootDriver {
       return { path, mounted: false };
     },
     remove: async (place) => {
-      if (existsSync(rootPath(place))) await deleteSubvolume(rootPath(place));
+      if (existsSync(rootPath(place))) await btrfs('delete', rootPath(place));
     },
     collect: async (layerDirectories) => {
       if (!existsSync(bases)) return;
@@ -52,7 +50,7 @@ export function btrfsDriver(root: string, helpers: WorkerPool): RootDriver {
         // One that is being made has a dot in its name.
         (name) => !name.startsWith(emptyBase) && !layerDirectories.has(name.split(/[+.]/)[0] ?? ''),
       );
-      await Promise.all(unused.map((name) => deleteSubvolume(join(bases, name))));
+      await Promise.all(unused.map((name) => btrfs('delete', join(bases, name))));
     },
   };
 }
@@ -70,8 +68,8 @@ async function makeBase(helpers: WorkerPool, { lower, idMap }: RootLocation, bas
   if (existsSync(base)) return;
   const fresh = `${base}.new`;
   mkdirSync(dirname(base), { recursive: true });
-  if (existsSync(fresh)) await deleteSubvolume(fresh);
-  await createSubvolume(fresh);
+  if (existsSync(fresh)) await btrfs('delete', fresh);
+  await btrfs('create', fresh);
   await helpers.run('copyStack', { layers: lower, target: fresh, idMap });
   renameSync(fresh, base);
 }
@@ -84,12 +82,4 @@ async function limitSize(path: string, bytes: number): Promise<void> {
 
 async function btrfs(...args: readonly string[]): Promise<void> {
   await runOrThrow('btrfs', ['subvolume', ...args]);
-}
-
-async function createSubvolume(path: string): Promise<void> {
-  await btrfs('create', path);
-}
-
-async function deleteSubvolume(path: string): Promise<void> {
-  await btrfs('delete', path);
 }

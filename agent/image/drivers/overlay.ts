@@ -1,7 +1,6 @@
 import {
   chmodSync,
   chownSync,
-  closeSync,
   existsSync,
   lutimesSync,
   mkdirSync,
@@ -12,8 +11,9 @@ import {
 } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { AppError } from '../../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import {
+  Descriptor,
   diskFileOptions,
   hostOwner,
   makeDiskFile,
@@ -24,7 +24,6 @@ import {
   runOrThrow,
   unmount,
 } from '../../host/index.ts';
-import type { IdMap } from '../../host/index.ts';
 import type { RootDriver, RootLocation } from './driver.ts';
 
 /** mount(2) takes one page of options; this much is left for the layers. */
@@ -69,8 +68,7 @@ async function check(root: string): Promise<void> {
     mkdirSync(join(folder, 'lower'), { recursive: true });
     await prepare(place);
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error);
-    const text = `the overlay storage driver does not work in ${root}: ${reason}; set the driver to vfs or btrfs, or use another file system`;
+    const text = `the overlay storage driver does not work in ${root}: ${toAppError(error).message}; set the driver to vfs or btrfs, or use another file system`;
     throw new AppError('failedPrecondition', text, error);
   } finally {
     await remove(place);
@@ -111,32 +109,20 @@ async function mountLayers(place: RootLocation, path: string, options: string): 
   if (lower.length === 0) mkdirSync(empty, { recursive: true });
   const layers = lower.length === 0 ? [empty] : lower;
   if (idMap === undefined) return mountUnion(layers, path, options);
-  const mapped = await mapLayers(folder, layers, idMap);
-  try {
-    mountUnion(mapped, path, options);
-  } finally {
-    // The union keeps its own hold of the layers.
-    for (const layer of mapped) unmount(layer, { lazy: true, missingOk: true });
-  }
-}
-
-/** Shows each layer with the owners that the container's user namespace gives its files. */
-async function mapLayers(folder: string, layers: readonly string[], idMap: IdMap): Promise<string[]> {
-  const userNamespace = await openUserNamespace(idMap);
+  // Each layer is mounted with the owners that the container's user namespace gives its files.
+  using userNamespace = new Descriptor(await openUserNamespace(idMap));
   const mapped: string[] = [];
   try {
     for (const [index, layer] of layers.entries()) {
-      const place = join(folder, 'mapped', String(index));
-      mkdirSync(place, { recursive: true });
-      mountIdMapped(layer, place, userNamespace);
-      mapped.push(place);
+      const target = join(folder, 'mapped', String(index));
+      mkdirSync(target, { recursive: true });
+      mountIdMapped(layer, target, userNamespace.fd);
+      mapped.push(target);
     }
-    return mapped;
-  } catch (error) {
-    for (const place of mapped) unmount(place, { lazy: true, missingOk: true });
-    throw error;
+    mountUnion(mapped, path, options);
   } finally {
-    closeSync(userNamespace);
+    // The overlay mount keeps its own references to the layers.
+    for (const layer of mapped) unmount(layer, { lazy: true, missingOk: true });
   }
 }
 
@@ -151,13 +137,9 @@ function mountUnion(layers: readonly string[], path: string, options: string): v
   const whole = layers.map(escaped).join(':');
   if (whole.length <= lowerBytesMax) return mount('overlay', path, 'overlay', 0, `lowerdir=${whole},${options}`);
   // All layers lie in one directory: name it by a descriptor, which is shorter.
-  const parent = openSync(dirname(layers[0] ?? ''), 'r');
-  try {
-    const short = layers.map((layer) => `/proc/self/fd/${parent}/${basename(layer)}`).join(':');
-    mount('overlay', path, 'overlay', 0, `lowerdir=${short},${options}`);
-  } finally {
-    closeSync(parent);
-  }
+  using parent = new Descriptor(openSync(dirname(layers[0] ?? ''), 'r'));
+  const short = layers.map((layer) => `/proc/self/fd/${parent.fd}/${basename(layer)}`).join(':');
+  mount('overlay', path, 'overlay', 0, `lowerdir=${short},${options}`);
 }
 
 /** Overlayfs separates options by commas and layers by colons. */
@@ -173,7 +155,7 @@ function isMountPoint(path: string): boolean {
 async function release(place: RootLocation): Promise<void> {
   const path = rootPath(place);
   // A process that is just ending may still hold the root: it goes out of sight now and ends with its last user.
-  if (existsSync(path) && isMountPoint(path)) unmount(path, { lazy: true, missingOk: true });
+  if (isMountPoint(path)) unmount(path, { lazy: true, missingOk: true });
 }
 
 async function remove(place: RootLocation): Promise<void> {

@@ -4,8 +4,8 @@ import type { RegistryAuth } from '../types.ts';
 import { parseChallenge } from './challenge.ts';
 import type { Challenge } from './challenge.ts';
 import { isTransientStatus, TransientError } from './retry.ts';
-import { readBody } from '../../host/index.ts';
-import type { Transport } from '../../host/index.ts';
+import { parseJsonIfValid, readBody } from '../../host/index.ts';
+import type { HttpRequest, Transport } from '../../host/index.ts';
 
 const answerBytesMax = 1 << 20;
 
@@ -86,7 +86,7 @@ export class Authenticator {
     return `Bearer ${tokenOf(body, realm.host)}`;
   }
 
-  #simpleRequest(realm: URL, query: URLSearchParams): { method: string; url: URL; headers: Record<string, string> } {
+  #simpleRequest(realm: URL, query: URLSearchParams): HttpRequest {
     const url = new URL(realm);
     for (const [name, value] of query) url.searchParams.append(name, value);
     const basic = this.#basic();
@@ -95,10 +95,7 @@ export class Authenticator {
   }
 
   /** An identity token is exchanged by OAuth2 (distribution's token specification). */
-  #refresh(
-    realm: URL,
-    query: URLSearchParams,
-  ): { method: string; url: URL; headers: Record<string, string>; body: Buffer } {
+  #refresh(realm: URL, query: URLSearchParams): HttpRequest {
     const form = new URLSearchParams({
       grant_type: 'refresh_token',
       client_id: 'tallship',
@@ -112,16 +109,8 @@ export class Authenticator {
 }
 
 function tokenOf(body: Buffer, host: string): string {
-  const answer = parseObject(body);
+  const answer: Record<string, unknown> = Object(parseJsonIfValid(body));
   const token = answer['token'] ?? answer['access_token'];
   if (typeof token !== 'string' || token === '') throw new AppError('unavailable', `${host} returned no token`);
   return token;
-}
-
-function parseObject(body: Buffer): Record<string, unknown> {
-  try {
-    return Object(JSON.parse(body.toString('utf8')));
-  } catch {
-    return {};
-  }
 }

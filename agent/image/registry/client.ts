@@ -1,11 +1,10 @@
-import { createHash } from 'node:crypto';
 import type { Readable } from 'node:stream';
-import { AppError } from '../../../proto/rpc/error.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { RegistryAuth, RegistrySetting } from '../types.ts';
 import { Endpoint } from './endpoint.ts';
 import type { EndpointRequest } from './endpoint.ts';
 import { isTransient, isTransientStatus, TransientError } from './retry.ts';
-import { readBody } from '../../host/index.ts';
+import { digestOf, readBody } from '../../host/index.ts';
 import type { HttpResponse } from '../../host/index.ts';
 
 /** Connection settings for a registry. Plain data, so that they can be passed to a worker thread. */
@@ -42,7 +41,7 @@ const manifestTypes = [
  * An OCI distribution client for one registry; reads try its mirrors first. Throws `AppError`s with Docker's messages, of
  * which `unavailable` is retryable.
  */
-export class RegistryClient {
+export class RegistryClient implements Disposable {
   readonly #registry: string;
   readonly #main: Endpoint;
   readonly #mirrors: readonly Endpoint[];
@@ -62,7 +61,7 @@ export class RegistryClient {
       { accept: manifestTypes.join(', ') },
       async (response) => {
         const body = await readBody(response.body, manifestBytesMax);
-        const digest = `sha256:${createHash('sha256').update(body).digest('hex')}`;
+        const digest = digestOf(body);
         if (tagOrDigest.startsWith('sha256:') && digest !== tagOrDigest) {
           throw new AppError(
             'unavailable',
@@ -185,7 +184,7 @@ export class RegistryClient {
     return found;
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     for (const endpoint of [...this.#mirrors, this.#main]) endpoint.close();
   }
 
@@ -198,19 +197,19 @@ export class RegistryClient {
     use: (response: HttpResponse) => Promise<T>,
   ): Promise<T> {
     const request = { method: 'GET', path: `/v2/${repository}${path}`, scope: pullScope(repository), headers };
-    for (const endpoint of [...this.#mirrors, this.#main]) {
-      const last = endpoint === this.#main;
+    const readFrom = async (endpoint: Endpoint): Promise<T> => {
+      const response = await this.#send(endpoint, request, signal);
+      if (response.status === 200 || response.status === 206) return await use(response);
+      throw await this.#refusal(response, repository);
+    };
+    for (const mirror of this.#mirrors) {
       try {
-        const response = await this.#send(endpoint, request, signal);
-        if (response.status === 200 || response.status === 206) return await use(response);
-        const refusal = await this.#refusal(response, repository);
-        if (last) throw refusal;
-      } catch (error) {
+        return await readFrom(mirror);
+      } catch {
         signal?.throwIfAborted();
-        if (last) throw error;
       }
     }
-    throw new Error('unreachable');
+    return await readFrom(this.#main);
   }
 
   async #write(request: EndpointRequest, repository: string, signal: AbortSignal | undefined): Promise<HttpResponse> {
@@ -227,12 +226,8 @@ export class RegistryClient {
       signal?.throwIfAborted();
       const isSilent = error instanceof AppError && error.code === 'timeout';
       if (!isSilent && (error instanceof AppError || !isTransient(error))) throw error;
-      const reason = error instanceof Error ? error.message : String(error);
-      throw new AppError(
-        isSilent ? 'timeout' : 'unavailable',
-        `cannot reach registry ${this.#registry}: ${reason}`,
-        error,
-      );
+      const text = `cannot reach registry ${this.#registry}: ${toAppError(error).message}`;
+      throw new AppError(isSilent ? 'timeout' : 'unavailable', text, error);
     }
   }
 

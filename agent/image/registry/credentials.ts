@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import * as z from 'zod';
 import { credentialsKey, findByRegistry } from '../../../proto/model/registry.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { run } from '../../host/index.ts';
+import { hasErrorCode, parseJsonIfValid, run } from '../../host/index.ts';
 import type { RegistryAuth } from '../types.ts';
 
 /** The parts of Docker's `config.json` that hold credentials. */
@@ -39,7 +39,7 @@ function readFile(path: string): z.infer<typeof fileSchema> {
   try {
     return fileSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
   } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return {};
+    if (hasErrorCode(error, 'ENOENT')) return {};
     throw new AppError('failedPrecondition', `cannot read registry credentials from ${path}`, error);
   }
 }
@@ -50,7 +50,7 @@ async function askHelper(helper: string, registry: string): Promise<RegistryAuth
   const program = `docker-credential-${helper}`;
   const { code, stdout } = await run(program, ['get'], { input: registry, timeoutMs: helperMsMax });
   if (code !== 0 && /credentials not found/i.test(stdout)) return undefined;
-  const answer = answerSchema.safeParse(code === 0 ? parseJson(stdout) : undefined);
+  const answer = answerSchema.safeParse(code === 0 ? parseJsonIfValid(stdout) : undefined);
   if (!answer.success)
     throw new AppError(
       'unauthenticated',
@@ -58,12 +58,4 @@ async function askHelper(helper: string, registry: string): Promise<RegistryAuth
     );
   const { Username, Secret } = answer.data;
   return Username === '<token>' ? { token: Secret } : { username: Username, password: Secret };
-}
-
-function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch {
-    return undefined;
-  }
 }

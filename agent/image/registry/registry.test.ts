@@ -4,13 +4,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, test, type TestContext } from 'node:test';
+import { VirtualClock } from '../../../proto/base/index.ts';
 import { dockerHub, familiarName } from '../../../proto/model/registry.ts';
 import { openImageStore, type ImageStore, type RegistrySettings } from '../index.ts';
 import { imageOf, tarOf } from '../testing/images.ts';
 import { startScriptedRegistry, type Script, type ScriptedRegistry } from '../testing/scripted-registry.ts';
 import { accessTo } from './access.ts';
 import { parseRegistryAuths } from './docker-auth.ts';
-import { retryDelayMs, TransientError } from './retry.ts';
+import { TransientError, waitToRetry } from './retry.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'registry-test-'));
 after(() => rmSync(directory, { recursive: true, force: true }));
@@ -143,8 +144,13 @@ test('waits for Retry-After on manifests and layers, and fails at once when the 
   assert.equal(requests.filter((line) => line.includes('quota')).length, 1);
 });
 
-test('Retry-After may be a date, and is ignored when malformed', (t) => {
-  t.mock.timers.enable({ apis: ['Date'], now: 0 });
-  assert.equal(retryDelayMs(new TransientError('', new Date(30_000).toUTCString()), 1), 30_000);
-  assert.equal(retryDelayMs(new TransientError('', 'soon'), 1), 200);
+test('Retry-After may be a date, and is ignored when malformed', async () => {
+  const delayOf = async (header: string): Promise<number> => {
+    const clock = new VirtualClock(0);
+    const waited = waitToRetry(new TransientError('', header), 1, { attempts: 2, clock }).then(() => clock.now());
+    await clock.advance(60_000);
+    return waited;
+  };
+  assert.equal(await delayOf(new Date(30_000).toUTCString()), 30_000);
+  assert.equal(await delayOf('soon'), 200);
 });

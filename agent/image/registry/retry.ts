@@ -1,15 +1,15 @@
-import { setTimeout as delay } from 'node:timers/promises';
-import { AppError } from '../../../proto/rpc/error.ts';
+import type { Clock } from '../../../proto/base/index.ts';
+import { backoffMs, sleep } from '../../../proto/base/index.ts';
+import { AppError, toAppError } from '../../../proto/rpc/error.ts';
+import { hasErrorCode } from '../../host/index.ts';
 
 export interface RetryOptions {
   readonly attempts: number;
   readonly signal?: AbortSignal | undefined;
-  /** Called before each new attempt. */
-  readonly onRetry?: (error: unknown, attempt: number) => void;
+  readonly clock: Clock;
 }
 
-const firstDelayMs = 200;
-const delayMsMax = 5_000;
+const backoff = { firstMs: 200, maxMs: 5000 };
 /** A server that asks for a longer wait is not retried: the user is better served by the error. */
 const retryAfterMsMax = 60_000;
 
@@ -17,21 +17,32 @@ export function isTransientStatus(status: number): boolean {
   return status >= 500 || status === 429 || status === 408;
 }
 
-/** A response that is worth retrying, with the delay of its `Retry-After` header (RFC 9110, section 10.2.3). */
+/** A response that is worth retrying, with its `Retry-After` header. */
 export class TransientError extends AppError {
-  readonly retryAfterMs: number;
+  readonly retryAfter: string;
 
   constructor(message: string, retryAfter = '') {
-    const ms = /^\d+$/.test(retryAfter) ? Number(retryAfter) * 1000 : Date.parse(retryAfter) - Date.now();
-    super('unavailable', ms > 0 ? `${message} (retry after ${Math.ceil(ms / 1000)} s)` : message);
-    this.retryAfterMs = ms > 0 ? ms : 0;
+    super('unavailable', message);
+    this.retryAfter = retryAfter;
   }
 }
 
-/** Exponential backoff after a failed attempt (counted from 1), or the server's `Retry-After` if that is longer. */
-export function retryDelayMs(error: unknown, attempt: number): number {
-  const backoffMs = Math.min(delayMsMax, firstDelayMs * 2 ** (attempt - 1));
-  return Math.max(backoffMs, error instanceof TransientError ? error.retryAfterMs : 0);
+/**
+ * Waits after a failed attempt, counted from 1: by exponential backoff, or as long as `Retry-After` asks (RFC 9110, section 10.2.3).
+ * Throws the error instead if it is final.
+ */
+export async function waitToRetry(
+  error: unknown,
+  attempt: number,
+  { attempts, signal, clock }: RetryOptions,
+): Promise<void> {
+  signal?.throwIfAborted();
+  const header = error instanceof TransientError ? error.retryAfter : '';
+  const askedMs = (/^\d+$/.test(header) ? Number(header) * 1000 : Date.parse(header) - clock.now()) || 0;
+  if (attempt < attempts && askedMs <= retryAfterMsMax && isTransient(error))
+    return sleep(clock, Math.max(backoffMs(backoff, attempt - 1), askedMs), signal);
+  if (askedMs <= 0) throw error;
+  throw new AppError('unavailable', `${toAppError(error).message} (retry after ${Math.ceil(askedMs / 1000)} s)`);
 }
 
 /** Retries network and server failures. Other errors are final. */
@@ -40,20 +51,15 @@ export async function withRetry<T>(options: RetryOptions, work: () => Promise<T>
     try {
       return await work();
     } catch (error) {
-      options.signal?.throwIfAborted();
       // A connection timeout has already taken long enough.
-      const isSilent = error instanceof AppError && error.code === 'timeout';
-      if (attempt >= options.attempts || isSilent || !isTransient(error)) throw error;
-      options.onRetry?.(error, attempt);
-      await delay(retryDelayMs(error, attempt), undefined, { signal: options.signal });
+      const isTimeout = error instanceof AppError && error.code === 'timeout';
+      await waitToRetry(error, isTimeout ? options.attempts : attempt, options);
     }
   }
 }
 
 export function isTransient(error: unknown): boolean {
-  if (error instanceof TransientError) return error.retryAfterMs <= retryAfterMsMax;
   if (error instanceof AppError) return error.code === 'unavailable' || error.code === 'timeout';
-  const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   // A full disk or a missing directory on this side does not heal by asking the registry again.
-  return !['ENOSPC', 'EDQUOT', 'EROFS', 'ENOENT', 'EACCES', 'EIO', 'ABORT_ERR'].includes(code);
+  return !hasErrorCode(error, 'ENOSPC', 'EDQUOT', 'EROFS', 'ENOENT', 'EACCES', 'EIO', 'ABORT_ERR');
 }

@@ -2,9 +2,11 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { digestOf, hexOf } from '../digest.ts';
+import { digestOf, replaceFileSync } from '../../host/index.ts';
+import { hexOf } from '../digest.ts';
 import type { Digest } from '../digest.ts';
-import { replaceFile } from './durability.ts';
+
+export type IncomingFile = AsyncDisposable & { readonly path: string };
 
 /** Contents by digest: manifests, configurations and layers' archives. A file under its final name is always whole. */
 export class BlobStore {
@@ -54,9 +56,10 @@ export class BlobStore {
     return readFileSync(this.path(digest));
   }
 
-  /** A name for a file that will become a blob by `adopt`, or be deleted. */
-  incomingPath(): string {
-    return join(this.#incoming, randomBytes(8).toString('hex'));
+  /** A temporary path. Its file is deleted on disposal, unless `adopt` has made it a blob. */
+  incoming(): IncomingFile {
+    const path = join(this.#incoming, randomBytes(8).toString('hex'));
+    return { path, [Symbol.asyncDispose]: () => rm(path, { force: true }) };
   }
 
   /** Takes over a finished file whose digest the caller has checked. */
@@ -66,15 +69,10 @@ export class BlobStore {
     this.#sizes.set(digest, size);
   }
 
-  /** Does nothing when the file was adopted, or never made. */
-  async discardIncoming(path: string): Promise<void> {
-    if (path !== '') await rm(path, { force: true });
-  }
-
   write(data: Buffer): Digest {
     const digest = digestOf(data);
     if (!this.has(digest)) {
-      replaceFile(this.path(digest), data);
+      replaceFileSync(this.path(digest), data);
       this.#sizes.set(digest, data.length);
     }
     return digest;
@@ -87,9 +85,8 @@ export class BlobStore {
   async remove(digest: Digest): Promise<number> {
     const size = this.sizeOf(digest);
     if (!this.#sizes.delete(digest)) return 0;
-    const trash = this.incomingPath();
-    renameSync(this.path(digest), trash);
-    await rm(trash, { force: true });
+    await using trash = this.incoming();
+    renameSync(this.path(digest), trash.path);
     return size;
   }
 }

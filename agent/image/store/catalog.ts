@@ -1,6 +1,7 @@
 import { mkdirSync, readFileSync, readdirSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeFileAtomic } from '../../host/index.ts';
+import type { Clock } from '../../../proto/base/index.ts';
+import { readJsonIfValid, replaceFileSync, writeFileAtomic } from '../../host/index.ts';
 import { chainIds, hexOf } from '../digest.ts';
 import type { Digest } from '../digest.ts';
 import { parseConfig } from '../manifest.ts';
@@ -8,7 +9,6 @@ import { isForCluster } from '../origin.ts';
 import { isFullDisk } from '../work/faults.ts';
 import type { Image, ImageConfig, ImageLog } from '../types.ts';
 import type { BlobStore } from './blobs.ts';
-import { replaceFile } from './durability.ts';
 import type { LayerStore } from './layers.ts';
 
 /** What is written of an image besides its configuration. */
@@ -41,6 +41,7 @@ export class Catalog {
   readonly #namesPath: string;
   readonly #blobs: BlobStore;
   readonly #layers: LayerStore;
+  readonly #clock: Clock;
   readonly #records = new Map<Digest, ImageRecord>();
   readonly #configs = new Map<Digest, ImageConfig>();
   #names: Names = { tags: {}, digests: {} };
@@ -48,7 +49,8 @@ export class Catalog {
   /** Built on first use after a change. */
   #images: Map<Digest, Image> | undefined;
 
-  constructor(root: string, blobs: BlobStore, layers: LayerStore) {
+  constructor(root: string, blobs: BlobStore, layers: LayerStore, clock: Clock) {
+    this.#clock = clock;
     this.#folder = join(root, 'images');
     this.#namesPath = join(root, 'names.json');
     this.#blobs = blobs;
@@ -75,7 +77,7 @@ export class Catalog {
         rmSync(path, { force: true });
       }
     }
-    this.#names = readNames(this.#namesPath);
+    this.#names = readJsonIfValid<Names>(this.#namesPath) ?? this.#names;
     for (const names of [this.#names.tags, this.#names.digests]) {
       for (const [name, id] of Object.entries(names)) if (!this.#records.has(id)) delete names[name];
     }
@@ -113,24 +115,21 @@ export class Catalog {
     return [...this.#view().values()];
   }
 
-  byTag(name: string): Image | undefined {
-    return this.get(this.#names.tags[name] ?? '');
-  }
-
-  byDigest(name: string): Image | undefined {
-    return this.get(this.#names.digests[name] ?? '');
+  /** `name` is `name:tag` or `name@sha256:…`. */
+  byName(name: string): Image | undefined {
+    return this.get(this.#table(name)[name] ?? '');
   }
 
   /** Configuration, manifest and layers must be stored already. */
   add(record: ImageRecord): void {
     const known = this.#records.get(record.id);
     const merged = known === undefined ? record : mergeRecords(known, record);
-    this.replace({ ...merged, clusterUsedMs: clusterUseAfter(known, record) });
+    this.replace({ ...merged, clusterUsedMs: clusterUseAfter(known, record, this.#clock.now()) });
   }
 
   /** Stores a record as it is, without changing who owns the image. */
   replace(record: ImageRecord): void {
-    replaceFile(join(this.#folder, `${hexOf(record.id)}.json`), JSON.stringify(record));
+    replaceFileSync(join(this.#folder, `${hexOf(record.id)}.json`), JSON.stringify(record));
     this.#remember(record);
   }
 
@@ -235,27 +234,12 @@ function mergeRecords(known: ImageRecord, record: ImageRecord): ImageRecord {
 }
 
 /** The cluster never takes over an image that a user already has. Build cache steps belong to nobody. */
-function clusterUseAfter(known: ImageRecord | undefined, added: ImageRecord): number | undefined {
+function clusterUseAfter(known: ImageRecord | undefined, added: ImageRecord, nowMs: number): number | undefined {
   if (added.hidden) return known?.clusterUsedMs;
   const isUsers = known !== undefined && !known.hidden && known.clusterUsedMs === undefined;
-  return isForCluster() && !isUsers ? Date.now() : undefined;
+  return isForCluster() && !isUsers ? nowMs : undefined;
 }
 
 function byImage(names: Readonly<Record<string, Digest>>): Map<Digest, string[]> {
-  const result = new Map<Digest, string[]>();
-  for (const name of Object.keys(names).toSorted()) {
-    const id = names[name] ?? '';
-    const list = result.get(id);
-    if (list === undefined) result.set(id, [name]);
-    else list.push(name);
-  }
-  return result;
-}
-
-function readNames(path: string): Names {
-  try {
-    return JSON.parse(readFileSync(path, 'utf8'));
-  } catch {
-    return { tags: {}, digests: {} };
-  }
+  return Map.groupBy(Object.keys(names).toSorted(), (name) => names[name] ?? '');
 }

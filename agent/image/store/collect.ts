@@ -31,7 +31,7 @@ function neededDigests({ catalog, layers, roots, pins }: StoreContext): Set<Dige
     needed.add(catalog.record(image.id)?.manifest ?? '');
     for (const { chainId } of image.layers) needed.add(chainId);
   }
-  for (const { top } of roots.all()) if (top !== '') for (const { chainId } of layers.stack(top)) needed.add(chainId);
+  for (const { top } of roots.all()) for (const { chainId } of layers.stack(top)) needed.add(chainId);
   for (const layer of layers.all()) {
     if (needed.has(layer.chainId) || pins.has(layer.chainId)) needed.add(layer.blob.digest);
   }

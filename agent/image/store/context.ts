@@ -1,3 +1,4 @@
+import type { Clock } from '../../../proto/base/index.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { Digest } from '../digest.ts';
 import type { TreeLimits } from '../tree/writer.ts';
@@ -22,6 +23,7 @@ export interface StoreContext {
   readonly registries: RegistrySettings;
   readonly limits: TreeLimits;
   readonly log: ImageLog;
+  readonly clock: Clock;
 }
 
 export type Pin = (digest: Digest) => void;

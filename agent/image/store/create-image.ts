@@ -1,5 +1,6 @@
 import { AppError } from '../../../proto/rpc/error.ts';
-import { chainIds, digestOf } from '../digest.ts';
+import { digestOf } from '../../host/index.ts';
+import { chainIds } from '../digest.ts';
 import type { Digest } from '../digest.ts';
 import type { Descriptor } from '../manifest.ts';
 import type { CreateImageRequest, HistoryEntry, Image, ImageConfig } from '../types.ts';

@@ -1,22 +1,8 @@
-import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Clock } from '../../../proto/base/index.ts';
 import { runOrThrow } from '../../host/index.ts';
 import type { ImageLog } from '../types.ts';
-
-/**
- * Replaces a file so that a killed process leaves the old or the new content. It does not wait for the disk: what a power cut may
- * damage is covered by `Durability`.
- */
-export function replaceFile(path: string, data: string | Uint8Array): void {
-  const temporary = `${path}.tmp`;
-  try {
-    writeFileSync(temporary, data, { mode: 0o600 });
-    renameSync(temporary, path);
-  } catch (error) {
-    rmSync(temporary, { force: true });
-    throw error;
-  }
-}
 
 const bootIdPath = '/proc/sys/kernel/random/boot_id';
 /** Syncing reaches all of the file system: many small operations share one. */
@@ -35,9 +21,11 @@ export class Durability {
   #running = 0;
   /** Grows with every write; a sync covers what was written before it began. */
   #generation = 0;
-  #timer: NodeJS.Timeout | undefined;
+  readonly #clock: Clock;
+  #cancelSync: (() => void) | undefined;
 
-  constructor(root: string, log: ImageLog) {
+  constructor(root: string, clock: Clock, log: ImageLog) {
+    this.#clock = clock;
     this.#root = root;
     this.#marker = join(root, 'unsynced');
     this.#log = log;
@@ -52,14 +40,14 @@ export class Durability {
 
   /** What an earlier process left is in order now, and on the disk with the next sync: then its marker goes. */
   takeOver(): void {
-    if (statSync(this.#marker, { throwIfNoEntry: false }) === undefined) return;
+    if (!existsSync(this.#marker)) return;
     writeFileSync(this.#marker, this.#bootId);
     this.#syncSoon();
   }
 
   /** Runs work that writes to the store. */
   async during<T>(work: () => Promise<T>): Promise<T> {
-    if (statSync(this.#marker, { throwIfNoEntry: false }) === undefined) writeFileSync(this.#marker, this.#bootId);
+    if (!existsSync(this.#marker)) writeFileSync(this.#marker, this.#bootId);
     this.#running++;
     try {
       return await work();
@@ -71,12 +59,12 @@ export class Durability {
   }
 
   close(): void {
-    clearTimeout(this.#timer);
+    this.#cancelSync?.();
   }
 
   #syncSoon(): void {
-    clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => void this.#sync(), syncDelayMs).unref();
+    this.#cancelSync?.();
+    this.#cancelSync = this.#clock.after(syncDelayMs, () => void this.#sync());
   }
 
   async #sync(): Promise<void> {

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
-import { mkdirSync, readFileSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { assert } from '../../../proto/base/assert.ts';
+import { readJsonIfValid, replaceFileSync } from '../../host/index.ts';
 import { hexOf } from '../digest.ts';
 import type { Digest } from '../digest.ts';
 import type { Descriptor } from '../manifest.ts';
-import { replaceFile } from './durability.ts';
 
 /** One unpacked layer. Written once, after its directory is complete: a directory without a record is rubbish. */
 export interface LayerRecord {
@@ -37,7 +37,7 @@ export class LayerStore {
   /** Reads the records, and deletes what an earlier process left half done. `isWhole` may refuse a damaged layer. */
   async open(isWhole: (record: LayerRecord) => boolean): Promise<void> {
     for (const name of readdirSync(this.#records)) {
-      const record = name.endsWith('.json') ? readRecord(join(this.#records, name)) : undefined;
+      const record = name.endsWith('.json') ? readJsonIfValid<LayerRecord>(join(this.#records, name)) : undefined;
       if (record !== undefined && isWhole(record)) this.#layers.set(record.chainId, record);
       else rmSync(join(this.#records, name), { force: true });
     }
@@ -59,7 +59,14 @@ export class LayerStore {
     return statSync(this.#recordPath(layer.chainId)).mtimeMs;
   }
 
-  /** The layers of a stack, lowest first. */
+  /** The directories of a stack, topmost first, as overlayfs takes them. */
+  lowerDirectories(top: Digest): string[] {
+    return this.stack(top)
+      .map((layer) => this.folder(layer))
+      .toReversed();
+  }
+
+  /** The layers of a stack, lowest first; none if `top` is empty. */
   stack(top: Digest): LayerRecord[] {
     const stack: LayerRecord[] = [];
     for (let chainId = top; chainId !== '';) {
@@ -83,7 +90,7 @@ export class LayerStore {
   }
 
   add(record: LayerRecord): void {
-    replaceFile(this.#recordPath(record.chainId), JSON.stringify(record));
+    replaceFileSync(this.#recordPath(record.chainId), JSON.stringify(record));
     this.#layers.set(record.chainId, record);
   }
 
@@ -103,13 +110,5 @@ export class LayerStore {
 
   #recordPath(chainId: Digest): string {
     return join(this.#records, `${hexOf(chainId)}.json`);
-  }
-}
-
-function readRecord(path: string): LayerRecord | undefined {
-  try {
-    return JSON.parse(readFileSync(path, 'utf8'));
-  } catch {
-    return undefined;
   }
 }

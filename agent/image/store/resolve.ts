@@ -1,5 +1,5 @@
 import { AppError } from '../../../proto/rpc/error.ts';
-import { digestPattern } from '../digest.ts';
+import { digestPattern } from '../../host/index.ts';
 import { nameOf, normalize, parseReference, storedName, taggedName } from '../reference.ts';
 import type { Reference } from '../reference.ts';
 import type { Image } from '../types.ts';
@@ -23,8 +23,8 @@ function byName(parts: StoreContext, text: string): Image | undefined {
   const reference = tryParse(text);
   if (reference === undefined) return undefined;
   const normal = localReference(parts, reference);
-  if (normal.digest === '') return parts.catalog.byTag(taggedName(normal));
-  const named = parts.catalog.byDigest(`${nameOf(normal)}@${normal.digest}`);
+  if (normal.digest === '') return parts.catalog.byName(taggedName(normal));
+  const named = parts.catalog.byName(`${nameOf(normal)}@${normal.digest}`);
   // `name@<image id>` is what `docker images --no-trunc` invites people to write.
   return (
     named ??

@@ -1,15 +1,14 @@
 import { existsSync, mkdirSync, readFileSync, readdirSync } from 'node:fs';
-import { open, rm } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { KeyedLock } from '../../../proto/base/keyed-lock.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { fsyncDirectory } from '../../host/index.ts';
 import type { IdMap } from '../../host/index.ts';
+import { fsyncPath, hasErrorCode, replaceFileSync } from '../../host/index.ts';
 import type { Digest } from '../digest.ts';
 import type { RootDriver, RootLocation } from '../drivers/driver.ts';
 import type { VisitedRoot } from '../types.ts';
 import type { ChangesJob } from '../work/tree-jobs.ts';
-import { replaceFile } from './durability.ts';
 import type { LayerStore } from './layers.ts';
 
 /** One container's root as it is written down. */
@@ -138,9 +137,7 @@ export class RootStore {
   }
 
   place({ containerId, top, idMap, sizeBytes }: RootRecord): RootLocation {
-    const layers = top === '' ? [] : this.#layers.stack(top);
-    const lower = layers.map((layer) => this.#layers.folder(layer)).toReversed();
-    return { folder: join(this.#folder, containerId), lower, idMap, sizeBytes };
+    return { folder: join(this.#folder, containerId), lower: this.#layers.lowerDirectories(top), idMap, sizeBytes };
   }
 
   /** Where to look for what a container changed. */
@@ -156,9 +153,11 @@ export class RootStore {
     const folder = join(this.#folder, record.containerId);
     const path = join(folder, 'root.json');
     mkdirSync(folder, { recursive: true, mode: 0o711 });
-    replaceFile(path, JSON.stringify(record));
+    replaceFileSync(path, JSON.stringify(record));
     // The container need not wait for the disk; it has written nothing yet that could be lost.
-    void syncFile(path).catch(() => undefined);
+    void fsyncPath(path)
+      .then(() => fsyncPath(folder))
+      .catch(() => undefined);
     this.#records.set(record.containerId, record);
   }
 
@@ -166,8 +165,7 @@ export class RootStore {
     try {
       return JSON.parse(readFileSync(join(this.#folder, name, 'root.json'), 'utf8'));
     } catch (error) {
-      const isMissing = error instanceof Error && 'code' in error && error.code === 'ENOENT';
-      if (isMissing || error instanceof SyntaxError) return undefined;
+      if (hasErrorCode(error, 'ENOENT') || error instanceof SyntaxError) return undefined;
       // It may be whole, and what belongs to nobody is deleted.
       throw error;
     }
@@ -177,14 +175,4 @@ export class RootStore {
     await this.driver.remove(place);
     await rm(place.folder, { recursive: true, force: true });
   }
-}
-
-async function syncFile(path: string): Promise<void> {
-  const file = await open(path, 'r');
-  try {
-    await file.sync();
-  } finally {
-    await file.close();
-  }
-  await fsyncDirectory(dirname(path));
 }

@@ -1,7 +1,7 @@
 import { createServer } from 'node:http';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { digestOf } from '../digest.ts';
+import { digestOf } from '../../host/index.ts';
 import type { TestImage } from './images.ts';
 
 /** Answers a request itself and says so by `true`, or leaves it to the registry. */

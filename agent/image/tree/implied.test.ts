@@ -21,7 +21,7 @@ test('directories that a layer does not describe look as below', () => {
   const lower = layer('tmp/x');
   chmodSync(join(lower, 'tmp'), 0o1777);
   const upper = layer('tmp/y', 'own/z');
-  adoptImplied(upper, ['', 'tmp', 'own'], [layer(), lower]);
+  adoptImplied({ folder: upper, implied: ['', 'tmp', 'own'], lower: [layer(), lower] });
   assert.equal(lstatSync(join(upper, 'tmp')).mode & 0o7777, 0o1777);
 });
 
@@ -31,7 +31,11 @@ test('files below a link of the lower layers go where that leads', () => {
   symlinkSync('usr/bin', join(lower, 'bin'));
   symlinkSync('/usr/lib', join(lower, 'lib'));
   const upper = layer('bin/tool', 'bin/sub/deep', 'lib/y', 'usr/bin/sub/other');
-  adoptImplied(upper, ['', 'bin', 'bin/sub', 'lib', 'usr', 'usr/bin', 'usr/bin/sub'], [lower]);
+  adoptImplied({
+    folder: upper,
+    implied: ['', 'bin', 'bin/sub', 'lib', 'usr', 'usr/bin', 'usr/bin/sub'],
+    lower: [lower],
+  });
   assert.deepEqual(readdirSync(upper), ['usr']);
   assert.deepEqual(readdirSync(join(upper, 'usr/bin')).toSorted(), ['sub', 'tool']);
   assert.deepEqual(readdirSync(join(upper, 'usr/bin/sub')).toSorted(), ['deep', 'other']);

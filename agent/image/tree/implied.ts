@@ -1,28 +1,25 @@
-import {
-  chmodSync,
-  lchownSync,
-  lutimesSync,
-  mkdirSync,
-  readdirSync,
-  readlinkSync,
-  renameSync,
-  rmdirSync,
-} from 'node:fs';
+import { mkdirSync, readdirSync, readlinkSync, renameSync, rmdirSync } from 'node:fs';
 import { fsPath } from '../tar/entry.ts';
 import type { ByteString } from '../tar/entry.ts';
-import { readAttributes, writeAttributes } from './attributes.ts';
+import { copyMetadata } from './materialize.ts';
 import { joinPath, parentOf } from './paths.ts';
 import { lstat, mergedChild, mergedRoot } from './stack.ts';
 import type { Merged } from './stack.ts';
 
 const linksMax = 40;
 
+interface ImpliedDirectories {
+  readonly folder: ByteString;
+  readonly implied: readonly ByteString[];
+  readonly lower: readonly ByteString[];
+}
+
 /**
  * Some builders omit parent directories from a layer. These inherit their metadata from lower layers, or `/tmp` would lose
  * its sticky bit. If a lower layer has a symlink there (`/bin` to `usr/bin`), the files move to its target so that they do
  * not hide it. `lower` is topmost first.
  */
-export function adoptImplied(folder: ByteString, implied: readonly ByteString[], lower: readonly ByteString[]): void {
+export function adoptImplied({ folder, implied, lower }: ImpliedDirectories): void {
   const below = mergedRoot(lower);
   if (below === undefined) return;
   const waiting = implied.toSorted((left, right) => left.length - right.length);
@@ -31,18 +28,11 @@ export function adoptImplied(folder: ByteString, implied: readonly ByteString[],
     // It may have been moved together with its parent.
     if (lstat(place)?.isDirectory() !== true) continue;
     const found = lookUp(below, path);
-    if (found?.stat.isDirectory() === true) copyLook(found, place);
+    if (found?.stat.isDirectory() === true) copyMetadata(found, place);
     if (found?.stat.isSymbolicLink() !== true) continue;
     const target = resolveDirectory(below, path);
     if (target !== undefined) waiting.push(...moveContent(folder, path, target));
   }
-}
-
-function copyLook({ stat, places }: Merged, target: ByteString): void {
-  lchownSync(fsPath(target), stat.uid, stat.gid);
-  chmodSync(fsPath(target), stat.mode & 0o7777);
-  writeAttributes(target, readAttributes(places[0] ?? ''));
-  lutimesSync(fsPath(target), stat.atimeMs / 1000, stat.mtimeMs / 1000);
 }
 
 function lookUp(root: Merged, path: ByteString): Merged | undefined {

@@ -22,12 +22,18 @@ import type { Merged } from './stack.ts';
  * Copies what a stack of layers (topmost first) shows into an existing empty directory. File contents are shared with the layers
  * where the file system can (btrfs, xfs).
  */
-export function materialize(layers: readonly ByteString[], target: ByteString, idMap?: IdMap): void {
+export function copyStack({ layers, target, idMap }: CopyStackJob): void {
   const root = mergedRoot(layers);
   if (root === undefined) return;
   const copy = { links: new Map<string, ByteString>(), idMap };
   copyDirectoryContent(root, target, copy);
-  copyMeta(root, target, copy);
+  copyMetadata(root, target, idMap);
+}
+
+interface CopyStackJob {
+  readonly layers: readonly ByteString[];
+  readonly target: ByteString;
+  readonly idMap?: IdMap | undefined;
 }
 
 interface Copy {
@@ -57,7 +63,7 @@ function copyEntry(entry: Merged, target: ByteString, copy: Copy): void {
     mkdirSync(fsPath(target));
     copyDirectoryContent(entry, target, copy);
   } else copyContent(stat, source, target);
-  copyMeta(entry, target, copy);
+  copyMetadata(entry, target, copy.idMap);
 }
 
 function copyContent(stat: Stats, source: ByteString, target: ByteString): void {
@@ -71,7 +77,7 @@ function copyContent(stat: Stats, source: ByteString, target: ByteString): void 
 }
 
 /** Owner first: changing it clears set-uid bits and capabilities. Times last. */
-function copyMeta({ stat, places }: Merged, target: ByteString, { idMap }: Copy): void {
+export function copyMetadata({ stat, places }: Merged, target: ByteString, idMap?: IdMap): void {
   const { uid, gid } = hostOwner(stat, idMap);
   lchownSync(fsPath(target), uid, gid);
   if (!stat.isSymbolicLink()) chmodSync(fsPath(target), stat.mode & 0o7777);

@@ -27,17 +27,13 @@ export function isOpaque(path: ByteString): boolean {
   return getAttribute(fsPath(path), opaqueAttribute)?.toString() === 'y';
 }
 
-/** The root directory of a stack of layers, topmost first. */
-export function mergedRoot(layers: readonly ByteString[]): Merged | undefined {
-  return merge(layers);
-}
-
 /** What a merged directory shows under a name; undefined when nothing, or only a whiteout. */
 export function mergedChild(folder: Merged | undefined, name: ByteString): Merged | undefined {
-  return folder === undefined ? undefined : merge(folder.places.map((place) => `${place}/${name}`));
+  return folder === undefined ? undefined : mergedRoot(folder.places.map((place) => `${place}/${name}`));
 }
 
-function merge(candidates: readonly ByteString[]): Merged | undefined {
+/** Merges the same path of several layers, topmost first. */
+export function mergedRoot(candidates: readonly ByteString[]): Merged | undefined {
   let top: Stats | undefined;
   const places: ByteString[] = [];
   for (const path of candidates) {

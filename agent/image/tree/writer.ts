@@ -15,7 +15,7 @@ import {
   rmSync,
   symlinkSync,
 } from 'node:fs';
-import { hostOwner, makeNode, setAttribute, writeFully } from '../../host/index.ts';
+import { hasErrorCode, hostOwner, KernelError, makeNode, setAttribute, writeFully } from '../../host/index.ts';
 import type { IdMap } from '../../host/index.ts';
 import { fsPath } from '../tar/entry.ts';
 import type { ByteString, TarEntry } from '../tar/entry.ts';
@@ -183,7 +183,7 @@ export class TreeWriter implements TarSink {
     try {
       return create();
     } catch (error) {
-      if (!isExisting(error)) throw error;
+      if (!hasErrorCode(error, 'EEXIST') && !(error instanceof KernelError && error.errno === 'EEXIST')) throw error;
       this.#remove();
       return create();
     }
@@ -212,9 +212,4 @@ export class TreeWriter implements TarSink {
   #makeOpaque(path: ByteString): void {
     setAttribute(fsPath(path), opaqueAttribute, Buffer.from('y'));
   }
-}
-
-function isExisting(error: unknown): boolean {
-  if (!(error instanceof Error)) return false;
-  return ('code' in error && error.code === 'EEXIST') || ('errno' in error && error.errno === 'EEXIST');
 }

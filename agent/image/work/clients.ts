@@ -9,10 +9,7 @@ interface Shared {
 const shared = new Map<string, Shared>();
 
 /** Layers of one pull share connections and tokens. The last user closes them. */
-export function borrowClient(access: RegistryAccess): {
-  readonly client: RegistryClient;
-  readonly release: () => void;
-} {
+export function borrowClient(access: RegistryAccess): Disposable & { readonly client: RegistryClient } {
   const key = JSON.stringify(access);
   const entry = shared.get(key) ?? { client: new RegistryClient(access), users: 0 };
   entry.users++;
@@ -20,7 +17,7 @@ export function borrowClient(access: RegistryAccess): {
   const release = (): void => {
     if (--entry.users > 0) return;
     shared.delete(key);
-    entry.client.close();
+    entry.client[Symbol.dispose]();
   };
-  return { client: entry.client, release };
+  return { client: entry.client, [Symbol.dispose]: release };
 }

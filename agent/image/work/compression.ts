@@ -15,6 +15,12 @@ export function compressionOf(start: Buffer): Compression {
   return 'none';
 }
 
+/** The program for a format that Node cannot decompress, by its magic number. */
+export function decompressorOf(start: Buffer): 'xz' | 'bzip2' | undefined {
+  if (start.toString('latin1', 0, 6) === '\xfd7zXZ\0') return 'xz';
+  return start.toString('latin1', 0, 3) === 'BZh' ? 'bzip2' : undefined;
+}
+
 /** Joins small chunks to ones of at least that size. */
 export async function* batched(source: AsyncIterable<Buffer>, bytesMin = chunkBytes): AsyncGenerator<Buffer> {
   let chunks: Buffer[] = [];
@@ -73,7 +79,7 @@ export async function* decompressed(source: ChunkSource, reuses = false): AsyncG
 }
 
 /** Gives back a chunk that was only looked at. */
-function withFirst(first: Buffer, rest: ChunkSource): ChunkSource {
+export function withFirst(first: Buffer, rest: ChunkSource): ChunkSource {
   let taken = false;
   return {
     next: async () => {
@@ -103,20 +109,14 @@ async function* through(source: ChunkSource, transform: Transform): AsyncGenerat
 
 /** Asks for the next chunk while the last is being worked on, and never contains more than these two. */
 async function feed(source: ChunkSource, transform: Transform): Promise<void> {
+  const write = promisify<Buffer, void>(transform.write.bind(transform));
   for (let next = await source.next(); next.done !== true;) {
     const following = source.next();
     following.catch(() => undefined);
-    await writeChunk(transform, next.value);
+    await write(next.value);
     next = await following;
   }
   transform.end();
-}
-
-/** Resolves when the chunk's bytes are not needed any more. */
-function writeChunk(transform: Transform, chunk: Buffer): Promise<void> {
-  return new Promise((resolve, reject) => {
-    transform.write(chunk, (error) => (error === null || error === undefined ? resolve() : reject(error)));
-  });
 }
 
 const gzipAsync = promisify(gzip);

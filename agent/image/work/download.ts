@@ -1,7 +1,7 @@
-import { setTimeout as delay } from 'node:timers/promises';
+import type { Clock } from '../../../proto/base/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { RegistryClient } from '../registry/client.ts';
-import { isTransient, retryDelayMs } from '../registry/retry.ts';
+import { waitToRetry } from '../registry/retry.ts';
 
 export interface DownloadRequest {
   readonly client: RegistryClient;
@@ -9,6 +9,7 @@ export interface DownloadRequest {
   readonly digest: string;
   readonly size: number;
   readonly signal: AbortSignal;
+  readonly clock: Clock;
 }
 
 /** Attempts in a row without a single new byte. */
@@ -19,7 +20,7 @@ const fruitlessAttemptsMax = 5;
  * here only the length is watched, so that no server can send without end.
  */
 export async function* download(request: DownloadRequest): AsyncGenerator<Buffer> {
-  const { size, digest, signal } = request;
+  const { size, digest, signal, clock } = request;
   let received = 0;
   for (let attempt = 1; received < size; attempt++) {
     const before = received;
@@ -32,10 +33,8 @@ export async function* download(request: DownloadRequest): AsyncGenerator<Buffer
       }
       if (received < size) throw new AppError('unavailable', `blob ${digest} ended after ${received} of ${size} bytes`);
     } catch (error) {
-      signal.throwIfAborted();
       if (received > before) attempt = 1;
-      if (!isTransient(error) || attempt >= fruitlessAttemptsMax) throw error;
-      await delay(retryDelayMs(error, attempt), undefined, { signal });
+      await waitToRetry(error, attempt, { attempts: fruitlessAttemptsMax, signal, clock });
     }
   }
 }

@@ -1,4 +1,5 @@
 import { AppError } from '../../../proto/rpc/error.ts';
+import { errorCodeOf, hasErrorCode } from '../../host/index.ts';
 
 /** Marks errors of the archive itself: their text has no subject yet. */
 export function parseArchive(work: () => void): void {
@@ -12,12 +13,8 @@ export function parseArchive(work: () => void): void {
   }
 }
 
-function codeOf(error: unknown): string {
-  return error instanceof Error && 'code' in error ? String(error.code) : '';
-}
-
 function isCompressionFault(error: unknown): boolean {
-  return /^(Z_|ZSTD_|ERR_ZLIB)/.test(codeOf(error));
+  return /^(Z_|ZSTD_|ERR_ZLIB)/.test(errorCodeOf(error));
 }
 
 /** Whether the data is at fault, and not this host or the network. */
@@ -26,7 +23,7 @@ export function isArchiveFault(error: unknown): boolean {
 }
 
 export function isFullDisk(error: unknown): boolean {
-  return ['ENOSPC', 'EDQUOT'].includes(codeOf(error));
+  return hasErrorCode(error, 'ENOSPC', 'EDQUOT');
 }
 
 /** The fault in words; other errors as they are. */

@@ -1,7 +1,8 @@
 import { createHash } from 'node:crypto';
 import { closeSync, createReadStream, openSync } from 'node:fs';
+import type { Clock } from '../../../proto/base/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { writeFully } from '../../host/index.ts';
+import { finishDigest, writeFully } from '../../host/index.ts';
 import type { RegistryAccess } from '../registry/client.ts';
 import { TarReader } from '../tar/reader.ts';
 import { TreeWriter } from '../tree/writer.ts';
@@ -42,15 +43,16 @@ export interface LayerResult {
 
 export interface JobContext {
   readonly signal: AbortSignal;
+  readonly clock: Clock;
   /** Bytes of the archive that are done. */
   readonly onProgress: (bytes: number) => void;
 }
 
 /** Downloads, checks, keeps and unpacks a layer in one pass. On an error the caller deletes directory and file. */
 export async function unpackLayer(job: LayerJob, context: JobContext): Promise<LayerResult> {
-  const { chunks, close } = open(job, context.signal);
-  const archive = new ArchiveTap(job.blobPath, context.onProgress);
-  const stream = archive.pass(chunks);
+  using source = open(job, context);
+  using archive = new ArchiveTap(job.blobPath, context.onProgress);
+  const stream = archive.pass(source.chunks);
   const writer = new TreeWriter(job.folder, job.limits, true);
   try {
     const diffId = await unpack(stream, writer).catch(async (error: unknown) => {
@@ -65,8 +67,6 @@ export async function unpackLayer(job: LayerJob, context: JobContext): Promise<L
   } finally {
     writer.abort();
     await stream.return(undefined);
-    archive.close();
-    close();
   }
 }
 
@@ -79,7 +79,7 @@ async function unpack(stream: AsyncGenerator<Buffer>, writer: TreeWriter): Promi
   }
   parseArchive(() => reader.finish());
   writer.finish();
-  return `sha256:${hash.digest('hex')}`;
+  return finishDigest(hash);
 }
 
 /** Damaged data fails in many ways. When the rest of it shows that the digest is wrong, that is what to say. */
@@ -118,10 +118,10 @@ class ArchiveTap {
 
   /** Of all that has passed so far. */
   get digest(): string {
-    return `sha256:${this.#hash.copy().digest('hex')}`;
+    return finishDigest(this.#hash.copy());
   }
 
-  close(): void {
+  [Symbol.dispose](): void {
     if (this.#descriptor !== -1) closeSync(this.#descriptor);
   }
 }
@@ -132,14 +132,14 @@ function check(what: string, expected: string, found: string): void {
   }
 }
 
-function open(job: LayerJob, signal: AbortSignal): { chunks: AsyncIterable<Buffer>; close: () => void } {
+function open(job: LayerJob, { signal, clock }: JobContext): Disposable & { chunks: AsyncIterable<Buffer> } {
   const { source, digest, size } = job;
   if (source.kind === 'file') {
     const start = source.offset ?? 0;
     const stream = createReadStream(source.path, { highWaterMark: chunkBytes, signal, start, end: start + size - 1 });
-    return { chunks: stream as AsyncIterable<Buffer>, close: () => stream.destroy() };
+    return { chunks: stream, [Symbol.dispose]: () => stream.destroy() };
   }
-  const { client, release } = borrowClient(source.access);
-  const chunks = download({ client, repository: source.repository, digest, size, signal });
-  return { chunks, close: release };
+  const borrowed = borrowClient(source.access);
+  const chunks = download({ client: borrowed.client, repository: source.repository, digest, size, signal, clock });
+  return { ...borrowed, chunks };
 }

@@ -1,27 +1,13 @@
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { ErrorCode } from '../../../proto/rpc/error.ts';
-import type { CopyJob } from '../copy/copy.ts';
-import type { Selection } from '../copy/select.ts';
-import type { UnpackJob } from '../copy/unpack.ts';
-import type { TreeChange } from '../tree/changes.ts';
-import type { CompressJob, CompressResult } from './compress.ts';
-import type { LayerJob, LayerResult } from './layer.ts';
-import type { ChangesJob, CopyStackJob, ImpliedJob, PackJob, PackResult } from './tree-jobs.ts';
+import type { jobs } from './jobs.ts';
 
-/** Everything that a helper thread can do: one name, one kind of input and of result each. */
-export interface Jobs {
-  readonly unpackLayer: { readonly input: LayerJob; readonly result: LayerResult };
-  readonly adoptImplied: { readonly input: ImpliedJob; readonly result: void };
-  readonly packLayer: { readonly input: PackJob; readonly result: PackResult };
-  readonly compress: { readonly input: CompressJob; readonly result: CompressResult };
-  readonly hashFile: { readonly input: { readonly path: string }; readonly result: string };
-  readonly listChanges: { readonly input: ChangesJob; readonly result: TreeChange[] };
-  readonly measureChanges: { readonly input: ChangesJob; readonly result: number };
-  readonly copyFiles: { readonly input: CopyJob; readonly result: void };
-  readonly digestFiles: { readonly input: Selection; readonly result: string };
-  readonly unpackArchive: { readonly input: UnpackJob; readonly result: void };
-  readonly copyStack: { readonly input: CopyStackJob; readonly result: void };
-}
+export type Jobs = {
+  [Name in keyof typeof jobs]: {
+    readonly input: Parameters<(typeof jobs)[Name]>[0];
+    readonly result: Awaited<ReturnType<(typeof jobs)[Name]>>;
+  };
+};
 
 export type JobName = keyof Jobs;
 

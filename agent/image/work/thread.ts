@@ -1,33 +1,20 @@
 /** The entry of a helper thread: see `Helpers`. A bundle of the agent must carry this file as an entry of its own. */
 import { parentPort } from 'node:worker_threads';
 import { assert } from '../../../proto/base/assert.ts';
-import { copyFiles } from '../copy/copy.ts';
-import { digestFiles } from '../copy/digest.ts';
-import { unpackArchive } from '../copy/unpack.ts';
-import { compress, hashFile } from './compress.ts';
-import { unpackLayer } from './layer.ts';
+import { systemClock } from '../../../proto/base/index.ts';
+import { jobs } from './jobs.ts';
 import type { JobContext } from './layer.ts';
 import { toFailure } from './protocol.ts';
-import { adoptDirectories, copyStack, listChanges, measureChanges, packLayer } from './tree-jobs.ts';
 import type { Command, JobName, Jobs, Report, StartCommand } from './protocol.ts';
 
 type Handlers = {
-  [Name in JobName]: (input: Jobs[Name]['input'], context: JobContext) => Promise<Jobs[Name]['result']>;
+  [Name in JobName]: (
+    input: Jobs[Name]['input'],
+    context: JobContext,
+  ) => Jobs[Name]['result'] | Promise<Jobs[Name]['result']>;
 };
 
-const handlers: Handlers = {
-  unpackLayer,
-  adoptImplied: adoptDirectories,
-  packLayer,
-  compress,
-  hashFile,
-  listChanges,
-  measureChanges,
-  copyFiles,
-  digestFiles,
-  unpackArchive,
-  copyStack,
-};
+const handlers: Handlers = jobs;
 
 /** Often enough for a progress bar. */
 const progressPeriodMs = 100;
@@ -64,7 +51,11 @@ async function start<Name extends JobName>({ id, name, input }: StartCommand<Nam
     report({ kind: 'progress', id, bytes });
   };
   try {
-    report({ kind: 'done', id, result: await handlers[name](input, { signal: controller.signal, onProgress }) });
+    report({
+      kind: 'done',
+      id,
+      result: await handlers[name](input, { signal: controller.signal, clock: systemClock, onProgress }),
+    });
   } catch (error) {
     report({ kind: 'failed', id, failure: toFailure(error) });
   } finally {

@@ -1,25 +1,14 @@
 import { createHash } from 'node:crypto';
-import { closeSync, openSync } from 'node:fs';
-import { setImmediate as nextTurn } from 'node:timers/promises';
+import { openSync } from 'node:fs';
 import { treeChanges } from '../tree/changes.ts';
-import type { TreeChange, TreeForm } from '../tree/changes.ts';
-import { adoptImplied } from '../tree/implied.ts';
-import { materialize } from '../tree/materialize.ts';
+import type { TreeChange, TreeComparison } from '../tree/changes.ts';
 import { packChanges, readContent } from '../tree/pack.ts';
 import type { ArchivePart } from '../tree/pack.ts';
-import { writeFully } from '../../host/index.ts';
-import type { IdMap } from '../../host/index.ts';
+import { Descriptor, finishDigest, TimeSlice, writeFully } from '../../host/index.ts';
 import { chunkBytes } from './compression.ts';
 import type { JobContext } from './layer.ts';
 
-export interface ChangesJob {
-  /** The container's tree. */
-  readonly tree: string;
-  readonly form: TreeForm;
-  /** The image's layers, topmost first. */
-  readonly lower: readonly string[];
-  readonly idMap?: IdMap | undefined;
-}
+export type ChangesJob = TreeComparison;
 
 export interface PackJob extends ChangesJob {
   /** File for the layer's plain archive. */
@@ -32,38 +21,27 @@ export interface PackResult {
   readonly size: number;
 }
 
-export async function listChanges(job: ChangesJob): Promise<TreeChange[]> {
+export function listChanges(job: ChangesJob): TreeChange[] {
   return [...treeChanges(job)];
 }
 
 /** Bytes of the files that a container changed or added. */
-export async function measureChanges(job: ChangesJob): Promise<number> {
-  let sum = 0;
-  for (const { bytes } of treeChanges(job)) sum += bytes;
-  return sum;
+export function measureChanges(job: ChangesJob): number {
+  return treeChanges(job).reduce((sum, { bytes }) => sum + bytes, 0);
 }
 
 /** Writes what a container changed as a layer's archive. */
 export async function packLayer(job: PackJob, context: JobContext): Promise<PackResult> {
-  const output = new ArchiveFile(job.blobPath, context);
+  using file = new Descriptor(openSync(job.blobPath, 'wx', 0o600));
+  const output = new ArchiveFile(file.fd);
   const buffer = Buffer.allocUnsafe(chunkBytes);
-  let turnStartedMs = performance.now();
-  try {
-    for (const part of packChanges(job.tree, treeChanges(job), job)) {
-      for (const chunk of bytesOf(part, buffer)) output.add(chunk);
-      if (performance.now() - turnStartedMs < turnMsMax) continue;
-      await nextTurn();
-      context.signal.throwIfAborted();
-      turnStartedMs = performance.now();
-    }
-    return output.finish();
-  } finally {
-    output.close();
+  const slice = new TimeSlice();
+  for (const part of packChanges(job.tree, treeChanges(job), job)) {
+    for (const chunk of bytesOf(part, buffer)) output.add(chunk);
+    await slice.yieldIfOver(context.signal);
   }
+  return output.finish();
 }
-
-/** The thread has other jobs, and must hear of an abort. */
-const turnMsMax = 50;
 
 function bytesOf(part: ArchivePart, buffer: Buffer): Iterable<Buffer> {
   return part instanceof Uint8Array ? [part] : readContent(part, buffer);
@@ -72,15 +50,13 @@ function bytesOf(part: ArchivePart, buffer: Buffer): Iterable<Buffer> {
 /** Hashes and writes in large steps: archives of small files come in tiny pieces. */
 class ArchiveFile {
   readonly #descriptor: number;
-  readonly #context: JobContext;
   readonly #hash = createHash('sha256');
   readonly #pending = Buffer.allocUnsafe(chunkBytes);
   #filled = 0;
   #size = 0;
 
-  constructor(path: string, context: JobContext) {
-    this.#descriptor = openSync(path, 'wx', 0o600);
-    this.#context = context;
+  constructor(descriptor: number) {
+    this.#descriptor = descriptor;
   }
 
   add(chunk: Buffer): void {
@@ -92,11 +68,7 @@ class ArchiveFile {
 
   finish(): PackResult {
     this.#flush();
-    return { diffId: `sha256:${this.#hash.digest('hex')}`, size: this.#size };
-  }
-
-  close(): void {
-    closeSync(this.#descriptor);
+    return { diffId: finishDigest(this.#hash), size: this.#size };
   }
 
   #flush(): void {
@@ -108,30 +80,5 @@ class ArchiveFile {
     this.#hash.update(data);
     writeFully(this.#descriptor, data);
     this.#size += data.length;
-    this.#context.onProgress(this.#size);
   }
-}
-
-export interface CopyStackJob {
-  /** Topmost first. */
-  readonly layers: readonly string[];
-  /** An empty directory. */
-  readonly target: string;
-  readonly idMap?: IdMap | undefined;
-}
-
-export async function copyStack({ layers, target, idMap }: CopyStackJob): Promise<void> {
-  materialize(layers, target, idMap);
-}
-
-export interface ImpliedJob {
-  /** A new layer. */
-  readonly folder: string;
-  readonly implied: readonly string[];
-  /** Topmost first. */
-  readonly lower: readonly string[];
-}
-
-export async function adoptDirectories({ folder, implied, lower }: ImpliedJob): Promise<void> {
-  adoptImplied(folder, implied, lower);
 }

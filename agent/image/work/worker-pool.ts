@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
+import type { Clock } from '../../../proto/base/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { returnFreeMemory } from '../../host/index.ts';
 import { fromFailure } from './protocol.ts';
@@ -20,7 +21,7 @@ interface Helper {
   readonly tasks: Map<number, Task>;
   /** Until a thread is loaded the process must not end: that would kill it inside a native call, and the process with it. */
   ready: boolean;
-  idleTimer: NodeJS.Timeout | undefined;
+  cancelIdleTimer?: () => void;
 }
 
 export interface RunOptions {
@@ -34,7 +35,12 @@ export interface RunOptions {
  */
 export class WorkerPool {
   readonly #helpers: Helper[] = [];
+  readonly #clock: Clock;
   #lastId = 0;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
 
   /** Rejects with an `AppError` as the job threw it, or with the signal's reason. */
   async run<Name extends JobName>(
@@ -51,7 +57,7 @@ export class WorkerPool {
     signal?.addEventListener('abort', abort, { once: true });
     try {
       return await new Promise((resolve, reject) => {
-        helper.tasks.set(id, { resolve, reject, onProgress });
+        helper.tasks.set(id, { resolve: resolve as Task['resolve'], reject, onProgress });
         send({ kind: 'start', id, name, input });
       });
     } catch (error) {
@@ -82,7 +88,7 @@ export class WorkerPool {
   #pick(): Helper {
     const idle = this.#helpers.find(({ tasks }) => tasks.size === 0);
     const helper = idle ?? (this.#helpers.length < threadsMax ? this.#start() : this.#leastBusy());
-    clearTimeout(helper.idleTimer);
+    helper.cancelIdleTimer?.();
     helper.worker.ref();
     return helper;
   }
@@ -95,7 +101,7 @@ export class WorkerPool {
     const entry = import.meta.url.endsWith('.ts') ? './thread.ts' : './image-thread.js';
     // Node would warn of descriptors that were opened by system calls of our own.
     const worker = new Worker(new URL(entry, import.meta.url), { trackUnmanagedFds: false });
-    const helper: Helper = { worker, tasks: new Map(), ready: false, idleTimer: undefined };
+    const helper: Helper = { worker, tasks: new Map(), ready: false };
     worker.on('message', (report: Report) => {
       if (report.kind !== 'ready') return receive(helper, report);
       helper.ready = true;
@@ -110,16 +116,16 @@ export class WorkerPool {
   #rest(helper: Helper): void {
     if (helper.tasks.size > 0 || !helper.ready || !this.#helpers.includes(helper)) return;
     helper.worker.unref();
-    clearTimeout(helper.idleTimer);
-    helper.idleTimer = setTimeout(() => {
+    helper.cancelIdleTimer?.();
+    helper.cancelIdleTimer = this.#clock.after(idleMsMax, () => {
       this.#forget(helper);
       void end(helper);
-    }, idleMsMax).unref();
+    });
   }
 
   #lose(helper: Helper, error: unknown): void {
     this.#forget(helper);
-    clearTimeout(helper.idleTimer);
+    helper.cancelIdleTimer?.();
     for (const task of helper.tasks.values()) task.reject(error);
   }
 
@@ -133,8 +139,8 @@ export class WorkerPool {
  * Asks a thread to end and waits for it. `terminate` would be quicker, but it kills the whole process when it meets a thread inside
  * a native call, as while it loads.
  */
-async function end({ worker, idleTimer }: Helper): Promise<void> {
-  clearTimeout(idleTimer);
+async function end({ worker, cancelIdleTimer }: Helper): Promise<void> {
+  cancelIdleTimer?.();
   const exited = new Promise((resolve) => worker.once('exit', resolve));
   worker.postMessage({ kind: 'end' } satisfies Command);
   await exited;

@@ -1,5 +1,6 @@
 import * as z from 'zod';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { isOlder } from '../safe-versions.ts';
 import type { OciSeccomp, OciSyscall } from './spec.ts';
 
 // The OCI runtime skips names that it does not know, so a stray space would disable a rule.
@@ -90,14 +91,8 @@ function applies(rule: ProfileRule, target: SeccompTarget): boolean {
   if ((excludes.arches ?? []).includes(target.architecture)) return false;
   if (!(includes.caps ?? []).every((name) => target.capabilities.includes(name))) return false;
   if ((excludes.caps ?? []).some((name) => target.capabilities.includes(name))) return false;
-  if (includes.minKernel && older(target.kernel, includes.minKernel)) return false;
-  return !excludes.minKernel || older(target.kernel, excludes.minKernel);
-}
-
-function older(kernel: string, than: string): boolean {
-  const [major = 0, minor = 0] = kernel.split('.').map(Number);
-  const [wantedMajor = 0, wantedMinor = 0] = than.split('.').map(Number);
-  return major < wantedMajor || (major === wantedMajor && minor < wantedMinor);
+  if (includes.minKernel && isOlder(target.kernel, includes.minKernel)) return false;
+  return !excludes.minKernel || isOlder(target.kernel, excludes.minKernel);
 }
 
 function toSyscall(rule: ProfileRule): OciSyscall {

@@ -1,0 +1,19 @@
+import { setImmediate } from 'node:timers/promises';
+
+/** Keeps a long synchronous loop from blocking the event loop for much more than `lengthMs`. */
+export class TimeSlice {
+  readonly #lengthMs: number;
+  #startedMs = performance.now();
+
+  constructor(lengthMs = 50) {
+    this.#lengthMs = lengthMs;
+  }
+
+  /** Call it after each step. Throws if the signal aborted while the event loop ran. */
+  async yieldIfOver(signal?: AbortSignal): Promise<void> {
+    if (performance.now() - this.#startedMs < this.#lengthMs) return;
+    await setImmediate();
+    signal?.throwIfAborted();
+    this.#startedMs = performance.now();
+  }
+}
