@@ -23,10 +23,10 @@ import { historyComment } from './state.ts';
 import type { StageState } from './state.ts';
 import type { BuildRequest, BuilderOptions } from './types.ts';
 
-/** Of the roots that builds work on. */
+/** The ID prefix of the root file systems that builds create. */
 export const buildPrefix = 'build-';
 
-/** What all builds of this host share. */
+/** State shared by all builds on this host. */
 export interface BuilderContext extends BuilderOptions {
   readonly clock: Clock;
   readonly cache: BuildCache;
@@ -107,7 +107,7 @@ async function buildTarget(session: Session, stop: AbortController): Promise<str
   const { plan, request } = session;
   const target = targetOf(plan, request.target);
   const builder = new StageBuilder(session, neededStages(plan.stages, target, session.namedContexts));
-  // The first failure ends the other stages; it is the one to tell.
+  // The first failure cancels the other stages, and is the one that is reported.
   const state = await builder.run(target, stop);
   warn(session);
   return await finish(session, target, builder.baseOf(target), state);
@@ -119,7 +119,7 @@ function targetOf({ stages }: StagePlan, name: string | undefined): Stage {
   throw new AppError('invalid', `failed to reach build target ${name} in Dockerfile`);
 }
 
-/** Arguments that every build may be given. */
+/** Predefined arguments, which are never reported as unused. */
 const commonArgs = /^(?:(?:HTTPS?|FTP|NO|ALL)_PROXY|SOURCE_DATE_EPOCH|BUILDKIT_.*)$/i;
 
 function warn({ request, usedArgs, report }: Session): void {
@@ -157,7 +157,7 @@ async function finish(session: Session, target: Stage, base: StageState, state: 
   return result.id;
 }
 
-/** New settings make a new image, however old its files are; built again it is the one that is there. */
+/** An image that only changes settings is dated now, unless an identical one exists: a rebuild must give the same ID. */
 function withOwnDate({ images, clock }: Session, layersOf: string, config: Config): Config {
   const { rootfs } = images.inspect(layersOf).config;
   const wanted: unknown = JSON.parse(JSON.stringify({ ...config, rootfs, created: '' }));

@@ -8,7 +8,7 @@ import { CacheDirectories } from './cache-directories.ts';
 import { ownBytes, planPrune } from './cache-policy.ts';
 import type { BuildImages, CacheRecord, PrunePolicy } from './types.ts';
 
-/** What a finished step left: the image whose layers are the result. */
+/** The result of a finished step, as a hidden image. */
 export interface CachedStep {
   readonly image: string;
   /** RFC 3339. */
@@ -20,8 +20,8 @@ export interface CachedStep {
 }
 
 /**
- * Results of earlier steps by key. A key covers all that decides a step's files, so a hit may come from any build. The cache may
- * be lost at any time: then steps run again.
+ * Step results by cache key. A key covers every input of a step, so a hit may come from any build. Losing the cache is harmless:
+ * the steps run again.
  */
 export class BuildCache {
   readonly #root: string;
@@ -48,7 +48,7 @@ export class BuildCache {
     this.#images = images;
   }
 
-  /** Drops steps without an image, and images of steps that were forgotten. */
+  /** Drops steps whose image is missing, and hidden images that no step references. */
   async open(): Promise<void> {
     for (const [key, step] of readJsonIfValid<[string, CachedStep][]>(this.#path) ?? []) {
       if (this.#images.resolve(step.image) !== undefined) this.#steps.set(key, step);

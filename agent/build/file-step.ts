@@ -6,7 +6,7 @@ import { ownerIn } from './owner.ts';
 import { historyComment } from './state.ts';
 import type { StageState } from './state.ts';
 
-/** A container's root while a step works on it. */
+/** The root file system that a step modifies. */
 export interface StepRoot {
   readonly id: string;
   readonly path: string;
@@ -15,18 +15,18 @@ export interface StepRoot {
 export interface FileStep {
   /** Number of the step, for reports. */
   readonly step: number;
-  /** Everything besides the present files that decides the result. */
+  /** Every input other than the current files. */
   readonly inputs: readonly unknown[];
   /** For the image's history. */
   readonly createdBy: string;
   readonly work: (root: StepRoot) => Promise<void>;
-  /** Who the files belong to while it works. */
+  /** The user namespace that the step runs in. */
   readonly idMap?: IdMap | undefined;
 }
 
 /** Runs a step that changes files, or takes its result from the cache. Two builds that need the same step run it once. */
 export async function runFileStep(session: Session, state: StageState, step: FileStep): Promise<StageState> {
-  // Files of a build with a time of its own are other files.
+  // SOURCE_DATE_EPOCH changes file timestamps, so it is part of the key.
   const key = keyOf(state.key, state.folders, step.inputs, session.epochMs ?? 'now');
   return await session.locks.run(`step ${key}`, async () => {
     session.signal.throwIfAborted();
@@ -86,7 +86,7 @@ async function makeDirectories(session: Session, state: StageState, root: StepRo
   }
 }
 
-/** Makes directories that no later step will make. */
+/** Creates the directories of trailing WORKDIR instructions. */
 export async function finishDirectories(session: Session, state: StageState): Promise<StageState> {
   if (state.folders.length === 0) return state;
   const step = {
@@ -96,6 +96,6 @@ export async function finishDirectories(session: Session, state: StageState): Pr
     work: () => Promise.resolve(),
   };
   const after = await runFileStep(session, state, step);
-  // The instruction has its line in the history already; a directory that was there needs no other.
+  // The instruction already has a history entry. A second one is needed only if a layer was added.
   return after.history.at(-1)?.empty_layer === true ? { ...after, history: state.history } : after;
 }

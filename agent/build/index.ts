@@ -1,4 +1,3 @@
-/** Builds images from Dockerfiles. */
 export { openBuilder } from './builder.ts';
 export { applyInstructions } from './dockerfile/changes.ts';
 export { hostPlatform } from '../host/index.ts';

@@ -1,12 +1,12 @@
 import { readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** In the builder's directory, with files that clients have sent. */
+/** The builder's subdirectory for files that clients have uploaded. */
 export const keptFilesDirectory = 'files';
 
 /**
- * Deletes files of clients that no build has used since `limitMs`. A build links those that it uses, which changes the time of the file's entry
- * (`ctime`) and nothing that the build sees. Returns a time before which no remaining file was last used.
+ * Deletes uploaded files that no build has used since `limitMs`. A build hard-links the files that it uses, which updates their
+ * ctime. Returns a lower bound for the last use of the remaining files.
  */
 export async function pruneKeptFiles(folder: string, limitMs: number, nowMs: number): Promise<number> {
   let oldestMs = nowMs;

@@ -7,7 +7,7 @@ export function ownerIn(root: string, request: string): { uid: number; gid: numb
   const uid = numberOf(user) ?? Number(passwd?.[2] ?? Number.NaN);
   if (Number.isNaN(uid))
     throw new Error(`unable to convert uid/gid chown string to host mapping: can't find uid for user ${user}`);
-  // Docker takes the user's number for the group too when none is named.
+  // As in Docker, a numeric user without a group is also the GID.
   if (group === undefined || group === '') return { uid, gid: numberOf(user) ?? Number(passwd?.[3] ?? uid) };
   const gid = numberOf(group) ?? Number(entryOf(readInside(root, '/etc/group'), group)?.[2] ?? Number.NaN);
   if (Number.isNaN(gid))

@@ -81,12 +81,10 @@ export function buildArgOf({ buildArgs = {} }: BuildRequest, name: string): stri
   return Object.hasOwn(buildArgs, name) ? buildArgs[name] : undefined;
 }
 
-/** A deterministic cache key. */
 export function keyOf(...parts: readonly unknown[]): string {
   return hash('sha256', JSON.stringify(parts));
 }
 
-/** Creates an empty temporary directory. */
 export function scratchDirectory({ scratch }: Pick<Session, 'scratch'>): string {
   const folder = join(scratch, randomBytes(6).toString('hex'));
   mkdirSync(folder, { recursive: true });

@@ -11,7 +11,7 @@ import type { StageState } from './state.ts';
 import { isAddress } from './steps/remote.ts';
 import type { Sources } from './steps/sources.ts';
 
-/** Builds the needed stages, each once and side by side where they do not wait for each other. */
+/** Builds each needed stage once, concurrently where dependencies allow. */
 export class StageBuilder {
   readonly #session: Session;
   readonly #firstSteps = new Map<number, number>();
@@ -56,7 +56,7 @@ export class StageBuilder {
     return base === undefined ? start : this.baseOf(base);
   }
 
-  /** The stage that another starts from, unless a further context stands in its place. */
+  /** The parent stage, unless a named context overrides it. */
   #baseStage({ base, from }: Stage): Stage | undefined {
     const { plan, namedContexts } = this.#session;
     return base === undefined || namedContexts.has(from) ? undefined : plan.stages[base];
@@ -93,11 +93,11 @@ export class StageBuilder {
     const platform = stage.platform === '' ? this.#session.request.platform : parsePlatform(stage.platform);
     if (stage.from !== 'scratch') return startFrom(await this.#image(stage.from, platform, stage));
     const image = await this.#session.images.create({ layersOf: '', config: platform ?? hostPlatform, hidden: true });
-    // Dated by its layers alone, as any other image: built again from the cache it is the same.
+    // No creation time, so that a cached rebuild gives the same image.
     return startFrom(image);
   }
 
-  /** Asked of a registry when it is not here, is of another platform, or when the user wants the newest; once per build. */
+  /** Pulls an image that is missing or has another platform, or with `--pull`. Each is resolved once per build. */
   async #image(name: string, platform: Platform | undefined, stage: Stage): Promise<Image> {
     const key = JSON.stringify([name, platform]);
     const found = this.#images.get(key) ?? this.#find(name, platform, this.#firstSteps.get(stage.index) ?? 0);
@@ -116,7 +116,7 @@ export class StageBuilder {
       local !== undefined &&
       (platform === undefined ||
         (local.config.os === platform.os && local.config.architecture === platform.architecture));
-    // An image id means nothing to a registry.
+    // An image ID cannot be pulled.
     if (local?.id === name || (fits && request.pull !== true)) return local;
     const auth = await request.registryAuth?.(name, signal);
     return await images.pull(name, {

@@ -52,7 +52,7 @@ function argsWithout({ args }: StageState, names: readonly (string | undefined)[
   return new Map([...args].filter(([name]) => !removed.has(name)));
 }
 
-/** `step`: number of the stage's FROM; its instructions follow. `places`: of FROM and all of them. */
+/** `step` is the number of the stage's FROM. `labels` has the progress labels of FROM and of each instruction. */
 export async function runStage(
   session: Session,
   sources: Sources,
@@ -72,7 +72,7 @@ export async function runStage(
   return await finishDirectories(session, state);
 }
 
-/** What the base image wants done in every image that is made from it. */
+/** Runs the base image's ONBUILD instructions. */
 async function runTriggers(
   session: Session,
   sources: Sources,
@@ -89,7 +89,7 @@ async function runTriggers(
   return { ...state, triggers: [] };
 }
 
-/** Tells of an instruction's start and end. */
+/** Reports an instruction's start and end as progress. */
 export async function reported<T>(
   session: Session,
   { name: stage }: Stage,
@@ -143,7 +143,7 @@ async function runInstruction(
   return withEmptyStep({ ...state, settings, folders, args: argsWithout(state, assigned) }, original);
 }
 
-/** An ARG takes what the user gave, else its default, else the value of the same ARG before the first FROM. */
+/** An ARG takes the user's value, or else its default, or else the value of the global ARG with that name. */
 function withArgs(session: Session, state: StageState, { text }: Instruction, rules: WordRules): StageState {
   const given = (name: string): string | undefined => {
     session.usedArgs.add(name);

@@ -4,11 +4,11 @@ import type { Settings } from './dockerfile/config.ts';
 import type { Variables, WordRules } from './dockerfile/words.ts';
 import type { Session } from './session.ts';
 
-/** Where a stage stands after an instruction. Nothing in it is ever changed: other stages may start from it. */
+/** A stage's state after an instruction. It is immutable, because other stages may start from it. */
 export interface StageState {
   /** Image whose layers are the files so far. */
   readonly image: string;
-  /** Covers all that led to these files. */
+  /** The cache key of these files. */
   readonly key: string;
   readonly platform: Pick<ImageConfig, 'os' | 'architecture' | 'variant'>;
   readonly settings: Settings;

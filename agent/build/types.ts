@@ -28,7 +28,7 @@ export interface StepRequest {
   readonly command: readonly string[];
   readonly mounts: readonly StepMount[];
   readonly network: StepNetwork;
-  /** With all rights (`RUN --security=insecure`). */
+  /** `RUN --security=insecure`. */
   readonly privileged: boolean;
   /** The ID map of the command's user namespace and root file system; host IDs if absent. */
   readonly idMap?: IdMap | undefined;
@@ -199,7 +199,7 @@ export interface Builder {
     usage(): Promise<CacheRecord[]>;
     prune(policy: PrunePolicy): Promise<{ removed: string[]; records: CacheRecord[]; bytesReclaimed: number }>;
   };
-  /** Builds an image and gives its id. Errors are `AppError`s that name line and column of the Dockerfile. */
+  /** Returns the image's ID. Errors are `AppError`s with the line and column in the Dockerfile. */
   buildImage(request: BuildRequest): Promise<string>;
   /** The text of a file in a Git or archive context, or without `path` of the URL itself; undefined if there is no such file. */
   readRemoteFile(url: string, path: string | undefined, signal: AbortSignal): Promise<string | undefined>;

@@ -22,7 +22,7 @@ const retry = { firstMs: 60, maxMs: 4000, count: 8 };
 /** A holder that loses power sends no error. */
 const stallMs = 20_000;
 
-/** Brings content from other nodes: only the blobs that are missing, and once for all tasks that wait for it. */
+/** Fetches the missing blobs of content from other nodes, once for all tasks that wait for it. */
 export class ContentFetcher {
   readonly #options: FetcherOptions;
   readonly #lock = new KeyedLock();
@@ -49,7 +49,7 @@ export class ContentFetcher {
       }),
     );
     await using ingest = store.ingest(body);
-    // Images on the same base take turns, so that the base is transferred once.
+    // Images with the same base are fetched one at a time, so that the base is transferred once.
     const [largest = { digest }] = ingest.missing().toSorted((a, b) => b.size - a.size);
     await this.#lock.run(largest.digest, () => this.#retry((attempt) => this.#fetchBlobs(ingest, attempt)));
     await ingest.commit();

@@ -21,7 +21,6 @@ export interface Ingest extends AsyncDisposable {
 
 /** Verified blobs, and the manifests that keep them. A manifest is written only once all its blobs are on disk. */
 export class ContentStore {
-  /** Called after each commit. */
   onCommit: (digest: string) => void = () => undefined;
   readonly #root: string;
   readonly #held = new Set<string>();

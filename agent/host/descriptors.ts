@@ -24,7 +24,7 @@ export class Descriptor implements Disposable {
   }
 }
 
-/** A new pipe whose ends no child inherits by accident. The caller closes both, or hands them to a stream that does. */
+/** Both ends are close-on-exec. The caller closes them, or passes them to `streamOf`. */
 export function createPipe(): { readonly read: number; readonly write: number } {
   const descriptors: [number, number] = [-1, -1];
   checked(pipe2(descriptors, closeOnExec), 'create a pipe');
@@ -38,12 +38,12 @@ export function createSocketPair(): readonly [number, number] {
   return descriptors;
 }
 
-/** A Node stream over a pipe's or socket's end; the stream owns the descriptor from now on. */
+/** The stream owns the descriptor. */
 export function streamOf(descriptor: number, direction: 'read' | 'write'): Socket {
   return new Socket({ fd: descriptor, readable: direction === 'read', writable: direction === 'write' });
 }
 
-/** Takes the exclusive lock of an open file without waiting; false when another process has it. Freed when the file is closed. */
+/** Takes an exclusive flock without blocking; false if another process holds it. */
 export function tryLock(descriptor: number): boolean {
   const exclusiveNow = 2 | 4;
   return flock(descriptor, exclusiveNow) === 0;

@@ -5,8 +5,8 @@ import { mountInfo } from './mount.ts';
 import type { MountEntry } from './mount.ts';
 
 /**
- * How this host's control groups are laid out: `v2` one tree at /sys/fs/cgroup; `hybrid` a tree per controller and a v2 tree
- * without controllers at `unified`; `v1` a tree per controller alone.
+ * `v2`: one hierarchy at /sys/fs/cgroup. `v1`: one hierarchy per controller. `hybrid`: v1, plus a v2 hierarchy without controllers
+ * at `unified`.
  */
 export type CgroupMode = 'v1' | 'hybrid' | 'v2' | 'none';
 
@@ -15,7 +15,7 @@ export interface HostFacts {
   readonly cgroupMode: CgroupMode;
   readonly hasAppArmor: boolean;
   readonly hasSeccomp: boolean;
-  /** Shares of a disk can be weighed: that takes a scheduler or a cost model which kernels may lack. */
+  /** Block I/O weights need the BFQ scheduler or the iocost controller. */
   readonly hasBlockWeights: boolean;
 }
 
@@ -29,7 +29,7 @@ export function hostFacts(): HostFacts {
   };
 }
 
-/** Every control group but the root shows a file for each thing that can be set. */
+/** The control files exist in every cgroup except the root. */
 function hasBlockWeights(ownGroups: string): boolean {
   const own = /^\d+:(?:blkio)?:(.*)$/gm;
   const names = ['io.weight', 'io.bfq.weight', 'blkio/blkio.weight', 'blkio/blkio.bfq.weight'];
@@ -38,7 +38,7 @@ function hasBlockWeights(ownGroups: string): boolean {
   );
 }
 
-/** Judged by what is mounted, not by what the kernel could do: a container runtime sees the same. */
+/** Decided by what is mounted, as the OCI runtime does. */
 function cgroupModeOf(mounts: readonly MountEntry[]): CgroupMode {
   const under = mounts.filter(({ mountPoint }) => mountPoint.startsWith('/sys/fs/cgroup'));
   if (under.some(({ mountPoint, type }) => mountPoint === '/sys/fs/cgroup' && type === 'cgroup2')) return 'v2';
@@ -46,7 +46,7 @@ function cgroupModeOf(mounts: readonly MountEntry[]): CgroupMode {
   return under.some(({ type }) => type === 'cgroup') ? 'v1' : 'none';
 }
 
-/** Whether the kernel has IPv6 at all: `ipv6.disable=1` at its start takes it away, which some operators use. */
+/** False if the kernel was booted with `ipv6.disable=1`. */
 export function hasIpv6(): boolean {
   return existsSync('/proc/net/if_inet6');
 }

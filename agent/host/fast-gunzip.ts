@@ -1,8 +1,8 @@
 import koffi from 'koffi';
 
 /*
- * Intel's ISA-L unpacks gzip three times as fast as the zlib in Node, on all processors of 64 bits. It is used where the host has it
- * (Debian's package `libisal2`).
+ * Intel's ISA-L decompresses gzip three times as fast as Node's zlib, on all 64-bit processors. It is used if it is installed
+ * (`libisal2` on Debian).
  */
 
 interface Library {
@@ -52,7 +52,7 @@ export class FastGunzip {
     return found === undefined ? undefined : new FastGunzip(found);
   }
 
-  /** What a piece of the stream holds, in pieces no longer than the buffers that `room` gives. */
+  /** Decompresses a chunk into the buffers that `nextBuffer` returns. */
   *write(input: Buffer, room: () => Buffer): Generator<Buffer> {
     const state = this.#state;
     state.writeBigUInt64LE(koffi.address(input), at.input);
@@ -68,7 +68,7 @@ export class FastGunzip {
     }
   }
 
-  /** Call it after the last piece. */
+  /** Call it after the last chunk. Throws if the stream is truncated. */
   end(): void {
     if (!this.#isFinished) throw fault('Z_BUF_ERROR', 'unexpected end of file');
   }
@@ -77,7 +77,7 @@ export class FastGunzip {
     return this.#state.readUInt32LE(at.stage) === finished;
   }
 
-  /** Members follow one another; what else comes after one is passed over, as gzip does. */
+  /** Starts the next member, if there is one. Trailing garbage is ignored, as gzip does. */
   #hasMore(input: Buffer): boolean {
     const left = this.#state.readUInt32LE(at.inputLeft);
     if (left === 0 || !this.#isFinished) return left > 0;

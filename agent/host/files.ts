@@ -31,12 +31,12 @@ export interface DeviceNode {
   readonly minor?: number;
 }
 
-/** Names are bytes: those that are no text come as a buffer, as in `node:fs`. */
+/** A path that is not valid UTF-8 is a buffer, as in `node:fs`. */
 export type FilePath = string | Buffer;
 
 const end = Buffer.alloc(1);
 
-/** As the C library takes it. */
+/** Appends the terminating NUL to a buffer. */
 export function toCall(path: FilePath): FilePath {
   return typeof path === 'string' ? path : Buffer.concat([path, end]);
 }
@@ -58,7 +58,7 @@ export function splitDevice(device: number): { readonly major: number; readonly 
   return { major: (device >>> 8) & 0xfff, minor: (device & 0xff) | ((device >>> 12) & 0xfff00) };
 }
 
-/** The extended attribute's bytes, of the link itself; undefined when it is not set or the file system has none. */
+/** Does not follow symlinks. Undefined if the attribute is not set or not supported. */
 export function getAttribute(path: FilePath, name: string): Buffer | undefined {
   const place = toCall(path);
   return readGrowing(
@@ -67,7 +67,7 @@ export function getAttribute(path: FilePath, name: string): Buffer | undefined {
   );
 }
 
-/** Asks for the length first; undefined for what is not there. */
+/** Queries the size first. Undefined if the attribute is missing. */
 function readGrowing(read: (value: Buffer | null, size: number) => number, action: () => string): Buffer | undefined {
   for (;;) {
     const size = read(null, 0);
@@ -88,7 +88,7 @@ function missingAttribute(action: string): undefined {
   if (error.errno !== 'ENODATA' && error.errno !== 'ENOTSUP' && error.errno !== 'EOPNOTSUPP') throw error;
 }
 
-/** Sets it on an open file, or by a path on the link itself. File capabilities are `security.capability`, and binary. */
+/** Takes a descriptor or a path, and does not follow symlinks. */
 export function setAttribute(file: FilePath | number, name: string, value: Uint8Array): void {
   const result =
     typeof file === 'number'
@@ -97,7 +97,7 @@ export function setAttribute(file: FilePath | number, name: string, value: Uint8
   checked(result, `set attribute ${name} of ${String(file)}`);
 }
 
-/** Names of all extended attributes of the link itself; none where the file system has none. */
+/** Does not follow symlinks. Empty if the file system has no extended attributes. */
 export function listAttributes(path: FilePath): string[] {
   const place = toCall(path);
   const list = readGrowing(
@@ -107,7 +107,7 @@ export function listAttributes(path: FilePath): string[] {
   return list === undefined ? [] : list.toString('utf8').split('\0').filter(Boolean);
 }
 
-/** Writes all the bytes, of which the kernel may take a part at a time; at the descriptor's own position when none is given. */
+/** Retries short writes. Without a position, it writes at the file offset. */
 export function writeFully(descriptor: number, data: Uint8Array, position?: number): void {
   for (let written = 0; written < data.length;) {
     const at = position === undefined ? null : position + written;
@@ -168,15 +168,15 @@ export function replaceFileSync(path: string, data: string | Uint8Array): void {
 const writing = new KeyedLock();
 
 /**
- * Replaces a file so that a crash at any point leaves either the old or the new content, whole. The directory must exist.
- * `mode` are permission bits, `0o600` when absent: state files may hold secrets.
+ * Replaces a file so that a crash or power failure leaves either the old or the new content. The directory must exist. The default
+ * mode is private, because state files may contain secrets.
  */
 export function writeFileAtomic(path: string, data: string | Uint8Array, mode = 0o600): Promise<void> {
   return writing.run(path, () => replaceDurably(path, data, mode));
 }
 
 async function replaceDurably(path: string, data: string | Uint8Array, mode: number): Promise<void> {
-  // Always the same name: what a crash leaves of one write is taken up by the next.
+  // A fixed name, so that the next write cleans up after a crash.
   const temporary = `${path}.tmp`;
   try {
     await rm(temporary, { force: true });

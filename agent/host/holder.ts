@@ -4,8 +4,8 @@ import { openProcess } from './process-end.ts';
 import { signalProcess, spawnProcess } from './spawn.ts';
 
 /*
- * Sockets that must not close while the agent is restarted are also held by a tiny process that does nothing else. Clients that come
- * meanwhile wait in the kernel's queue instead of being refused.
+ * A small holder process keeps listening sockets open while the agent restarts. Clients then wait in the backlog instead of being
+ * refused.
  */
 
 const systemCall: (number: number, first: number, second: number, third: number) => number = libc.func(
@@ -15,13 +15,13 @@ const systemCall: (number: number, first: number, second: number, third: number)
 const pidfdGetfd = 438;
 const firstDescriptor = 3;
 
-/** Starts a holder for these descriptors, which stay the caller's too. Returns its process id. */
+/** Starts a holder with copies of these descriptors, and returns its PID. */
 export function holdDescriptors(descriptors: readonly number[]): number {
   const table = Object.fromEntries(descriptors.map((descriptor, index) => [firstDescriptor + index, descriptor]));
   return spawnProcess('sleep', ['infinity'], { descriptors: table, newSession: true, env: {} }).pid;
 }
 
-/** Own copies of a holder's `count` descriptors; undefined when there is no such process, or it holds less. */
+/** Duplicates a holder's first `count` descriptors; undefined if it has exited or has fewer. */
 export function takeHeld(holder: number, count: number): number[] | undefined {
   const process = openProcess(holder);
   if (process < 0) return undefined;
@@ -36,7 +36,7 @@ export function takeHeld(holder: number, count: number): number[] | undefined {
   return undefined;
 }
 
-/** Ends a holder. The caller must know that the process is one: ids are used again. */
+/** The caller must know that the process is a holder, because PIDs are reused. */
 export function endHolder(holder: number): void {
   signalProcess(holder, 'SIGKILL');
 }

@@ -1,19 +1,18 @@
 import type { Stats } from 'node:fs';
 
-/** A range of user or group ids of a container and where it lies on the host. */
+/** One line of a uid_map or gid_map. */
 export interface IdRange {
   readonly containerId: number;
   readonly hostId: number;
   readonly size: number;
 }
 
-/** The ids of a user namespace. */
 export interface IdMap {
   readonly uids: readonly IdRange[];
   readonly gids: readonly IdRange[];
 }
 
-/** What the kernel shows for ids without a place in the map. */
+/** What the kernel shows for an unmapped ID. */
 const overflowId = 65_534;
 
 function toHost(ranges: readonly IdRange[], id: number): number {
@@ -28,12 +27,12 @@ function toContainer(ranges: readonly IdRange[], id: number): number {
 
 export type Owner = Readonly<Pick<Stats, 'uid' | 'gid'>>;
 
-/** Who owns a file on the host's disk that belongs to these ids in the container. */
+/** Maps an owner in the container to the owner on the host. */
 export function hostOwner({ uid, gid }: Owner, map: IdMap | undefined): Owner {
   return map === undefined ? { uid, gid } : { uid: toHost(map.uids, uid), gid: toHost(map.gids, gid) };
 }
 
-/** Who owns a file in the container that belongs to these ids on the host's disk. */
+/** Maps an owner on the host to the owner in the container. */
 export function containerOwner({ uid, gid }: Owner, map: IdMap | undefined): Owner {
   return map === undefined ? { uid, gid } : { uid: toContainer(map.uids, uid), gid: toContainer(map.gids, gid) };
 }

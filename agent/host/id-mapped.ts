@@ -10,10 +10,7 @@ export function openUserNamespace(ids: IdMap): Promise<number> {
   return inNewNamespaces(ids, ['--user'], (folder) => openSync(`${folder}/user`, 'r'));
 }
 
-/**
- * Makes a network namespace at `path` that belongs to a user namespace with these ranges, which is found at `userNamespaceOf(path)`:
- * only processes in there have rights over that network.
- */
+/** Creates a network namespace at `path` that is owned by a new user namespace, which is pinned at `userNamespaceOf(path)`. */
 export async function createOwnedNamespace(path: string, ids: IdMap): Promise<void> {
   await inNewNamespaces(ids, ['--user', '--net'], (folder) => {
     holdNamespace(`${folder}/net`, path);
@@ -21,7 +18,7 @@ export async function createOwnedNamespace(path: string, ids: IdMap): Promise<vo
   });
 }
 
-/** Only a new process can make a user namespace: `cat` answers from inside as soon as it is there. `work` gets its `/proc/PID/ns`. */
+/** A multithreaded process cannot create a user namespace, so a child does. `cat` echoes once it is inside. `work` gets its /proc/PID/ns. */
 async function inNewNamespaces<T>(
   { uids, gids }: IdMap,
   kinds: readonly string[],
@@ -43,7 +40,7 @@ async function inNewNamespaces<T>(
   }
 }
 
-/** Shows a directory at a second place with its owners moved by a user namespace's ranges (mount_setattr(2), MOUNT_ATTR_IDMAP). */
+/** Bind-mounts a directory with its owners shifted by a user namespace (MOUNT_ATTR_IDMAP). */
 export function mountIdMapped(source: string, target: string, userNamespace: number): void {
   const idMapped = 0x00100000n;
   using tree = cloneMount(source);

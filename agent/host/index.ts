@@ -1,4 +1,4 @@
-/** The agent's edge to the kernel: every syscall and subprocess of the agent goes through this directory. */
+/** The agent's interface to the kernel: system calls that Node lacks, child processes, files and outgoing HTTP. */
 export { KernelError, returnFreeMemory } from './libc.ts';
 export { createPipe, Descriptor, streamOf, tryLock } from './descriptors.ts';
 export { killGroup, signalProcess, spawnPiped, spawnProcess } from './spawn.ts';

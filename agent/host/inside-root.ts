@@ -14,7 +14,7 @@ const openat2Number = 437;
 const insideRoot = 0x10;
 const noMagicLinks = 0x02;
 
-/** Flags of open(2) that matter here; `path` gives a handle that only names the file. */
+/** Flags of open(2). `path` is O_PATH. */
 export const openFlags = {
   path: 0o10000000,
   directory: constants.O_DIRECTORY,
@@ -22,8 +22,8 @@ export const openFlags = {
 } as const;
 
 /**
- * Opens a path as a process would that has `root` as its root: no link and no `..` leads out of it, also while a hostile
- * container moves things about. Gives the descriptor, for the caller to close. Throws a `KernelError`.
+ * Opens a path as if chrooted to `root`. Symlinks and `..` cannot escape, even while a hostile container renames files. The caller
+ * closes the descriptor. Throws a `KernelError`.
  */
 export function openInside(root: FilePath, path: FilePath, flags = 0): number {
   using directory = new Descriptor(openSync(root, 'r'));
@@ -43,7 +43,7 @@ export function realPathInside(root: FilePath, path: FilePath): string {
   return readlinkSync(file.path);
 }
 
-/** As `openInside`; undefined when nothing is there, or no root. */
+/** Like `openInside`; undefined if the path or the root does not exist. */
 export function findInside(root: FilePath, path: FilePath, flags = 0): number | undefined {
   try {
     return openInside(root, path, flags);

@@ -11,12 +11,12 @@ export const closeOnExec = 0o2000000;
 
 const trim: (kept: number) => number = libc.func('int malloc_trim(size_t kept)');
 
-/** Gives memory that the C library has free back to the system: it does so by itself only from the end of its heaps. */
+/** Returns free heap memory to the kernel. By itself, glibc trims only the top of each heap. */
 export function returnFreeMemory(): void {
   trim(0);
 }
 
-/** The last call's `errno`; read it at once, in the same synchronous stretch. */
+/** Read it synchronously, right after the call. */
 export function lastErrno(): number {
   return koffi.errno();
 }
@@ -38,7 +38,7 @@ const codesOfErrno: Readonly<Record<string, ErrorCode>> = {
   ENOSYS: 'unsupported',
 };
 
-/** A kernel refusal. `errno` keeps the kernel's own name (`EEXIST`), for callers that treat some refusals as success. */
+/** A failed system call. `errno` is the symbolic name, such as `EEXIST`. */
 export class KernelError extends AppError {
   readonly errno: string;
 
@@ -50,7 +50,7 @@ export class KernelError extends AppError {
   }
 }
 
-/** Throws a `KernelError` that names the action when a call returned -1; else gives the result back. */
+/** Throws a `KernelError` if a call returned -1. */
 export function checked(result: number, action: string): number {
   if (result === -1) throw new KernelError(action, lastErrno());
   return result;

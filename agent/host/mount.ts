@@ -9,7 +9,7 @@ const umount2: (target: string, flags: number) => number = libc.func('int umount
 /** The kernel's mount flags (mount(2)), to be combined with `|`. */
 export const mountFlags = { noSuid: 2, noDevices: 4, noExec: 8, bind: 4096, recursive: 16384 } as const;
 
-/** mount(2) as it is. Throws a `KernelError` that names the target. */
+/** Throws a `KernelError` that names the target. */
 export function mount(source: string, target: string, type: string, flags = 0, data = ''): void {
   const result = mountCall(source, target, type === '' ? null : type, flags, data === '' ? null : data);
   checked(result, `mount ${source} at ${target}`);
@@ -42,7 +42,7 @@ export function moveMount(tree: Descriptor, target: string, action: string): voi
 }
 
 export interface UnmountOptions {
-  /** Take it out of sight now and end it with its last user. */
+  /** MNT_DETACH. */
   readonly lazy?: boolean;
   /** Do nothing when nothing is mounted there. */
   readonly missingOk?: boolean;
@@ -63,7 +63,7 @@ export interface MountEntry {
   readonly parentId: number;
   /** `major:minor` of the file system's device. */
   readonly device: string;
-  /** The part of the file system that is shown here. */
+  /** The directory of the file system that is mounted. */
   readonly root: string;
   readonly mountPoint: string;
   readonly options: readonly string[];
@@ -74,7 +74,7 @@ export interface MountEntry {
   readonly superOptions: readonly string[];
 }
 
-/** All mounts that this process sees, in the kernel's order: a later one at the same place covers the earlier. */
+/** In the kernel's order: a later mount at the same path hides an earlier one. */
 export function mountInfo(): MountEntry[] {
   return parseMountInfo(readFileSync('/proc/self/mountinfo', 'utf8'));
 }

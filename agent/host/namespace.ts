@@ -8,7 +8,7 @@ export const unshare: (flags: number) => number = libc.func('int unshare(int fla
 export const setns: (descriptor: number, type: number) => number = libc.func('int setns(int fd, int type)');
 
 const newNetwork = 0x40000000;
-/** The calling thread's own: Node runs JavaScript on one thread, the others never leave the agent's namespace. */
+/** Only the calling thread changes namespaces. */
 const ownNamespace = '/proc/thread-self/ns/net';
 let home = -1;
 
@@ -25,7 +25,7 @@ export function inNamespace<T>(path: string | undefined, work: () => T): T {
   });
 }
 
-/** An agent that cannot come home would program the wrong host: then it must end, and its supervisor starts it anew. */
+/** An agent that cannot return to its namespace would configure the wrong one, so it aborts and its supervisor restarts it. */
 function away<T>(work: () => T): T {
   if (home === -1) home = openSync(ownNamespace, 'r');
   try {
@@ -35,7 +35,7 @@ function away<T>(work: () => T): T {
   }
 }
 
-/** Makes a network namespace that lives on as a file, like `ip netns add`, until `deleteNamespace`. */
+/** Creates a network namespace and pins it to a file, like `ip netns add`. */
 export function createNamespace(path: string): void {
   away(() => {
     checked(unshare(newNetwork), `create network namespace ${path}`);
@@ -43,7 +43,7 @@ export function createNamespace(path: string): void {
   });
 }
 
-/** Keeps a process's namespace alive as a file. */
+/** Pins a namespace with a bind mount. */
 export function holdNamespace(source: string, path: string): void {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, '', { flag: 'wx', mode: 0o444 });
@@ -55,12 +55,12 @@ export function holdNamespace(source: string, path: string): void {
   }
 }
 
-/** Where the user namespace is held that a network namespace belongs to, if that is not the host's. */
+/** Where the user namespace that owns a network namespace is pinned, unless that is the host's. */
 export function userNamespaceOf(path: string): string {
   return `${path}.user`;
 }
 
-/** Removes the file; the kernel ends the namespace with its last process and socket. Does nothing when there is none. */
+/** Unpins a namespace, if it exists. The kernel destroys it with its last process and socket. */
 export function deleteNamespace(path: string): void {
   for (const file of [path, userNamespaceOf(path)]) {
     unmount(file, { lazy: true, missingOk: true });
@@ -68,7 +68,7 @@ export function deleteNamespace(path: string): void {
   }
 }
 
-/** Whether the path is a live network namespace, and not only the file that is left of one after a reboot. */
+/** False for the plain file that is left after a reboot. */
 export function isNamespace(path: string): boolean {
   try {
     return inNamespace(path, () => true);

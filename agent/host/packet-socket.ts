@@ -14,11 +14,8 @@ const sequencedPackets = 5;
 const nonBlockingCloseOnExec = 0o4000 | closeOnExec;
 
 /**
- * Connects to a Unix socket that keeps packets apart (`SOCK_SEQPACKET`). `onPacket` gets one whole packet a call; the buffer is
- * used again for the next. Returning false stops reading until `resume` is called on the socket. One `write` is one packet.
- *
- * Node refuses descriptors of this type, but libuv only reads and writes them: so it is given an ordinary socket, which is then
- * replaced below it, before it is first polled.
+ * Connects to a SOCK_SEQPACKET Unix socket. `onPacket` gets one packet per call, in a reused buffer; returning false pauses the
+ * socket until `resume`. Each `write` sends one packet.
  */
 export function connectPackets(path: string, packetBytesMax: number, onPacket: (packet: Buffer) => boolean): Socket {
   const packets = connected(sequencedPackets, path);
@@ -26,8 +23,8 @@ export function connectPackets(path: string, packetBytesMax: number, onPacket: (
     buffer: Buffer.alloc(packetBytesMax),
     callback: (bytes, buffer) => onPacket(Buffer.from(buffer.buffer, buffer.byteOffset, bytes)),
   });
-  // A peer that ends with unread input resets the connection, and libuv stops at that: the last packets still wait behind the error.
-  // This listener stands first, so whoever hears of the end has them by then.
+  // A peer that exits with unread input resets the connection, and libuv stops reading although packets are still queued. This
+  // listener is the first, so they are delivered before anyone sees the end.
   socket.once('error', () => {
     const buffer = Buffer.alloc(packetBytesMax);
     for (;;) {
@@ -46,7 +43,10 @@ export function connectDatagrams(path: string): Socket {
   return streamOver(messages.fd, { buffer: Buffer.alloc(64), callback: () => true });
 }
 
-/** A stream with a descriptor of its own for the same connection; the given one stays the caller's. */
+/**
+ * Wraps a duplicate of a descriptor whose type Node rejects. libuv only reads and writes, so the stream is created on an ordinary
+ * socket, which is then replaced.
+ */
 export function streamOver(connection: number, onread: OnReadOpts): Socket {
   const [ours, other] = createSocketPair();
   closeSync(other);

@@ -15,7 +15,7 @@ const receiveFrom: (
   'long recvfrom(int fd, _Out_ void *buffer, size_t length, int flags, _Out_ void *address, _Inout_ uint *size)',
 );
 
-/** Without the header of the link, which is another on each kind of device. */
+/** SOCK_DGRAM strips the link-layer header, which differs between device types. */
 const packetsNotWaitingCloseOnExec = { domain: 17, type: 2 | 0o4000 | 0o2000000 };
 const allProtocols = 3;
 const filterOption = { level: 1, option: 26 };
@@ -23,10 +23,10 @@ const forceReceiveBuffer = 33;
 const queueBytes = 2 << 20;
 const leavingType = 4;
 const addressBytes = 20;
-/** Headers are all that is looked at. */
+/** Only headers are captured. */
 const keptBytes = 256;
 
-/** What stands at a place of a packet, counted from its IP header. */
+/** A value at an offset from the IP header. */
 export interface PacketCondition {
   readonly at: number;
   readonly size: 1 | 2 | 4;
@@ -34,7 +34,7 @@ export interface PacketCondition {
   readonly mask?: number;
 }
 
-/** A copy of a packet as it came to a device, or left by it. */
+/** A packet that a device received or sent. */
 export interface CapturedPacket {
   readonly deviceIndex: number;
   readonly leaving: boolean;
@@ -43,8 +43,8 @@ export interface CapturedPacket {
 }
 
 /**
- * Sees packets on all devices of a network namespace (packet(7)). The kernel picks those that fit one of the patterns, so that a busy host
- * does not feel it, and keeps about a thousand until they are read.
+ * Captures packets on all devices of a network namespace (packet(7)). The kernel filters them, so it is cheap on a busy host, and
+ * queues about a thousand.
  */
 export class PacketTap implements Disposable {
   readonly #descriptor: number;
@@ -54,7 +54,7 @@ export class PacketTap implements Disposable {
     this.#descriptor = inNamespace(namespace || undefined, () => openPacketSocket(allProtocols, patterns));
   }
 
-  /** What passed since the last call. */
+  /** The packets since the last call. */
   read(): CapturedPacket[] {
     const passages: CapturedPacket[] = [];
     const buffer = Buffer.alloc(keptBytes);

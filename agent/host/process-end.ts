@@ -8,16 +8,16 @@ const systemCall: (number: number, pid: number, flags: number) => number = libc.
 /** The same on all architectures. */
 const pidfdOpen = 434;
 
-/** A descriptor that stays this process's, also when its number is used again; negative when there is no such process. */
+/** A pidfd, which is not affected by PID reuse; negative if there is no such process. */
 export function openProcess(pid: number): number {
   return systemCall(pidfdOpen, pid, 0);
 }
 
-/** Resolves when a process has ended, whoever its parent is; at once when there is none. Does not keep the agent from ending. */
+/** Resolves when any process has exited, at once if it does not exist. Does not keep the event loop alive. */
 export async function processEnd(pid: number): Promise<void> {
   const descriptor = openProcess(pid);
   if (descriptor < 0) return;
-  // The kernel then says that there is something to read, and refuses to be read from: the stream fails.
+  // On exit the pidfd becomes readable. Reading it fails, which closes the stream.
   const stream = streamOver(descriptor, { buffer: Buffer.alloc(1), callback: () => true }).unref();
   closeSync(descriptor);
   await new Promise((resolve) => stream.on('error', () => undefined).on('close', resolve));

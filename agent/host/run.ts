@@ -17,12 +17,12 @@ export interface RunResult extends ChildExit {
   readonly stderr: string;
 }
 
-/** A daemon that the program left behind may hold its pipes forever: this long after the exit they are read empty and closed. */
+/** A daemon that the program left behind may hold its pipes forever, so they are closed this long after the exit. */
 const orphanedPipeMs = 1000;
 
 /**
- * Runs a program to its end and gives back what it said. Does not throw on a non-zero exit; throws `notFound` when there is no
- * such program, `timeout` and `cancelled` as the options ask.
+ * Runs a program and returns its output. A non-zero exit is not an error. Throws `notFound` for a missing program, or `timeout` or
+ * `cancelled`.
  */
 export async function run(command: string, args: readonly string[], options: RunOptions = {}): Promise<RunResult> {
   const { input, timeoutMs, signal } = options;
@@ -51,7 +51,7 @@ export async function run(command: string, args: readonly string[], options: Run
   return { ...exit, stdout, stderr };
 }
 
-/** As `run`, but throws `internal` with the command and what it wrote to standard error when it fails. */
+/** Like `run`, but a failure throws `internal` with the command and its standard error. */
 export async function runOrThrow(
   command: string,
   args: readonly string[],

@@ -1,6 +1,6 @@
 import { libc } from './libc.ts';
 
-/** The system calls by which sockets are made, as they are: for kinds that Node lacks, and for other namespaces. */
+/** Raw socket calls, for socket types that Node lacks and for other namespaces. */
 
 export const socketCall: (domain: number, type: number, protocol: number) => number = libc.func(
   'int socket(int domain, int type, int protocol)',

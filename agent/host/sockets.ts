@@ -22,7 +22,7 @@ export interface SocketOptions {
   readonly address: string;
   /** 0 for a free one. */
   readonly port: number;
-  /** Listen at once, so that a port that another program listens on is refused here and not later. */
+  /** Listens at once, so that a port conflict is detected here. */
   readonly listens?: boolean;
 }
 
@@ -41,7 +41,7 @@ export function openSocket({ namespace, protocol, address, port, listens }: Sock
   const [domain, type] = [isIPv6(address) ? 10 : 2, socketTypes[protocol] | closeOnExec];
   const descriptor = inNamespace(namespace, () => checked(socketCall(domain, type, 0), action));
   try {
-    // Else a port whose last connection has just ended would count as taken for a minute.
+    // Otherwise a connection in TIME_WAIT would block the port for a minute.
     if (protocol === 'tcp') setOption(descriptor, ...reuseAddress);
     if (isIPv6(address)) setOption(descriptor, ...ipv6Only);
     const name = socketAddress(address, port);

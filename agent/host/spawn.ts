@@ -53,7 +53,7 @@ const signalSetBytes = 128;
 const spawnFlags = { setProcessGroup: 0x02, setSignalDefaults: 0x04, setSignalMask: 0x08, setSession: 0x80 };
 const duplicateCloseOnExec = 1030;
 const doNotWait = 1;
-/** SIGCHLD reports every exit at once; this look-around only covers a signal that never came. */
+/** SIGCHLD reports exits. This poll only covers a lost signal. */
 const reapPeriodMs = 1000;
 
 export interface SpawnOptions {
@@ -64,7 +64,7 @@ export interface SpawnOptions {
   readonly networkNamespace?: string;
   /** Child's descriptor number -> the agent's descriptor. 0, 1 and 2 are /dev/null when absent; all others stay closed. */
   readonly descriptors?: Readonly<Record<number, number>>;
-  /** A session of its own, so that the child outlives the agent and its terminal; else only a process group of its own. */
+  /** Starts a new session, so that the child outlives the agent. Otherwise it only gets its own process group. */
   readonly newSession?: boolean;
 }
 
@@ -82,7 +82,7 @@ export interface Child {
 
 interface Watched {
   readonly resolve: (exit: ChildExit) => void;
-  /** One that is meant to outlive the agent does not keep it from ending. */
+  /** A detached child does not keep the event loop alive. */
   readonly detached: boolean;
 }
 
@@ -138,7 +138,7 @@ function spawnNow(command: string, args: readonly string[], options: SpawnOption
   try {
     addDescriptors(actions, options.descriptors ?? {}, moved);
     if (options.cwd !== undefined) actionsChdir(actions, options.cwd);
-    // Node ignores SIGPIPE and may block others: a child must start with the usual ones, or `head` would never end `yes`.
+    // Node ignores SIGPIPE and may block other signals. A child needs the defaults, or `yes | head` would never end.
     attributesDefaults(attributes, Buffer.alloc(signalSetBytes, 0xff));
     const session = options.newSession === true ? spawnFlags.setSession : spawnFlags.setProcessGroup;
     attributesFlags(attributes, spawnFlags.setSignalDefaults | spawnFlags.setSignalMask | session);
@@ -158,10 +158,7 @@ function environmentOf(env: Readonly<Record<string, string | undefined>> = proce
   return [...entries.map(([name, value]) => `${name}=${value}`), null];
 }
 
-/**
- * Source descriptors in the range of the targets are moved above it first: else the first `dup2` could overwrite the source
- * of the second.
- */
+/** Sources in the range of the targets are first moved above it, or one `dup2` could overwrite the source of the next. */
 function addDescriptors(actions: Buffer, wanted: Readonly<Record<number, number>>, moved: number[]): void {
   if (nullDevice === -1) nullDevice = openSync('/dev/null', 'r+');
   const all: Record<number, number> = { 0: nullDevice, 1: nullDevice, 2: nullDevice, ...wanted };
@@ -174,7 +171,7 @@ function addDescriptors(actions: Buffer, wanted: Readonly<Record<number, number>
     }
     actionsDup(actions, from, Number(target));
   }
-  // What the agent itself inherited without the close-on-exec mark must not live on in a container's parent.
+  // Descriptors that the agent inherited without close-on-exec must not leak into conmon.
   actionsCloseFrom(actions, highest + 1);
 }
 
@@ -184,7 +181,7 @@ function watchChild(pid: number, child: Watched): void {
   holdLoop();
 }
 
-/** Asks for our own children only, each by its number, so that Node's `child_process` keeps its own. */
+/** Waits for each child by PID, so that the children of Node's `child_process` are left alone. */
 function reapChildren(): void {
   for (const [pid, { resolve }] of children) {
     const status = [0];
@@ -197,7 +194,7 @@ function reapChildren(): void {
   if (children.size === 0) clearInterval(reapTimer);
 }
 
-/** The agent's own end waits for the programs whose results it wants. */
+/** Keeps the event loop alive while a child that is not detached runs. */
 function holdLoop(): void {
   const waited = Array.from(children.values()).some(({ detached }) => !detached);
   if (waited) reapTimer?.ref();

@@ -2,7 +2,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { readTextIfReadable } from './files.ts';
 import type { IdMap, IdRange } from './id-map.ts';
 
-/** The ids that /etc/subuid and /etc/subgid set aside for `user[:group]` (subuid(5)), as the ids of a user namespace from 0 on. */
+/** The ID map made of the ranges that /etc/subuid and /etc/subgid give to `user[:group]`. */
 export function subordinateIds(name: string): IdMap {
   const [user = '', group = user] = name.split(':');
   return { uids: rangesOf('/etc/subuid', user), gids: rangesOf('/etc/subgid', group) };

@@ -5,14 +5,14 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { proxyFor } from './proxy.ts';
 
 /*
- * Not imported: an import of `node:http` touches all that it exports, and so loads Node's whole fetch and WebSocket. In a helper
- * thread that makes up a quarter of the memory, and of the start.
+ * Importing `node:http` evaluates all its exports, which loads fetch and WebSocket. That would be a quarter of a worker thread's
+ * memory and start time.
  */
 const http = process.getBuiltinModule('node:http');
 
-/** A registry behind a broken line says nothing, not even no. */
+/** An unreachable server may not even refuse the connection. */
 const connectMsMax = 10_000;
-/** A peer that sends nothing for this long is taken for dead. */
+/** A peer that sends nothing for this long is considered dead. */
 const silenceMsMax = 30_000;
 const redirectsMax = 10;
 /** Connections per host: enough to fill a link from several layers at once. */
@@ -44,7 +44,7 @@ export interface HttpResponse {
   readonly url: URL;
 }
 
-/** HTTP(S) to servers outside the cluster, with kept connections, one set of certificates and the environment's proxies. */
+/** HTTP(S) to servers outside the cluster, with keep-alive, one set of certificates and the environment's proxies. */
 export class Transport {
   /** By protocol and proxy. */
   readonly #agents = new Map<string, Agent>();
@@ -91,7 +91,7 @@ export class Transport {
       const request = (url.protocol === 'https:' ? process.getBuiltinModule('node:https') : http).request(url, options);
       request.on('response', resolve);
       request.on('error', (error) => reject(proxy === undefined ? error : namingProxy(error, proxy)));
-      // It counts from the connection on: until then the limit above holds.
+      // This timeout starts once the socket is connected.
       request.setTimeout(silenceMs, () => {
         const text = `${url.host} did not respond in time`;
         request.destroy(request.socket?.connecting === true ? new AppError('timeout', text) : new Error(text));
@@ -156,7 +156,7 @@ function withoutCredentials(headers: Readonly<Record<string, string>>): Record<s
   return Object.fromEntries(Object.entries(headers).filter(([name]) => name !== 'authorization'));
 }
 
-/** Reads a small answer in whole. Throws when it is longer than `bytesMax`. */
+/** Reads a whole response. Throws if it is longer than `bytesMax`. */
 export async function readBody(body: Readable, bytesMax: number): Promise<Buffer> {
   const chunks: Buffer[] = [];
   let bytes = 0;

@@ -23,7 +23,7 @@ export async function containerChanges(parts: StoreContext, containerId: string)
   return changes.map(({ path, kind }) => ({ path: `/${toText(path)}`, kind: kinds[kind] }));
 }
 
-/** Makes an image out of the container's image and what the container changed. */
+/** Creates an image from the container's image and its changes. */
 export async function commitContainer(
   parts: StoreContext,
   containerId: string,
@@ -54,7 +54,7 @@ export async function commitContainer(
         ...(options.config === undefined ? {} : { config: options.config }),
       };
       const hidden = options.hidden ?? false;
-      // The build cache looks after its steps itself.
+      // The build cache manages its steps itself.
       const parent = hidden ? '' : base.id;
       const image = await createImage(parts, pin, { config: withStep(config, step, layer.diffId), parent, hidden });
       return await withName(parts, image, options.reference);
@@ -62,7 +62,7 @@ export async function commitContainer(
   );
 }
 
-/** Makes a blob of what a tree has beyond the layers below it. */
+/** Packs a tree's differences from its lower layers into a blob. */
 export async function packChanges(
   parts: StoreContext,
   changes: ChangesJob,

@@ -1,6 +1,6 @@
 import { digestOf } from '../host/index.ts';
 
-/** `sha256:<64 hex digits>`: the name of a content. */
+/** `sha256:` and 64 hex digits. */
 export type Digest = string;
 
 /** The hexadecimal part, used as a file's name. */
@@ -8,7 +8,7 @@ export function hexOf(digest: Digest): string {
   return digest.slice(digest.indexOf(':') + 1);
 }
 
-/** Twelve digits, as people see it. */
+/** The first twelve digits, for display. */
 export function shortDigest(digest: Digest): string {
   return hexOf(digest).slice(0, 12);
 }

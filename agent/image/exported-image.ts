@@ -9,7 +9,7 @@ import { plainLayerType } from './store/create-image.ts';
 import type { Image } from './types.ts';
 import { compressionOf } from './work/compression.ts';
 
-/** An image as it leaves this host: every part is a blob of the store, except the manifest, which may be new. */
+/** An image for push or save. Every part is a stored blob, except the manifest, which may be new. */
 export interface ExportedImage {
   readonly manifest: Buffer;
   readonly mediaType: string;
@@ -22,7 +22,7 @@ export interface ExportedImage {
 const manifestType = 'application/vnd.oci.image.manifest.v1+json';
 const configType = 'application/vnd.oci.image.config.v1+json';
 
-/** The manifest that the image came with, where its archives are still those; else a new one (OCI image manifest). */
+/** Uses the image's original manifest if all its blobs are still stored, and otherwise creates an OCI manifest. */
 export function exportedImageOf(parts: StoreContext, image: Image): ExportedImage {
   const layers = image.layers.flatMap(({ chainId }) => parts.layers.get(chainId) ?? []);
   const stored = parts.catalog.record(image.id)?.manifest ?? '';
@@ -47,7 +47,7 @@ export function exportedImageOf(parts: StoreContext, image: Image): ExportedImag
   return { manifest, mediaType: manifestType, digest: digestOf(manifest), config, layers: descriptors };
 }
 
-/** Docker's media types say the same in other words, but a manifest may not mix them. */
+/** Docker's media types are equivalent, but a manifest must not mix them with OCI's. */
 function ociLayerType(mediaType: string): string {
   if (mediaType.endsWith('gzip')) return `${plainLayerType}+gzip`;
   return mediaType.endsWith('zstd') ? `${plainLayerType}+zstd` : plainLayerType;
@@ -55,7 +55,7 @@ function ociLayerType(mediaType: string): string {
 
 const lock = new KeyedLock();
 
-/** Layers made on this host are kept as plain archives; before the first push they are compressed, once and for good. */
+/** Locally built layers are stored uncompressed. The first push replaces them with compressed blobs. */
 export async function compressLayers(
   parts: StoreContext,
   image: Image,
@@ -72,7 +72,7 @@ export async function compressLayers(
   await Promise.all(image.layers.map(({ chainId }) => lock.run(chainId, () => compress(parts.layers.get(chainId)))));
 }
 
-/** The media type for an archive as it lies there, judged by its first bytes. */
+/** The media type of a layer archive, from its magic number. */
 export function layerTypeOf(start: Buffer): string {
   const compression = compressionOf(start);
   return compression === 'none' ? plainLayerType : `${plainLayerType}+${compression}`;

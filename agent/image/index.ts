@@ -4,7 +4,7 @@ export { platformDistance } from './manifest.ts';
 export { forCluster } from './origin.ts';
 export { parseRegistryAuth, parseRegistryAuths } from './registry/docker-auth.ts';
 export { plainArchive } from './archive/plain.ts';
-/** Archives are read here only; the runtime gets this handed in for `docker cp`. */
+/** The runtime gets the tar reader injected, for `docker cp`. */
 export { TarReader } from './tar/reader.ts';
 export type { TarSink } from './tar/reader.ts';
 export type { TarEntry } from './tar/entry.ts';

@@ -17,7 +17,7 @@ import type { StoreContext, Pin } from './store/context.ts';
 import { localReference } from './store/resolve.ts';
 import type { Image, ImageConfig, Progress, PullOptions } from './types.ts';
 
-/** Real configurations have some kilobytes. */
+/** Real configurations are a few kilobytes. */
 const configBytesMax = 8 << 20;
 const attemptsMax = 3;
 
@@ -32,7 +32,7 @@ interface Pull {
   readonly pin: Pin;
 }
 
-/** Fetches an image with everything that this host lacks of it, and names it. */
+/** Downloads the missing parts of an image, and tags it. */
 export async function pullImage(parts: StoreContext, text: string, options: PullOptions): Promise<Image> {
   const reference = localReference(parts, parseReference(text));
   const location = locate(reference, parts.registries);
@@ -50,7 +50,7 @@ async function pullPinned(pull: Pull): Promise<Image> {
   report({ id: wanted, status: `Pulling from ${pull.location.repository}` });
   const top = await fetchManifest(pull, wanted);
   const { manifest, body } = await chooseManifest(pull, top);
-  // The threads load while the configuration comes.
+  // The worker threads start while the configuration downloads.
   if (manifest.layers.some(({ digest }) => !parts.blobs.has(digest))) parts.helpers.warmUp();
   const configBody = await fetchConfig(pull, manifest.config);
   const config = parseConfig(configBody, 'its configuration');
@@ -82,7 +82,7 @@ async function fetchManifest({ parts, client, location, options }: Pull, referen
   );
 }
 
-/** The manifest itself, or that of the wanted platform out of an index. */
+/** Resolves an index to the manifest of the wanted platform. */
 async function chooseManifest(pull: Pull, found: RemoteManifest): Promise<{ manifest: Manifest; body: Buffer }> {
   const parsed = parseManifest(found.body, 'its manifest');
   if (!('manifests' in parsed)) return { manifest: parsed, body: found.body };
@@ -113,10 +113,10 @@ async function fetchConfig({ parts, client, location, options, pin }: Pull, conf
   });
 }
 
-/** Only a platform that was asked for by name is a reason to refuse. */
+/** A mismatch is an error only if the platform was requested explicitly. */
 function checkPlatform({ options, report }: Pull, config: ImageConfig): void {
   const wanted = options.platform ?? hostPlatform;
-  // What the config leaves out fits any platform.
+  // A field that the configuration omits matches any platform.
   const { os, architecture, variant = wanted.variant ?? '' } = config;
   if (platformDistance({ os, architecture: architecture || wanted.architecture, variant }, wanted) !== undefined)
     return;
@@ -149,7 +149,7 @@ async function fetchLayers(pull: Pull, manifest: Manifest, config: ImageConfig):
   const layers = manifest.layers.map((blob, index) => {
     pull.pin(blob.digest);
     below = fetchLayer(pull, blob, diffIds[index] ?? '', chain[index] ?? '', below, signal);
-    // One failed layer ends the others.
+    // One failed layer cancels the others.
     below.catch((error: unknown) => stop.abort(error));
     return below;
   });

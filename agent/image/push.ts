@@ -25,7 +25,7 @@ interface Push {
   readonly report: (progress: Progress) => void;
 }
 
-/** Uploads what the registry lacks of an image, lowest parts first, and the manifest last: nobody can see half an image. */
+/** Uploads the missing blobs of an image, and the manifest last, so that the registry never has an incomplete image. */
 export async function pushImage(
   parts: StoreContext,
   text: string,

@@ -4,8 +4,8 @@ import { digestPattern } from '../host/index.ts';
 import type { RegistrySettings } from './types.ts';
 
 /**
- * A reference as users write it, taken apart by the grammar of the distribution project. `domain` is empty when the user wrote
- * none: such names belong to the default registry of the settings, or to this host alone.
+ * An image reference, parsed by the distribution project's grammar. `domain` is empty for a short name, which belongs to the
+ * default registry or is local.
  */
 export interface Reference {
   readonly domain: string;

@@ -9,7 +9,7 @@ import { readBody } from '../host/index.ts';
 import { withErrorContext, type StoreContext } from './store/context.ts';
 import type { Platform, RegistryAuth, RegistrySettings, RemoteImage, TransferOptions } from './types.ts';
 
-/** Questions to registries that change nothing on this host. */
+/** Runs a read-only query against a registry, with retries. */
 
 async function withClient<T>(
   { registries, clock }: StoreContext,
@@ -32,7 +32,7 @@ export async function checkLogin(parts: StoreContext, registry: string, auth: Re
   await withClient(parts, chosenRegistry(parts.registries, registry), { auth }, (client) => client.checkLogin());
 }
 
-/** Repositories of a registry's catalogue whose name holds the term. */
+/** The repositories in a registry's catalog whose name contains the term. */
 export async function searchRepositories(
   parts: StoreContext,
   term: string,
@@ -54,7 +54,7 @@ export async function searchRepositories(
   return names.filter((name) => name.includes(wanted)).map((name) => `${prefix}${name}`);
 }
 
-/** All versions that a registry has of a repository, as whole references. */
+/** All tags of a repository, as full references. */
 export async function listVersions(parts: StoreContext, text: string, options: TransferOptions): Promise<string[]> {
   const { registry, repository } = locate(normalize(parseReference(text), parts.registries), parts.registries);
   return await withErrorContext(`cannot list the tags of "${text}":`, async () => {
@@ -63,7 +63,7 @@ export async function listVersions(parts: StoreContext, text: string, options: T
   });
 }
 
-/** What a registry has under a name, without fetching it. */
+/** Describes a remote image without pulling it. */
 export async function describeRemote(
   parts: StoreContext,
   text: string,

@@ -8,9 +8,9 @@ import { repositoryOf } from './tag.ts';
 import type { Image, PruneOptions, Removed, RemoveOptions } from './types.ts';
 
 /**
- * Docker's rules for `rmi`. A name takes only that name away, and the image with the last one; an id removes the image with all
- * its names. Running containers and images made from it always protect an image; stopped containers and names in several
- * repositories do unless forced.
+ * Docker's rules for `rmi`. A name is untagged, and the image is deleted with its last name; an ID deletes the image with all its
+ * names. Running containers and child images always block deletion. Stopped containers and names in several repositories do unless
+ * forced.
  */
 export async function removeImage(parts: StoreContext, text: string, options: RemoveOptions): Promise<Removed[]> {
   const image = requireImage(parts, text);
@@ -39,7 +39,7 @@ export async function pruneImages(parts: StoreContext, options: PruneOptions): P
     (options.all === true || image.repoTags.length === 0) &&
     !used.has(image.id) &&
     options.accept?.(image) !== false;
-  // An image's removal may free the one that it was made from.
+  // Removing an image may make its parent removable.
   for (let before = -1; before < removed.length;) {
     before = removed.length;
     for (const image of parts.catalog.all().filter(isUnused)) {
@@ -90,7 +90,7 @@ function containersOf(
   return { running, stopped: ids.filter((containerId) => !running.includes(containerId)) };
 }
 
-/** Steps of the build cache do not count: they go with the cache. */
+/** Build cache steps are not counted. */
 function childrenOf(parts: StoreContext, id: Digest): Image[] {
   return parts.catalog.all().filter((child) => child.parent === id && !child.hidden);
 }
@@ -104,7 +104,7 @@ function refuseUsedName(parts: StoreContext, image: Image, text: string): void {
 }
 
 interface ConflictRules extends Pick<RemoveOptions, 'force' | 'isRunning'> {
-  /** Whether names of the image stand against its removal. */
+  /** Whether the image's names block its removal. */
   readonly namesCount: boolean;
 }
 
@@ -123,7 +123,7 @@ function refuseConflict(parts: StoreContext, image: Image, { force, namesCount, 
     throw refuse(false, `image is being used by stopped container ${stopped[0].slice(0, 12)}`);
 }
 
-/** `quiet`: a conflict keeps the image and is no error, because what was asked for is done already. */
+/** With `quiet`, a conflict keeps the image and is not an error, because the requested untagging has succeeded. */
 async function deleteImage(
   parts: StoreContext,
   id: Digest,

@@ -6,7 +6,7 @@ import type { StoreContext } from './store/context.ts';
 import { requireImage } from './store/resolve.ts';
 import type { Image } from './types.ts';
 
-/** Of the roots that are there only while layers are merged. */
+/** The ID prefix of the temporary roots that squashing creates. */
 export const squashPrefix = 'squash-';
 
 /** Merges the layers that `image` has above those of `onto`. Its history stays readable: the merged steps count as empty. */

@@ -65,8 +65,8 @@ function limitsOf(limits: UnpackLimits = {}): TreeLimits {
 }
 
 /**
- * Opens the store, repairs what an earlier process left half done, and deletes what nothing needs. Throws `conflict` when another
- * process has it open, and `failedPrecondition` when the driver cannot work there.
+ * Opens the store, repairs interrupted operations and collects garbage. Throws `conflict` if another process has it open, and
+ * `failedPrecondition` if the driver does not work there.
  */
 export async function openImageStore(options: ImageStoreOptions): Promise<ImageStore> {
   const { root, log = silent, clock = systemClock } = options;
@@ -100,7 +100,7 @@ export async function openImageStore(options: ImageStoreOptions): Promise<ImageS
   }
 }
 
-/** Reads what an earlier process left, and puts it in order. */
+/** Loads and repairs the state that an earlier process left. */
 async function restore(parts: StoreContext): Promise<void> {
   const { blobs, layers, catalog, roots, durability, log } = parts;
   await blobs.open();
@@ -111,7 +111,7 @@ async function restore(parts: StoreContext): Promise<void> {
   catalog.open(log);
   catalog.normalizeNames((name) => storedName(normalize(parseReference(name), parts.registries)));
   await roots.open();
-  // What an interrupted merge of layers left.
+  // Left by an interrupted squash.
   const rubbish = roots.all().filter(({ containerId }) => containerId.startsWith(squashPrefix));
   await Promise.all(rubbish.map(({ containerId }) => roots.remove(containerId)));
   await collectGarbage(parts);
@@ -190,7 +190,6 @@ function makeStore(parts: StoreContext, lock: number): ImageStore {
   };
 }
 
-/** What brings images to this host and takes them away from it. */
 function transfers(
   parts: StoreContext,
 ): Pick<
@@ -246,7 +245,6 @@ function containerRoots(parts: StoreContext): Roots {
   };
 }
 
-/** What builds need besides containers' roots. */
 function buildTools(
   parts: StoreContext,
 ): Pick<ImageStore, 'create' | 'squash' | 'copyFiles' | 'digestFiles' | 'unpackArchive'> {
@@ -273,7 +271,7 @@ function buildTools(
   };
 }
 
-/** A failed operation leaves nothing: layers that came before the fault go too, unless something else needs them. */
+/** After a failure, collects the layers that the operation has already added. */
 async function cleaning<T>(parts: StoreContext, work: () => Promise<T>): Promise<T> {
   try {
     return await parts.durability.during(work);

@@ -4,7 +4,6 @@ import type { StoreContext } from './store/context.ts';
 import { localReference } from './store/resolve.ts';
 import type { Image } from './types.ts';
 
-/** Tags a new image, if a reference is given. */
 export async function withName(parts: StoreContext, image: Image, reference: string | undefined): Promise<Image> {
   if (reference !== undefined) await nameImage(parts, image.id, reference);
   return parts.catalog.get(image.id) ?? image;

@@ -93,7 +93,7 @@ export interface Image {
   readonly clusterUsedMs?: number | undefined;
 }
 
-/** What a registry wants to know of a user. A `token` is an identity token (OAuth2 refresh token), `bearer` is sent as it is. */
+/** Registry credentials. `token` is an identity token (an OAuth2 refresh token), and `bearer` is sent as it is. */
 export interface RegistryAuth {
   readonly username?: string;
   readonly password?: string;
@@ -123,7 +123,7 @@ export interface PullOptions extends TransferOptions {
   readonly platform?: Platform;
 }
 
-/** How one registry is reached; the key in `RegistrySettings.registries` is its `host[:port]` as it stands in references. */
+/** How to reach a registry. Its key in `RegistrySettings.registries` is the `host[:port]` used in references. */
 export interface RegistrySetting {
   /** Base URL of the registry's API where it is not `https://host[:port]`. */
   readonly url?: string | undefined;
@@ -131,7 +131,7 @@ export interface RegistrySetting {
   readonly mirrors?: readonly string[] | undefined;
   /** Plain HTTP and unverified certificates are accepted. Loopback addresses are always treated so. */
   readonly insecure?: boolean | undefined;
-  /** PEM text of the private authority that signed the registry's certificate. */
+  /** PEM certificates of the private CA that signed the registry's certificate. */
   readonly caCertificates?: string | undefined;
   /** PEM text for registries that ask for a client's certificate. */
   readonly clientCertificate?: string;
@@ -164,7 +164,7 @@ export interface UnpackLimits {
   readonly allowAbsoluteNames?: boolean;
 }
 
-/** The part of a logger that the store uses (pino's loggers fit). */
+/** The subset of pino's logger that the store uses. */
 export type ImageLog = Record<'warn', (details: object, message: string) => void>;
 
 export interface ImageStoreOptions {
@@ -204,7 +204,7 @@ export interface RemoveOptions {
   readonly force?: boolean;
   /** Keeps untagged parents. */
   readonly noPrune?: boolean;
-  /** Whether a container runs; when absent those count whose root is mounted, as also that of a new container is. */
+  /** By default, a container counts as running if its root is mounted, which includes a newly created one. */
   readonly isRunning?: (containerId: string) => boolean;
 }
 
@@ -237,13 +237,12 @@ export interface CommitOptions {
   readonly config?: ContainerDefaults;
   /** RFC 3339 time of the new image; now when absent. */
   readonly created?: string;
-  /** Seconds since 1970 that no file of the new layer is younger than, for reproducible builds. */
+  /** File times in the new layer are clamped to this Unix time, for reproducible builds. */
   readonly latestTime?: number;
-  /** Marks a build's intermediate step: not listed, and no child that protects its parent. */
+  /** Marks a build's intermediate step, which is not listed and does not protect its parent. */
   readonly hidden?: boolean;
 }
 
-/** What a registry has under a name. */
 export interface RemoteImage {
   readonly digest: string;
   readonly mediaType: string;
@@ -258,7 +257,7 @@ export interface CreateImageRequest {
   readonly layersOf: string;
   /** Everything but the layers. */
   readonly config: Omit<ImageConfig, 'rootfs'>;
-  /** A build's intermediate step: not listed, and no child that protects its parent. */
+  /** Marks a build's intermediate step, which is not listed and does not protect its parent. */
   readonly hidden: boolean;
 }
 
@@ -277,9 +276,9 @@ export interface FileSelection {
 }
 
 export interface CopyFilesRequest extends FileSelection {
-  /** Absolute path in the container; a closing slash makes it a directory. Missing directories are made. */
+  /** An absolute path in the container; a trailing slash makes it a directory. Missing directories are created. */
   readonly to: string;
-  /** For everything that is made; the sources' own when absent. */
+  /** The owner of everything that is created; the sources' owners if absent. */
   readonly owner?: Owner;
   /** For everything that is copied, as chmod(1) takes it: `755` or `u=rwX,go-w`. */
   readonly mode?: string;
@@ -332,23 +331,23 @@ export interface ImageStore {
   markUsed(ids: Iterable<string>, nowMs: number): void;
   /** Uploads what the registry lacks; resolves to the manifest's digest and size. */
   push(reference: string, options?: TransferOptions): Promise<{ readonly digest: string; readonly size: number }>;
-  /** Asks a registry (the default one for an empty name) whether it accepts a user; throws `unauthenticated` when not. */
+  /** Checks credentials with a registry, or with the default one for an empty name. Throws `unauthenticated`. */
   checkLogin(registry: string, auth: RegistryAuth): Promise<void>;
-  /** Names of repositories that hold the term; `host/term` asks another registry than the default. */
+  /** Repository names that contain the term. `host/term` searches another registry than the default. */
   search(term: string, options?: TransferOptions): Promise<readonly string[]>;
-  /** All versions that a registry has of a repository, as references to pull. */
+  /** All tags of a repository, as full references. */
   listVersions(repository: string, options?: TransferOptions): Promise<readonly string[]>;
-  /** What a registry has under a name, without fetching it. */
+  /** Describes a remote image without pulling it. */
   describeRemote(reference: string, options?: TransferOptions): Promise<RemoteImage>;
   /** Writes one archive that both `docker load` and OCI tools read, ends the stream, and resolves to the manifests' digests. */
   save(references: readonly string[], output: NodeJS.WritableStream): Promise<readonly string[]>;
-  /** Reads a Docker or OCI archive, plain or compressed; resolves to the names (or ids) that it brought. */
+  /** Loads a Docker or OCI archive, plain or compressed, and returns the names or IDs of its images. */
   load(input: NodeJS.ReadableStream, options?: { readonly platform?: Platform }): Promise<readonly string[]>;
   /** Makes an image of one layer from a root file system's archive. */
   import(input: NodeJS.ReadableStream, options?: ImportOptions): Promise<Image>;
   /** The path of a stored blob, if there is one. */
   findBlob(digest: string): string | undefined;
-  /** Lends the files of an image's configuration and layers until `use` settles. */
+  /** Pins the files of an image's configuration and layers until `use` settles. */
   exportBlobs<T>(
     reference: string,
     use: (manifest: ImageManifest, pathOf: (digest: string) => string) => Promise<T>,
@@ -357,13 +356,11 @@ export interface ImageStore {
   importBlobs(reference: string, manifest: ImageManifest, pathOf: (digest: string) => string): Promise<void>;
 
   /**
-   * Makes the container's writable layer on top of the image, mounts it and gives its path. Idempotent: a second call, also
-   * after a crash or a reboot, mounts again what is not mounted and keeps what the container wrote. With an `idMap` the files
-   * belong to the ids that the container's user namespace gives them, with `sizeBytes` the container can write no more; the
-   * first call decides both for good. Throws `unsupported` where the storage driver has no limits.
+   * Creates and mounts a container's writable layer. It is idempotent: after a crash or reboot, it remounts the layer with its
+   * content. The first call fixes `idMap` and `sizeBytes`. Throws `unsupported` if the storage driver has no quotas.
    */
   prepareRoot(containerId: string, imageId: string, options?: RootOptions): Promise<ContainerRoot>;
-  /** Shows the files of a container that may not run, until `leave` is called; its start or end in between does no harm. */
+  /** Keeps a container's root mounted until `leave` is called, even if the container starts or exits meanwhile. */
   visitRoot(containerId: string): Promise<VisitedRoot>;
   /** Unmounts; the container's files stay. Does nothing for an unknown container. */
   releaseRoot(containerId: string): Promise<void>;
@@ -381,9 +378,9 @@ export interface ImageStore {
   create(request: CreateImageRequest): Promise<Image>;
   /** As `image`, but with all its layers above those of `onto` merged into one. */
   squash(image: string, onto: string): Promise<Image>;
-  /** Copies files into a prepared container's root, in a helper thread. No link in the container leads them out of it. */
+  /** Copies files into a prepared root, in a worker thread. Symlinks cannot lead them out of it. */
   copyFiles(containerId: string, request: CopyFilesRequest): Promise<void>;
-  /** A digest over names, modes and contents of a selection; the same as long as a copy of it would be the same. */
+  /** A digest of the names, modes and contents of the selected files, for cache keys. */
   digestFiles(selection: FileSelection, signal?: AbortSignal): Promise<string>;
   /** Unpacks an archive, plain or compressed, into an existing directory of this host. */
   unpackArchive(input: NodeJS.ReadableStream, folder: string): Promise<void>;
@@ -393,11 +390,10 @@ export interface ImageStore {
   diskUsage(): Promise<ImageDiskUsage>;
   /** Deletes blobs and layers that no image and no container needs. `remove` and `prune` do this too. */
   garbageCollect(): Promise<{ readonly bytesReclaimed: number }>;
-  /** Waits for running work and stops the helper threads. Mounted roots stay mounted: containers run on. */
+  /** Aborts running jobs and stops the worker threads. Roots stay mounted, because containers keep running. */
   close(): Promise<void>;
 }
 
-/** One line of `docker history`. */
 export interface ImageHistoryLine {
   /** The image's id on the newest line; `<missing>` elsewhere unless the step's image is on this host. */
   readonly id: string;

@@ -2,14 +2,14 @@ import { requireRoot } from './commit.ts';
 import type { StoreContext } from './store/context.ts';
 import type { ImageDiskUsage } from './types.ts';
 
-/** What the store takes of the disk. Containers' roots are walked in a helper thread; the rest is known. */
+/** Writable layers are walked in a worker thread. All other sizes are already known. */
 export async function diskUsage(parts: StoreContext): Promise<ImageDiskUsage> {
   const { blobs, layers, catalog, roots } = parts;
   const users = new Map<string, number>();
   for (const image of catalog.all()) {
     for (const { chainId } of image.layers) users.set(chainId, (users.get(chainId) ?? 0) + 1);
   }
-  // Steps of the build cache are its own business.
+  // The build cache reports its steps itself.
   const shown = catalog.all().filter(({ hidden }) => !hidden);
   const images = shown.map((image) => ({
     id: image.id,

@@ -10,8 +10,8 @@ const timePattern =
   /^\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])T([01]\d|2[0-3])(:[0-5]\d){2}(\.\d{1,9})?(Z|[+-][01]\d:[0-5]\d)$/;
 
 /**
- * One line of conmon's log with its line feed (the CRI format): `2026-01-02T03:04:05.123456789+00:00 stdout F text`. `P` marks a piece without a
- * line's end. Undefined for a line that is not one: a disk that was full can leave half a line behind.
+ * Parses a line of conmon's CRI log, with its line feed: `2026-01-02T03:04:05.123456789+00:00 stdout F text`. `P` marks a partial
+ * line. Undefined for a malformed line, which a full disk can leave.
  */
 export function parseRecord(line: Buffer): LogRecord | undefined {
   if (line[line.length - 1] !== lineFeed) return undefined;
@@ -25,7 +25,7 @@ export function parseRecord(line: Buffer): LogRecord | undefined {
   const time = utc(line.toString('latin1', 0, afterTime));
   const isPiece = tag === piece && line.length > start + 1;
   if ((tag !== whole && !isPiece) || !timePattern.test(time)) return undefined;
-  // A piece's line feed is conmon's, not the container's.
+  // A partial line's line feed was added by conmon.
   return { stream, time, data: tag === whole ? line.subarray(start) : line.subarray(start, -1) };
 }
 
@@ -34,7 +34,7 @@ function utc(time: string): string {
   return time.endsWith('+00:00') ? `${time.slice(0, -6)}Z` : time;
 }
 
-/** Cuts chunks into whole lines, with their line feeds; keeps what is unfinished for the next chunk, unless it is too long for a record. */
+/** Splits chunks into lines, with their line feeds. An unfinished line waits for the next chunk, unless it is too long for a record. */
 export class LineCutter {
   #rest: Buffer[] = [];
   #restBytes = 0;

@@ -9,14 +9,14 @@ import type { LogLine, LogSink } from './sinks/sink.ts';
 import type { Position } from './tail.ts';
 import type { LogRecord } from './types.ts';
 
-/** Longer lines go out in pieces, as in Docker. */
+/** Longer lines are split, as in Docker. */
 const lineBytesMax = 16 * 1024;
 const sendBackoff = { firstMs: 100, maxMs: 10_000 };
 const noteEvery = 256;
 
 /**
- * Sends a container's log on to another system, from the agent's own copy: the container never waits for the network, and what
- * could not be sent yet is on the disk, not in memory. After a crash the last few lines may be sent twice.
+ * Forwards a container's log to another system from the agent's own copy. The container never waits for the network, and the
+ * backlog is on disk. After a crash, the last few lines may be sent twice.
  */
 export class Forwarder {
   readonly #positionPath: string;
@@ -66,13 +66,13 @@ export class Forwarder {
     }
   }
 
-  /** The directory may have gone with its container. */
+  /** The directory may have been removed with its container. */
   async #note(position: Position): Promise<void> {
     await writeFile(this.#positionPath, JSON.stringify(position)).catch(() => undefined);
   }
 }
 
-/** Puts the pieces of a line together that conmon read one by one. */
+/** Joins the partial lines that conmon writes. */
 class LineAssembler {
   readonly #pieces = new Map<string, LogRecord[]>();
 

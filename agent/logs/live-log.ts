@@ -18,17 +18,17 @@ import {
 import type { LogTarget } from './types.ts';
 
 export interface Retention {
-  /** A file is closed when it is longer; Infinity for no limit. */
+  /** The size above which a file is rotated; Infinity for no limit. */
   readonly bytesMax: number;
   /** Files that are kept, the current one included. */
   readonly filesMax: number;
   readonly compress: boolean;
 }
 
-/** A busy container changes its file thousands of times a second: its length is looked at this often. */
+/** A busy container writes thousands of times a second, so the size is checked at most this often. */
 const checkPeriodMs = 200;
 const reopenPolling = { periodMs: 2, timeoutMs: 10_000 };
-/** conmon's control message for "open your log file anew". */
+/** conmon's control message to reopen its log file. */
 const reopenMessage = '2 0 0\n';
 
 interface LiveLogOptions extends Pick<LogTarget, 'directory' | 'controlPath'> {
@@ -37,7 +37,7 @@ interface LiveLogOptions extends Pick<LogTarget, 'directory' | 'controlPath'> {
   readonly onError: (error: unknown) => void;
 }
 
-/** The log of a running container: tells readers of news, and turns the files over when they are full. */
+/** The log of a running container. Wakes readers when it grows, and rotates it. */
 export class LiveLog {
   readonly directory: string;
   readonly #options: LiveLogOptions;
@@ -45,9 +45,9 @@ export class LiveLog {
   /** Number of the file that is being written. */
   number: number;
   ended = false;
-  /** The container has ended; readers are told when a turn-over in the middle is done. */
+  /** The container has exited. Readers are told after a rotation in progress has finished. */
   #over = false;
-  /** Grows with everything that readers might want to look at. */
+  /** Incremented by every change that readers may care about. */
   news = 0;
   #waiting = Promise.withResolvers<void>();
   #cancelCheck: (() => void) | undefined;
@@ -67,13 +67,13 @@ export class LiveLog {
 
   static async open(options: LiveLogOptions): Promise<LiveLog> {
     const log = new LiveLog(options, await currentNumber(options.directory));
-    // An agent that died while it turned the file over has left conmon writing to the closed one.
+    // An agent that crashed during a rotation has left conmon writing to the renamed file.
     if (!existsSync(join(log.directory, currentName))) writeToFifo(options.controlPath, reopenMessage);
     log.#checkSoon();
     return log;
   }
 
-  /** Resolves when there is more news than the reader has seen, or the signal aborts. */
+  /** Resolves when the version differs from the one that the reader has seen, or the signal aborts. */
   async changed(seen: number, signal?: AbortSignal): Promise<void> {
     if (this.news !== seen || this.ended) return;
     const { promise } = this.#waiting;
@@ -86,7 +86,7 @@ export class LiveLog {
     this.#waiting = Promise.withResolvers<void>();
   }
 
-  /** All that the container wrote is in the file. */
+  /** Call it when the container has exited and all its output is in the file. */
   async end(): Promise<void> {
     this.#over = true;
     this.#cancelCheck?.();
@@ -97,7 +97,7 @@ export class LiveLog {
     this.#tell();
   }
 
-  /** Runs a task while the files keep their names. */
+  /** Runs a task while no rotation is in progress. */
   undisturbed<T>(task: () => Promise<T>): Promise<T> {
     return this.#renames.run(task);
   }

@@ -19,7 +19,7 @@ import { syslogSink } from './sinks/syslog.ts';
 import type { ContainerLogs, LogQuery, LogRecord, LogSetting, LogSource, LogTarget } from './types.ts';
 
 export interface LogsOptions {
-  /** For containers that name no driver, and for those of this driver the options that they leave out; `local` when absent. */
+  /** The default driver, `local` if absent. Its options also apply to containers that select the same driver. */
   readonly defaults?: LogSetting;
   readonly clock?: Clock;
   readonly log: { warn(details: object, message: string): void };
@@ -33,7 +33,7 @@ const sinks: Readonly<Record<string, (target: LogTarget) => LogSink>> = {
   fluentd: fluentdSink,
 };
 
-/** An ended container waits this long for its last lines to reach a remote system; they go on after that if it is not removed. */
+/** How long an exit waits for the last lines to reach a remote system. Forwarding continues afterwards, until the container is removed. */
 const farewellMs = 1000;
 
 interface Running {
@@ -57,7 +57,7 @@ class Logs implements ContainerLogs {
 
   check(target: LogTarget): void {
     checkOptions(target.driver, target.options);
-    // Trying it out finds what a host lacks, and addresses that cannot be.
+    // Opening the sink validates its address, and that the host supports it.
     void sinks[target.driver]?.(target).close();
   }
 

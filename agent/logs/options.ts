@@ -11,10 +11,7 @@ export function sizeOption(text: string, option: string): number {
 
 type Options = Readonly<Record<string, string>>;
 
-/**
- * How much of a log stays on the disk. `json-file` keeps all by default, as its users expect; the other drivers' copies here are
- * bounded, theirs is the place for the rest.
- */
+/** How much of a log is kept on disk. As in Docker, `json-file` is unlimited by default. The local copy of every other driver is bounded. */
 export function retentionOf(driver: string, options: Options): Retention {
   const endless = driver === 'json-file';
   const filesMax = Number(options['max-file'] ?? (endless ? 1 : 5));
@@ -31,7 +28,7 @@ const described = ['labels', 'labels-regex', 'env', 'env-regex', 'tag'];
 /** Options that each driver knows. */
 export const driverOptions: Readonly<Record<string, readonly string[]>> = {
   none: [],
-  // Also those of `json-file`, which is what clients are told that who names no driver has.
+  // Includes the options of `json-file`, which the API reports as the default driver.
   local: [...common, ...described],
   'json-file': [...common, ...described],
   syslog: [

@@ -13,7 +13,7 @@ const lineFeed = 0x0a;
 
 export interface PlacedRecord {
   readonly record: LogRecord;
-  /** Just behind the record. */
+  /** The end of the record. */
   readonly position: Position;
 }
 
@@ -25,7 +25,7 @@ export async function* readRecords(
 ): AsyncGenerator<LogRecord> {
   const last = live?.number ?? (await currentNumber(directory));
   const from = query.tail === undefined ? undefined : await findTail(directory, last, query.tail);
-  // The container writes on while we read: who does not follow wants the lines that were there.
+  // The container keeps writing, but without `follow` only the lines that already exist are wanted.
   let linesLeft = query.follow === true ? Infinity : (query.tail ?? Infinity);
   for await (const batch of followBatches(directory, live, { ...query, from })) {
     for (const { record } of batch) {
@@ -44,7 +44,7 @@ export interface FollowOptions {
   readonly signal?: AbortSignal;
 }
 
-/** All records from a position on, file after file; waits for more while the container runs, when asked to follow. */
+/** All records from a position on, across files. With `follow`, it waits for more while the container runs. */
 export async function* followRecords(
   directory: string,
   live: LiveLog | undefined,
@@ -53,7 +53,7 @@ export async function* followRecords(
   for await (const batch of followBatches(directory, live, options)) yield* batch;
 }
 
-/** What was read at once stays together: handing on each record by itself takes longer than reading it. */
+/** Records are passed on in batches, because yielding each one takes longer than reading it. */
 type Batch = readonly PlacedRecord[];
 
 export async function* followBatches(
@@ -66,7 +66,7 @@ export async function* followBatches(
     const seen = live?.news ?? 0;
     const current = await openCurrent(directory, live);
     if (current.file === undefined && options.follow === true && live?.ended === false) {
-      // conmon has not made it yet.
+      // conmon has not created it yet.
       await live.changed(seen, options.signal);
       if (options.signal?.aborted === true) return;
       continue;
@@ -90,7 +90,7 @@ export async function* followBatches(
   }
 }
 
-/** The file that is written now, with its number: never one while it is being turned over. */
+/** Opens the current file and gets its number, never during a rotation. */
 async function openCurrent(
   directory: string,
   live: LiveLog | undefined,
@@ -100,7 +100,7 @@ async function openCurrent(
   return { number: await currentNumber(directory), file: await start() };
 }
 
-/** Packed files cannot be entered in the middle: what comes before `skip` is read and passed over. */
+/** A compressed file cannot be seeked, so the bytes before `skip` are read and discarded. */
 async function* placed(chunks: AsyncIterable<Buffer>, number: number, skip: number, start = 0): AsyncGenerator<Batch> {
   const lines = new LineCutter();
   let offset = start;
@@ -115,7 +115,7 @@ async function* placed(chunks: AsyncIterable<Buffer>, number: number, skip: numb
   }
 }
 
-/** The file's bytes until it has been turned over or, without `follow`, until its present end. */
+/** The file's bytes until it is rotated or, without `follow`, until its current end. */
 async function* chunksOf(
   file: FileHandle,
   number: number,
@@ -125,7 +125,7 @@ async function* chunksOf(
 ): AsyncGenerator<Buffer> {
   let offset = start;
   for (;;) {
-    // Looked at before reading: what comes later counts as news and wakes us.
+    // Read before the file, so that a later write changes the version and wakes this reader.
     const [seen, over] = [live?.news ?? 0, live === undefined || live.ended || live.number > number];
     const chunk = await readChunk(file, offset);
     offset += chunk?.length ?? 0;
@@ -135,7 +135,7 @@ async function* chunksOf(
   }
 }
 
-/** Undefined at the end of the file. Apart, so that a follower of a silent log holds no buffer while it waits. */
+/** Undefined at the end of the file. A separate function, so that an idle follower holds no buffer. */
 async function readChunk(file: FileHandle, offset: number): Promise<Buffer | undefined> {
   const buffer = Buffer.allocUnsafe(chunkBytes);
   const { bytesRead } = await file.read(buffer, 0, chunkBytes, offset);

@@ -6,12 +6,12 @@ import { createGunzip, createGzip } from 'node:zlib';
 import { toAppError } from '../../proto/rpc/error.ts';
 
 /*
- * A container's log is a row of numbered files. conmon writes `current.log`, which has the highest number; when it is full it gets
- * its number as its name, and in time is compressed and deleted.
+ * A container's log is a series of numbered files. conmon writes `current.log`, which has the highest number. When it is full, it
+ * is renamed to its number, and later compressed and deleted.
  */
 
 export const currentName = 'current.log';
-/** Node's 16 KiB cost more in hand-overs than the unpacking does. */
+/** With Node's default of 16 KiB, passing chunks between threads costs more than decompressing them. */
 const unpackedBytes = 256 * 1024;
 const numbered = /^(\d{10})\.log(\.gz)?$/;
 
@@ -67,7 +67,7 @@ async function* decompress(file: FileHandle, path: string): AsyncGenerator<Buffe
   }
 }
 
-/** Replaces a closed file by its compressed self; a crash in between leaves the plain one. */
+/** Replaces a closed file with a compressed copy. A crash leaves the uncompressed one. */
 export async function compressSegment(directory: string, number: number): Promise<void> {
   const path = join(directory, segmentName(number));
   const temporary = `${path}.gz.tmp`;

@@ -12,7 +12,7 @@ export interface Position {
 const firstBytes = 64 * 1024;
 const blockBytesMax = 16 << 20;
 const lineFeed = 0x0a;
-/** conmon's time stamps all have the same length: the mark for a whole line (`F`) always stands here. */
+/** conmon's timestamps have a fixed length, so the `F` or `P` tag is always at this offset. */
 const tagOffset = '2026-01-02T03:04:05.123456789+00:00 stdout '.length;
 const wholeLine = 0x46;
 
@@ -52,7 +52,7 @@ async function lastStarts(path: string, count: number): Promise<{ starts: number
   }
 }
 
-/** A record begins a line when the one before it was whole. The first one of a cut block has nothing to go by. */
+/** A record starts a line if the previous record ended one. That is unknown for the first record of a block from the middle of a file. */
 function startsIn(block: Buffer, base: number): number[] {
   const starts = base === 0 && block.length > 0 ? [0] : [];
   let record = base === 0 ? 0 : block.indexOf(lineFeed) + 1;

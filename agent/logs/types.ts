@@ -1,11 +1,11 @@
 import type { LogCursor } from '../../proto/gen/tallship/v1/LogCursor.ts';
 
-/** One line, or a piece of a long or unfinished one, of what a container wrote. */
+/** A line, or part of a line, of a container's output. */
 export interface LogRecord {
   readonly stream: 'stdout' | 'stderr';
   /** RFC 3339 with nanoseconds, UTC. */
   readonly time: string;
-  /** Exactly the bytes written; ends with a line feed unless the line goes on in the next record of the stream. */
+  /** The exact bytes written. They end with a line feed unless the line continues in the stream's next record. */
   readonly data: Buffer;
 }
 
@@ -31,7 +31,7 @@ export interface LogSource {
 }
 
 export interface LogQuery {
-  /** Goes on with what is written from now on, until the container has stopped or the signal aborts. */
+  /** Waits for new output until the container has stopped or the signal aborts. */
   readonly follow?: boolean;
   /** Only the last N lines of what is there; all when absent. */
   readonly tail?: number;
@@ -43,7 +43,6 @@ export interface LogQuery {
   readonly signal?: AbortSignal;
 }
 
-/** What the drivers need to know of a container. */
 export interface LogTarget {
   readonly id: string;
   readonly name: string;
@@ -57,7 +56,7 @@ export interface LogTarget {
   readonly options: Readonly<Record<string, string>>;
   /** Directory for the agent's own copy; the runtime deletes it with the container. */
   readonly directory: string;
-  /** conmon's control pipe, by which it is told to open its log file anew. */
+  /** conmon's control FIFO, through which it is told to reopen its log file. */
   readonly controlPath: string;
 }
 
@@ -66,17 +65,16 @@ export interface LogSetting {
   readonly options: Readonly<Record<string, string>>;
 }
 
-/** The logs of containers, as the runtime uses them. */
 export interface ContainerLogs {
-  /** The driver and options of a container that may have named neither. */
+  /** Applies the host's default driver and options. */
   settle(request: Partial<LogSetting>): LogSetting;
   /** Throws `invalid` for an unknown driver or option and `unsupported` for a driver that this host lacks. */
   check(target: LogTarget): void;
   /** The file that collectors may read; empty for drivers that keep none for them. */
   pathOf(target: LogTarget): string;
-  /** Gets ready for a run, and gives conmon's `--log-path`. Also called for containers that run already. */
+  /** Prepares for a run, and returns conmon's `--log-path`. Also called for adopted containers. */
   begin(target: LogTarget): Promise<string>;
-  /** The container has ended, all it wrote is in the file: sends the rest on and lets followers finish. */
+  /** Call it after the container has exited. Forwards the remaining lines, and ends followers. */
   end(id: string): Promise<void>;
   /** Throws `unsupported` for the driver `none`. */
   read(target: LogTarget, query: LogQuery): AsyncIterable<LogRecord>;

@@ -13,8 +13,8 @@ import { isMonitorAlive, isProcessAlive } from './liveness.ts';
 import type { Unit } from './unit.ts';
 
 /**
- * Takes over what an earlier agent left: containers that run, that have ended since, that were half made or half removed. The
- * watch for exits must be on already, so that none falls between looking and watching.
+ * Adopts the containers of an earlier agent: running, exited, partly created or partly removed. Exits must already be watched, so
+ * that none is missed.
  */
 export async function adoptAll(context: Context, lifecycle: Lifecycle): Promise<void> {
   const { units, remains, quarantined } = await loadUnits(context.paths);
@@ -48,7 +48,7 @@ async function quarantine(context: Context, id: string, reason: string): Promise
   await clearUnfinishedRun(context, id);
 }
 
-/** A container without a record: its creation was cut short, or its removal. */
+/** Cleans up a container without a record, whose creation or removal was interrupted. */
 async function clearStranger(context: Context, id: string): Promise<void> {
   await clearUnfinishedRun(context, id);
   await discardVolumes(context, id);
@@ -61,7 +61,7 @@ async function adoptOne(context: Context, lifecycle: Lifecycle, unit: Unit): Pro
   const isOver = status === 'exited' && config.autoRemove === true;
   if (status === 'removing' || isOver) return lifecycle.remove(unit, { volumes: true });
   if (status !== 'running' && status !== 'paused') {
-    // A start may have been cut short before it was written down, or a clean-up.
+    // A start may have been interrupted before it was recorded, or a cleanup.
     if (existsSync(runMark(context, unit.id))) await clearUnfinishedRun(context, unit.id);
     return;
   }
@@ -79,8 +79,8 @@ async function adoptOne(context: Context, lifecycle: Lifecycle, unit: Unit): Pro
 }
 
 /**
- * After a reboot, and for containers that were waiting to be restarted. As in Docker, `always` also brings back what was stopped
- * by hand; `unless-stopped` does not.
+ * Applies restart policies after a reboot or an agent restart. As in Docker, `always` also restarts a manually stopped container,
+ * and `unless-stopped` does not.
  */
 function wantsToRun({ container, hidden, alive }: Unit): boolean {
   if (alive || container.startedAt === '' || container.status === 'removing') return false;

@@ -5,8 +5,8 @@ import type { Context } from './context.ts';
 import { readJson } from './records.ts';
 
 /*
- * Volumes without a name of the user's live and die with their container, or the last one that took them over. They are named and noted before they are made, so that
- * those of a container that never came to be are found again, also after a crash.
+ * Anonymous volumes are removed with the last container that uses them. Their names are recorded before they are created, so that
+ * they can be removed if the container's creation fails or the agent crashes.
  */
 
 /** Names for the anonymous volumes of a configuration, in its order. */
@@ -17,19 +17,19 @@ export async function nameVolumes(context: Context, id: string, config: Containe
   return names;
 }
 
-/** Those of other containers that a configuration takes over: they go with the last container that has them. */
+/** The anonymous volumes that a configuration inherits from other containers. */
 export function takenVolumes({ units }: Context, { mounts = [] }: ContainerConfig): string[] {
   const anonymous = new Set(units.all().flatMap(({ hidden }) => hidden.anonymousVolumes));
   const taken = mounts.flatMap((mount) => (mount.type === 'volume' && mount.taken === true ? [mount.source] : []));
   return taken.filter((name) => anonymous.has(name));
 }
 
-/** From now on the container's record knows them. */
+/** Call it once the container's record lists the volumes. */
 export async function keepVolumes(context: Context, id: string): Promise<void> {
   await rm(context.paths.newVolumes(id), { force: true });
 }
 
-/** Removes what was made for a container that has no record. */
+/** Removes the anonymous volumes of a container that has no record. */
 export async function discardVolumes(context: Context, id: string): Promise<void> {
   const names = (await readJson<string[]>(context.paths.newVolumes(id))) ?? [];
   await context.volumes.release(id);

@@ -8,10 +8,10 @@ import type { ContainerConfig } from './config.ts';
 import type { OciMount, OciProcess, OciSpec } from './oci/spec.ts';
 import { idMapOf } from './user-namespace.ts';
 
-/** Docker's place for the init inside containers. */
+/** Where Docker mounts the init. */
 const initTarget = '/sbin/docker-init';
 
-/** Program and arguments of process 1. Throws when image and user name none. */
+/** The command line of PID 1. Throws if neither the image nor the user gives one. */
 export function commandOf(config: ContainerConfig, initPath: string | undefined): string[] {
   const args = [...(config.entrypoint ?? []), ...(config.command ?? [])];
   if (args.length === 0 || args[0] === '') throw new AppError('invalid', 'no command specified');
@@ -25,14 +25,14 @@ export function commandOf(config: ContainerConfig, initPath: string | undefined)
   return [initTarget, '--', ...args];
 }
 
-/** Where the files are that the agent makes for a run. */
+/** The directory of a run's hostname, hosts and resolv.conf. */
 export function ownFilesIn(bundle: string): string {
   return join(bundle, 'etc');
 }
 
 /**
- * The small files that the agent makes for every container, and the mounts that show them. A container may write to them: on a disk of
- * their own, or it could fill the one that all agents' and the system's run files are on.
+ * Writes /etc/hostname, /etc/hosts and /etc/resolv.conf, and returns their mounts. They have their own tmpfs, because a container
+ * can write to them and could otherwise fill the host's /run.
  */
 export async function writeOwnFiles(
   bundle: string,
@@ -60,10 +60,7 @@ export function initMount(config: ContainerConfig, initPath: string | undefined)
 const tmpfsMagic = 0x01021994;
 const isExecutable = ({ mode }: { readonly mode: number }): boolean => (mode & 0o111) !== 0;
 
-/**
- * Keeps secrets and configs in memory only. After a reboot their contents are gone for good: whoever created the container has
- * them and must create it again.
- */
+/** Keeps secrets and configs in memory only. A reboot loses them, and the container must then be recreated. */
 export async function writeSecretFiles(directory: string, config: ContainerConfig): Promise<void> {
   const { files = [] } = config;
   if (files.length === 0) return;
@@ -97,7 +94,7 @@ export async function removeSecretFiles(directory: string): Promise<void> {
   await rm(directory, { recursive: true, force: true });
 }
 
-/** The specification's numbers have 64 bits: "no limit" is the highest of them, which JavaScript cannot hold. */
+/** An unlimited rlimit is the largest 64-bit integer, which a JavaScript number cannot represent. */
 export function specText(spec: OciSpec | OciProcess): string {
   return JSON.stringify(spec).replace(/"(soft|hard)":-1\b/g, '"$1":18446744073709551615');
 }

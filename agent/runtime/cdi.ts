@@ -6,7 +6,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { requestedDevices } from './devices.ts';
 import type { OciHook, OciHooks, OciMount, OciSpec } from './oci/spec.ts';
 
-/** Where vendors describe their devices (Container Device Interface, 0.8). The later folder wins. */
+/** The spec directories of the Container Device Interface 0.8. The later one takes precedence. */
 const folders = ['/etc/cdi', '/var/run/cdi'];
 
 const edits = z.object({
@@ -38,7 +38,7 @@ const file = z.object({
 
 type Edits = z.infer<typeof edits>;
 
-/** What all files say of a device such as `vendor.com/gpu=0`. Throws `notFound` when none knows it. */
+/** The container edits for a device such as `vendor.com/gpu=0`. Throws `notFound` if no spec defines it. */
 function editsOf(name: string, directories: readonly string[]): Edits[] {
   const [kind = '', device = ''] = name.split('=');
   for (const description of directories.flatMap(readDirectory).toReversed()) {

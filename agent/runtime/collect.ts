@@ -2,7 +2,7 @@ import type { ProcessStreams } from './port.ts';
 
 export const outputBytesMax = 64 * 1024;
 
-/** Reads a process's output to its end and keeps the first `maxBytes`: the process never waits for us. */
+/** Reads all of a process's output, so that it never blocks, and keeps the first `maxBytes`. */
 export async function collectOutput(streams: ProcessStreams, maxBytes = outputBytesMax): Promise<string> {
   const chunks: Buffer[] = [];
   let left = maxBytes;

@@ -22,7 +22,7 @@ type SpecFields = {
  * value if there is one, or else its default. This shape is stored on disk. Times are in milliseconds, sizes in bytes.
  */
 export interface ContainerConfig extends SpecFields {
-  /** Without a leading slash, unique on the host. Empty: the runtime makes one up. */
+  /** Without a leading slash, and unique on the host. If empty, the runtime generates one. */
   readonly name: string;
   /** The task that owns the container; empty or absent for a standalone one. Labels never decide this, because images inherit them. */
   readonly taskId?: string;
@@ -33,19 +33,19 @@ export interface ContainerConfig extends SpecFields {
   readonly command?: readonly string[];
   /** The terminal's size when the process starts. */
   readonly terminalSize?: { readonly columns: number; readonly rows: number };
-  /** Closes stdin for good when the first attached client goes. */
+  /** Closes stdin when the first attached client disconnects. */
   readonly stdinOnce?: boolean;
   /** What a plain `docker attach`/`run` would connect; kept for inspection. */
   readonly attachStdin?: boolean;
   readonly attachStdout?: boolean;
   readonly attachStderr?: boolean;
-  /** Grace between the stop signal and SIGKILL; default 10 s. -1 waits for ever. */
+  /** The grace period between the stop signal and SIGKILL; default 10 s. -1 waits forever. */
   readonly stopTimeoutMs?: number;
   /** The container runs only until the deadline in this file, with or without an agent; see watchdog.ts. */
   readonly leaseFile?: string;
   readonly healthcheck?: HealthCheck;
   readonly mounts?: readonly MountSpec[];
-  /** Where the user and the image want volumes, whatever is mounted there: to be shown, and for images made of the container. */
+  /** The volume paths that the user and the image declare, whatever is mounted there. Used by inspect and commit. */
   readonly declaredVolumes?: readonly string[];
   /** Files made by the agent, kept in memory only and mounted read-only: secrets and configs. */
   readonly files?: readonly FileSpec[];
@@ -112,7 +112,7 @@ export interface BindMount extends BaseMount {
   readonly source: string;
   readonly readOnly?: boolean;
   readonly propagation?: Propagation;
-  /** Makes a missing source a directory, as `-v` does; `--mount` refuses instead. */
+  /** Creates a missing source as a directory, as `-v` does. `--mount` fails instead. */
   readonly createSource?: boolean;
   /** Leaves mounts below the source out. */
   readonly nonRecursive?: boolean;
@@ -120,14 +120,14 @@ export interface BindMount extends BaseMount {
 
 export interface VolumeMount extends BaseMount {
   readonly type: 'volume';
-  /** Empty for an anonymous volume, which lives and dies with the container. */
+  /** Empty for an anonymous volume. */
   readonly source: string;
   readonly readOnly?: boolean;
   /** Does not fill an empty volume with what the image has at the target. */
   readonly noCopy?: boolean;
   /** A path inside the volume to mount instead of its root. */
   readonly subpath?: string;
-  /** For volumes that are made now; default `local`. */
+  /** Used if the volume has to be created; default `local`. */
   readonly driver?: string;
   readonly driverOptions?: Readonly<Record<string, string>>;
   readonly labels?: Readonly<Record<string, string>>;
@@ -172,7 +172,7 @@ export interface Limits {
   readonly memorySwappiness?: number;
   readonly oomKillDisable?: boolean;
   readonly cpuShares?: number;
-  /** Billionths of a CPU; the same thing as quota over period, not to be mixed with them. */
+  /** Billionths of a CPU. Mutually exclusive with quota and period. */
   readonly nanoCpus?: number;
   readonly cpuPeriodUs?: number;
   readonly cpuQuotaUs?: number;
@@ -255,7 +255,7 @@ export interface NetworkConfig {
   /** Name or id, for `container`. */
   readonly joins?: string;
   readonly attachments?: readonly AttachmentRequest[];
-  /** What the container itself was given, for one network: it counts again when the container leaves that and comes back. */
+  /** The container's own MAC address, for one network. It applies again when the container reconnects to that network. */
   readonly ownMac?: { readonly network: string; readonly mac: string };
   readonly ports?: readonly RequestedPort[];
   /** `80/tcp`: documentation, and what `publishAll` publishes. The image's are added. */

@@ -8,13 +8,13 @@ import type { Context } from './context.ts';
 import type { PathStat } from './port.ts';
 import type { Unit } from './unit.ts';
 
-/** A container's file tree as seen from outside, and how to let go of it. */
+/** A container's file system, as seen from the host. */
 export interface FileView extends AsyncDisposable {
-  /** Stands for the container's `/`. Only to be used with `openInside`: the tree may hold hostile links. */
+  /** The container's `/`. Use it only with `openInside`, because the tree may contain hostile symlinks. */
   readonly root: string;
 }
 
-/** A running container shows its tree with all mounts; of another one the layer is mounted for the time of the visit. */
+/** A running container's view includes its mounts. A stopped container's layer is mounted until the view is disposed. */
 export async function viewFiles(context: Context, unit: Unit): Promise<FileView> {
   if (unit.container.pid > 0)
     return { root: `/proc/${unit.container.pid}/root`, [Symbol.asyncDispose]: async () => {} };
@@ -22,16 +22,15 @@ export async function viewFiles(context: Context, unit: Unit): Promise<FileView>
   return { root: path, [Symbol.asyncDispose]: leave };
 }
 
-/** Where a path of a container is found. */
 export interface ResolvedPath {
   readonly root: string;
-  /** From the root on. A slash at its end asks for the folder that a link there leads to. */
+  /** Relative to `root`. With a trailing slash, a final symlink is followed. */
   readonly path: string;
-  /** The same path as the container itself has it. */
+  /** The path in the container. */
   readonly inside: string;
 }
 
-/** A volume of a stopped container is not mounted in its tree: paths below it are looked up at its source. */
+/** A stopped container's volumes are not mounted, so paths below them are resolved at their source. */
 export function resolveContainerPath(unit: Unit, view: FileView, request: string): ResolvedPath {
   const inside = normalize(join('/', request.replace(/\/\.$/, '/')));
   const usual = { root: view.root, path: inside, inside };
@@ -53,7 +52,7 @@ export function mountContaining(mounts: readonly MountPoint[], path: string): Mo
 
 const linksMax = 40;
 
-/** Where a path leads, link by link: one in a volume may lead out of it. Throws `notFound` with the path as `shown`. */
+/** Resolves symlinks one at a time, because one in a volume may lead out of it. `shown` is the path for error messages. */
 export function followPath(unit: Unit, view: FileView, path: string, shown: string): string {
   const left = path.split('/');
   let reached = '/';
@@ -76,15 +75,15 @@ function linkAt(place: ResolvedPath, shown: string): string | undefined {
   return isLink ? readlinkSync(held.path) : undefined;
 }
 
-/** A file's folder, held open, and its name in it: what happens to the way there does not matter any more. */
+/** A file's open parent directory and its name in it, which later changes to the path cannot redirect. */
 export interface HeldName extends Disposable {
-  /** Path through the descriptor, for calls that do not follow a last link. */
+  /** The path through the descriptor, for calls that do not follow a final symlink. */
   readonly path: string;
   readonly folder: string;
   readonly name: string;
 }
 
-/** Throws `notFound` with Docker's text when the folder is missing. */
+/** Throws `notFound` with Docker's message if the directory is missing. */
 export function holdName(root: string, path: string, shown = path): HeldName {
   const descriptor = findInside(root, dirname(path), openFlags.path | openFlags.directory);
   if (descriptor === undefined) throw missing(shown);
@@ -95,10 +94,7 @@ function heldName(parent: Descriptor, name: string): HeldName {
   return { path: `${parent.path}/${name}`, folder: parent.path, name, [Symbol.dispose]: () => closeSync(parent.fd) };
 }
 
-/**
- * Makes a folder of a container and those above it, where they are missing; also that to which a link leads in vain.
- * Links are followed as often as the kernel does.
- */
+/** Like `mkdir -p` inside a container. Also creates the target of a dangling symlink, up to the kernel's limit of links. */
 export function makeDirectories(root: string, path: string, linksLeft = 40): void {
   try {
     closeSync(openInside(root, path, openFlags.path | openFlags.directory));
@@ -114,7 +110,7 @@ export function makeDirectories(root: string, path: string, linksLeft = 40): voi
   }
 }
 
-/** As `holdName`; of a path with a slash at its end the folder itself, under no name. */
+/** Like `holdName`, but a path with a trailing slash opens the directory itself. */
 export function holdPath({ root, path }: ResolvedPath, shown: string): HeldName {
   if (!path.endsWith('/')) return holdName(root, path, shown);
   const descriptor = findInside(root, path, openFlags.path | openFlags.directory);
@@ -131,7 +127,7 @@ function missing(shown: string): AppError {
   return new AppError('notFound', `Could not find the file ${shown}`);
 }
 
-/** A path as errors name it. */
+/** Describes a path for error messages. */
 export function shownPath({ container }: Unit, path: string): string {
   return `${path} in container ${container.name}`;
 }
@@ -149,7 +145,7 @@ export function statResolvedPath(place: ResolvedPath, shown: string): PathStat {
   };
 }
 
-/** Where a link ends, as an absolute path of the container; for a broken one where it points. */
+/** A symlink's final target, as an absolute path in the container. For a dangling symlink, its direct target. */
 function linkTarget({ root, path, inside }: ResolvedPath, text: string): string {
   const next = normalize(join(text.startsWith('/') ? '/' : dirname(inside), text));
   if (path !== inside) return next;
@@ -161,7 +157,7 @@ function linkTarget({ root, path, inside }: ResolvedPath, text: string): string 
   }
 }
 
-/** Go's `os.FileMode`: permission bits below, its own type bits above. */
+/** Go's `os.FileMode`: the permission bits, plus Go's own type bits. */
 export function goMode(stats: Stats): number {
   const types: readonly [boolean, number][] = [
     [stats.isDirectory(), 2 ** 31],

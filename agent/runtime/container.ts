@@ -6,7 +6,7 @@ export type ContainerStatus = 'created' | 'running' | 'paused' | 'restarting' | 
 export type HealthStatus = 'none' | 'starting' | 'healthy' | 'unhealthy';
 
 export interface HealthProbe {
-  /** ISO 8601 with nanoseconds' place filled, as the API prints times. */
+  /** RFC 3339 with nanoseconds. */
   readonly start: string;
   readonly end: string;
   readonly exitCode: number;
@@ -21,7 +21,7 @@ export interface Health {
   readonly log: readonly HealthProbe[];
 }
 
-/** Where a mount of a live container really comes from. */
+/** A container's mount with its resolved source. */
 export interface MountPoint {
   readonly type: 'bind' | 'volume' | 'tmpfs' | 'image';
   /** Volume's name or image's id; empty for others. */
@@ -33,7 +33,7 @@ export interface MountPoint {
   readonly propagation: string;
 }
 
-/** What is known of a container: one frozen snapshot, replaced on every change. */
+/** An immutable snapshot of a container, replaced on every change. */
 export interface Container {
   /** 64 hex digits. */
   readonly id: string;
@@ -43,7 +43,7 @@ export interface Container {
   /** Digest of the image's configuration, `sha256:…`. */
   readonly imageId: string;
   readonly status: ContainerStatus;
-  /** Of process 1 in the host's numbering; 0 when not running. */
+  /** The host PID of the main process; 0 when not running. */
   readonly pid: number;
   /** Of the last run; 128 + signal for a killed process. */
   readonly exitCode: number;
@@ -54,7 +54,7 @@ export interface Container {
   readonly createdAt: string;
   readonly startedAt: string;
   readonly finishedAt: string;
-  /** Restarts by the restart policy since the last start by hand. */
+  /** Restarts by the restart policy since the last manual start. */
   readonly restartCount: number;
   /** Absent without a health check. */
   readonly health?: Health;
@@ -63,7 +63,7 @@ export interface Container {
   readonly ports: readonly PortBinding[];
   /** Path of the network namespace; empty when not running or on the host's. */
   readonly sandboxPath: string;
-  /** The program that process 1 runs, with its arguments. */
+  /** The program of the main process, and its arguments. */
   readonly path: string;
   readonly args: readonly string[];
   /** Of the last run. Absent before the first, and for one that started before there was a default profile. */

@@ -15,22 +15,20 @@ import type { SeccompCache } from './seccomp-cache.ts';
 import type { Paths } from './paths.ts';
 import type { Units } from './units.ts';
 
-/** The part of a logger that the runtime uses; pino's fit. */
+/** The subset of pino's logger that the runtime uses. */
 export type RuntimeLog = Record<'info' | 'warn' | 'error', (details: object, message: string) => void>;
 
-/** The runtime's share of the image store. */
 export type RuntimeImages = Pick<
   ImageStore,
   'inspect' | 'prepareRoot' | 'visitRoot' | 'releaseRoot' | 'removeRoot' | 'rootIds'
 >;
 
-/** The runtime's share of the volumes. */
 export type RuntimeVolumes = Pick<VolumeStore, 'ensure' | 'reserve' | 'mount' | 'release' | 'remove'>;
 
 /** Parses a tar archive. Injected, because the tar codec belongs to the image store. */
 export type ArchiveReader = (sink: TarSink) => { write(chunk: Buffer): void; finish(): void };
 
-/** What the parts of the runtime share. */
+/** The dependencies and state that the runtime's modules share. */
 export interface Context {
   readonly paths: Paths;
   readonly tools: Tools;
@@ -52,7 +50,7 @@ export interface Context {
   readonly initPath: string | undefined;
   readonly cgroupParent: string;
   readonly defaults: HostDefaults;
-  /** For containers that do not ask for the host's. */
+  /** The default for containers that do not ask for the host's. */
   readonly userNamespace?: IdMap;
   readonly bindSource?: BindSourceResolver;
   readonly clock: Clock;
@@ -63,5 +61,5 @@ export function timestamp(clock: Clock): string {
   return new Date(clock.now()).toISOString().replace('Z', '000000Z');
 }
 
-/** Maps a bind mount's source to the host path that is really mounted, given the container's labels. */
+/** Maps a bind mount's source to the host path that is really mounted. */
 export type BindSourceResolver = (source: string, isTask: boolean) => string;

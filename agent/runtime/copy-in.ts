@@ -15,7 +15,7 @@ import type { Unit } from './unit.ts';
 import { Unpacker } from './unpacker.ts';
 import { idMapOf } from './user-namespace.ts';
 
-/** Unpacks an archive into an existing folder of a container. */
+/** Unpacks an archive into an existing directory of a container. */
 export async function copyIn(
   context: Context,
   unit: Unit,

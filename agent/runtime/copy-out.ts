@@ -9,7 +9,7 @@ import type { Context } from './context.ts';
 import type { PathStat } from './port.ts';
 import type { Unit } from './unit.ts';
 
-/** Packs a file or folder of a container. The archive's names start with the path's last part: `d/`, and `./` for `/d/.`. */
+/** Archives a file or directory of a container. Entry names start with the path's last component: `d/`, or `./` for `/d/.`. */
 export async function copyOut(
   context: Context,
   unit: Unit,
@@ -21,7 +21,7 @@ export async function copyOut(
     const stat = statResolvedPath(place, shownPath(unit, path));
     const held = holdPath(place, shownPath(unit, path));
     const shown = basename(path) === '.' ? '.' : basename(place.inside) || '.';
-    // GNU tar never follows links while it packs a tree, and starts in a folder that we hold.
+    // GNU tar does not follow symlinks, and starts in a directory that is held open.
     const archive = pack(held, shown, () => {
       held[Symbol.dispose]();
       Promise.resolve(view[Symbol.asyncDispose]()).catch((error: unknown) => {
@@ -36,7 +36,7 @@ export async function copyOut(
 }
 
 function pack({ folder, name }: HeldName, shown: string, done: () => void): Readable {
-  // All names start with the one that is packed; what links point to stays as it is.
+  // Renames the first component of entry names, but not of symlink targets.
   const renamed = name === shown ? [] : [`--transform=s|^[^/]*|${shown.replace(/[\\&|]/g, '\\$&')}|S`];
   const format = ['--numeric-owner', '--format=pax', '--xattrs', '--xattrs-include=security.capability'];
   const args = ['--create', '--file=-', ...format, ...renamed, '--', name];
@@ -47,7 +47,7 @@ function pack({ folder, name }: HeldName, shown: string, done: () => void): Read
   const ended = new Promise<void>((resolve) => output.on('close', () => resolve()));
   void Promise.all([exited, ended]).then(([{ code }]) => {
     done();
-    // 1 says that a file changed while it was read, which is normal in a running container.
+    // Exit code 1 means that a file changed while it was read, which is normal in a running container.
     if (code === 0 || code === 1) archive.end();
     else archive.destroy(new AppError('internal', `cannot archive ${name}: tar failed (${code ?? 'killed'})`));
   });

@@ -20,7 +20,7 @@ import { logTarget, removeBundle } from './start.ts';
 import { Unit } from './unit.ts';
 import { idMapOf, withUserNamespace } from './user-namespace.ts';
 
-/** Makes a container that can be started. Nothing of it stays when that fails. */
+/** Creates a container. A failure leaves nothing behind. */
 export async function createUnit(context: Context, request: ContainerConfig): Promise<Unit> {
   const image = context.images.inspect(request.image);
   checkRequest(request, image);
@@ -51,7 +51,7 @@ export async function createUnit(context: Context, request: ContainerConfig): Pr
     const named = (config.mounts ?? []).flatMap((mount) => (mount.type === 'volume' ? [mount.source] : []));
     unreserve = context.volumes.reserve([...named, ...anonymous], id);
     const points = await resolveMounts(context, id, config, { rootPath: root.path, anonymous });
-    // Not first at the start: clients copy files there before.
+    // Created now, because clients copy files there before the start.
     if (idMapOf(config) === undefined) makeDirectories(root.path, normalize(config.workingDir || '/'));
     await writeSecretFiles(join(context.paths.bundle(id), 'files'), config);
     const logPath = context.logs.pathOf(logTarget(context, unit));
@@ -72,7 +72,7 @@ export async function createUnit(context: Context, request: ContainerConfig): Pr
   return unit;
 }
 
-/** What is asked for but cannot be had is refused, not passed over. */
+/** Rejects an image that does not match the requested platform. */
 function checkRequest({ platform }: ContainerConfig, { config }: Image): void {
   const [os = '', architecture = ''] = (platform ?? '').split('/');
   if (platform !== undefined && (os !== config.os || (architecture !== '' && architecture !== config.architecture))) {
@@ -92,7 +92,7 @@ function rootOptions(config: ContainerConfig): RootOptions {
   return { idMap: idMapOf(config), sizeBytes };
 }
 
-/** A container of which nothing has happened yet. */
+/** The initial state of a container. */
 export const blankContainer: Omit<Container, 'id' | 'name' | 'config' | 'imageId' | 'path' | 'args' | 'createdAt'> = {
   status: 'created',
   pid: 0,
@@ -110,13 +110,13 @@ export const blankContainer: Omit<Container, 'id' | 'name' | 'config' | 'imageId
   execIds: [],
 };
 
-/** The contents are on the way into the container only: neither the agent's memory nor its disk keeps them. */
+/** The agent keeps no copy of secrets and configs, in memory or on disk. */
 function withoutSecrets(config: ContainerConfig): ContainerConfig {
   if (config.files === undefined) return config;
   return { ...config, files: config.files.map((file) => ({ ...file, content: new Uint8Array() })) };
 }
 
-/** Deletes all that belongs to a container's id; safe to repeat, and for ids that never came to life. */
+/** Deletes all files of a container. It is idempotent, and works for a partly created one. */
 export async function forget(context: Context, id: string): Promise<void> {
   await removeBundle(context, id);
   for (const root of rootsOf(context, id)) await context.images.removeRoot(root);

@@ -5,13 +5,13 @@ import { splitDevice } from '../host/index.ts';
 import type { ContainerConfig, DeviceSpec } from './config.ts';
 import type { OciDevice, OciDeviceRule } from './oci/spec.ts';
 
-/** Devices to make in the container, and what it may open. */
+/** The device nodes to create in a container, and its device cgroup rules. */
 export interface DeviceAccess {
   readonly devices: readonly OciDevice[];
   readonly rules: readonly OciDeviceRule[];
 }
 
-/** Folders of /dev that containers have their own of. */
+/** Entries of /dev that each container gets separately. */
 const ownDirectories = new Set(['pts', 'shm', 'fd', 'mqueue', '.lxc', '.lxd-mounts', '.udev', 'console']);
 
 export function deviceAccess(config: ContainerConfig): DeviceAccess {
@@ -21,7 +21,7 @@ export function deviceAccess(config: ContainerConfig): DeviceAccess {
   return { devices: devices.flatMap((one) => one.devices), rules: [...devices.flatMap((one) => one.rules), ...rules] };
 }
 
-/** A device file, or all of a folder. */
+/** A device node, or all those in a directory. */
 export function requestedDevices({ hostPath, containerPath, permissions }: DeviceSpec): DeviceAccess {
   const path = containerPath === '' ? hostPath : containerPath;
   const stats = statSync(hostPath, { throwIfNoEntry: false });
@@ -47,7 +47,7 @@ export function requestedDevices({ hostPath, containerPath, permissions }: Devic
   return { devices: found, rules };
 }
 
-/** All device files below a folder, at the same places below another. */
+/** All device nodes below a directory, at the same relative paths below `target`. */
 function hostDevices(folder: string, target: string): OciDevice[] {
   return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
     if (folder === '/dev' && ownDirectories.has(entry.name)) return [];

@@ -8,12 +8,12 @@ import { restartDelay } from './restart-policy.ts';
 import { clearRun } from './start.ts';
 import type { Unit } from './unit.ts';
 
-/** For a process whose end nobody saw: the host went down, or conmon was killed. */
+/** For an exit that was not recorded, because the host went down or conmon was killed. */
 const unknownExitCode = 255;
 
 /**
- * Deals with the end of process 1, and brings it about when only conmon has ended. The caller holds the container's lock. Resolves to the
- * time to wait before the next start, or undefined when the container stays down.
+ * Handles the exit of the main process, and kills it if only conmon has exited. The caller holds the container's lock. Returns the
+ * delay before a restart, or undefined for none.
  */
 export async function endUnit(context: Context, unit: Unit): Promise<number | undefined> {
   const { shutdownExit } = unit.hidden;
@@ -22,7 +22,7 @@ export async function endUnit(context: Context, unit: Unit): Promise<number | un
   unit.healthChecks?.abort();
   if (oomKilled) context.events.emit(unit.container, 'oom');
   await clearRun(context, unit.id).catch((error: unknown) => {
-    // The container is over whatever is left of it; the next start or removal cleans up again.
+    // The container has still exited. The next start or removal repeats the cleanup.
     context.log.warn({ id: unit.id, error }, 'failed to clean up an exited container');
   });
   const ranMs = context.clock.now() - Date.parse(unit.container.startedAt);

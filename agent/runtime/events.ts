@@ -2,12 +2,12 @@ import type { Clock } from '../../proto/base/index.ts';
 import type { Container } from './container.ts';
 import type { RuntimeEvent } from './port.ts';
 
-/** What every event of a container tells. */
+/** The attributes of every container event. */
 export function attributesOf({ config, name }: Container): Record<string, string> {
   return { ...config.labels, image: config.image, name };
 }
 
-/** Tells everyone who asked what happens to containers, in order. */
+/** Delivers container events to subscribers, in order. */
 export class Events {
   readonly #listeners = new Set<(event: RuntimeEvent) => void>();
   readonly #clock: Clock;

@@ -17,7 +17,7 @@ import { connectStreams } from './streams.ts';
 import { hostnameOf, ownCapabilities, userIn } from './spec-context.ts';
 import type { Unit } from './unit.ts';
 
-/** One more process in a container, from its creation until its result has been fetched. */
+/** An exec instance, from its creation until its result expires. */
 export class ExecSession {
   readonly id = randomBytes(32).toString('hex');
   readonly unit: Unit;
@@ -44,12 +44,11 @@ export class ExecSession {
     };
   }
 
-  /** Resolves when the command runs, or cannot. */
+  /** Resolves when the command has started or failed to. */
   get begun(): Promise<void> {
     return this.#begun.promise;
   }
 
-  /** Resolves to the exit code. */
   get ended(): Promise<number> {
     return this.#ended.promise;
   }
@@ -81,7 +80,7 @@ export function execDirectory(context: Context, session: ExecSession): string {
 
 const runtimeLog = (directory: string): string => join(directory, 'runtime.log');
 
-/** Starts the process under a conmon of its own. The streams are connected before it runs, so that nothing is missed. */
+/** Starts the process under its own conmon. The streams are connected first, so that no output is lost. */
 export async function runExec(context: Context, session: ExecSession): Promise<ProcessStreams> {
   session.claim();
   prepareCgroupMove();
@@ -116,13 +115,12 @@ async function connectFirst(monitor: ExecMonitor, socketPath: string): Promise<P
 }
 
 interface ExecMonitor {
-  /** Resolves to a line when the socket can be connected to, to nothing when conmon failed. */
+  /** Resolves to a line when the attach socket is ready, or to an empty string if conmon failed. */
   readonly ready: Promise<string>;
-  /** Lets the process start. */
   go(): void;
-  /** Gives up: conmon ends when nobody is left to let it go on. */
+  /** Closes the start pipe, which makes conmon exit. */
   abandon(): void;
-  /** conmon's messages: the process's number, then its exit code. */
+  /** conmon's messages: the PID, then the exit code. */
   readonly messages: AsyncIterable<Buffer>;
 }
 
@@ -208,7 +206,7 @@ async function exitCodeInFile(context: Context, { unit }: ExecSession, directory
   return readExitCode(directory, unit.id);
 }
 
-/** What crun said when it could not run the command: as shells count it. */
+/** The exit code for a command that the OCI runtime could not start. */
 function failureCode(data: number, message: string): number {
   return shellExitCode(runtimeMessage(message)) ?? (data < -1 ? -data : 126);
 }

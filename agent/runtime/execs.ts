@@ -7,7 +7,7 @@ import { ExecSession, execDirectory, runExec } from './exec.ts';
 import type { ExecConfig, ProcessStreams, TerminalSize } from './port.ts';
 import type { Unit } from './unit.ts';
 
-/** How long the result of an ended command can be asked for. */
+/** How long a finished exec can be inspected. */
 const keepMs = 5 * 60_000;
 
 export interface CollectOptions {
@@ -17,7 +17,7 @@ export interface CollectOptions {
 
 export type CollectedOutput = { exitCode: number; output: string };
 
-/** The commands that were run in containers beside process 1. */
+/** The exec instances of all containers. */
 export class Execs {
   readonly #context: Context;
   readonly #sessions = new Map<string, ExecSession>();
@@ -71,7 +71,7 @@ export class Execs {
     return runExec(this.#context, session);
   }
 
-  /** Somebody must read the output, or the command would stop when its pipe is full. */
+  /** The output is discarded, because the command would block on a full pipe. */
   async startDetached(id: string): Promise<void> {
     const streams = await this.start(id);
     void collectOutput(streams, 0).finally(() => streams.close());

@@ -4,7 +4,7 @@ import { runOciCommand } from './monitor.ts';
 import { saveState } from './records.ts';
 import type { Unit } from './unit.ts';
 
-/** Holds all processes of a container where they are, or lets them go on. The caller holds the container's lock. */
+/** Pauses or resumes a container. The caller holds the container's lock. */
 export async function setFrozen(context: Context, unit: Unit, frozen: boolean): Promise<void> {
   if (!unit.alive) throw new AppError('conflict', `Container ${unit.id} is not running`);
   const paused = unit.container.status === 'paused';
@@ -17,12 +17,12 @@ export async function setFrozen(context: Context, unit: Unit, frozen: boolean): 
   context.events.emit(unit.container, frozen ? 'pause' : 'unpause');
 }
 
-/** Frozen processes do not heed a signal, in version 1 of control groups not even the last one: to end, they must go on. */
+/** A paused container must be resumed to stop: frozen processes ignore signals, on cgroup v1 even SIGKILL. */
 export async function thaw(context: Context, unit: Unit): Promise<void> {
   await context.locks.run(unit.id, async () => {
     if (unit.container.status !== 'paused') return;
     await setFrozen(context, unit, false).catch((error: unknown) => {
-      // With version 2 it may have ended already.
+      // On cgroup v2, it may have exited already.
       context.log.info({ id: unit.id, error }, 'failed to unpause a container');
     });
   });

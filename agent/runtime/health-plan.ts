@@ -1,7 +1,7 @@
 import type { HealthCheck } from './config.ts';
 import type { Health, HealthProbe } from './container.ts';
 
-/** A health check with nothing left open. Times in milliseconds. */
+/** A health check with its defaults applied. */
 export interface ProbePlan {
   readonly command: readonly string[];
   readonly intervalMs: number;

@@ -8,8 +8,8 @@ function directoryOf(context: Context, id: string): string {
 }
 
 /**
- * Shows a file or folder that is held open at a place of the run's own, until `dropMounts`. Who can write to where it lies could put a
- * link there before the container's runtime looks; nobody can here.
+ * Bind-mounts an open file or directory into the bundle, until `dropMounts`. At its original path, it could be replaced with a
+ * symlink before the OCI runtime mounts it.
  */
 export function holdMount(context: Context, id: string, name: string, descriptor: number): string {
   const place = join(directoryOf(context, id), name);
@@ -20,7 +20,7 @@ export function holdMount(context: Context, id: string, name: string, descriptor
   return place;
 }
 
-/** Each place must be empty before it goes, and is not just deleted: what is shown there is somebody's data. */
+/** Never deletes recursively: if an unmount failed, that would delete a volume's data. */
 export async function dropMounts(context: Context, id: string): Promise<void> {
   const folder = directoryOf(context, id);
   if (statSync(folder, { throwIfNoEntry: false }) === undefined) return;

@@ -1,20 +1,20 @@
 import type { ContainerConfig, Limits } from './config.ts';
 
-/** What this host gives to containers that say nothing else. */
+/** The host's defaults for containers. */
 export interface HostDefaults {
   readonly init?: boolean | undefined;
   readonly shmSizeBytes?: number | undefined;
   readonly ulimits: NonNullable<Limits['ulimits']>;
 }
 
-/** PURE. A container's own limits stand in place of the host's of the same names. */
+/** A container's ulimits override the host's by name. */
 export function withDefaults(config: ContainerConfig, { init, shmSizeBytes, ulimits }: HostDefaults): ContainerConfig {
   const own = config.limits?.ulimits ?? [];
   const others = ulimits.filter(({ name }) => !own.some((limit) => limit.name === name));
   return {
     ...config,
     init: config.init ?? init ?? false,
-    // Docker's clients write 0 for what they leave open.
+    // Docker's clients send 0 for the default.
     shmSizeBytes: config.shmSizeBytes || (shmSizeBytes ?? 0),
     limits: { ...config.limits, ulimits: [...own, ...others] },
   };

@@ -1,4 +1,4 @@
-/** Containers of one host: OCI bundles for crun, each under a conmon of its own. */
+/** The containers of one host: OCI bundles that crun runs, each under its own conmon. */
 export { makeName } from './names.ts';
 export { openRuntime } from './open-runtime.ts';
 export type { RuntimeOptions } from './open-runtime.ts';

@@ -5,7 +5,7 @@ import type { Unit } from './unit.ts';
 
 const prefix = 'container:';
 
-/** The container that a `container:NAME` request names; it must run, for a namespace ends with its last process. */
+/** The container that `container:NAME` refers to. It must be running, because a namespace ends with its last process. */
 export function namedContainer(context: Context, request: string | undefined, what: string): Unit | undefined {
   if (request?.startsWith(prefix) !== true) return undefined;
   const unit = context.units.get(request.slice(prefix.length));

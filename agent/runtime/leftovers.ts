@@ -9,8 +9,8 @@ import type { Context } from './context.ts';
 const polling = { periodMs: 5, timeoutMs: 10_000 };
 
 /**
- * Takes away a run of which nobody knows how far it came, because the agent died in the middle of a start. conmon and crun may
- * still be at work on it: they are ended first, or they would finish after we have cleaned up.
+ * Cleans up a run whose start was interrupted by an agent crash. conmon and crun are killed first, or they could finish the start
+ * after the cleanup.
  */
 export async function clearUnfinishedRun(context: Context, id: string): Promise<void> {
   let pids: number[] = [];
@@ -24,7 +24,7 @@ export async function clearUnfinishedRun(context: Context, id: string): Promise<
   await removeGroups(join(context.cgroupParent, id));
 }
 
-/** conmon, crun and a process 1 that has not begun its own program all name the bundle on their command line. */
+/** conmon, crun, and a main process before its exec all have the bundle on their command line. */
 async function processesOf(bundle: string): Promise<number[]> {
   const pids = (await readdir('/proc')).filter((name) => /^\d+$/.test(name));
   const lines = await Promise.all(pids.map((pid) => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '')));

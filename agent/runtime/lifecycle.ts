@@ -14,7 +14,7 @@ import { sendSignal, stopSignalOf, stopUnit } from './stop.ts';
 import type { StopOptions } from './stop.ts';
 import type { Unit } from './unit.ts';
 
-/** Runs a change of a container when its turn comes. Throws `notFound` when it was removed by then. */
+/** Runs a change under the container's lock. Throws `notFound` if the container was removed meanwhile. */
 export function withContainerLock<T>(context: Context, unit: Unit, change: () => Promise<T>): Promise<T> {
   return context.locks.run(unit.id, async () => {
     context.units.get(unit.id);
@@ -23,8 +23,8 @@ export function withContainerLock<T>(context: Context, unit: Unit, change: () =>
 }
 
 /**
- * Moves containers through their states. Every change happens under the container's lock; nothing waits for a process's end while
- * it holds the lock, because dealing with that end needs it.
+ * The container state machine. Every change holds the container's lock. Nothing waits for an exit while it holds the lock, because
+ * the exit handler needs it.
  */
 export class Lifecycle {
   readonly #context: Context;
@@ -36,7 +36,7 @@ export class Lifecycle {
     this.#execs = execs;
   }
 
-  /** Starts it by hand: counts and waits of the restart policy begin anew. */
+  /** A manual start, which resets the restart count and backoff. */
   async start(unit: Unit): Promise<void> {
     await withContainerLock(this.#context, unit, async () => {
       const { status } = unit.container;
@@ -63,7 +63,7 @@ export class Lifecycle {
     this.watch(unit);
   }
 
-  /** Begins what accompanies a running container. */
+  /** Starts the health checks, and watches conmon. */
   watch(unit: Unit): void {
     unit.healthChecks?.abort();
     unit.healthChecks = new AbortController();
@@ -72,8 +72,8 @@ export class Lifecycle {
   }
 
   /**
-   * Ends a container whose conmon was killed, so that its restart policy or service replaces it, as in Docker. Nobody
-   * reads what it writes any more: its next line may end it, and nobody would ever tell of that.
+   * Kills a container whose conmon was killed, so that its restart policy or service replaces it, as in Docker. Otherwise its next
+   * write could end it, and the exit would never be reported.
    */
   followMonitor(unit: Unit): void {
     const { pid } = unit.container;
@@ -91,7 +91,7 @@ export class Lifecycle {
     this.#context.log.error({ id, error }, 'failed to handle a container exit');
   }
 
-  /** Called when process 1 of the run with this number has ended, or must. */
+  /** Handles the exit of the run with this PID. A process that is still alive is killed. */
   async ended(unit: Unit, pid = unit.container.pid): Promise<void> {
     await this.#locked(unit, async () => {
       if (!unit.alive || unit.container.pid !== pid) return;
@@ -101,7 +101,7 @@ export class Lifecycle {
     });
   }
 
-  /** Stops and starts it by hand. One that goes by itself after its end stays in between. */
+  /** A manual restart. `autoRemove` does not apply to the stop. */
   async restart(unit: Unit, options: StopOptions): Promise<void> {
     unit.comesBack = true;
     try {
@@ -130,7 +130,7 @@ export class Lifecycle {
     }
   }
 
-  /** Starts a container that its policy wants up, after the agent found it down. */
+  /** Restarts a container that the agent found stopped, as its policy requires. */
   revive(unit: Unit): void {
     unit.change({ status: 'restarting' });
     this.#restartLater(unit, 0);
@@ -142,7 +142,7 @@ export class Lifecycle {
     this.#context.events.emit(unit.container, 'stop');
   }
 
-  /** Sends one signal. Those that are to end the container are a stop by hand; SIGKILL is over when the container is. */
+  /** SIGKILL and the stop signal count as a manual stop. SIGKILL also waits for the exit. */
   async kill(unit: Unit, signal: number): Promise<void> {
     const isLast = signal === constants.signals.SIGKILL;
     const ends = isLast || signal === stopSignalOf(unit);
@@ -154,13 +154,13 @@ export class Lifecycle {
     if (isLast) await gone;
   }
 
-  /** From now on the restart policy leaves the container alone. False when it is down already. */
+  /** Records a manual stop, which disables the restart policy. False if the container is not running. */
   #keepDown(unit: Unit): Promise<boolean> {
     return this.#locked(unit, async () => {
       if (unit.container.status === 'removing') return false;
       unit.cancelRestart?.();
       unit.change(unit.container.status === 'restarting' ? { status: 'exited' } : {}, { stoppedByHand: true });
-      // Before the signal: the policy must not bring back what an agent that crashes now was told to stop.
+      // Saved before the signal, so that the policy does not restart the container after an agent crash.
       await saveDesiredState(this.#context, unit);
       return unit.alive;
     });
@@ -182,10 +182,10 @@ export class Lifecycle {
     });
   }
 
-  /** The status is written first, so that a crash in the middle is finished at the next start. */
+  /** The status is saved first, so that the next agent finishes an interrupted removal. */
   async #removeNow(unit: Unit, volumes: boolean): Promise<void> {
     const { units, events } = this.#context;
-    // Whoever finishes this must know which volumes are to go.
+    // The record must say which volumes to remove.
     unit.change({ status: 'removing' }, volumes ? {} : { anonymousVolumes: [] });
     await saveState(this.#context, unit);
     await this.#removeVolumes(unit);
@@ -198,13 +198,13 @@ export class Lifecycle {
   async #removeVolumes(unit: Unit): Promise<void> {
     for (const name of unit.hidden.anonymousVolumes) {
       await this.#context.volumes.remove(name).catch((error: unknown) => {
-        // Another container may use it by name by now: then it stays, as in Docker.
+        // As in Docker, it stays if another container now uses it by name.
         this.#context.log.info({ volume: name, error }, 'failed to remove an anonymous volume');
       });
     }
   }
 
-  /** Containers go on, and nobody looks after them here. */
+  /** Stops supervising. The containers keep running. */
   close(): void {
     this.#isClosed = true;
     for (const unit of this.#context.units.all()) {

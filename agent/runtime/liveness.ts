@@ -5,13 +5,13 @@ import type { Context } from './context.ts';
 import { startTicks } from './start.ts';
 import type { Unit } from './unit.ts';
 
-/** Whether process 1 still is the one that we started. */
+/** Whether the main process is still running, and its PID has not been reused. */
 export async function isProcessAlive(unit: Unit): Promise<boolean> {
   const { pidTicks } = unit.hidden;
   return pidTicks !== '' && (await startTicks(unit.container.pid)) === pidTicks;
 }
 
-/** Whether the container's conmon is there to write down how it ends. */
+/** Whether the container's conmon is still running to record the exit. */
 export async function isMonitorAlive(context: Context, id: string): Promise<boolean> {
   return (await findMonitor(context.paths.bundle(id), id)) !== undefined;
 }

@@ -1,7 +1,7 @@
 import type { ContainerDefaults, HealthcheckConfig } from '../image/types.ts';
 import type { ContainerConfig, HealthCheck, MountSpec } from './config.ts';
 
-/** The request completed with what the image says, by Docker's rules. */
+/** Merges a request with the image's defaults, by Docker's rules. */
 export function mergeImage(config: ContainerConfig, image: ContainerDefaults): ContainerConfig {
   const keepsCommand = config.entrypoint === undefined || (config.clearEntrypoint && config.entrypoint.length === 0);
   const command = config.command ?? (keepsCommand ? (image.Cmd ?? []) : []);
@@ -33,7 +33,7 @@ export function mergeImage(config: ContainerConfig, image: ContainerDefaults): C
   };
 }
 
-/** A name without `=` takes the image's variable away, and stays to be shown. */
+/** A name without `=` unsets the image's variable, and is kept for inspect. */
 function mergeEnv(image: readonly string[], own: readonly string[]): string[] {
   const nameOf = (entry: string): string => entry.split('=', 1)[0] ?? '';
   const names = new Set(own.map(nameOf));

@@ -3,15 +3,15 @@ import { basename, join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
 import { createPipe, Descriptor, runOrThrow, spawnProcess, streamOf } from '../host/index.ts';
 
-/** The programs that hold containers, and where they keep their notes. */
+/** The paths of conmon, the OCI runtime and their state. */
 export interface Tools {
   readonly conmon: string;
-  /** `crun`, or another OCI runtime with its commands. */
+  /** `crun`, or a compatible OCI runtime. */
   readonly runtime: string;
   readonly runtimeArgs: readonly string[];
-  /** The runtime's own notes, one folder per container. */
+  /** The OCI runtime's state, with one directory per container. */
   readonly stateDirectory: string;
-  /** conmon writes one file per ended container here: its id, holding the exit code. */
+  /** conmon writes each exit code here, in a file named after the container's ID. */
   readonly exitDirectory: string;
 }
 
@@ -27,8 +27,8 @@ export interface Launch {
 }
 
 /**
- * Makes the container under a conmon of its own, up to the point where its first process waits for `startProcess`. conmon is
- * the parent, not the agent: the container outlives us. Gives process 1's number.
+ * Creates a container, whose main process then waits for `startProcess`. Its parent is conmon, so it outlives the agent. Returns
+ * the PID.
  */
 export async function launchContainer(tools: Tools, launch: Launch): Promise<number> {
   const notes = ['--exit-dir', tools.exitDirectory, '--persist-dir', launch.bundle, '--log-path', launch.log];
@@ -44,7 +44,7 @@ export async function launchContainer(tools: Tools, launch: Launch): Promise<num
       env: environment({ _OCI_SYNCPIPE: '3' }),
       descriptors: { 3: pipe.write },
     });
-    // It goes on as a child of itself, whose number it first notes.
+    // conmon daemonizes. Its first process exits after writing the PID file.
     await exited;
   } finally {
     closeSync(pipe.write);
@@ -52,7 +52,7 @@ export async function launchContainer(tools: Tools, launch: Launch): Promise<num
   return pidOf(await answer, launch.id);
 }
 
-/** conmon stamps its logs in local time: with this they are in UTC everywhere. */
+/** conmon writes log timestamps in local time, so it runs in UTC. */
 export function environment(extra: Readonly<Record<string, string>>): Record<string, string> {
   return { PATH: process.env['PATH'] ?? '/usr/sbin:/usr/bin:/sbin:/bin', TZ: 'UTC', LC_ALL: 'C', ...extra };
 }
@@ -70,7 +70,7 @@ export function commonArgs(tools: Tools, launch: Omit<Launch, 'log'>): string[] 
   return [...identity, ...runtime, ...numbers, ...streams, '--no-sync-log', '--log-level', 'error'];
 }
 
-/** The text up to the first line's end, or all there is. conmon keeps the pipe open as long as it lives: we do not wait for that. */
+/** The first line, or everything up to EOF. conmon keeps the pipe open while it runs. */
 export function firstLine(descriptor: number): Promise<string> {
   const stream = streamOf(descriptor, 'read');
   return new Promise((resolve) => {
@@ -89,12 +89,12 @@ export function firstLine(descriptor: number): Promise<string> {
 }
 
 export interface MonitorMessage {
-  /** A process number or exit code; negative for a failure. */
+  /** A PID or an exit code; negative for a failure. */
   readonly data: number;
   readonly message: string;
 }
 
-/** conmon says `{"data": 17}` or `{"data": -1, "message": "why"}`. */
+/** conmon sends `{"data": 17}` or `{"data": -1, "message": "why"}`. */
 export function parseMessage(line: string): MonitorMessage {
   const { data, message }: Record<string, unknown> = Object(line.trim() === '' ? {} : JSON.parse(line));
   return { data: typeof data === 'number' ? data : -1, message: typeof message === 'string' ? message : '' };
@@ -107,7 +107,7 @@ function pidOf(line: string, id: string): number {
   throw new AppError('invalid', `OCI runtime create failed: ${text}`);
 }
 
-/** What crun says where Docker's clients look for other words, to choose an exit code. */
+/** Docker's clients choose their exit code by runc's phrases, which differ from crun's. */
 const translations: readonly [RegExp, string][] = [
   [/executable file [`'"](.*?)[`'"] not found in \$PATH.*/, 'exec: "$1": executable file not found in $PATH'],
   [/open executable: Operation not permitted/, 'exec: permission denied'],
@@ -117,7 +117,7 @@ const translations: readonly [RegExp, string][] = [
   [/Is a directory/g, 'is a directory'],
 ];
 
-/** crun's complaint without its time stamps, in the words that clients know. */
+/** The OCI runtime's error without timestamps, in the phrases that clients expect. */
 export function runtimeMessage(text: string): string {
   const plain = text
     .split('\n')
@@ -128,9 +128,8 @@ export function runtimeMessage(text: string): string {
 }
 
 /**
- * Lets process 1 of a launched container go. crun's `start` only writes to the pipe on which that process waits: doing so
- * ourselves saves a program's start. Whatever is unexpected is left to crun, which also has the words for it, and which runs the
- * hooks that come after the start.
+ * Starts the main process of a created container. `crun start` only writes to the exec FIFO, so doing that here saves a process.
+ * Poststart hooks and any failure are left to the OCI runtime.
  */
 export async function startProcess(tools: Tools, id: string, hasHooks: boolean): Promise<void> {
   if (!hasHooks && basename(tools.runtime) === 'crun' && release(join(tools.stateDirectory, id, 'exec.fifo'))) return;
@@ -148,7 +147,7 @@ function release(pipe: string): boolean {
   }
 }
 
-/** Forgets an ended container: its control groups and the runtime's notes. With `force` it is killed first. */
+/** Kills a container if needed, and deletes its cgroups and OCI runtime state. */
 export async function deleteContainer(tools: Tools, id: string): Promise<void> {
   await runOciCommand(tools, 'delete', '--force', id);
 }

@@ -11,7 +11,7 @@ import type { OciMount } from './oci/spec.ts';
 import type { Unit } from './unit.ts';
 import { idMapOf } from './user-namespace.ts';
 
-/** Fixes what the container's mounts are: names of anonymous volumes, sources that exist. Fills new volumes from the image. */
+/** Resolves a container's mounts: creates volumes, checks bind sources, and populates empty volumes from the image. */
 export async function resolveMounts(
   context: Context,
   id: string,
@@ -45,7 +45,7 @@ function checkTarget({ type, target, source = '' }: MountSpec & { readonly sourc
   if (normalize(target) === '/') {
     throw new AppError('invalid', `invalid mount config: invalid specification: destination can't be '/'`);
   }
-  // The runtime itself writes there for the container: it must be the kernel's own (CVE-2019-19921, CVE-2025-52881).
+  // The OCI runtime writes to /proc during the start, so it must be the real procfs (CVE-2019-19921, CVE-2025-52881).
   const place = `${normalize(target)}/`;
   const isKernels = type === 'bind' && normalize(source) === '/proc' && place === '/proc/';
   if (place.startsWith('/proc/') && !isKernels && !replaceable.test(normalize(target))) {
@@ -76,7 +76,7 @@ function bindPoint(mount: BindMount, hostPath: string): MountPoint {
   return { ...blankPoint(mount), source: mount.source, propagation: mount.propagation ?? 'rprivate' };
 }
 
-/** An image is mounted as the root of a container that never runs: so its layers stay as long as this one is there. */
+/** An image is mounted as an extra root file system, which keeps its layers while the container exists. */
 async function imagePoint(
   context: Context,
   root: string,
@@ -119,7 +119,7 @@ function blankPoint(mount: MountSpec): Omit<MountPoint, 'source'> {
   };
 }
 
-/** Gives an empty volume what the image has at its place, with owners and modes. */
+/** Populates an empty volume with the image's files at its target, preserving owners and modes. */
 async function copyUp(context: Context, id: string, point: MountPoint, rootPath: string): Promise<void> {
   const source = findInside(rootPath, point.destination, openFlags.directory);
   if (source === undefined) return;
@@ -133,7 +133,7 @@ async function copyUp(context: Context, id: string, point: MountPoint, rootPath:
   }
 }
 
-/** A new volume belongs to root: to the container's own, where that is another than the host's. */
+/** In a user namespace, a new volume must belong to the container's root. */
 async function handOver(context: Context, id: string, point: MountPoint, idMap: IdMap | undefined): Promise<void> {
   if (idMap === undefined) return;
   const path = await context.volumes.mount(point.name, id);
@@ -145,7 +145,7 @@ async function handOver(context: Context, id: string, point: MountPoint, idMap: 
   await context.volumes.release(id);
 }
 
-/** The user's mounts for the OCI configuration, with volumes made visible on the host. */
+/** Mounts the container's volumes on the host, and returns the user's mounts for the OCI spec. */
 export async function openMounts(context: Context, unit: Unit): Promise<OciMount[]> {
   const { config, mounts } = unit.container;
   return Promise.all(
@@ -166,7 +166,7 @@ async function sourceOf(context: Context, id: string, index: number, { type, nam
   return (await context.images.prepareRoot(mountedRoot(id, index), name)).path;
 }
 
-/** The content is others' work: a link in it must not lead the mount to the host's files. */
+/** The content is untrusted: a symlink in it must not redirect the mount to the host's files. */
 function holdSubpath(context: Context, id: string, index: number, volume: string, subpath: string): string {
   let descriptor: number;
   try {
@@ -182,7 +182,7 @@ function bindMount(mount: BindMount | VolumeMount | ImageMount, point: MountPoin
   const shallow = mount.type === 'bind' && mount.nonRecursive === true;
   const stats = statSync(source, { throwIfNoEntry: false });
   if (stats === undefined) throw new AppError('notFound', `bind source path does not exist: ${source}`);
-  // Nothing is mounted below a file, and crun takes the recursive flag for folders only.
+  // crun accepts the recursive read-only option only for directories.
   const propagation = (mount.type === 'bind' ? mount.propagation : undefined) ?? 'rprivate';
   // crun 0.17 ignores `rro`, which alone would leave the mount writable.
   const readOnly = shallow || !stats.isDirectory() ? ['ro'] : ['ro', 'rro'];
@@ -193,7 +193,7 @@ function bindMount(mount: BindMount | VolumeMount | ImageMount, point: MountPoin
     options: [
       shallow ? 'bind' : 'rbind',
       ...(point.readOnly ? readOnly : []),
-      // crun takes the "r" of a propagation for the mount itself, too.
+      // crun also applies the "r" of a propagation mode to the mount itself.
       shallow ? propagation.replace(/^r/, '') : propagation,
     ],
   };

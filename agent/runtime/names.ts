@@ -15,7 +15,7 @@ function pick(words: readonly string[]): string {
   return words[randomInt(words.length)] ?? '';
 }
 
-/** A name for a container whose user gave none, e.g. `steady_rudder`; a number is added when such names are taken. */
+/** Generates a name such as `steady_rudder`, with a number if that is taken. */
 export function makeName(isTaken: (name: string) => boolean): string {
   for (let attempt = 0; ; attempt += 1) {
     const number = attempt === 0 ? '' : String(randomInt(10 ** Math.min(attempt, 9)));

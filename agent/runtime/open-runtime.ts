@@ -29,9 +29,9 @@ import { SeccompProfiles } from './seccomp-profiles.ts';
 import { Units } from './units.ts';
 
 export interface RuntimeOptions {
-  /** Lasting folder, e.g. `/var/lib/tallship/containers`. */
+  /** The persistent directory, e.g. `/var/lib/tallship/containers`. */
   readonly root: string;
-  /** Folder in memory, e.g. `/run/tallship/runtime`: must not survive a reboot. */
+  /** A directory on a tmpfs, e.g. `/run/tallship/runtime`. It must not survive a reboot. */
   readonly runDirectory: string;
   readonly images: RuntimeImages;
   readonly volumes: RuntimeVolumes;
@@ -43,11 +43,11 @@ export interface RuntimeOptions {
   readonly clock?: Clock;
   /** OCI runtime, by name or path; `crun` when absent. */
   readonly runtimePath?: string;
-  /** Parent of all containers' control groups; `/tallship` when absent. */
+  /** The parent of all containers' cgroups; default `/tallship`. */
   readonly cgroupParent?: string;
   readonly defaults?: HostDefaults;
   readonly bindSource?: BindSourceResolver;
-  /** Ids of containers that do not ask for the host's; all have the host's when absent. */
+  /** The default ID map. If absent, containers use the host's user namespace. */
   readonly userNamespace?: IdMap;
 }
 
@@ -60,7 +60,7 @@ const initPaths = [
   '/usr/libexec/podman/catatonit',
 ];
 
-/** Opens the runtime on its folders and takes over the containers that are there. One process at a time may do that. */
+/** Opens the runtime and adopts existing containers. Only one process may have it open. */
 export async function openRuntime(options: RuntimeOptions): Promise<Runtime> {
   const context = await makeContext(options);
   // Only a warning, because distributions backport fixes without changing the version.
@@ -104,7 +104,7 @@ export function findTools(options: Pick<RuntimeOptions, 'runtimePath'>, paths: P
   return {
     conmon: programPath('conmon'),
     runtime,
-    // runc writes to the control groups itself unless told otherwise, and has no such option.
+    // runc uses cgroupfs by default, and lacks this option.
     runtimeArgs: [
       `--root=${paths.runtimeState}`,
       ...(basename(runtime) === 'runc' ? [] : ['--cgroup-manager=cgroupfs']),
@@ -114,7 +114,7 @@ export function findTools(options: Pick<RuntimeOptions, 'runtimePath'>, paths: P
   };
 }
 
-/** conmon starts the runtime by its path: it does not look around for it. */
+/** conmon needs the OCI runtime's absolute path. */
 function programPath(name: string): string {
   const folders = [...(process.env['PATH'] ?? '').split(':').filter(Boolean), '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
   const candidates = name.includes('/') ? [resolve(name)] : folders.map((folder) => join(folder, name));

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 
-/** Where the runtime keeps what it knows: `root` survives a reboot, `run` is in memory and does not. */
+/** The runtime's files. `root` survives a reboot, and `run` does not. */
 export class Paths {
   readonly root: string;
   readonly run: string;
@@ -14,7 +14,7 @@ export class Paths {
     this.runtimeState = join(run, 'oci');
   }
 
-  /** Everything lasting about one container. */
+  /** A container's persistent files. */
   home(id: string): string {
     return join(this.root, id);
   }
@@ -27,12 +27,12 @@ export class Paths {
     return join(this.root, id, 'state.json');
   }
 
-  /** Names of the volumes that are being made for a container that is not whole yet. */
+  /** The anonymous volumes of a container that is still being created. */
   newVolumes(id: string): string {
     return join(this.root, id, 'new-volumes.json');
   }
 
-  /** The OCI bundle of the present run, with conmon's sockets and notes. */
+  /** The OCI bundle of the current run, with conmon's sockets and PID files. */
   bundle(id: string): string {
     return join(this.run, 'bundles', id);
   }

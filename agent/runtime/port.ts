@@ -6,7 +6,7 @@ import type { ContainerConfig, FileSpec, Limits, RestartPolicy } from './config.
 import type { Container } from './container.ts';
 import type { UsageSample } from './sample.ts';
 
-/** A piece of what a process wrote, in the order in which it was read. On a terminal all is `stdout`. */
+/** A chunk of a process's output. With a TTY, everything is `stdout`. */
 export interface OutputChunk {
   readonly stream: 'stdout' | 'stderr';
   readonly data: Buffer;
@@ -18,7 +18,7 @@ export interface ProcessStreams {
   readonly output: AsyncIterable<OutputChunk>;
   /** Ending it closes the process's stdin, where the process was given one. */
   readonly stdin: Writable;
-  /** Leaves the process alone and lets go of it. */
+  /** Detaches, and leaves the process running. */
   close(): void;
 }
 
@@ -53,7 +53,7 @@ export interface Usage {
   readonly cpuTotalNs: number;
   readonly cpuUserNs: number;
   readonly cpuSystemNs: number;
-  /** Of each processor; only the first version of control groups counts them apart. */
+  /** Only on cgroup v1. */
   readonly perCpuNs?: readonly number[];
   readonly throttledPeriods: number;
   readonly periods: number;
@@ -87,7 +87,7 @@ export interface NetworkUsage {
 export interface RuntimeEvent {
   readonly action: string;
   readonly containerId: string;
-  /** As it is after what happened. */
+  /** The state after the event. */
   readonly container: Container;
   /** Name, image, labels, and what the action adds (`exitCode`, `signal`, …). */
   readonly attributes: Readonly<Record<string, string>>;
@@ -96,7 +96,7 @@ export interface RuntimeEvent {
 
 export type WaitCondition = 'not-running' | 'next-exit' | 'removed';
 
-/** A change of a live container; what is absent stays as it is. */
+/** Absent fields are left unchanged. */
 export interface ContainerUpdate {
   readonly limits?: Limits;
   readonly restart?: RestartPolicy;
@@ -111,10 +111,10 @@ export interface PathStat {
   readonly linkTarget: string;
 }
 
-/** The runtime's public face. `ref` is a full id, a unique prefix of one, or a name. Errors are `AppError`s fit for users. */
+/** The container runtime. `ref` is an ID, a unique ID prefix or a name. Errors are `AppError`s with messages for users. */
 export interface Runtime {
   create(config: ContainerConfig): Promise<Container>;
-  /** Resolves when process 1 runs. Does nothing when it runs already. */
+  /** Resolves when the main process is running. Does nothing if it already is. */
   start(ref: string): Promise<Container>;
   /** Stop signal, then SIGKILL after the grace period; the container's own values when absent. */
   stop(ref: string, options?: { readonly signal?: string; readonly timeoutMs?: number }): Promise<void>;
@@ -140,7 +140,7 @@ export interface Runtime {
   sample(ref: string): UsageSample;
 
   createExec(ref: string, config: ExecConfig): Exec;
-  /** Starts it; the streams are attached from the first byte on. */
+  /** The streams are attached before the process starts. */
   startExec(execId: string): Promise<ProcessStreams>;
   startExecDetached(execId: string): Promise<void>;
   getExec(execId: string): Exec;
@@ -171,9 +171,9 @@ export interface Runtime {
   /** Runs the commands of image builds. */
   readonly runStep: StepRunner;
 
-  /** Calls the listener for every event from now on; the result ends that. */
+  /** Returns the function that unsubscribes. */
   subscribe(listener: (event: RuntimeEvent) => void): () => void;
-  /** Stops watching. Containers run on and are adopted by the next `openRuntime` on the same folders. */
+  /** Containers keep running, and the next `openRuntime` on the same directories adopts them. */
   close(): Promise<void>;
 }
 

@@ -16,8 +16,8 @@ interface StoredContainer {
 type StoredState = Omit<StoredContainer, 'container'> & { readonly container: Omit<Container, 'config' | 'mounts'> };
 
 /**
- * Writes down what the container is, so that not even a power cut loses it. The state goes first: it is read over the record, and
- * syncing the record's folder keeps an older state from coming back.
+ * Saves the whole record durably. The state is written first: it overrides the record, and syncing the directory keeps an older
+ * state from reappearing.
  */
 export async function saveUnit(paths: Paths, unit: Unit): Promise<void> {
   await writeState(paths, unit);
@@ -25,10 +25,7 @@ export async function saveUnit(paths: Paths, unit: Unit): Promise<void> {
   await writeFileAtomic(paths.record(unit.id), JSON.stringify(stored));
 }
 
-/**
- * Writes down how it goes. That changes with every start and end, and means nothing after a power cut: so it may be lost then, and
- * costs no wait for the disk. A crash of the agent leaves the old state or the new one.
- */
+/** Saves the state atomically but without an fsync. It changes with every start and exit, and is obsolete after a power failure. */
 async function writeState(paths: Paths, unit: Unit): Promise<void> {
   const { config: _, mounts: __, ...container } = unit.container;
   const stored: StoredState = { version: 1, container, hidden: unit.hidden };
@@ -37,12 +34,12 @@ async function writeState(paths: Paths, unit: Unit): Promise<void> {
   await rename(`${path}.tmp`, path);
 }
 
-/** Writes down how it goes, where that is possible: on a full disk containers must end and go all the same, or it would stay full. */
+/** Only logs a failure: on a full disk, containers must still be stopped and removed to free space. */
 export async function saveState(context: Context, unit: Unit): Promise<void> {
   await writeState(context.paths, unit).catch((error: unknown) => complain(context, unit, error));
 }
 
-/** Writes down that it was started or stopped by hand: after a power cut some restart policies go by that. */
+/** Saves a manual start or stop. It is synced if the restart policy depends on it after a power failure. */
 export async function saveDesiredState(context: Context, unit: Unit): Promise<void> {
   const policy = unit.container.config.restart?.name ?? 'no';
   if (policy !== 'always' && policy !== 'unless-stopped') return await saveState(context, unit);
@@ -101,7 +98,7 @@ function ignoreUnreadable(error: unknown): undefined {
   return undefined;
 }
 
-/** Undefined for a file that is missing, or that a power cut left empty. Others throw: what cannot be read now may be whole. */
+/** Undefined for a missing file, or one that a power failure left empty. Other errors throw, because the file may be intact. */
 export async function readJson<T>(path: string): Promise<T | undefined> {
   try {
     return JSON.parse(await readFile(path, 'utf8'));
@@ -111,7 +108,7 @@ export async function readJson<T>(path: string): Promise<T | undefined> {
   }
 }
 
-/** The record goes first: without it the rest counts as remains, whatever happens next. */
+/** The record is deleted first, so that the next agent treats the rest as leftovers. */
 export async function removeStateDirectory(paths: Paths, id: string): Promise<void> {
   await rm(paths.record(id), { force: true });
   await rm(paths.home(id), { recursive: true, force: true });

@@ -5,16 +5,16 @@ export interface EndedRun {
   readonly policy: RestartPolicy;
   readonly exitCode: number;
   readonly stoppedByHand: boolean;
-  /** Restarts since the last start by hand. */
+  /** Restarts since the last manual start. */
   readonly restartCount: number;
   readonly ranMs: number;
 }
 
 export const restartBackoff: BackoffOptions = { firstMs: 100, maxMs: 60_000 };
-/** A run of this length counts as good: the waiting starts anew. */
+/** A run of this length resets the backoff. */
 const goodRunMs = 10_000;
 
-/** Milliseconds to wait before the next start, or undefined when the container stays down. */
+/** The delay before the next start, or undefined if the container stays stopped. */
 export function restartDelay(run: EndedRun, backoff: Backoff): number | undefined {
   if (run.stoppedByHand || !wanted(run)) return undefined;
   if (run.ranMs >= goodRunMs) backoff.reset();

@@ -45,7 +45,7 @@ import type { Unit } from './unit.ts';
 import { updateUnit } from './update.ts';
 import { waitForUnit } from './wait.ts';
 
-/** The public face: looks containers up, checks their state in Docker's words, and leaves the work to the parts. */
+/** Looks containers up, checks their state with Docker's error messages, and delegates to the other modules. */
 export class ContainerRuntime implements Runtime {
   readonly #context: Context;
   readonly #execs: Execs;
@@ -60,7 +60,7 @@ export class ContainerRuntime implements Runtime {
     this.#lifecycle = new Lifecycle(context, this.#execs);
   }
 
-  /** Takes over the containers of an earlier agent, and looks after all of them from now on. */
+  /** Adopts the containers of an earlier agent, and starts watching for exits. */
   async open(): Promise<void> {
     this.#watcher = watchExits(this.#context.paths.exits, (id) => {
       const unit = this.#context.units.find(id);
@@ -73,7 +73,7 @@ export class ContainerRuntime implements Runtime {
     return this.#context.units.get(ref);
   }
 
-  /** The container, when process 1 runs; else Docker's complaint. */
+  /** Throws `conflict` unless the container is running. */
   #running(ref: string): Unit {
     const unit = this.#unit(ref);
     if (!unit.alive) throw new AppError('conflict', `container ${unit.id} is not running`);

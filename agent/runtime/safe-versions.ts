@@ -1,14 +1,14 @@
 /**
- * The oldest releases without a published way for containers to get out: crun up to 1.4.3 kept inheritable capabilities
- * (CVE-2022-27650), runc up to 1.2.7 and 1.3.2 could be led to write to the host's /proc by races on mounts (CVE-2025-31133, -52565,
- * -52881). Of a series that was repaired later than the first, the number stands beside it.
+ * The oldest releases with no known container escape, for each release series. crun up to 1.4.3 kept inheritable capabilities
+ * (CVE-2022-27650). In runc up to 1.2.7 and 1.3.2, mount races allowed writes to the host's /proc (CVE-2025-31133, -52565,
+ * -52881).
  */
 const safeFrom: Readonly<Record<string, readonly [string, ...string[]]>> = {
   crun: ['1.4.4'],
   runc: ['1.2.8', '1.3.3'],
 };
 
-/** Why this runtime should not be trusted with hostile containers; undefined when nothing speaks against it. */
+/** A warning for the output of `--version`, if that release has a known container escape. */
 export function versionWarningFor(versionText: string): string | undefined {
   const { name, version } = parseVersion(versionText);
   const series = version.split('.').slice(0, 2).join('.');

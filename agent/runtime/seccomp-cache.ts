@@ -7,8 +7,8 @@ const compiledFilter = 'run.oci.seccomp_bpf_data';
 const entriesMax = 64;
 
 /**
- * Compiling a seccomp profile takes crun longer than all the rest of a start. So the result of the first container with a profile
- * is handed to the next ones. The profile itself stays in the configuration: a runtime that does not know the annotation uses it.
+ * Compiling a seccomp profile takes crun longer than the rest of a start, so the compiled filter is reused. The profile stays in
+ * the spec, for runtimes that ignore the annotation.
  */
 export class SeccompCache {
   readonly #runtimeState: string;
@@ -19,14 +19,14 @@ export class SeccompCache {
     this.#runtimeState = runtimeState;
   }
 
-  /** The configuration with the compiled filter, where there is one. A filter that came from outside is never let through. */
+  /** Adds the cached filter, if there is one. A filter in the user's annotations is always removed. */
   withFilter(spec: OciSpec): OciSpec {
     const { [compiledFilter]: _, ...annotations } = spec.annotations ?? {};
     const filter = this.#filters.get(profileDigest(spec));
     return { ...spec, annotations: filter === undefined ? annotations : { ...annotations, [compiledFilter]: filter } };
   }
 
-  /** Keeps what crun compiled for a container that has just been made. */
+  /** Caches the filter that crun compiled for a new container. */
   async learn(id: string, spec: OciSpec): Promise<void> {
     const key = profileDigest(spec);
     if (spec.linux.seccomp === undefined || this.#filters.has(key) || this.#filters.size >= entriesMax) return;

@@ -19,11 +19,11 @@ import type { Unit } from './unit.ts';
 export interface Prepared {
   readonly rootPath: string;
   readonly sandbox: Sandbox;
-  /** Binds, volumes and tmpfs as the user wished them. */
+  /** The user's bind, volume and tmpfs mounts. */
   readonly mounts: readonly OciMount[];
 }
 
-/** Finds out and makes everything that the OCI configuration must name. */
+/** Collects the host state, and creates the files, that the OCI spec refers to. */
 export async function gatherSpecContext(context: Context, unit: Unit, prepared: Prepared): Promise<SpecContext> {
   const { config } = unit.container;
   straighten(prepared.rootPath);
@@ -60,7 +60,7 @@ export async function gatherSpecContext(context: Context, unit: Unit, prepared: 
   };
 }
 
-/** Runtimes have been led to the host by images where these are links (CVE-2026-41579, CVE-2023-28642): as in Docker, none are. */
+/** As in Docker, symlinks at these paths are replaced. They have led runtimes to the host's files (CVE-2026-41579, CVE-2023-28642). */
 function straighten(rootPath: string): void {
   for (const name of ['dev', 'proc', 'sys']) {
     const path = join(rootPath, name);
@@ -87,7 +87,7 @@ export function cgroupPathOf(context: Context, unit: Unit): string {
   return join('/', unit.container.config.cgroupParent ?? context.cgroupParent, unit.id);
 }
 
-/** Containers that share a network have one name in it. */
+/** Containers that share a network namespace share a hostname. */
 export function hostnameOf(context: Context, { id, container: { config } }: Unit): string {
   if (config.hostname !== undefined && config.hostname !== '') return config.hostname;
   const owner = context.units.find(config.network?.joins ?? '');
@@ -96,7 +96,7 @@ export function hostnameOf(context: Context, { id, container: { config } }: Unit
   return shared ? hostname() : id.slice(0, 12);
 }
 
-/** Looks names up in the image's files, which may be links that point anywhere: they are followed inside the image only. */
+/** Resolves a user with the image's files. Symlinks are followed only inside the image. */
 export function userIn(rootPath: string, request: string, groups: readonly string[] = []): ResolvedUser {
   const files = {
     passwd: readInside(rootPath, '/etc/passwd') ?? '',
@@ -105,7 +105,7 @@ export function userIn(rootPath: string, request: string, groups: readonly strin
   return resolveUser(request, files, groups);
 }
 
-/** Later mounts of one place win; parents come before what is below them. */
+/** The last mount at a path wins, and parents are mounted before their children. */
 function layered(mounts: readonly OciMount[]): OciMount[] {
   const byPlace = new Map(mounts.map((mount) => [mount.destination, mount]));
   const depth = ({ destination }: OciMount): number => destination.split('/').filter(Boolean).length;

@@ -22,7 +22,7 @@ import type { Unit } from './unit.ts';
 import { idMapOf } from './user-namespace.ts';
 import { startWatchdog } from './watchdog.ts';
 
-/** Makes the container's surroundings and starts process 1. The caller holds the container's lock. Leaves nothing when it fails. */
+/** Sets up a run and starts the main process. The caller holds the container's lock. A failure leaves nothing behind. */
 export async function startUnit(context: Context, unit: Unit): Promise<void> {
   try {
     const { sandbox, spec, appArmorProfile } = await setUpRun(context, unit);
@@ -59,7 +59,7 @@ function enforceLease(context: Context, { id, container: { config, pid }, hidden
 
 const freshRun = { status: 'running', exitCode: 0, error: '', oomKilled: false } as const;
 
-/** Clients that attached early are joined before process 1 runs its first instruction. */
+/** Clients that attached early are connected before the main process starts. */
 function connectAwaited(context: Context, unit: Unit): void {
   for (const streams of unit.awaited) streams.connect(join(context.paths.bundle(unit.id), 'attach'));
   unit.awaited.clear();
@@ -122,7 +122,7 @@ export function sandboxRequest(context: Context, unit: Unit): SandboxRequest {
   };
 }
 
-/** `-P`: whatever the image exposes and nobody has given a port of the host yet gets a free one. */
+/** `-P` gives a free host port to each exposed port that is not yet published. */
 function unpublished({ exposedPorts = [], ports = [] }: NetworkConfig): PortBinding[] {
   const taken = new Set(ports.map(({ containerPort, protocol }) => `${containerPort}/${protocol}`));
   return exposedPorts.flatMap((text) => {
@@ -151,15 +151,15 @@ export function logTarget(context: Context, unit: Unit): LogTarget {
   };
 }
 
-/** Field 22 of /proc/PID/stat; the second field may hold spaces and brackets. Empty when the process has gone already. */
+/** A process's start time, field 22 of /proc/PID/stat; empty if it has exited. Field 2 may contain spaces and parentheses. */
 export async function startTicks(pid: number): Promise<string> {
   const text = await readFile(`/proc/${pid}/stat`, 'utf8').catch(() => '');
   return text.slice(text.lastIndexOf(')') + 2).split(' ')[19] ?? '';
 }
 
-/** Takes away what a run leaves on the host, also of containers that nobody knows any more. Every step is safe to repeat. */
+/** Releases a run's host resources, even for a container without a record. Every step is idempotent. */
 export async function clearRun(context: Context, id: string): Promise<void> {
-  // What one step cannot do must not keep the others from their part; the mark then stays, and all is tried again.
+  // A failed step must not block the others. The in-use marker then stays, and the cleanup is repeated later.
   const [ended] = await Promise.allSettled([deleteContainer(context.tools, id)]);
   const bundle = context.paths.bundle(id);
   for (const folder of [join(bundle, 'shm'), ownFilesIn(bundle)]) unmount(folder, { lazy: true, missingOk: true });
@@ -176,18 +176,18 @@ export async function clearRun(context: Context, id: string): Promise<void> {
   await rm(runMark(context, id), { force: true });
 }
 
-/** Where the second cgroup tree is not mounted, crun writes its files for it into the plain folder below, and forgets them. */
+/** If the v2 hierarchy is not mounted, crun writes its files into the plain directory instead, and leaks them. */
 async function removeStrayGroup(context: Context, id: string): Promise<void> {
   if (context.facts.cgroupMode !== 'v1') return;
   await rm(join('/sys/fs/cgroup/unified', context.cgroupParent, id), { recursive: true, force: true });
 }
 
-/** Exists from before the first thing that a run puts on the host until after the last has been taken away. */
+/** The in-use marker is created before a run's first host resource, and removed after its last. */
 export function runMark(context: Context, id: string): string {
   return join(context.paths.bundle(id), 'in-use');
 }
 
-/** Secrets stay for the next start; all else of the bundle is made anew. */
+/** Called only when the container is removed, because the bundle keeps its secrets between runs. */
 export async function removeBundle(context: Context, id: string): Promise<void> {
   const bundle = context.paths.bundle(id);
   await dropMounts(context, id);

@@ -11,7 +11,7 @@ import type { Unit } from './unit.ts';
 /** USER_HZ is 100 on every architecture that Node runs on. */
 const nsPerTick = 1e7;
 
-/** What a running container uses now, from its control groups and network devices. */
+/** A running container's resource usage, from its cgroups and network devices. */
 export async function readUsage(context: Context, unit: Unit): Promise<Usage> {
   const path = cgroupPathOf(context, unit);
   const [groups, networks, hostCpuNs] = await Promise.all([
@@ -108,12 +108,12 @@ async function hostCpu(): Promise<number> {
   return ticks.reduce((sum, value) => sum + value, 0) * nsPerTick;
 }
 
-/** Empty when the group has gone or lacks the file: then there is nothing to count. */
+/** Empty if the cgroup or the file does not exist. */
 async function readText(path: string): Promise<string> {
   return readFile(path, 'utf8').catch(() => '');
 }
 
-/** `max` and what cannot be read are 0. */
+/** 0 for `max` and for a missing file. */
 async function readNumber(path: string): Promise<number> {
   const value = Number((await readText(path)).trim());
   return Number.isFinite(value) ? value : 0;
@@ -124,7 +124,7 @@ async function readPairs(path: string): Promise<Record<string, number>> {
   return Object.fromEntries(lines.map((line) => line.split(' ')).map(([name = '', value]) => [name, Number(value)]));
 }
 
-/** Every process of the container, in the host's numbering. */
+/** The host PIDs of all of a container's processes. */
 export async function processIds(context: Context, unit: Unit): Promise<number[]> {
   const path = cgroupPathOf(context, unit);
   const folder = context.facts.cgroupMode === 'v2' ? join(cgroupRoot, path) : join(cgroupRoot, 'pids', path);

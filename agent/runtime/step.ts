@@ -15,12 +15,12 @@ import { clearRun, removeBundle, runMark, sandboxRequest } from './start.ts';
 import { gatherSpecContext } from './spec-context.ts';
 import { Unit } from './unit.ts';
 
-/** The network that a build's commands see unless they say otherwise. */
+/** The default network of build steps. */
 const buildNetwork = 'bridge';
 
 /**
- * Runs the commands of image builds. They end with the agent, unlike containers: crun is our own child, without a conmon. What a
- * crash leaves is found at the next start by its bundle.
+ * Runs build steps. Unlike containers, they have no conmon and are not adopted: after a crash, the next agent finds their bundles
+ * and cleans up.
  */
 export function stepRunner(context: Context): StepRunner {
   return async (request) => {

@@ -8,7 +8,7 @@ import type { Unit } from './unit.ts';
 
 export const defaultGraceMs = 10_000;
 
-/** The number of `SIGTERM`, `term`, `RTMIN+3` or `15`. Throws Docker's text for what is no signal. */
+/** Parses `SIGTERM`, `term`, `RTMIN+3` or `15`. Throws `invalid` with Docker's message. */
 export function signalNumber(text: string): number {
   const name = text.toUpperCase().replace(/^SIG/, '');
   const realTime = /^RT(MIN|MAX)(?:([+-])(\d+))?$/.exec(name);
@@ -31,11 +31,11 @@ export function stopSignalOf({ container }: Unit): number {
   return signalNumber(container.config.stopSignal || 'SIGTERM');
 }
 
-/** Signals process 1. */
+/** Signals the main process. */
 export async function sendSignal(context: Context, unit: Unit, signal: number): Promise<void> {
   context.events.emit(unit.container, 'kill', { signal: String(signal) });
   const { pid } = unit.container;
-  // The number alone could be another program's by now.
+  // The PID may have been reused.
   if (pid === 0 || (await startTicks(pid)) !== unit.hidden.pidTicks) return;
   signalProcess(pid, signal);
 }
@@ -45,7 +45,7 @@ export interface StopOptions {
   readonly timeoutMs?: number;
 }
 
-/** Asks process 1 to end, and kills it when its time is up. Resolves when all that belonged to the run is cleaned up. */
+/** Sends the stop signal, and SIGKILL after the grace period. Resolves when the run has been cleaned up. */
 export async function stopUnit(context: Context, unit: Unit, options: StopOptions): Promise<void> {
   const { config } = unit.container;
   const signal = options.signal === undefined ? stopSignalOf(unit) : signalNumber(options.signal);

@@ -3,13 +3,13 @@ import { PassThrough, Writable } from 'node:stream';
 import { connectPackets } from '../host/index.ts';
 import type { OutputChunk, ProcessStreams } from './port.ts';
 
-/** conmon reads 8 KiB at a time and puts one byte before it that names the stream. */
+/** conmon sends up to 8 KiB per packet, after one byte that identifies the stream. */
 const packetBytesMax = 8192 + 1 + 1024;
 /** conmon reads at most 32 KiB of a packet and drops the rest. */
 const inputPacketBytesMax = 16 * 1024;
 const queuedBytesMax = 256 * 1024;
 
-/** Output on its way from a process to whoever reads it. A full queue stops the socket, and so in the end the process. */
+/** Buffers a process's output. A full queue pauses the socket, and eventually blocks the process. */
 class OutputQueue implements AsyncIterable<OutputChunk> {
   readonly #chunks: OutputChunk[] = [];
   readonly #onRoom: () => void;
@@ -21,7 +21,7 @@ class OutputQueue implements AsyncIterable<OutputChunk> {
     this.#onRoom = onRoom;
   }
 
-  /** False when the reader is behind: then nothing more should come until `onRoom` is called. */
+  /** False if the queue is full. The caller should then pause until `onDrain` is called. */
   push(chunk: OutputChunk): boolean {
     this.#chunks.push(chunk);
     this.#bytes += chunk.data.length;
@@ -47,7 +47,7 @@ class OutputQueue implements AsyncIterable<OutputChunk> {
   }
 }
 
-/** Joins the streams of a process by its conmon's socket. Throws a `KernelError` when conmon has gone. */
+/** Attaches to a process through its conmon's socket. Throws a `KernelError` if conmon has exited. */
 export function connectStreams(socketPath: string): ProcessStreams {
   let paused = false;
   const queue = new OutputQueue(() => {
@@ -67,11 +67,11 @@ export function connectStreams(socketPath: string): ProcessStreams {
   return { output: queue, stdin: inputOf(socket), close: () => socket.destroy() };
 }
 
-/** One packet a write, none of them longer than conmon reads. Ending it tells conmon to close the process's stdin. */
+/** Splits writes into packets that conmon can read. Ending the stream closes the process's stdin. */
 function inputOf(socket: Socket): Writable {
   const send = (data: Buffer): Promise<void> =>
     new Promise((resolve) => {
-      // What is written to a process that has gone is lost, as in a pipe; its output tells the reader why.
+      // As with a pipe, input for a process that has exited is discarded.
       if (socket.writable) socket.write(data, () => resolve());
       else resolve();
     });
@@ -93,8 +93,8 @@ async function sendPieces(chunk: Buffer, send: (piece: Buffer) => Promise<void>)
 }
 
 /**
- * Streams of a container that has not started yet: what is written waits, and what it will say comes when `connect` is called.
- * `docker run` attaches first, so that not one byte is missed.
+ * The streams of a container that has not started yet. Input is buffered until `connect`. `docker run` attaches first, so that no
+ * output is lost.
  */
 export class AwaitedStreams implements ProcessStreams {
   readonly #input = new PassThrough();

@@ -3,14 +3,14 @@ import { run } from '../host/index.ts';
 
 const allowed = /^[\w\s,=:.+-]*$/;
 
-/** ps(1) on the host, cut down to the container's processes. */
+/** Runs ps(1) on the host, and keeps the container's processes. */
 export async function listProcesses(
   pids: readonly number[],
   psArgs: string,
 ): Promise<{ titles: string[]; processes: string[][] }> {
   if (!allowed.test(psArgs)) throw new AppError('invalid', `invalid ps arguments: ${psArgs}`);
   const args = psArgs.split(/\s+/).filter(Boolean);
-  // Without it ps shows only what belongs to the caller's terminal, unless the arguments ask for more; some of them refuse it.
+  // Without `-q`, ps may list only the processes of the caller's terminal. Some arguments conflict with it.
   const narrow = await run('ps', [...args, '-q', pids.join(',')]);
   const result = narrow.code === 0 ? narrow : await run('ps', args);
   if (result.code !== 0) throw new AppError('invalid', `ps: ${result.stderr.trim().split('\n')[0] ?? 'failed'}`);
@@ -23,7 +23,7 @@ export async function listProcesses(
   return { titles, processes: rows };
 }
 
-/** The last column is the command and may hold blanks. */
+/** The last column is the command, which may contain spaces. */
 function fields(line: string, count: number): string[] {
   const words = line.trim().split(/\s+/);
   return words.length <= count ? words : [...words.slice(0, count - 1), words.slice(count - 1).join(' ')];

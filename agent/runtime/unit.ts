@@ -3,32 +3,30 @@ import type { Container } from './container.ts';
 import { restartBackoff } from './restart-policy.ts';
 import type { AwaitedStreams } from './streams.ts';
 
-/** What the runtime must remember of a container beyond what it shows. */
+/** A container's stored state that the API does not show. */
 export interface InternalState {
-  /** A stop by hand: `unless-stopped` stays down after it, also over restarts of the agent. */
+  /** A manual stop, after which `unless-stopped` stays stopped, even across agent restarts. */
   readonly stoppedByHand: boolean;
-  /** Start time of process 1 in clock ticks since boot: with the number it names a process for ever. */
+  /** The main process's start time in clock ticks since boot, which detects PID reuse. */
   readonly pidTicks: string;
   /** Set from a host shutdown until the next agent handles the exit: conmon's exit file does not survive a reboot. */
   readonly shutdownExit?: Pick<Container, 'exitCode' | 'finishedAt'> | undefined;
-  /** Anonymous volumes, removed with the container. */
   readonly anonymousVolumes: readonly string[];
 }
 
-/** A container's cell in memory: the snapshot that is shown, and those who wait for it to change. */
+/** A container's in-memory state: its current snapshot, timers and waiters. */
 export class Unit {
   readonly id: string;
   #container: Container;
   #private: InternalState;
-  /** Set while process 1 lives; resolves when its end has been dealt with. */
+  /** Set while the main process runs. Resolves when its exit has been handled. */
   #running: PromiseWithResolvers<void> | undefined;
   #nextEnd = Promise.withResolvers<void>();
-  /** Resolves when the container has been removed. */
   readonly removed = Promise.withResolvers<void>();
   /** Set while a restart is scheduled. */
   cancelRestart: (() => void) | undefined;
   readonly restartBackoff = new Backoff(restartBackoff);
-  /** Stopped by hand only to be started again: `autoRemove` must wait. */
+  /** Set during a manual restart, which suspends `autoRemove`. */
   comesBack = false;
   /** Clients that attached before the start. */
   readonly awaited = new Set<AwaitedStreams>();
@@ -61,17 +59,17 @@ export class Unit {
     return this.#running !== undefined;
   }
 
-  /** Process 1 has been made. */
+  /** Call it when the main process has been created. */
   began(): void {
     this.#running ??= Promise.withResolvers<void>();
   }
 
-  /** Resolves at once when nothing runs. */
+  /** Resolves when the current run has ended, or at once if there is none. */
   async gone(): Promise<void> {
     await this.#running?.promise;
   }
 
-  /** Its end has been dealt with: files, network and notes are in order. */
+  /** Call it when the exit has been handled and the run is cleaned up. */
   ended(): void {
     const running = this.#running;
     this.#running = undefined;

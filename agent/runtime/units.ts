@@ -21,7 +21,7 @@ export class Units {
     return [...this.#byId.values()];
   }
 
-  /** Takes the name for the id, at once, so that two calls can never both have it. Throws Docker's texts. */
+  /** Reserves a name synchronously, so that two calls cannot both get it. Throws with Docker's messages. */
   claimName(name: string, id: string): void {
     if (!nameRule.test(name)) {
       throw new AppError('invalid', `Invalid container name (${name}), only [a-zA-Z0-9][a-zA-Z0-9_.-] are allowed`);
@@ -36,7 +36,7 @@ export class Units {
     this.#idOfName.set(name, id);
   }
 
-  /** Also by a container that is still being made. */
+  /** Includes containers that are still being created. */
   isClaimed(name: string): boolean {
     return this.#idOfName.has(name);
   }
@@ -45,7 +45,7 @@ export class Units {
     if (this.#idOfName.get(name) === id) this.#idOfName.delete(name);
   }
 
-  /** By full id, name, or the start of an id that fits only one. */
+  /** By ID, name or unique ID prefix. */
   find(ref: string): Unit | undefined {
     const name = ref.startsWith('/') ? ref.slice(1) : ref;
     const exact = this.#byId.get(ref) ?? this.#byId.get(this.#idOfName.get(name) ?? '') ?? this.#byComposeName(name);
@@ -57,7 +57,7 @@ export class Units {
     return matches[0];
   }
 
-  /** A task's container also answers to its `container_name`: the running one, or else the newest. */
+  /** A task's container can also be found by its `container_name`: the running one, or else the newest. */
   #byComposeName(name: string): Unit | undefined {
     const named = this.all()
       .filter(({ container }) => container.config.labels?.['tallship.container-name'] === name)

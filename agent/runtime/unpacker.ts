@@ -24,23 +24,23 @@ import { holdName, makeDirectories } from './container-files.ts';
 import type { HeldName } from './container-files.ts';
 
 export interface UnpackOptions {
-  /** Refuses to replace a folder by a file, and the other way round. */
+  /** Refuses to replace a directory with a non-directory, or the reverse. */
   readonly noOverwriteDirNonDir: boolean;
-  /** Owner of everything; the archive's numbers when absent. */
+  /** Overrides the owners in the archive. */
   readonly owner?: Owner | undefined;
-  /** Of a container whose ids are not the host's. */
+  /** Set for a container in a user namespace. */
   readonly idMap?: IdMap | undefined;
 }
 
 /**
- * Writes an archive's entries into a container that may be running, and hostile: every name is looked up anew inside the
- * container's root and used through a held folder, so that links swapped in meanwhile lead nowhere else.
+ * Extracts an archive into a container that may be running and hostile. Every path is resolved again inside the root and used
+ * through its open parent, so that a concurrent symlink swap cannot redirect it.
  */
 export class Unpacker implements TarSink {
   readonly #root: string;
   readonly #target: string;
   readonly #options: UnpackOptions;
-  /** Set last: writing into a folder changes its time. */
+  /** Set last, because writing into a directory changes its mtime. */
   readonly #directoryTimes = new Map<string, number>();
   #file = -1;
   #entry: TarEntry | undefined;
@@ -145,7 +145,7 @@ export class Unpacker implements TarSink {
     linkSync(source.path, held.path);
   }
 
-  /** Makes room for an entry. True when nothing more is to be done before it: it is no folder, or the folder is there already. */
+  /** Removes whatever is in an entry's way. False if the entry is a directory that still has to be created. */
   #clear(entry: TarEntry, held: HeldName): boolean {
     const present = lstatSync(held.path, { throwIfNoEntry: false });
     const isDirectory = entry.type === 'directory';

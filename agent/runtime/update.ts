@@ -14,7 +14,7 @@ import { saveUnit } from './records.ts';
 import { cgroupPathOf } from './spec-context.ts';
 import type { Unit } from './unit.ts';
 
-/** What this kernel can do of the limits asked for. As in Docker, weights are no promise: without them a container runs all the same. */
+/** Drops the limits that this kernel does not support. As in Docker, a container runs without its block I/O weights. */
 export function possibleLimits(
   requested: Limits,
   { hasBlockWeights, cgroupMode }: Pick<HostFacts, 'hasBlockWeights' | 'cgroupMode'>,
@@ -25,7 +25,7 @@ export function possibleLimits(
   return possible;
 }
 
-/** Changes limits and restart policy, at once where the container runs. The caller holds its lock. */
+/** Changes limits and the restart policy, at once for a running container. The caller holds its lock. */
 export async function updateUnit(context: Context, unit: Unit, change: ContainerUpdate): Promise<void> {
   const { config } = unit.container;
   const limits = change.limits === undefined ? undefined : possibleLimits(change.limits, context.facts);
@@ -46,7 +46,7 @@ export async function updateUnit(context: Context, unit: Unit, change: Container
 async function applyLimits(context: Context, unit: Unit, limits: Limits): Promise<void> {
   const file = join(context.paths.bundle(unit.id), 'update.json');
   const { memoryBytes = 0, memorySwapBytes = 0 } = unit.container.config.limits ?? {};
-  // Of memory and swap neither can be changed without a word about the other.
+  // The memory and swap limits must be updated together.
   const isMemory = limits.memoryBytes !== undefined || limits.memorySwapBytes !== undefined;
   const changed = isMemory ? { memoryBytes, memorySwapBytes, ...limits } : limits;
   await writeFile(file, JSON.stringify(toResources(changed, deviceNumbers)));
@@ -54,7 +54,7 @@ async function applyLimits(context: Context, unit: Unit, limits: Limits): Promis
   await liftLimits(context, unit, limits);
 }
 
-/** "No limit" is written by hand: crun 1.8 writes numbers for it that the kernel refuses. */
+/** Removes limits directly, because crun 1.8 writes values for "unlimited" that the kernel rejects. */
 async function liftLimits(context: Context, unit: Unit, { pids, cpuQuotaUs }: Limits): Promise<void> {
   const isUnified = context.facts.cgroupMode === 'v2';
   const lift = (controller: string, name: string, text: string): Promise<void> =>

@@ -2,7 +2,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { IdMap } from '../host/index.ts';
 import type { ContainerConfig } from './config.ts';
 
-/** Gives a container the host's setting where it asks for nothing else, and refuses what cannot go with it, in Docker's words. */
+/** Applies the host's default user namespace, and rejects incompatible options with Docker's messages. */
 export function withUserNamespace(config: ContainerConfig, setting: IdMap | undefined): ContainerConfig {
   const user = config.namespaces?.user ?? setting ?? 'host';
   if (user === 'host') return config;
@@ -19,7 +19,7 @@ function conflictOf({ security, network, namespaces }: ContainerConfig): string 
   return undefined;
 }
 
-/** The ids of a container that does not share the host's. */
+/** Undefined for a container in the host's user namespace. */
 export function idMapOf({ namespaces }: ContainerConfig): IdMap | undefined {
   return namespaces?.user === 'host' ? undefined : namespaces?.user;
 }

@@ -2,7 +2,7 @@ import { untilAborted } from '../../proto/base/abort.ts';
 import type { WaitCondition } from './port.ts';
 import type { Unit } from './unit.ts';
 
-/** Waits for an end of the container, and gives the exit code of the run that ended. */
+/** Waits for the condition, and returns the exit code of the last run. */
 export async function waitForUnit(
   unit: Unit,
   condition: WaitCondition,

@@ -42,9 +42,7 @@ done
 interface Guarded {
   readonly id: string;
   readonly pid: number;
-  /** See `startTicks`. */
   readonly pidTicks: string;
-  /** See `runMark`. */
   readonly runMark: string;
   readonly leaseFile: string;
 }

@@ -6,7 +6,7 @@ import { Source } from './source.ts';
 
 const allowed = 'CMD ENTRYPOINT ENV EXPOSE HEALTHCHECK LABEL ONBUILD STOPSIGNAL USER VOLUME WORKDIR'.split(' ');
 
-/** Changes an image's settings by lines of a Dockerfile: what `docker commit --change` and `docker import --change` take. */
+/** Applies Dockerfile instructions to an image's settings, for `docker commit --change` and `docker import --change`. */
 export function applyInstructions(config: ContainerDefaults, lines: readonly string[]): ContainerDefaults {
   if (lines.length === 0) return config;
   const source = new Source('--change', lines.join('\n'));
@@ -25,7 +25,6 @@ export function applyInstructions(config: ContainerDefaults, lines: readonly str
   return settings.config;
 }
 
-/** The value of a variable in a list of `NAME=value` lines. */
 export function valueIn(env: readonly string[] | undefined, name: string): string | undefined {
   return env?.find((line) => line.startsWith(`${name}=`))?.slice(name.length + 1);
 }

@@ -5,11 +5,11 @@ import type { Instruction } from './parse.ts';
 import { execForm, expandWord, expandWords, splitWords } from './words.ts';
 import type { WordRules } from './words.ts';
 
-/** What instructions without files change: the image's defaults for its containers. */
+/** The image metadata that instructions can change. */
 export interface Settings {
   readonly config: ContainerDefaults;
   readonly author?: string;
-  /** Whether this Dockerfile said CMD: an ENTRYPOINT takes away only one that was inherited. */
+  /** Whether this Dockerfile has a CMD. ENTRYPOINT resets only an inherited one. */
   readonly ownCommand: boolean;
 }
 
@@ -96,7 +96,7 @@ function keysOf(names: readonly string[]): Record<string, object> {
   return Object.fromEntries(names.map((name) => [name, {}]));
 }
 
-/** A relative directory is one below the last; always absolute and clean. */
+/** Resolves `path` against a working directory. The result is absolute and normalized. */
 export function joinDirectory(current: string | undefined, path: string): string {
   return posix.resolve('/', current ?? '', path);
 }
@@ -128,7 +128,7 @@ function signalOf(text: string): string {
   return text;
 }
 
-/** With its here-documents, as it will be read again. */
+/** Includes the here-documents, because the trigger is parsed again later. */
 function triggerOf({ text, heredocs }: Instruction): string {
   const [, keyword = ''] = /^(\w+)/.exec(text) ?? [];
   const name = keyword.toUpperCase();

@@ -2,11 +2,10 @@ import { limits } from './limits.ts';
 import type { Position, Source } from './source.ts';
 import { execForm, splitWords } from './words.ts';
 
-/** A here-document of an instruction. */
 export interface Heredoc {
   readonly name: string;
   readonly content: string;
-  /** False when its name was quoted: then variables stay as they are. */
+  /** False if the delimiter was quoted, which disables variable expansion. */
   readonly expand: boolean;
 }
 
@@ -17,12 +16,11 @@ interface Flag {
   readonly hasValue: boolean;
 }
 
-/** One instruction, joined to one line: continuations and the comments between them are gone. */
+/** One instruction, with line continuations and the comments between them removed. */
 export interface Instruction {
-  /** Upper case. */
   readonly keyword: string;
   readonly flags: readonly Flag[];
-  /** Everything behind the flags, without here-documents' bodies. */
+  /** The text after the flags, without the bodies of here-documents. */
   readonly text: string;
   readonly heredocs: readonly Heredoc[];
   readonly position: Position;
@@ -45,7 +43,7 @@ const withFlags = new Set(['ADD', 'COPY', 'FROM', 'HEALTHCHECK', 'RUN']);
 const withCommand = new Set(['CMD', 'ENTRYPOINT', 'RUN']);
 const withHeredocs = new Set(['ADD', 'COPY', 'RUN']);
 
-/** Throws an `invalid` error that points at the place of the first fault. */
+/** Throws `invalid` with the position of the first syntax error. */
 export function parseDockerfile(source: Source): ParsedDockerfile {
   const escape = readDirectives(source);
   const instructions: Instruction[] = [];
@@ -56,7 +54,7 @@ export function parseDockerfile(source: Source): ParsedDockerfile {
   return { instructions, escape };
 }
 
-/** The comments at the very top that say how the file is to be read (Dockerfile reference, "Parser directives"). Gives the escape character. */
+/** Reads the parser directives at the top of the file, and returns the escape character. */
 function readDirectives(source: Source): string {
   let escape = '\\';
   for (const [index, line] of source.lines.entries()) {
@@ -67,7 +65,7 @@ function readDirectives(source: Source): string {
       if (value !== '\\' && value !== '`') throw fail(`invalid escape token '${value}' does not match \` or \\`);
       escape = value;
     }
-    // It names an image that reads the file. Those of Docker read this language, whichever registry they come from.
+    // Docker's own frontend images parse this same language, whichever registry they come from.
     const isForeign = name.toLowerCase() === 'syntax' && !/(?:^|\/)dockerfile(?:-upstream)?(?:[:@]|$)/.test(value);
     if (isForeign) throw fail(`unsupported frontend ${value}: only Dockerfiles are supported`);
   }
@@ -79,7 +77,7 @@ interface Line {
   readonly position: Position;
 }
 
-/** The file's lines as instructions see them. */
+/** Reads logical lines. */
 class Lines {
   readonly source: Source;
   readonly escape: string;
@@ -90,7 +88,7 @@ class Lines {
     this.escape = escape;
   }
 
-  /** The next line that is no comment, joined with those that continue it; comments and empty lines between them vanish. */
+  /** The next line that is not a comment, joined with its continuations. Comments and empty lines between them are skipped. */
   next(): Line | undefined {
     const isBlank = (line: string): boolean => /^\s*(?:#|$)/.test(line);
     const { lines } = this.source;
@@ -103,14 +101,14 @@ class Lines {
       const line = lines[this.#index] ?? '';
       if (text !== '' && isBlank(line)) continue;
       const trimmed = line.trimEnd();
-      // An escaped escape character is one of the text.
+      // An escaped escape character is literal.
       continues = trimmed.endsWith(this.escape) && !trimmed.endsWith(this.escape.repeat(2));
       text += continues ? trimmed.slice(0, -1) : trimmed;
     }
     return { text: text.trim(), position };
   }
 
-  /** Everything up to the line that ends a here-document. Undefined when there is none. */
+  /** The body of a here-document; undefined if it is unterminated. */
   until(name: string, withoutTabs: boolean): string | undefined {
     let content = '';
     for (let index = this.#index; index < this.source.lines.length; index++) {
@@ -138,7 +136,7 @@ function readInstruction(lines: Lines, { text, position }: Line): Instruction {
   const { flags, rest } = splitFlags(value, withFlags.has(keyword), lines.escape);
   if (rest === '' && !withCommand.has(keyword))
     throw source.error(position, `${keyword} requires at least one argument`);
-  // What ONBUILD puts off may have them too.
+  // The instruction inside an ONBUILD may have here-documents too.
   const [inner = ''] = keyword === 'ONBUILD' ? (/^\w+/.exec(rest) ?? []) : [keyword];
   const mayHave = withHeredocs.has(inner.toUpperCase()) && execForm(rest) === undefined;
   const heredocs = mayHave ? readHeredocs(lines, rest, position) : [];
@@ -191,7 +189,7 @@ function unquoted(text: string, escape: string): string {
   return result;
 }
 
-/** Flags stand in front: `--name=value` or `--name`; a value in quotes may hold blanks. */
+/** Splits off the leading `--name=value` and `--name` flags. A quoted value may contain spaces. */
 function splitFlags(text: string, allowed: boolean, escape: string): { flags: Flag[]; rest: string } {
   const flags: Flag[] = [];
   let rest = text;

@@ -1,7 +1,7 @@
 import { AppError } from '../../../proto/rpc/error.ts';
 import { ExpansionBudget, limits } from './limits.ts';
 
-/** A place in a Dockerfile, counted from 1 as editors do. */
+/** A position in a Dockerfile, counted from 1. */
 export interface Position {
   readonly line: number;
   readonly column: number;
@@ -33,7 +33,7 @@ export class Source {
     return new AppError('invalid', text, cause);
   }
 
-  /** Puts the place of an instruction in front of an error that came while it was carried out. */
+  /** Prefixes an error from executing an instruction with the instruction's position. */
   locate({ line, column }: Position, error: AppError): AppError {
     const shown = (this.lines[line - 1] ?? '').slice(0, 200);
     return new AppError(error.code, `${this.name}:${line}:${column}: ${error.message}\n${line} | ${shown}`, error);

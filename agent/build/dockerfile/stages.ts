@@ -104,7 +104,6 @@ export function readArgs(text: string, rules: WordRules, given: Variables, inher
   return args;
 }
 
-/** The name of the last stage; empty if it has none. */
 export function lastStageName({ instructions }: ParsedDockerfile): string {
   const from = instructions.findLast(({ keyword }) => keyword === 'FROM');
   return from?.text.split(/\s+/)[2]?.toLowerCase() ?? '';
@@ -132,7 +131,7 @@ function sourcesOf(stage: Stage, stages: readonly Stage[], replaced: Names): Sta
   return names.flatMap((name) => (replaced.has(name) ? [] : (findStage(earlier, name) ?? [])));
 }
 
-/** The stages that the target needs, itself included; the others are never built. `replaced`: names that mean no stage. */
+/** The stages that the target depends on, including itself. `replaced` has the names that named contexts override. */
 export function neededStages(stages: readonly Stage[], target: Stage, replaced: Names): Set<number> {
   const needed = new Set<number>();
   const need = (stage: Stage): void => {
@@ -147,8 +146,8 @@ export function neededStages(stages: readonly Stage[], target: Stage, replaced: 
 }
 
 /**
- * For FROM and each instruction of a stage its place among those that make files, as BuildKit's clients show it: `builder 2/5`, or `2/5` when
- * the only stage has no name. Undefined for the others.
+ * BuildKit's progress label for FROM and each instruction that changes files: `builder 2/5`, or `2/5` if the only stage has no
+ * name. Undefined for other instructions.
  */
 export function stageReferencesOf(stage: Stage, stageCount: number): (string | undefined)[] {
   const isPulled = stage.base === undefined && stage.from !== 'scratch';

@@ -20,7 +20,7 @@ export interface WordRules {
 
 interface Piece {
   readonly text: string;
-  /** Blanks in it part words: they stand outside of quotes, or came from a variable there. */
+  /** Whether white space in it separates words, because it is unquoted. */
   readonly splits: boolean;
 }
 
@@ -32,7 +32,7 @@ export function expandWord(text: string, rules: WordRules): string {
     .join('');
 }
 
-/** As `expandWord`, but what an unquoted variable holds may be several words. */
+/** Like `expandWord`, but an unquoted variable may expand to several words. */
 export function expandWords(text: string, rules: WordRules): string[] {
   const words: string[] = [];
   let word: string | undefined;
@@ -52,7 +52,7 @@ export function expandWords(text: string, rules: WordRules): string[] {
   return words;
 }
 
-/** Parts a text at its blanks, keeping quotes and escapes as they stand. */
+/** Splits at unquoted white space, and keeps quotes and escapes. */
 export function splitWords(text: string, escape: string): string[] {
   const words: string[] = [];
   let word = '';
@@ -133,7 +133,7 @@ class Expansion {
     throw new Error('unexpected end of statement while looking for matching double-quote');
   }
 
-  /** Inside of quotes an escape only counts before what is special there. */
+  /** Inside double quotes, only a quote, `$` and the escape character can be escaped. */
   #quotedChar(char: string): string {
     this.#index++;
     const next = this.#text[this.#index] ?? '';
@@ -237,7 +237,7 @@ function applyModifier(
   }
 }
 
-/** The strings of an exec form, or undefined when the text is no JSON array of strings: then it is a shell form. */
+/** The strings of an exec form; undefined for a shell form, which is anything but a JSON array of strings. */
 export function execForm(text: string): string[] | undefined {
   if (!text.startsWith('[')) return undefined;
   try {

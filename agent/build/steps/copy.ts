@@ -17,7 +17,7 @@ import { cloneRepository, isRepository } from './git.ts';
 import { downloadFile, isAddress } from './remote.ts';
 import { escapeGlob, imageFrom } from './sources.ts';
 
-/** Files of one origin. ADD unpacks archives of the context, and downloaded ones only when asked. */
+/** Files from one source. ADD unpacks archives from the context, and downloaded ones only on request. */
 interface Origin {
   readonly root: string;
   readonly paths: readonly string[];
@@ -33,7 +33,7 @@ interface CopyFlags {
   readonly parents: boolean;
   readonly checksum: string | undefined;
   readonly keepGitDirectory: boolean;
-  /** Undefined: as it fits the source. */
+  /** Undefined selects the default for the source. */
   readonly unpack: boolean | undefined;
 }
 
@@ -105,7 +105,7 @@ function readFlags({ keyword, flags }: Instruction, rules: WordRules): CopyFlags
   };
 }
 
-/** All begin at once and are waited for together, so that no failure is left without somebody who hears of it. */
+/** The sources are awaited together, so that no rejection is unhandled. */
 async function findOrigins(
   context: MountContext,
   paths: readonly string[],
@@ -159,7 +159,7 @@ async function remoteOrigin(session: Session, address: string, flags: CopyFlags)
   return { root, paths: [escapeGlob(name)], ignore: [], unpack: flags.unpack ?? false };
 }
 
-/** A rule is about what is in a named directory, and about files that a pattern has named. */
+/** An `--exclude` rule applies inside a source directory, and to files that a wildcard matches. */
 function exclusionsOf(path: string, rule: string): string[] {
   const clean = joinDirectory('/', path).slice(1);
   if (clean === '') return [rule];
@@ -170,14 +170,14 @@ function exclusionsOf(path: string, rule: string): string[] {
 function writeHeredocs(session: Session, heredocs: readonly Heredoc[], rules: WordRules): Origin {
   const root = scratchDirectory(session);
   for (const { name, content, expand } of heredocs) {
-    // With a path for a name a Dockerfile could write anywhere on the host.
+    // A path as the name would let a Dockerfile write anywhere on the host.
     if (name.includes('/') || name === '.' || name === '..') throw new Error(`invalid file name "${name}"`);
     writeFileSync(join(root, name), expand ? expandText(content, rules) : content, { mode: 0o644 });
   }
   return { root, paths: heredocs.map(({ name }) => escapeGlob(name)), ignore: [], unpack: false };
 }
 
-/** In a here-document quotes are text; only variables and escapes count. */
+/** In a here-document, quotes are literal. */
 function expandText(content: string, rules: WordRules): string {
   return expandWord(content, { ...rules, escape: '\\', keepsQuotes: true });
 }

@@ -1,4 +1,4 @@
-/** The words of `--mount` (Dockerfile reference, "RUN --mount"). Errors are plain `Error`s. */
+/** The options of `RUN --mount`. Errors are plain `Error`s. */
 export type MountOptions = ReadonlyMap<string, string>;
 
 const known: Readonly<Record<string, readonly string[]>> = {
@@ -45,7 +45,7 @@ export function readMountOptions(
     throw new Error("both source and id can't be set");
   const unknown = [...options.keys()].find((name) => !names.includes(name));
   if (unknown !== undefined) throw new Error(`unexpected key '${unknown}' for mount type "${type}"`);
-  // What is wrong is told before the step, also when the mount is there already.
+  // Validate now, because a cached step never opens its mounts.
   for (const check of [() => numberOf(options, 'uid'), () => numberOf(options, 'gid'), () => modeOf(options, 0)])
     check();
   return { type, options };
@@ -57,7 +57,7 @@ function splitFields(text: string): string[] {
   return fields.map((field) => field.replace(/"((?:[^"]|"")*)"/g, (_, inner: string) => inner.replaceAll('""', '"')));
 }
 
-/** `ro=false` is `rw=true`: people write either. */
+/** Replaces a flag with its opposite: `ro=false` becomes `rw=true`. */
 function turnRound(options: Map<string, string>, from: string, to: string): void {
   if (!options.has(from)) return;
   options.set(to, String(!flagOf(options, from)));

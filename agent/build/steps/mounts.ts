@@ -33,7 +33,6 @@ export interface OpenMount {
   readonly env?: readonly (readonly [string, string])[];
   /** The path of a forwarded SSH agent in the container. */
   readonly sshSocket?: string;
-  /** Releases this step's resources. */
   readonly close?: () => Promise<void>;
 }
 

@@ -7,7 +7,6 @@ import { scratchDirectory } from '../session.ts';
 import type { Session } from '../session.ts';
 import { isRepository } from './git.ts';
 
-/** Where to put what is fetched, and when to stop. */
 type Place = Pick<Session, 'scratch' | 'signal'>;
 
 export function isUrl(text: string): boolean {
@@ -18,7 +17,7 @@ export function isAddress(text: string): boolean {
   return isUrl(text) || isRepository(text);
 }
 
-/** Fetches one file for ADD; gives the directory that holds it, and its name. */
+/** Downloads a file for ADD, and returns its directory and name. */
 export async function downloadFile(
   session: Place,
   url: string,

@@ -15,7 +15,7 @@ import type { StepMount, StepNetwork, StepRequest } from '../types.ts';
 import { planMount } from './mounts.ts';
 import type { MountContext, OpenMount, PlannedMount } from './mounts.ts';
 
-/** Given to every RUN without an ARG, and no part of its key (Dockerfile reference, "Predefined ARGs"). */
+/** Predefined ARGs: every RUN gets them, and they are not part of its cache key. */
 const proxyNames = ['HTTP_PROXY', 'HTTPS_PROXY', 'FTP_PROXY', 'NO_PROXY', 'ALL_PROXY'];
 
 /** A RUN instruction's command has failed. */
@@ -33,7 +33,7 @@ interface Command {
   readonly mounts: readonly StepMount[];
 }
 
-/** A RUN with nothing left to find out but what its mounts bring. */
+/** A RUN instruction whose mounts are not open yet. */
 interface PlannedRun extends Command, Pick<StepRequest, 'network' | 'privileged' | 'idMap'> {
   readonly env: readonly string[];
   readonly plannedMounts: readonly PlannedMount[];
@@ -65,7 +65,7 @@ async function planRun(context: MountContext, instruction: Instruction): Promise
   const command = commandFor(session, instruction, state);
   const args = [...state.args];
   const shown = args.length === 0 ? [] : [`|${args.length}`, ...args.map(([name, value]) => `${name}=${value}`)];
-  // What is the host's cannot be had with other ids than its own.
+  // Host privileges and a shared network namespace do not work in a user namespace.
   const { network, privileged } = stepSettings;
   const needsHost = privileged || network === 'host' || network.startsWith('container:');
   return {
@@ -123,7 +123,7 @@ function readFlags(
   return { network, privileged, mountTexts };
 }
 
-/** A here-document alone is the script; a shebang in it chooses the interpreter. Others are the shell's own business. */
+/** A lone here-document is the script, and may have a shebang. Otherwise the shell handles the here-documents. */
 function commandFor(session: Session, { text, heredocs }: Instruction, state: StageState): Command {
   const [first] = heredocs;
   if (first === undefined) return { argv: commandOf(text, state.settings.config), mounts: [] };
@@ -165,7 +165,7 @@ async function withMounts(
 }
 
 async function withLocks(session: Session, mounts: readonly PlannedMount[], work: () => Promise<void>): Promise<void> {
-  // Always in the same order, so that two steps never wait for each other.
+  // Sorted, to avoid deadlocks.
   const locks = [...new Set(mounts.flatMap(({ lock }) => lock ?? []))].toSorted();
   const next = (index: number): Promise<void> => {
     const lock = locks[index];
@@ -174,7 +174,7 @@ async function withLocks(session: Session, mounts: readonly PlannedMount[], work
   await next(0);
 }
 
-/** What the runtime makes for the mounts alone does not stay in the image. */
+/** Runs the step, then removes the mount points that the runtime created. */
 async function execute({ runStep }: Session, request: StepRequest): Promise<void> {
   const { rootDirectory, command, mounts, signal } = request;
   const stubs = missingPlaces(rootDirectory, mounts);
@@ -184,10 +184,10 @@ async function execute({ runStep }: Session, request: StepRequest): Promise<void
   if (code !== 0) throw new CommandError(command, code);
 }
 
-/** Places that a container's runtime makes for its mounts; they are no part of the image. */
+/** Mount points that the runtime creates in every container. */
 const runtimePlaces = ['/dev', '/proc', '/sys', '/etc/hosts', '/etc/hostname', '/etc/resolv.conf'];
 
-/** The mounts' places that are not there yet, as paths in the root, with their missing parents, deepest first. */
+/** The mount points that do not exist yet, with their missing parents, deepest first. */
 function missingPlaces(root: string, mounts: readonly StepMount[]): string[] {
   const missing = new Set<string>();
   for (const target of [...runtimePlaces, ...mounts.map((mount) => mount.target)]) {
@@ -201,7 +201,7 @@ function missingPlaces(root: string, mounts: readonly StepMount[]): string[] {
   return [...missing].toSorted((left, right) => right.length - left.length);
 }
 
-/** Only what is still empty: the command may have put something of its own there. */
+/** Removes only empty ones, because the command may have written there. */
 function removeStubs(root: string, places: readonly string[]): void {
   for (const path of places) {
     atPlace(root, path, (held) => {
@@ -213,8 +213,8 @@ function removeStubs(root: string, places: readonly string[]): void {
 }
 
 /**
- * Gives `use` a name for a path whose directory is held open. The command may have made links of the directories on the way: what they name
- * is looked for in the root, never on the host. Undefined when the directory is missing.
+ * Calls `use` with a path through the open parent directory, so that symlinks made by the command resolve inside the root. Returns
+ * undefined if the parent is missing.
  */
 function atPlace<T>(root: string, path: string, use: (held: string) => T): T | undefined {
   let folder: number;

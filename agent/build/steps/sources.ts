@@ -3,10 +3,10 @@ import { findStage } from '../dockerfile/stages.ts';
 import type { Stage } from '../dockerfile/stages.ts';
 import type { Session } from '../session.ts';
 
-/** Brings the result of another stage, and images by name. The build itself knows how. */
+/** Resolves other stages and named images to image IDs. */
 export interface Sources {
   readonly stageImage: (index: number) => Promise<string>;
-  /** `stage`: the one that needs it. */
+  /** `stage` is the stage that needs the image. */
   readonly namedImage: (name: string, stage: Stage) => Promise<string>;
 }
 
@@ -15,7 +15,7 @@ export function escapeGlob(path: string): string {
   return /[*?[]/.test(path) ? path.replace(/[*?[\\]/g, '\\$&') : path;
 }
 
-/** The image that `--from` or `from=` means: a further context, an earlier stage, else an image of this host or a registry. */
+/** The image for `--from` or `from=`: a named context, an earlier stage, or else an image reference. */
 export async function imageFrom(session: Session, sources: Sources, stage: Stage, name: string): Promise<string> {
   if (session.namedContexts.has(name)) return await sources.namedImage(name, stage);
   const found = findStage(session.plan.stages.slice(0, stage.index), name);

@@ -20,7 +20,7 @@ export interface LinkAddress {
 
 const addressMessage = { create: 20, remove: 21, get: 22 };
 const attribute = { address: 1, local: 2, broadcast: 4, flags: 8 };
-/** Usable at once: duplicates are excluded by our own pools, and detection would hold up a container's start for a second. */
+/** IFA_F_NODAD. The allocator prevents duplicates, and detection would delay a container's start by a second. */
 const noDuplicateDetection = 2;
 
 /** struct ifaddrmsg. */

@@ -22,17 +22,17 @@ export interface ConntrackEntry {
   readonly id: number;
   readonly isAnswered: boolean;
   readonly source: string;
-  /** Where the first packet was sent to. */
+  /** The original destination. */
   readonly destination: string;
   readonly port: number;
-  /** Who got it in the end. */
+  /** The destination after NAT. */
   readonly answerer: string;
   readonly answererPort: number;
 }
 
 /**
- * Makes the kernel forget those of the running UDP conversations that are chosen, so that their next datagram is led anew. The socket is one
- * of the protocol `netfilter`. TCP connections are left to end by themselves.
+ * Deletes the chosen UDP entries, so that their next datagram goes through NAT again. Needs a `netfilter` socket. TCP connections
+ * are left alone.
  */
 export async function deleteConntrackEntries(
   netlink: Netlink,
@@ -80,7 +80,7 @@ function parseConntrackEntry({ body }: Message, wanted: number): ConntrackEntry 
   };
 }
 
-/** An entry is named by the addresses and ports with which it began. */
+/** An entry is identified by its original tuple. */
 function removal({ body }: Message): KernelRequest {
   const original = decodeAttributes(body.subarray(4)).get(tuple.original) ?? Buffer.alloc(0);
   const nestedFlag = 0x8000;

@@ -1,4 +1,4 @@
-/** The kernel's routing tables, links and tunnels, by rtnetlink. Requests are data; a `Netlink` socket carries them out. */
+/** Links, addresses, routes and nftables over netlink. Requests are plain data, which a `Netlink` socket sends. */
 export { Netlink } from './socket.ts';
 export { NetlinkNotifications, noticeGroup } from './notifications.ts';
 export type { KernelRequest, NetlinkProtocol } from './socket.ts';

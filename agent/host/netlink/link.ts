@@ -16,7 +16,7 @@ import {
 } from './wire.ts';
 import type { Attribute, Attributes, Message } from './wire.ts';
 
-/** What makes a link the kind it is. Options that are absent have the kernel's defaults. */
+/** A link's type and its options. Absent options have the kernel's defaults. */
 export type LinkKind =
   | { readonly kind: 'bridge' | 'wireguard' }
   | { readonly kind: 'veth'; readonly peer: VethPeer }
@@ -39,7 +39,7 @@ export interface VethPeer {
   readonly name: string;
   readonly mac?: string;
   readonly mtu?: number;
-  /** An open descriptor of the namespace where the peer is to be born. */
+  /** A descriptor of the namespace in which to create the peer. */
   readonly namespace?: number;
 }
 
@@ -50,7 +50,7 @@ export interface NewLink {
   readonly mtu?: number;
   readonly up?: boolean;
   readonly masterIndex?: number;
-  /** An open descriptor of the namespace where the link is to be born; a VXLAN's tunnels stay in the socket's. */
+  /** A descriptor of the namespace in which to create the link. A VXLAN's UDP socket stays in the netlink socket's namespace. */
   readonly namespace?: number;
 }
 
@@ -159,13 +159,12 @@ export function changeLink(index: number, change: LinkChange, label = String(ind
 }
 
 export interface PortChange {
-  /** Ports with this mark reach the bridge itself, but not each other. */
+  /** Isolated ports can reach the bridge, but not each other. */
   readonly isolated?: boolean;
   /** Frames may leave by the port by which they came. */
   readonly hairpin?: boolean;
 }
 
-/** Changes how a bridge treats one of its ports. */
 export function changePort(index: number, change: PortChange, label = String(index)): KernelRequest {
   const portAttribute = { hairpin: 4, isolated: 33 };
   const flag = (type: number, value: boolean | undefined): Attribute[] =>

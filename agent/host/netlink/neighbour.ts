@@ -13,7 +13,7 @@ import {
 } from './wire.ts';
 import type { Attribute, Message } from './wire.ts';
 
-/** `address` is reached at `mac`: the ARP or neighbour-discovery answer, given by us instead of the wire. */
+/** A static ARP or NDP entry. */
 export interface Neighbour {
   readonly index: number;
   readonly address: string;

@@ -14,8 +14,8 @@ import {
 import type { Attribute, Message } from './wire.ts';
 
 /**
- * Rules of nf_tables as netlink messages, for `Netlink.transact`. The part of the language that balancing needs: tables, chains, sets, maps,
- * and the expressions below. Numbers in this protocol are in network byte order.
+ * nftables objects and expressions as netlink messages, for `Netlink.transact`. Only what load balancing needs is covered. Numbers
+ * are in network byte order.
  */
 
 export interface NftTable {
@@ -45,7 +45,7 @@ const message = {
 } as const;
 const hookNumbers = { input: 1, output: 3 } as const;
 const setFlag = { anonymous: 1, constant: 2, map: 8 };
-/** Kinds of values as the `nft` program shows them; the kernel looks at verdicts only. */
+/** Data types by which `nft` prints values. The kernel interprets only verdicts. */
 const valueType = { number: 4, ipv4: 7, ipv6: 8, verdict: 0xffffff00 } as const;
 const verdictRegister = 0;
 const register = 1;
@@ -95,7 +95,7 @@ export interface NftHook {
   readonly at?: keyof typeof hookNumbers;
 }
 
-/** With a hook it sees all packets that programs in the namespace send, or receive. */
+/** With a hook, it is a base chain. */
 export function newChain({ table, name }: NftChain, hook?: NftHook): KernelRequest {
   const hooked =
     hook === undefined
@@ -107,7 +107,6 @@ export function newChain({ table, name }: NftChain, hook?: NftHook): KernelReque
 export const deleteChain = ({ table, name }: NftChain): KernelRequest =>
   change('deleteChain', table, `chain ${name}`, [named(3, name)]);
 
-/** Removes all rules of a chain. */
 export const flushChain = ({ table, name }: NftChain): KernelRequest =>
   change('deleteRule', table, `chain ${name}`, [named(2, name)]);
 
@@ -137,7 +136,7 @@ export function newAddressSet({ table, name }: NftSet, kind: 'set' | 'chains'): 
   ]);
 }
 
-/** A note for the `nft` program, so that it shows the numbers right (its own list of type, length and value). */
+/** User data that tells `nft` to print the keys in host byte order. */
 const hostByteOrder = Buffer.from([0, 4, 1, 0, 0, 0]);
 
 /** The kernel numbers unnamed maps by itself. */
@@ -237,7 +236,6 @@ export function expression(name: string, attributes: readonly Attribute[]): Attr
 export const numbered = (...values: readonly (readonly [type: number, value: number])[]): Attribute[] =>
   values.map(([type, value]) => ({ type, value: u32be(value) }));
 
-/** Loads the packet's destination address. */
 export function loadDestination(family: 'ipv4' | 'ipv6'): NftExpression {
   const [networkHeader, offset] = [1, family === 'ipv4' ? 16 : 24];
   return expression('payload', numbered([1, register], [2, networkHeader], [3, offset], [4, addressBytesOf[family]]));
@@ -249,19 +247,19 @@ export const loadPort: NftExpression = expression('payload', numbered([1, regist
 /** Loads the number of the transport protocol. */
 export const loadProtocol: NftExpression = expression('meta', numbered([1, register], [2, 16]));
 
-/** Goes on only if what was loaded equals these bytes. */
+/** Matches if the register equals these bytes. */
 export function matches(value: Uint8Array): NftExpression {
   return expression('cmp', [...numbered([1, register], [2, 0]), { type: 3, value: [{ type: 1, value }] }]);
 }
 
-/** Goes on only if what was loaded is in the set. */
+/** Matches if the register is in the set. */
 export const isIn = (set: string): NftExpression => expression('lookup', [named(1, set), ...numbered([2, register])]);
 
-/** Jumps to the chain that the map has for what was loaded; goes on when it has none. */
+/** Looks the register up in a verdict map, and continues if it is missing. */
 export const jumpBy = (map: string): NftExpression =>
   expression('lookup', [named(1, map), ...numbered([2, register], [3, verdictRegister])]);
 
-/** Loads the next of the unnamed map's `count` addresses, in turn. */
+/** Loads the next of the anonymous map's `count` addresses, round-robin. */
 export function loadNext(mapId: number, count: number): NftExpression[] {
   return [
     expression('numgen', numbered([1, register], [2, count], [3, 0])),
@@ -269,20 +267,20 @@ export function loadNext(mapId: number, count: number): NftExpression[] {
   ];
 }
 
-/** Loads these bytes, as an address or, in the second place, as a port. */
+/** Loads a constant into the address or port register. */
 export const loadValue = (value: Uint8Array, place: 'address' | 'port' = 'address'): NftExpression =>
   expression('immediate', [
     ...numbered([1, place === 'address' ? register : secondRegister]),
     { type: 2, value: [{ type: 1, value }] },
   ]);
 
-/** Sends the connection to the loaded address, and port if one was loaded. */
+/** DNAT to the loaded address, and optionally to the loaded port. */
 export function redirect(family: 'ipv4' | 'ipv6', what: 'address' | 'address and port' = 'address'): NftExpression {
   const port = what === 'address' ? [] : numbered([5, secondRegister]);
   return expression('nat', [...numbered([1, 1], [2, familyNumber[family]], [3, register]), ...port]);
 }
 
-/** Refuses as a closed port would, or as a router that knows no such host. */
+/** Rejects with a TCP reset or an ICMP host unreachable. */
 export function refuse(family: 'ipv4' | 'ipv6', how: 'reset' | 'unreachable'): NftExpression {
   const code = how === 'reset' ? 0 : family === 'ipv4' ? 1 : 3;
   return expression('reject', [...numbered([1, how === 'reset' ? 1 : 0]), { type: 2, value: u8(code) }]);
@@ -290,7 +288,7 @@ export function refuse(family: 'ipv4' | 'ipv6', how: 'reset' | 'unreachable'): N
 
 const newGeneration = subsystem | 15;
 
-/** What one notice of the group `netfilter` is about: the name of a table; undefined for the end of a transaction. */
+/** The table that a netfilter notification is about; undefined for the end of a transaction. */
 export function changedTable({ type, body }: Message): string | undefined {
   return type === newGeneration ? undefined : readText(decodeAttributes(body.subarray(4)).get(1));
 }
@@ -304,10 +302,7 @@ export interface ObservedBalance {
 const getRules = subsystem | 7;
 export const getElements = subsystem | 13;
 
-/**
- * Reads back what `addJump` and the rules behind it have put into a table: for each address of the map the addresses in turn. The socket
- * is one of the protocol `netfilter`. Empty when there is no such table.
- */
+/** Reads back a verdict map and its chains: the backends of each address. Needs a `netfilter` socket. Empty if the table does not exist. */
 export async function readBalances(netlink: Netlink, map: NftSet): Promise<ObservedBalance[]> {
   const chains = await readElements(netlink, map.table, map.name);
   const rules = await dumpTable(netlink, map.table, getRules, []);
@@ -325,7 +320,7 @@ export async function readBalances(netlink: Netlink, map: NftSet): Promise<Obser
   );
 }
 
-/** One target stands in the rule itself, several in its unnamed map. */
+/** A single backend is in the rule itself; several are in its anonymous map. */
 async function readTargets(
   netlink: Netlink,
   table: NftTable,

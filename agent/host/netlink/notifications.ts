@@ -26,7 +26,7 @@ export interface NotificationOptions {
   readonly namespacePath?: string | undefined;
   readonly protocol?: NetlinkProtocol;
   readonly groups: readonly number[];
-  /** Called with what the kernel tells, as it happens; with nothing when there was more than it could keep. */
+  /** Called with each batch of messages, or with undefined after the kernel has dropped some. */
   readonly hear: (messages: readonly Message[] | undefined) => void;
 }
 
@@ -35,7 +35,7 @@ const retryMs = 1000;
 /** Each message is handled before the next is read, so all sockets share the memory. */
 const buffer = Buffer.allocUnsafeSlow(64 << 10);
 
-/** Hears of changes in one namespace, by whomever they were made. It keeps the namespace alive until it is disposed. */
+/** Subscribes to changes in a network namespace, which it keeps alive until it is disposed. */
 export class NetlinkNotifications implements Disposable {
   readonly #request: NotificationOptions;
   #stream: Socket;
@@ -64,7 +64,7 @@ export class NetlinkNotifications implements Disposable {
     try {
       this.#stream = this.#listen();
     } catch {
-      // No descriptor is free, or nobody can enter the namespace now.
+      // Out of descriptors, or the namespace cannot be entered now.
       this.#retry = setTimeout(() => this.#listenAgain(), retryMs);
       return;
     }

@@ -7,13 +7,13 @@ const root = 0xffff_ffff;
 const attribute = { kind: 1, options: 2 };
 const bucketAttribute = { parameters: 1, rate64: 4, burst: 6 };
 const ethernet = 1;
-/** The kernel's timers are fine enough to keep up a rate when the bucket holds this much of it. */
+/** The bucket holds this much traffic, which is enough for the kernel's timers to sustain the rate. */
 const bucketSeconds = 0.01;
 const bucketBytesMin = 32 * 1024;
-/** What waits longer than this is dropped, so that senders notice. */
+/** Packets that would wait longer are dropped, so that senders slow down. */
 const waitSecondsMax = 0.1;
 
-/** Lets a device send no more than so many bytes a second, by a token bucket (tc-tbf(8)). */
+/** Limits a device's egress rate with a token bucket filter (tc-tbf(8)). */
 export function limitEgressRate(index: number, bytesPerSecond: number, label = String(index)): KernelRequest {
   const burst = Math.max(bucketBytesMin, Math.round(bytesPerSecond * bucketSeconds));
   // struct tcmsg

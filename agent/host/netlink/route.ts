@@ -24,7 +24,7 @@ export interface Route {
   readonly metric?: number;
 }
 
-/** Packets whose mark, under the mask, equals `mark` look up `table`, or go on at priority `goTo`. */
+/** Packets whose masked mark equals `mark` look up `table`. */
 export interface RoutingRule {
   readonly family: 'ipv4' | 'ipv6';
   readonly priority: number;

@@ -32,14 +32,14 @@ const extendedErrors = 11;
 const strictCheck = 12;
 const addMembership = 1;
 
-/** Answers to one send must fit the receive buffer, or the kernel drops some. */
+/** The replies to one batch must fit in the receive buffer, or the kernel drops some. */
 const batchMessagesMax = 256;
 const socketBufferBytes = 4 << 20;
 const datagramBytesMax = 256 << 10;
-/** The kernel answers at once; only a lost answer takes longer. */
+/** The kernel replies at once, so a timeout means that the reply was lost. */
 const receiveTimeoutSeconds = 10;
 
-/** Around the changes of one transaction (NFNL_MSG_BATCH_*), with the subsystem nf_tables in network byte order. */
+/** The messages that enclose a transaction (NFNL_MSG_BATCH_*), and their body, which names the nf_tables subsystem. */
 const batchType = { begin: 16, end: 17 };
 const transactionMark = Buffer.from([0, 0, 0, 10]);
 
@@ -54,12 +54,11 @@ export const requestFlag = {
   dump: 0x300,
 } as const;
 
-/** One change that the kernel is asked for. */
 export interface KernelRequest {
   /** For the error text: `create bridge ts0`. */
   readonly action: string;
   readonly type: number;
-  /** Beside REQUEST and ACK. */
+  /** In addition to NLM_F_REQUEST and NLM_F_ACK. */
   readonly flags: number;
   readonly body: Buffer;
 }
@@ -71,8 +70,8 @@ const protocols: Readonly<Record<NetlinkProtocol, number>> = { route: 0, netfilt
 const netfilterCloses = new SerialQueue();
 
 /**
- * A netlink socket of one network namespace. It keeps that namespace alive until it is closed. Calls wait on threads of their
- * own: the kernel's routing lock can be held for long while namespaces are taken down, and the agent must go on meanwhile.
+ * A netlink socket, which keeps its network namespace alive until it is closed. Calls block on other threads, because the kernel
+ * can hold the RTNL lock for a long time while it destroys namespaces.
  */
 export class Netlink implements Disposable {
   readonly #socket: number;
@@ -91,7 +90,7 @@ export class Netlink implements Disposable {
     return new Netlink(openNetlinkSocket(namespacePath, protocol), protocol);
   }
 
-  /** Sends all changes in order, without waiting for one before the next. The answer has one place per request, undefined for done. */
+  /** Sends the requests in order, pipelined. The result has one element per request: its error, or undefined. */
   apply(requests: readonly KernelRequest[]): Promise<(KernelError | undefined)[]> {
     return this.#exclusive(async () => {
       const results: (KernelError | undefined)[] = [];
@@ -102,7 +101,7 @@ export class Netlink implements Disposable {
     });
   }
 
-  /** As `apply`; throws the first refusal whose errno is not among the tolerated, e.g. `EEXIST`. All requests are made anyhow. */
+  /** Like `apply`, but afterwards throws the first error whose errno is not tolerated. */
   async applyAll(requests: readonly KernelRequest[], tolerated: readonly string[] = []): Promise<void> {
     const errors = await this.apply(requests);
     const error = errors.find((each) => each !== undefined && !tolerated.includes(each.errno));
@@ -110,8 +109,8 @@ export class Netlink implements Disposable {
   }
 
   /**
-   * Carries out changes of netfilter as one transaction: all or none. Throws the first refusal. The kernel answers each failed change and
-   * the last one, so only that needs to ask for an answer.
+   * Applies nftables changes atomically, and throws the first error. The kernel always reports failures, so only the last request
+   * asks for an ACK.
    */
   transact(requests: readonly KernelRequest[]): Promise<void> {
     return this.#exclusive(async () => {
@@ -144,7 +143,7 @@ export class Netlink implements Disposable {
     });
   }
 
-  /** All objects of a kind. Asks again when the list changed while it was read. */
+  /** Lists all objects of a kind. Retries if they changed during the dump. */
   dump(type: number, body: Buffer): Promise<Message[]> {
     return this.#exclusive(async () => {
       for (let attempt = 0; attempt < 5; attempt++) {
@@ -175,7 +174,7 @@ export class Netlink implements Disposable {
     });
   }
 
-  /** Sends one request and gives back the kernel's single answer, e.g. one link. */
+  /** Sends a request that has a single reply. */
   ask(request: KernelRequest): Promise<Message> {
     return this.#exclusive(async () => {
       const sequence = this.#sequence++;
@@ -191,7 +190,7 @@ export class Netlink implements Disposable {
     });
   }
 
-  /** Closes the socket after the calls under way. */
+  /** Closes the socket after the queued calls. */
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -241,7 +240,7 @@ export class Netlink implements Disposable {
     });
   }
 
-  /** A signal may end the wait early, and on another thread's call the errno is out of reach: a look without waiting tells why. */
+  /** A signal may interrupt the wait, and another thread's errno cannot be read. A non-blocking call here finds the cause. */
   async #receive(): Promise<Message[]> {
     const buffer = spareBuffers.pop() ?? Buffer.allocUnsafeSlow(datagramBytesMax);
     const deadline = performance.now() + receiveTimeoutSeconds * 1000;
@@ -259,7 +258,7 @@ export class Netlink implements Disposable {
   }
 }
 
-/** Large, and needed for a moment by each answer: used again instead of left to the garbage collector. */
+/** Reused, because each reply needs a large buffer for a moment. */
 const spareBuffers: Buffer[] = [];
 const spareBuffersMax = 8;
 /** The kernel sends dumps in datagrams of at most 32 KiB. */
@@ -314,10 +313,7 @@ function openNetlinkSocket(namespacePath: string | undefined, protocol: NetlinkP
   return socket;
 }
 
-/**
- * A socket that hears what the kernel tells these groups. Without a port number of its own, which the kernel chooses, it would look like the
- * kernel's and be passed over.
- */
+/** A socket that is subscribed to multicast groups. It must be bound: with port 0, the kernel would take it for itself and skip it. */
 export function openNoticesSocket(
   namespacePath: string | undefined,
   protocol: NetlinkProtocol,
@@ -331,7 +327,7 @@ export function openNoticesSocket(
   return socket;
 }
 
-/** The kernel's own words, where it has some, say more than the errno: "Device already has a master". */
+/** The error in an ACK, with the extended message if there is one, such as "Device already has a master". */
 function refusal(message: Message, action: string): KernelError | undefined {
   const errno = -message.body.readInt32LE(0);
   if (errno === 0) return undefined;

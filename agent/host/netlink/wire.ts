@@ -68,7 +68,7 @@ function encodeAttribute({ type, value }: Attribute): Buffer {
   return buffer;
 }
 
-/** By type; of an attribute that comes twice the last one counts, as in the kernel. Broken rests are left out. */
+/** Attributes by type. As in the kernel, the last duplicate wins. A truncated tail is ignored. */
 export function decodeAttributes(bytes: Buffer | undefined): Attributes {
   return new Map(attributesIn(bytes));
 }

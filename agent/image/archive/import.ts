@@ -6,7 +6,7 @@ import { withName } from '../tag.ts';
 import type { Image, ImageConfig, ImportOptions } from '../types.ts';
 import { receiveArchive } from './incoming.ts';
 
-/** Makes an image of one layer out of a root file system's archive. */
+/** Creates a single-layer image from the archive of a root file system. */
 export async function importImage(
   parts: StoreContext,
   input: NodeJS.ReadableStream,

@@ -33,7 +33,7 @@ export interface Member {
 const membersMax = 100_000;
 const linksMax = 10;
 
-/** Where each file of an archive lies in it, so that layers can be read without being copied out first. */
+/** An index of an archive's files, so that layers can be read in place. */
 export class Members {
   readonly #files = new Map<ByteString, Member>();
   readonly #links = new Map<ByteString, ByteString>();

@@ -19,7 +19,7 @@ import type { Member } from './incoming.ts';
 /** Manifests and configurations in archives are small, as on registries. */
 const textBytesMax = 8 << 20;
 
-/** An image of the archive, whichever language described it. */
+/** An image in the archive, from either Docker's manifest or the OCI index. */
 interface Packed {
   readonly names: readonly string[];
   readonly config: Buffer;
@@ -65,7 +65,7 @@ class OpenArchive {
   }
 }
 
-/** Reads what `docker save`, `skopeo` and other tools write. Resolves to the names, or ids, of the images in it. */
+/** Loads an archive from `docker save`, `skopeo` or a similar tool, and returns the names or IDs of its images. */
 export async function loadImages(
   parts: StoreContext,
   input: NodeJS.ReadableStream,
@@ -116,7 +116,7 @@ function ociImages(archive: OpenArchive, platform: Platform): Packed[] {
       entry.annotations?.['io.containerd.image.name'] ?? entry.annotations?.['org.opencontainers.image.ref.name'];
     return [
       {
-        // A bare tag names nothing by itself.
+        // A tag without a repository is not a usable name.
         names: name !== undefined && /[:/]/.test(name) ? [name] : [],
         config: archive.read(blobName(manifest.config.digest)),
         layers: manifest.layers.map(({ digest }) => archive.find(blobName(digest))),

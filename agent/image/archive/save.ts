@@ -17,7 +17,7 @@ interface Saved {
   readonly tags: readonly string[];
 }
 
-/** One archive in two languages: an OCI layout (`index.json`) and Docker's (`manifest.json`), over the same blobs. Returns the manifests' digests. */
+/** Writes one archive that is both an OCI layout (`index.json`) and a Docker archive (`manifest.json`). Returns the manifests' digests. */
 export async function saveImages(
   parts: StoreContext,
   references: readonly string[],

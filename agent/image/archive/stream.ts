@@ -8,7 +8,7 @@ import { chunkBytes } from '../work/compression.ts';
 /** Files up to this size are read at once: opening a stream for each would take longer. */
 const smallFileBytes = 64 << 10;
 
-/** Writes an archive to a stream no faster than that takes it, and ends it. The event loop goes on meanwhile. */
+/** Writes an archive to a stream with backpressure, and ends the stream. */
 export async function sendArchive(parts: Iterable<ArchivePart>, output: NodeJS.WritableStream): Promise<void> {
   if ('destroyed' in output && output.destroyed === true) throw new Error('the client closed the connection');
   const failed = once(output, 'error').then(([error]) =>
@@ -33,7 +33,7 @@ export async function sendArchive(parts: Iterable<ArchivePart>, output: NodeJS.W
   await Promise.race([finished, broken]);
 }
 
-/** As long as the header says, whatever happens to the file meanwhile. */
+/** Yields exactly the size in the header, even if the file changes. */
 async function* largeContent(content: FileContent): AsyncGenerator<Buffer> {
   let left = content.size;
   const fd = openContent(content);

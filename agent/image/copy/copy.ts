@@ -22,9 +22,9 @@ export interface CopyJob extends Selection {
   readonly target: string;
   /** Clean path below it; empty for the root. */
   readonly to: string;
-  /** Whether the user wrote the destination as a directory, with a closing slash. */
+  /** Whether the destination has a trailing slash. */
   readonly toDirectory: boolean;
-  /** For everything that is made; the sources' own when absent. */
+  /** The owner of everything that is created; the sources' owners if absent. */
   readonly owner?: Owner;
   /** For everything that is copied; see `parseModeChange`. */
   readonly mode?: string;
@@ -33,12 +33,12 @@ export interface CopyJob extends Selection {
   /** Path for a temporary file. */
   readonly scratch: string;
   readonly parents: boolean;
-  /** Of the container, where its ids are not the host's. */
+  /** Set for a container in a user namespace. */
   readonly idMap?: IdMap | undefined;
   readonly limits: TreeLimits;
 }
 
-/** Carries out a COPY or ADD of local files (Dockerfile reference, COPY). */
+/** Executes a COPY or ADD of local files. */
 export async function copyFiles(job: CopyJob, context: JobContext): Promise<void> {
   if (!job.parents) checkWildcardDirectories(job);
   const sources = selectSources(job);

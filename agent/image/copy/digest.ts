@@ -7,8 +7,8 @@ import { selectParents, selectSources } from './select.ts';
 import type { Selection } from './select.ts';
 
 /**
- * One digest over names, modes, links and contents of what a selection names: the same as long as a copy of it would be the same.
- * Times do not count, and owners only where a copy keeps them.
+ * A digest of the names, modes, links and contents of the selected files, for cache keys. Times are ignored, and so are owners
+ * unless the copy keeps them.
  */
 export async function digestFiles(selection: Selection, { signal }: JobContext): Promise<string> {
   const hash = createHash('sha256');

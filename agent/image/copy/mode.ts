@@ -1,4 +1,4 @@
-/** Makes permission bits out of the present ones. */
+/** Computes new permission bits from the current ones. */
 export type ModeChange = (mode: number, isDirectory: boolean) => number;
 
 const affectedBy: Readonly<Record<string, number>> = { u: 0o4700, g: 0o2070, o: 0o1007, a: 0o7777 };
@@ -9,7 +9,7 @@ export function isOctalMode(text: string): boolean {
   return /^[0-7]{1,4}$/.test(text);
 }
 
-/** A change as chmod(1) takes it: octal digits, or clauses such as `u=rwX,go-w`. Undefined for what is neither. */
+/** Parses a mode as chmod(1) does: octal, or clauses such as `u=rwX,go-w`. Undefined if it is invalid. */
 export function parseModeChange(text: string): ModeChange | undefined {
   if (isOctalMode(text)) return () => Number.parseInt(text, 8);
   const clauses = text.split(',').map((clause) => /^([ugoa]*)((?:[-+=](?:[ugo]|[rwxXst]*))+)$/.exec(clause));
@@ -26,7 +26,7 @@ export function parseModeChange(text: string): ModeChange | undefined {
   return (mode, isDirectory) => steps.reduce((result, step) => step(result, isDirectory), mode);
 }
 
-/** `X` is `x` for directories, and for files that somebody may execute already; `u`, `g` and `o` stand for what these may do. */
+/** `X` is `x` for directories and for files that are already executable. `u`, `g` and `o` copy the bits of that class. */
 function wantedBits(what: string, mode: number, isDirectory: boolean): number {
   const shift = shifts[what];
   if (shift !== undefined) return ((mode >> shift) & 7) * 0o111;

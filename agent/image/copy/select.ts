@@ -26,7 +26,7 @@ export interface Selection {
 export interface SelectedFile {
   /** Relative to the source; empty for the source itself. */
   readonly path: ByteString;
-  /** Where it is on this host. */
+  /** The path on the host. */
   readonly place: ByteString;
   readonly stat: Stats;
 }
@@ -77,7 +77,7 @@ export function selectParents({ root, parents }: Selection, { name, kept }: Sele
   return found;
 }
 
-/** `..` cannot lead out: it stops at the root. */
+/** `..` stops at the root. */
 function cleanSource(path: string): string {
   return posix.resolve('/', path).slice(1);
 }

@@ -56,7 +56,7 @@ async function* plainChunks(path: ByteString): AsyncGenerator<Buffer> {
   }
 }
 
-/** Unpacks an archive of this host below a directory of the tree. */
+/** Unpacks a local archive below a directory of the tree. */
 async function unpackFile(path: ByteString, folder: ByteString, writer: TreeWriter, owner?: Owner): Promise<void> {
   const below = (name: ByteString): ByteString => joinPath(folder, cleanPath(name, true));
   const reader = new TarReader({
@@ -78,7 +78,6 @@ export interface UnpackJob {
   readonly limits: TreeLimits;
 }
 
-/** Unpacks a build context. */
 export async function unpackArchive({ path, folder, limits }: UnpackJob): Promise<void> {
   const writer = new TreeWriter(toByteString(folder), limits, false);
   try {

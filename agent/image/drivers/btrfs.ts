@@ -47,7 +47,7 @@ export function btrfsDriver(root: string, helpers: WorkerPool): RootDriver {
     collect: async (layerDirectories) => {
       if (!existsSync(bases)) return;
       const unused = readdirSync(bases).filter(
-        // One that is being made has a dot in its name.
+        // An incomplete subvolume has a `.new` suffix.
         (name) => !name.startsWith(emptyBase) && !layerDirectories.has(name.split(/[+.]/)[0] ?? ''),
       );
       await Promise.all(unused.map((name) => btrfs('delete', join(bases, name))));
@@ -55,10 +55,10 @@ export function btrfsDriver(root: string, helpers: WorkerPool): RootDriver {
   };
 }
 
-/** Layers' directories have shorter names. */
+/** Cannot collide with a layer's directory, whose name is shorter. */
 const emptyBase = 'without-layers';
 
-/** The topmost layer's directory stands for the whole stack: a layer belongs to one stack only. */
+/** The top layer's directory identifies the stack, because a layer belongs to only one. */
 function baseNameOf({ lower, idMap }: RootLocation): string {
   const name = lower[0] === undefined ? emptyBase : basename(lower[0]);
   return idMap === undefined ? name : `${name}+${digestOf(JSON.stringify(idMap)).slice(7, 19)}`;

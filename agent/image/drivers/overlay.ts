@@ -30,12 +30,11 @@ import type { RootDriver, RootLocation } from './driver.ts';
 const lowerBytesMax = 3500;
 
 /**
- * Plain upper directories only: with these features a renamed directory or a changed mode would leave marks there that a commit could
- * not turn into a layer.
+ * With these features on, a renamed directory or a chmod would leave metadata in the upper directory that a commit cannot turn
+ * into a layer.
  */
 const features = 'index=off,redirect_dir=off,metacopy=off';
 
-/** Union mounts by the kernel: nothing is copied before it is written to. */
 export const overlayDriver: RootDriver = { check, prepare, reveal, release, remove, rootPath, changesPath };
 
 function rootPath({ folder }: RootLocation): string {
@@ -46,7 +45,7 @@ function changesPath(place: RootLocation): string {
   return join(writableDirectory(place), 'upper');
 }
 
-/** A container with a limit writes to a disk of its own, which stays mounted as long as the container is there. */
+/** A container with a size limit writes to its own loop device, which stays mounted while the container exists. */
 function writableDirectory({ folder, sizeBytes }: RootLocation): string {
   return sizeBytes === undefined ? folder : join(folder, 'disk');
 }
@@ -89,7 +88,7 @@ async function prepare(place: RootLocation): Promise<{ path: string; mounted: bo
   return { path, mounted: true };
 }
 
-/** The union shows the upper directory's owner, mode and time as the root's: take them from the image. */
+/** The overlay's root takes its owner, mode and times from the upper directory, so they are copied from the image. */
 function makeUpper({ lower, idMap }: RootLocation, upper: string): void {
   const fresh = `${upper}.new`;
   rmSync(fresh, { recursive: true, force: true });
@@ -126,7 +125,7 @@ async function mountLayers(place: RootLocation, path: string, options: string): 
   }
 }
 
-/** An agent that died while it mounted a union has left the layers there: to delete them there would delete them for all. */
+/** An agent that crashed while mounting may have left idmapped layers mounted. Deleting through them would destroy shared layers. */
 function dropMappedLayers(folder: string): void {
   const mapped = join(folder, 'mapped');
   if (!existsSync(mapped)) return;
@@ -136,7 +135,7 @@ function dropMappedLayers(folder: string): void {
 function mountUnion(layers: readonly string[], path: string, options: string): void {
   const whole = layers.map(escaped).join(':');
   if (whole.length <= lowerBytesMax) return mount('overlay', path, 'overlay', 0, `lowerdir=${whole},${options}`);
-  // All layers lie in one directory: name it by a descriptor, which is shorter.
+  // All layers have one parent directory, whose path through a descriptor is shorter.
   using parent = new Descriptor(openSync(dirname(layers[0] ?? ''), 'r'));
   const short = layers.map((layer) => `/proc/self/fd/${parent.fd}/${basename(layer)}`).join(':');
   mount('overlay', path, 'overlay', 0, `lowerdir=${short},${options}`);
@@ -154,7 +153,7 @@ function isMountPoint(path: string): boolean {
 
 async function release(place: RootLocation): Promise<void> {
   const path = rootPath(place);
-  // A process that is just ending may still hold the root: it goes out of sight now and ends with its last user.
+  // Lazily, because an exiting process may still use the mount.
   if (isMountPoint(path)) unmount(path, { lazy: true, missingOk: true });
 }
 
@@ -162,7 +161,7 @@ async function remove(place: RootLocation): Promise<void> {
   await release(place);
   unmount(join(place.folder, 'disk'), { lazy: true, missingOk: true });
   dropMappedLayers(place.folder);
-  // Overlayfs leaves a directory without any rights in `work`; root may delete it all the same.
+  // Overlayfs leaves a directory with mode 0 in `work`, which root can still delete.
   const parts = ['root', 'work', 'upper', 'upper.new', 'empty', 'mapped', 'disk', 'disk.img'];
   await Promise.all(parts.map((part) => rm(join(place.folder, part), { recursive: true, force: true })));
 }

@@ -29,7 +29,7 @@ export function vfsDriver(helpers: WorkerPool): RootDriver {
   };
 }
 
-/** The copy gets its name last: a root that is there is whole. */
+/** The copy is renamed into place last, so an existing root is complete. */
 async function copyImage(helpers: WorkerPool, { folder, lower, idMap }: RootLocation, path: string): Promise<void> {
   const target = join(folder, 'root.new');
   await rm(target, { recursive: true, force: true });

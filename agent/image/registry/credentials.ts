@@ -19,8 +19,8 @@ const answerSchema = z.object({ Username: z.string(), Secret: z.string() });
 const helperMsMax = 30_000;
 
 /**
- * What a file in the format of Docker's `config.json` knows of a registry: from a helper program, or written there. It is read at
- * each use, because tokens of cloud registries live for hours only. Undefined when it knows nothing.
+ * A registry's credentials from a Docker `config.json` or the helper that it names; undefined if there are none. The file is read
+ * on every use, because cloud registries' tokens expire within hours.
  */
 export async function storedCredentials(path: string, registry: string): Promise<RegistryAuth | undefined> {
   const file = readFile(path);

@@ -11,12 +11,12 @@ interface DockerAuth {
   readonly serveraddress?: string;
 }
 
-/** The login of an `X-Registry-Auth` header, which also travels with tasks; undefined for nobody. Throws `invalid`. */
+/** Parses an `X-Registry-Auth` header, which tasks also carry; undefined for anonymous access. Throws `invalid`. */
 export function parseRegistryAuth(text: string): RegistryAuth | undefined {
   return text === '' ? undefined : toAuth(decode(text));
 }
 
-/** The logins of an `X-Registry-Config` header: what a build may say to each registry. Throws `invalid`. */
+/** Parses an `X-Registry-Config` header, which has a build's login for each registry. Throws `invalid`. */
 export function parseRegistryAuths(text: string): (registry: string) => RegistryAuth | undefined {
   const all = text === '' ? {} : decode(text);
   const auths: Record<string, unknown> = Object(all);

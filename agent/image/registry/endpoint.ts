@@ -8,7 +8,7 @@ export interface EndpointRequest {
   readonly method: string;
   /** Below the base URL, e.g. `/v2/shop/web/manifests/latest`, or a whole URL that the registry gave. */
   readonly path: string;
-  /** The rights to ask for, e.g. `repository:shop/web:pull`. */
+  /** The token scope, e.g. `repository:shop/web:pull`. */
   readonly scope: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: Uint8Array | Readable;
@@ -21,7 +21,7 @@ function isLoopback(registry: string): boolean {
   return host === 'localhost' || host === '[::1]' || /^127\.\d+\.\d+\.\d+$/.test(host);
 }
 
-/** One place that serves images: a registry or one of its mirrors. Finds out by itself whether it speaks TLS. */
+/** A registry or one of its mirrors. Detects whether an insecure one uses TLS. */
 export class Endpoint {
   readonly #candidates: readonly string[];
   readonly #transport: Transport;
@@ -37,7 +37,7 @@ export class Endpoint {
     this.#authenticator = new Authenticator(this.#transport, auth);
   }
 
-  /** Sends the request, answering challenges. A stream as body is sent once only, so its rights must be there already. */
+  /** Sends a request and answers authentication challenges. A streamed body cannot be resent, so its token must already be cached. */
   async send(request: EndpointRequest): Promise<HttpResponse> {
     const attemptsMax = request.body === undefined || request.body instanceof Uint8Array ? 3 : 1;
     for (let attempt = 1; ; attempt++) {
@@ -100,7 +100,7 @@ export class Endpoint {
   }
 }
 
-/** Loopback is asked in plain HTTP first: nothing is exposed there, and starting TLS costs time. */
+/** On loopback, plain HTTP is tried first: it exposes nothing, and loading TLS is slow. */
 function candidatesOf(address: string, insecure: boolean, loopback: boolean): string[] {
   if (/^https?:\/\//.test(address)) return [address.replace(/\/+$/, '')];
   if (!insecure) return [`https://${address}`];

@@ -60,6 +60,6 @@ export async function withRetry<T>(options: RetryOptions, work: () => Promise<T>
 
 export function isTransient(error: unknown): boolean {
   if (error instanceof AppError) return error.code === 'unavailable' || error.code === 'timeout';
-  // A full disk or a missing directory on this side does not heal by asking the registry again.
+  // Local errors, such as a full disk, are not fixed by a retry.
   return !hasErrorCode(error, 'ENOSPC', 'EDQUOT', 'EROFS', 'ENOENT', 'EACCES', 'EIO', 'ABORT_ERR');
 }

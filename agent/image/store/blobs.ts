@@ -8,13 +8,12 @@ import type { Digest } from '../digest.ts';
 
 export type IncomingFile = AsyncDisposable & { readonly path: string };
 
-/** Contents by digest: manifests, configurations and layers' archives. A file under its final name is always whole. */
+/** Manifests, configurations and layer archives by digest. A file under its final name is always complete. */
 export class BlobStore {
   readonly #folder: string;
   readonly #incoming: string;
   readonly #sizes = new Map<Digest, number>();
 
-  /** What an earlier process did not finish is deleted. */
   constructor(root: string) {
     this.#folder = join(root, 'blobs', 'sha256');
     this.#incoming = join(root, 'incoming');
@@ -62,7 +61,7 @@ export class BlobStore {
     return { path, [Symbol.asyncDispose]: () => rm(path, { force: true }) };
   }
 
-  /** Takes over a finished file whose digest the caller has checked. */
+  /** Moves a finished file into the store. The caller has verified its digest. */
   adopt(path: string, digest: Digest): void {
     const { size } = statSync(path);
     renameSync(path, this.path(digest));
@@ -78,10 +77,7 @@ export class BlobStore {
     return digest;
   }
 
-  /**
-   * Takes a blob away at once, and deletes it in the background: the same content may arrive anew while the old file is still
-   * being deleted.
-   */
+  /** Renames the blob first, because the same content may arrive again while the old file is being deleted. */
   async remove(digest: Digest): Promise<number> {
     const size = this.sizeOf(digest);
     if (!this.#sizes.delete(digest)) return 0;

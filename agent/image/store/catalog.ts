@@ -11,7 +11,7 @@ import type { Image, ImageConfig, ImageLog } from '../types.ts';
 import type { BlobStore } from './blobs.ts';
 import type { LayerStore } from './layers.ts';
 
-/** What is written of an image besides its configuration. */
+/** The stored metadata of an image, apart from its configuration. */
 export interface ImageRecord {
   readonly id: Digest;
   /** The manifest it came with; empty when it was made here and never pushed. */
@@ -33,8 +33,8 @@ interface Names {
 }
 
 /**
- * The images and their names. All is held in memory; an image's file is written before the names that point to it, so that a
- * crash leaves at worst an image without a name.
+ * The images and their names, cached in memory. An image's record is written before its names, so a crash leaves at worst an
+ * untagged image.
  */
 export class Catalog {
   readonly #folder: string;
@@ -58,12 +58,12 @@ export class Catalog {
     mkdirSync(this.#folder, { recursive: true });
   }
 
-  /** Images that lost a part are dropped with a warning: they must be pulled again. */
+  /** An image with a missing part is dropped with a warning, and must be pulled again. */
   open(log: ImageLog): void {
     for (const name of readdirSync(this.#folder)) {
       const path = join(this.#folder, name);
       if (!name.endsWith('.json')) {
-        // A crash came before the file got its name.
+        // A temporary file from before a crash.
         rmSync(path, { force: true });
         continue;
       }
@@ -154,7 +154,7 @@ export class Catalog {
     await this.settle();
   }
 
-  /** Writes down what is not yet. A full disk is no failure, for nobody must be kept from making room: then it is done later. */
+  /** Saves pending name changes. On a full disk it tries again next time, because removing images must still work. */
   async settle(): Promise<void> {
     if (this.#isWritten) return;
     await this.#writeNames().catch((error: unknown) => {

@@ -2,8 +2,8 @@ import type { Digest } from '../digest.ts';
 import type { StoreContext } from './context.ts';
 
 /**
- * Deletes layers and blobs that nothing needs: no image, no container's root, no running operation. What is still needed is
- * decided and taken away in one synchronous stretch per item, so that nothing can start to use it in between.
+ * Deletes layers and blobs that no image, container or running operation needs. Each is checked and unregistered synchronously, so
+ * that nothing can start to use it in between.
  */
 export async function collectGarbage(parts: StoreContext): Promise<{ bytesReclaimed: number }> {
   const { layers, blobs } = parts;

@@ -11,7 +11,6 @@ import type { Durability } from './durability.ts';
 import type { LayerStore } from './layers.ts';
 import type { RootStore } from './roots.ts';
 
-/** Everything that the store's operations work on. */
 export interface StoreContext {
   readonly blobs: BlobStore;
   readonly layers: LayerStore;
@@ -28,7 +27,7 @@ export interface StoreContext {
 
 export type Pin = (digest: Digest) => void;
 
-/** What running operations need, so that a garbage collection beside them leaves it alone. */
+/** Protects the blobs and layers of running operations from garbage collection. */
 export class Pins {
   readonly #counts = new Map<Digest, number>();
 
@@ -36,7 +35,7 @@ export class Pins {
     return this.#counts.has(digest);
   }
 
-  /** Pins for the time of the work; `pin` may be called at any moment of it. */
+  /** Whatever `work` pins stays pinned until it ends. */
   async during<T>(work: (pin: Pin) => Promise<T>): Promise<T> {
     const pinned: Digest[] = [];
     try {
@@ -56,7 +55,7 @@ export class Pins {
   }
 }
 
-/** Puts the thing that an operation is about in front of its error, and keeps the code. */
+/** Prefixes an operation's error with its subject, and keeps the code. */
 export async function withErrorContext<T>(subject: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();

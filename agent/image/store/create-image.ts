@@ -19,7 +19,7 @@ export interface NewLayer {
   readonly blob: Descriptor;
 }
 
-/** Unpacks a plain archive that is a blob already on top of a stack of layers. */
+/** Unpacks an uncompressed blob on top of a stack of layers. */
 export async function addLayer(parts: StoreContext, below: readonly Digest[], layer: NewLayer): Promise<LayerRecord> {
   const chain = chainIds([...below, layer.diffId]);
   return await unpackBlob(parts, { ...layer, chainId: chain.at(-1) ?? '' }, parts.layers.get(chain.at(-2) ?? ''));
@@ -46,7 +46,7 @@ export interface NewImage {
   readonly hidden: boolean;
 }
 
-/** Writes down an image whose layers are all there. */
+/** Records an image whose layers are all stored. */
 export async function createImage(parts: StoreContext, pin: Pin, { config, parent, hidden }: NewImage): Promise<Image> {
   const body = Buffer.from(JSON.stringify(config));
   const id = digestOf(body);
@@ -58,7 +58,7 @@ export async function createImage(parts: StoreContext, pin: Pin, { config, paren
   return image;
 }
 
-/** An image of another's layers. */
+/** Creates an image from another's layers and a new configuration. */
 export async function assembleImage(
   parts: StoreContext,
   { layersOf, config, hidden }: CreateImageRequest,

@@ -5,13 +5,13 @@ import { runOrThrow } from '../../host/index.ts';
 import type { ImageLog } from '../types.ts';
 
 const bootIdPath = '/proc/sys/kernel/random/boot_id';
-/** Syncing reaches all of the file system: many small operations share one. */
+/** A sync covers the whole file system, so operations are batched. */
 const syncDelayMs = 3_000;
 
 /**
- * Waiting for the disk after each layer would take longer than unpacking it. So operations end before their data is on the disk;
- * a marker with the boot's id says since when that is so, and goes after a sync in the background. A marker of another boot
- * means that the machine went down in between: then everything newer than the marker must be checked.
+ * An fsync for each layer would take longer than unpacking it, so operations return before their data is on disk. A marker file
+ * with the boot ID exists until a background sync completes. A marker from another boot means a power failure, and everything
+ * newer than it must be verified.
  */
 export class Durability {
   readonly #root: string;
@@ -19,7 +19,7 @@ export class Durability {
   readonly #log: ImageLog;
   readonly #bootId = readFileSync(bootIdPath, 'utf8').trim();
   #running = 0;
-  /** Grows with every write; a sync covers what was written before it began. */
+  /** Incremented by every write. A sync covers only what was written before it began. */
   #generation = 0;
   readonly #clock: Clock;
   #cancelSync: (() => void) | undefined;
@@ -31,21 +31,20 @@ export class Durability {
     this.#log = log;
   }
 
-  /** Time (milliseconds since 1970) from which on files may be damaged; undefined when all is well. */
+  /** The Unix time in milliseconds after which files may be corrupt; undefined if none are. */
   damagedSince(): number | undefined {
     const stat = statSync(this.#marker, { throwIfNoEntry: false });
     if (stat === undefined || readFileSync(this.#marker, 'utf8') === this.#bootId) return undefined;
     return stat.mtimeMs;
   }
 
-  /** What an earlier process left is in order now, and on the disk with the next sync: then its marker goes. */
+  /** Call it after the repair. The old marker is removed with the next sync. */
   takeOver(): void {
     if (!existsSync(this.#marker)) return;
     writeFileSync(this.#marker, this.#bootId);
     this.#syncSoon();
   }
 
-  /** Runs work that writes to the store. */
   async during<T>(work: () => Promise<T>): Promise<T> {
     if (!existsSync(this.#marker)) writeFileSync(this.#marker, this.#bootId);
     this.#running++;
@@ -71,7 +70,7 @@ export class Durability {
     const generation = this.#generation;
     try {
       await runOrThrow('sync', ['-f', this.#root]);
-      // Whoever wrote meanwhile has armed the timer again.
+      // A write during the sync has scheduled another one.
       if (this.#running === 0 && this.#generation === generation) rmSync(this.#marker, { force: true });
     } catch (error) {
       this.#log.warn({ error }, 'cannot sync the image store to disk');

@@ -19,7 +19,7 @@ export interface WantedLayer {
 
 const lock = new KeyedLock();
 
-/** More at once fill the line no better, but take more memory; the lowest layers go first. */
+/** More concurrency uses more memory without more throughput. The lowest layers go first. */
 const unpacking = new Semaphore(4);
 
 /** Makes sure that a layer is unpacked and its blob kept. Two pulls that need the same layer fetch it once. */
@@ -34,7 +34,7 @@ export async function ensureLayer(
   );
 }
 
-/** Unpacks an archive that is a blob already, on top of its parent. */
+/** Unpacks a stored blob on top of its parent. */
 export async function unpackBlob(
   parts: StoreContext,
   { chainId, diffId, blob }: Pick<WantedLayer, 'chainId' | 'diffId' | 'blob'>,

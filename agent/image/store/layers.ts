@@ -8,13 +8,13 @@ import { hexOf } from '../digest.ts';
 import type { Digest } from '../digest.ts';
 import type { Descriptor } from '../manifest.ts';
 
-/** One unpacked layer. Written once, after its directory is complete: a directory without a record is rubbish. */
+/** An unpacked layer. The record is written after its directory is complete, so a directory without one is garbage. */
 export interface LayerRecord {
   readonly chainId: Digest;
   /** Chain id of the layer below; empty for the lowest. */
   readonly parent: Digest;
   readonly diffId: Digest;
-  /** Name below `l`; short, because all of a container's layers must fit in one mount call. */
+  /** The directory's name below `l`. It is short, because all of a container's layers must fit in one mount call. */
   readonly folder: string;
   /** Bytes of file content. */
   readonly bytes: number;
@@ -34,7 +34,7 @@ export class LayerStore {
     mkdirSync(this.#folders, { recursive: true });
   }
 
-  /** Reads the records, and deletes what an earlier process left half done. `isWhole` may refuse a damaged layer. */
+  /** Loads the records and deletes incomplete layers. `isComplete` can reject a damaged one. */
   async open(isWhole: (record: LayerRecord) => boolean): Promise<void> {
     for (const name of readdirSync(this.#records)) {
       const record = name.endsWith('.json') ? readJsonIfValid<LayerRecord>(join(this.#records, name)) : undefined;
@@ -102,7 +102,7 @@ export class LayerStore {
     const layer = this.#layers.get(chainId);
     if (layer === undefined) return 0;
     this.#layers.delete(chainId);
-    // The record goes first and at once: the layer may be unpacked anew while the old directory is being deleted.
+    // The record is removed synchronously, because the layer may be unpacked again while the old directory is being deleted.
     rmSync(this.#recordPath(chainId), { force: true });
     await this.discard(layer.folder);
     return layer.bytes;

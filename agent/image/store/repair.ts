@@ -3,12 +3,12 @@ import { unpackBlob } from './ensure-layer.ts';
 import type { LayerRecord } from './layers.ts';
 import type { StoreContext } from './context.ts';
 
-/** File times are those of the last tick, and the marker is written a moment before the first file. */
+/** File timestamps are as coarse as the kernel's tick, and the marker is written just before the first file. */
 const slackMs = 1_000;
 
 /**
- * After a power cut, files that were written shortly before may be empty or torn. Archives are hashed again, and layers unpacked
- * anew from them; what cannot be saved is deleted, and must be pulled again.
+ * After a power failure, recently written files may be empty or torn. Blobs are hashed again, and layers are unpacked again from
+ * them. What cannot be repaired is deleted.
  */
 export async function repairAfterPowerCut(parts: StoreContext, sinceMs: number): Promise<void> {
   const { blobs, layers, log } = parts;

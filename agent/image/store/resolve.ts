@@ -7,7 +7,7 @@ import type { StoreContext } from './context.ts';
 
 const idStartPattern = /^(?:sha256:)?([a-f0-9]{1,64})$/;
 
-/** The local image of a name, an id, or the start of an id. A name goes before the start of an id, as in Docker. */
+/** Finds a local image by name, ID or ID prefix. As in Docker, a name takes precedence over a prefix. */
 export function resolveImage(parts: StoreContext, text: string): Image | undefined {
   if (digestPattern.test(text)) return parts.catalog.get(text);
   const whole = /^[a-f0-9]{64}$/.test(text) ? parts.catalog.get(`sha256:${text}`) : undefined;

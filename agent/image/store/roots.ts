@@ -11,7 +11,7 @@ import type { VisitedRoot } from '../types.ts';
 import type { ChangesJob } from '../work/tree-jobs.ts';
 import type { LayerStore } from './layers.ts';
 
-/** One container's root as it is written down. */
+/** The stored record of a container's root file system. */
 export interface RootRecord {
   readonly containerId: string;
   readonly imageId: Digest;
@@ -21,10 +21,10 @@ export interface RootRecord {
   readonly sizeBytes?: number | undefined;
 }
 
-/** Those who look at a root's files, whether its container runs or not. */
+/** Readers of a root file system, which keep it mounted whether or not its container runs. */
 interface Visit {
   visitors: number;
-  /** Whether the last of them takes the mount away: the first made it, or the container has ended meanwhile. */
+  /** Whether the last reader unmounts it, because the first one mounted it or the container has since exited. */
   isLast: boolean;
 }
 
@@ -47,7 +47,7 @@ export class RootStore {
     mkdirSync(this.#folder, { recursive: true });
   }
 
-  /** Finishes removals that were interrupted: a directory without a record belongs to nobody. */
+  /** Finishes interrupted removals: a directory without a record is garbage. */
   async open(): Promise<void> {
     for (const name of readdirSync(this.#folder)) {
       const record = this.#read(name);
@@ -56,7 +56,7 @@ export class RootStore {
       if (record === undefined) await this.#erase({ folder: join(this.#folder, name), lower: [] });
       else {
         this.#records.set(name, record);
-        // What is wrong with one container's disk is said when it is used, and must not keep the others from running.
+        // One container's broken disk is reported when it is used, and must not affect the others.
         await this.driver.reveal?.(this.place(record)).catch(() => undefined);
       }
     }
@@ -103,7 +103,7 @@ export class RootStore {
     });
   }
 
-  /** Shows a container's files until `leave` is called: neither its start nor its end changes that. */
+  /** Keeps a container's root mounted until `leave` is called, even if the container starts or exits meanwhile. */
   async visit(record: RootRecord): Promise<VisitedRoot> {
     const { containerId } = record;
     return await this.#lock.run(containerId, async () => {
@@ -166,7 +166,7 @@ export class RootStore {
       return JSON.parse(readFileSync(join(this.#folder, name, 'root.json'), 'utf8'));
     } catch (error) {
       if (hasErrorCode(error, 'ENOENT') || error instanceof SyntaxError) return undefined;
-      // It may be whole, and what belongs to nobody is deleted.
+      // The record may be intact, and treating it as missing would delete the container's files.
       throw error;
     }
   }

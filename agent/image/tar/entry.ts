@@ -6,7 +6,7 @@ export type ByteString = string;
 
 export type EntryType = 'file' | 'directory' | 'symlink' | 'hardlink' | 'character' | 'block' | 'fifo';
 
-/** A stretch of a sparse file that holds data; the rest reads as zeros. */
+/** A range of a sparse file that contains data. The rest reads as zeros. */
 export interface DataRange {
   readonly offset: number;
   readonly length: number;
@@ -44,7 +44,7 @@ export function toByteString(text: string): ByteString {
   return ascii.test(text) ? text : Buffer.from(text, 'utf8').toString('latin1');
 }
 
-/** For showing to people, and for calls that take text only; wrong for names that are no UTF-8. */
+/** For display, and for calls that take only strings. Lossy for names that are not UTF-8. */
 export function toText(path: ByteString): string {
   return ascii.test(path) ? path : Buffer.from(path, 'latin1').toString('utf8');
 }

@@ -44,7 +44,7 @@ function binaryField(block: Buffer, offset: number, length: number): number {
   return number;
 }
 
-/** The sum of all bytes with the checksum field read as blanks; old archives summed signed bytes. */
+/** The sum of all bytes, with the checksum field read as spaces. Old archives summed signed bytes. */
 function checksumMatches(block: Buffer): boolean {
   let unsigned = 0;
   let signed = 0;

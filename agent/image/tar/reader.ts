@@ -6,7 +6,7 @@ import { parsePax, paxAttributes, paxNumber } from './pax.ts';
 import type { PaxRecords } from './pax.ts';
 import { LeadingMap, checkedRanges, oldGnuRanges, paxRanges, rangesMax } from './sparse.ts';
 
-/** Gets what a `TarReader` finds, in the archive's order. Whatever it throws ends the reading. */
+/** Receives the entries of a `TarReader` in order. An exception ends the read. */
 export interface TarSink {
   entry(entry: TarEntry): void;
   /** Content of the last file entry. The chunk is only valid during the call; holes of sparse files are left out. */
@@ -15,7 +15,7 @@ export interface TarSink {
   end(): void;
 }
 
-/** Extended headers are small; a larger one is an attack on the memory. */
+/** Real extended headers are small. The limit bounds memory use. */
 const extensionBytesMax = 1 << 20;
 /** Of all extended headers that apply to one entry, global ones included. */
 const entryExtensionBytesMax = 4 << 20;
@@ -47,7 +47,7 @@ export class TarReader {
   /** A block, or an extension, of which only a part has arrived. */
   #partial: Buffer[] = [];
   #partialBytes = 0;
-  /** Bytes of the present entry's payload that are still to come, and the blanks behind it. */
+  /** The remaining bytes of the current entry's payload, and of its padding. */
   #left = 0;
   #padding = 0;
 
@@ -67,7 +67,7 @@ export class TarReader {
   #rangeIndex = 0;
   #position = 0;
 
-  /** Bytes read so far. When the sink hears of an entry, its content starts there. */
+  /** Bytes read so far. During `TarSink.entry`, this is the offset of the entry's content. */
   offset = 0;
 
   constructor(sink: TarSink) {
@@ -85,12 +85,12 @@ export class TarReader {
   /** Call it at the end of the input: throws when the archive stops in the middle of an entry. */
   finish(): void {
     if (this.#state === 'ended') return;
-    // Some writers leave out the closing blocks, and the last entry's blanks.
+    // Some writers omit the end-of-archive blocks and the last entry's padding.
     const complete = (this.#state === 'header' && this.#partialBytes === 0) || this.#state === 'padding';
     if (!complete || this.#longName !== undefined || this.#records.size > 0) throw new Error('is truncated');
   }
 
-  /** Takes what it can from the chunk and says how much that was. */
+  /** Returns the number of bytes consumed. */
   #step(chunk: Buffer): number {
     switch (this.#state) {
       case 'content':
@@ -207,7 +207,7 @@ export class TarReader {
     if (this.#leadingMap.numbers !== undefined) this.#announce(this.#leadingMap.numbers, undefined);
   }
 
-  /** All headers of an entry are read: tell the sink. */
+  /** Passes an entry to the sink, once all its headers are read. */
   #announce(sparseNumbers: readonly number[] | undefined, sparseSize: number | undefined): void {
     const entry = this.#makeEntry(sparseNumbers, sparseSize);
     this.#ranges = entry.ranges;

@@ -12,7 +12,7 @@ const typeFlags: Readonly<Record<EntryType, string>> = {
   fifo: '6',
 };
 
-/** Octal digits and a closing NUL; what does not fit is written as 0 and told by a pax record instead. */
+/** Writes octal digits and a NUL. A value that does not fit is written as 0, and goes in a pax record. */
 function putNumber(block: Buffer, offset: number, length: number, value: number): boolean {
   const digits = Math.trunc(value).toString(8);
   const fits = value >= 0 && digits.length < length;
@@ -40,7 +40,7 @@ function headerBlock(entry: TarEntry, name: ByteString, typeFlag: string, size: 
   return block;
 }
 
-/** What the plain header cannot say. Records are sorted, so that equal entries give equal bytes. */
+/** The fields that do not fit in a ustar header. They are sorted, so that the output is reproducible. */
 function paxRecords(entry: TarEntry, path: ByteString): Buffer {
   const records = new Map<string, Buffer>();
   const bytes = (text: ByteString): Buffer => Buffer.from(text, 'latin1');
@@ -55,7 +55,7 @@ function paxRecords(entry: TarEntry, path: ByteString): Buffer {
   return Buffer.concat(sorted.map(([keyword, value]) => paxRecord(keyword, value)));
 }
 
-/** Everything that stands before an entry's content: its header, with a pax header in front when needed. */
+/** An entry's header, preceded by a pax header if needed. */
 export function entryHeader(entry: TarEntry): Buffer {
   const path = entry.type === 'directory' && !entry.path.endsWith('/') ? `${entry.path}/` : entry.path;
   const size = entry.type === 'file' ? entry.size : 0;
@@ -67,7 +67,7 @@ export function entryHeader(entry: TarEntry): Buffer {
   return Buffer.concat([headerBlock(extension, name, 'x', records.length), records, padding(records.length), header]);
 }
 
-/** The zeros behind content of that many bytes. */
+/** The zeros that fill the last block of content of that size. */
 export function padding(size: number): Buffer {
   return Buffer.alloc((blockSize - (size % blockSize)) % blockSize);
 }
@@ -94,7 +94,7 @@ export function makeEntry(fields: Partial<TarEntry> & { readonly path: ByteStrin
   };
 }
 
-/** One small file in whole. */
+/** The header, content and padding of a small file. */
 export function fileEntry(path: ByteString, content: Buffer, mtime = 0): Buffer {
   const header = entryHeader(makeEntry({ path, size: content.length, mtime }));
   return Buffer.concat([header, content, padding(content.length)]);

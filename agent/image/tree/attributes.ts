@@ -5,12 +5,12 @@ import type { ByteString } from '../tar/entry.ts';
 /** Marks a directory that hides everything below it in lower layers (kernel documentation, overlayfs). */
 export const opaqueAttribute = 'trusted.overlay.opaque';
 
-/** What overlayfs keeps for itself: neither taken from archives nor written to them. */
+/** Overlayfs's own attributes are neither read from archives nor written to them. */
 function isPrivateAttribute(name: string): boolean {
   return name.startsWith('trusted.overlay.') || name.startsWith('user.overlay.');
 }
 
-/** Attributes that this file system cannot keep are left out, as Docker does, unless losing them would change rights. */
+/** As in Docker, attributes that the file system does not support are skipped, except for file capabilities. */
 export function writeAttributes(file: ByteString | number, attributes: ReadonlyMap<string, Buffer>): void {
   for (const [name, value] of attributes) {
     if (isPrivateAttribute(name)) continue;

@@ -28,7 +28,7 @@ export interface TreeComparison {
   readonly form: TreeForm;
   /** Topmost first. */
   readonly lower: readonly ByteString[];
-  /** Of the tree; the layers belong to the ids of the image. */
+  /** The tree's ID map. The layers have the image's IDs. */
   readonly idMap?: IdMap | undefined;
 }
 
@@ -51,7 +51,7 @@ interface Comparison extends TreeComparison {
 function* directoryChanges(outer: Comparison, folder: ByteString, below: Merged | undefined): Generator<TreeChange> {
   const found = outer.held.names(folder);
   const place = outer.held.folder(folder);
-  // Containers work on while they are looked at, and may be removed.
+  // A running container may have deleted the directory.
   if (found === undefined || place === undefined) return;
   const names = new Set(found);
   // An opaque directory hides all that lies below it, at any depth.

@@ -5,8 +5,8 @@ import type { ByteString } from '../tar/entry.ts';
 import { baseName, parentOf } from './paths.ts';
 
 /**
- * A tree that others may change while it is read: that of a container, which may run and be hostile. Files are named through their
- * directory, held open, so that a link put on the way there never leads to the host's files.
+ * A tree that a running, possibly hostile container can change while it is read. Files are accessed through their open parent
+ * directory, so that a symlink cannot lead to the host's files.
  */
 export class HeldTree {
   readonly #root: ByteString;
@@ -17,19 +17,19 @@ export class HeldTree {
     this.#root = root;
   }
 
-  /** A name for a directory below the root, good until the next call; undefined when it is gone. */
+  /** A host path for a directory, valid until the next call; undefined if it does not exist. */
   folder(path: ByteString): ByteString | undefined {
     if (this.#folder !== path) this.#enter(path);
     return this.#descriptor === -1 ? undefined : `/proc/self/fd/${this.#descriptor}/.`;
   }
 
-  /** A name for anything below the root, good until the next call, for calls that do not follow a last link. */
+  /** A host path for any entry, valid until the next call. Use it only with calls that do not follow a final symlink. */
   place(path: ByteString): ByteString | undefined {
     const folder = this.folder(parentOf(path));
     return folder === undefined || path === '' ? folder : `${folder}/${baseName(path)}`;
   }
 
-  /** What is in a directory; undefined when it is gone. */
+  /** Lists a directory; undefined if it does not exist. */
   names(folder: ByteString): ByteString[] | undefined {
     const place = this.folder(folder);
     try {

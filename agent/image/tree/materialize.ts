@@ -18,10 +18,7 @@ import { readAttributes, writeAttributes } from './attributes.ts';
 import { mergedChild, mergedNames, mergedRoot } from './stack.ts';
 import type { Merged } from './stack.ts';
 
-/**
- * Copies what a stack of layers (topmost first) shows into an existing empty directory. File contents are shared with the layers
- * where the file system can (btrfs, xfs).
- */
+/** Copies the merged content of layers (topmost first) into an empty directory, with reflinks where the file system has them. */
 export function copyStack({ layers, target, idMap }: CopyStackJob): void {
   const root = mergedRoot(layers);
   if (root === undefined) return;

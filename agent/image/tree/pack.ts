@@ -81,7 +81,7 @@ function commonFields(path: ByteString, stat: Stats): TarEntry {
   return makeEntry({ path, uid, gid, mode: stat.mode & 0o7777, mtime: stat.mtimeMs / 1000 });
 }
 
-/** The archive entry named `path` for the file at `place`; undefined for unsupported file types. */
+/** The archive entry named `path` for the file at `hostPath`; undefined for unsupported file types. */
 export function describeFile(path: ByteString, place: ByteString, stat: Stats): TarEntry | undefined {
   const type = typeOf(stat);
   if (type === undefined) return undefined;

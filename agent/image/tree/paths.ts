@@ -1,8 +1,8 @@
 import type { ByteString } from '../tar/entry.ts';
 
 /**
- * The clean form of an archive's path: no `.`, no doubled or closing slashes; empty for the root itself. Throws a plain `Error`
- * (its text continues "the archive …") for names that lead out of the root.
+ * Normalizes an archive path, which is empty for the root. Throws a plain `Error` whose text continues "the archive …" if it
+ * escapes the root.
  */
 export function cleanPath(path: ByteString, allowAbsolute: boolean): ByteString {
   if (path.startsWith('/') && !allowAbsolute) {
@@ -20,7 +20,7 @@ export function cleanPath(path: ByteString, allowAbsolute: boolean): ByteString 
   return parts.join('/');
 }
 
-/** Most names need no cleaning: no empty part and none that starts with a dot followed by a slash, a dot or nothing. */
+/** Matches the common case of a path that is already normalized. */
 const simple = /^(?!\.{1,2}(?:\/|$))[^/\0]+(?:\/(?!\.{1,2}(?:\/|$))[^/\0]+)*$/;
 
 export function parentOf(path: ByteString): ByteString {
@@ -36,7 +36,7 @@ export function joinPath(folder: ByteString, name: ByteString): ByteString {
   return folder === '' ? name : `${folder}/${name}`;
 }
 
-/** A name for an error text: short and printable. */
+/** A truncated path for error messages. */
 export function shown(path: ByteString): string {
   return Buffer.from(path, 'latin1').toString('utf8').slice(0, 200);
 }

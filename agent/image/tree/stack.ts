@@ -5,10 +5,7 @@ import { fsPath } from '../tar/entry.ts';
 import type { ByteString } from '../tar/entry.ts';
 import { opaqueAttribute } from './attributes.ts';
 
-/**
- * One path as seen through a stack of layers. `places` are the real paths that make it up, topmost first: one for a file, all
- * merged directories for a directory.
- */
+/** One path in a stack of layers. `hostPaths` is topmost first, and has one path for a file and all merged ones for a directory. */
 export interface Merged {
   readonly stat: Stats;
   readonly places: readonly ByteString[];
@@ -27,7 +24,7 @@ export function isOpaque(path: ByteString): boolean {
   return getAttribute(fsPath(path), opaqueAttribute)?.toString() === 'y';
 }
 
-/** What a merged directory shows under a name; undefined when nothing, or only a whiteout. */
+/** Looks up a name in a merged directory; undefined if it is missing or a whiteout. */
 export function mergedChild(folder: Merged | undefined, name: ByteString): Merged | undefined {
   return folder === undefined ? undefined : mergedRoot(folder.places.map((place) => `${place}/${name}`));
 }
@@ -49,7 +46,7 @@ export function mergedRoot(candidates: readonly ByteString[]): Merged | undefine
   return top === undefined ? undefined : { stat: top, places };
 }
 
-/** Names that a merged directory may show; `mergedChild` tells which are really there. */
+/** The candidate names in a merged directory. `mergedChild` tells which of them are visible. */
 export function mergedNames(folder: Merged | undefined): Set<ByteString> {
   const names = new Set<ByteString>();
   if (folder?.stat.isDirectory() !== true) return names;

@@ -6,7 +6,6 @@ import type { JobContext } from './layer.ts';
 
 export interface CompressJob {
   readonly path: string;
-  /** File for the compressed copy. */
   readonly blobPath: string;
 }
 
@@ -20,7 +19,6 @@ export async function compress(
   return { digest, size: (await output.stat()).size };
 }
 
-/** The digest of a file's content. */
 export async function hashFile({ path }: { readonly path: string }, { signal }: JobContext): Promise<string> {
   return await digestOfStream(createReadStream(path, { highWaterMark: chunkBytes, signal }));
 }

@@ -3,12 +3,12 @@ import { promisify } from 'node:util';
 import { createGunzip, createZstdDecompress, gzip } from 'node:zlib';
 import { FastGunzip } from '../../host/index.ts';
 
-/** Large steps: with Node's 16 KiB the hand-over between threads costs more than the work. */
+/** With Node's default of 16 KiB, passing chunks between threads costs more than processing them. */
 export const chunkBytes = 1 << 20;
 
 export type Compression = 'none' | 'gzip' | 'zstd';
 
-/** Judges by the first bytes: media types of real registries are often wrong. */
+/** Uses the magic number, because the media types of real registries are often wrong. */
 export function compressionOf(start: Buffer): Compression {
   if (start[0] === 0x1f && start[1] === 0x8b) return 'gzip';
   if (start.length >= 4 && start.readUInt32LE(0) === 0xfd2fb528) return 'zstd';
@@ -21,7 +21,7 @@ export function decompressorOf(start: Buffer): 'xz' | 'bzip2' | undefined {
   return start.toString('latin1', 0, 3) === 'BZh' ? 'bzip2' : undefined;
 }
 
-/** Joins small chunks to ones of at least that size. */
+/** Joins small chunks into chunks of at least `bytesMin`. */
 export async function* batched(source: AsyncIterable<Buffer>, bytesMin = chunkBytes): AsyncGenerator<Buffer> {
   let chunks: Buffer[] = [];
   let bytes = 0;
@@ -37,8 +37,8 @@ export async function* batched(source: AsyncIterable<Buffer>, bytesMin = chunkBy
 }
 
 /**
- * As `batched`, but two buffers take turns: a chunk is valid until the next but one is asked for. New memory for every chunk would
- * keep the garbage collector busier than the archive keeps the processor.
+ * Like `batched`, but alternates between two buffers, so a chunk is valid until the second next is requested. Allocating each
+ * chunk would cost more in garbage collection than the unpacking itself.
  */
 export async function* refilled(source: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   let [filling, other] = [Buffer.allocUnsafeSlow(chunkBytes), Buffer.allocUnsafeSlow(chunkBytes)];
@@ -57,15 +57,12 @@ export async function* refilled(source: AsyncIterable<Buffer>): AsyncGenerator<B
   if (filled > 0) yield filling.subarray(0, filled);
 }
 
-/** An iterator that its reader cannot end early: what is left can still be read by its owner. */
+/** An iterator without `return`, so that its owner can read the rest after a consumer stops. */
 export interface ChunkSource {
   next(): Promise<IteratorResult<Buffer>>;
 }
 
-/**
- * The plain content of a stream that may be compressed with gzip or zstd. With `reuses`, a chunk is only good until the next one is asked
- * for.
- */
+/** Decompresses gzip or zstd, and passes anything else through. With `reuses`, a chunk is valid only until the next one is requested. */
 export async function* decompressed(source: ChunkSource, reuses = false): AsyncGenerator<Buffer> {
   const first = await source.next();
   if (first.done === true) return;
@@ -78,7 +75,7 @@ export async function* decompressed(source: ChunkSource, reuses = false): AsyncG
   else for (let next = await whole.next(); next.done !== true; next = await whole.next()) yield next.value;
 }
 
-/** Gives back a chunk that was only looked at. */
+/** Puts back a chunk that was peeked at. */
 export function withFirst(first: Buffer, rest: ChunkSource): ChunkSource {
   let taken = false;
   return {
@@ -107,7 +104,7 @@ async function* through(source: ChunkSource, transform: Transform): AsyncGenerat
   yield* transform as AsyncIterable<Buffer>;
 }
 
-/** Asks for the next chunk while the last is being worked on, and never contains more than these two. */
+/** Reads one chunk ahead while the previous one is processed. */
 async function feed(source: ChunkSource, transform: Transform): Promise<void> {
   const write = promisify<Buffer, void>(transform.write.bind(transform));
   for (let next = await source.next(); next.done !== true;) {
@@ -120,7 +117,7 @@ async function feed(source: ChunkSource, transform: Transform): Promise<void> {
 }
 
 const gzipAsync = promisify(gzip);
-/** Each piece becomes a gzip member of its own (RFC 1952, section 2.2), so that all cores can work at once. */
+/** Each chunk becomes a separate gzip member (RFC 1952, section 2.2), so that all cores can compress at once. */
 const memberBytes = 4 << 20;
 const membersInFlight = 4;
 

@@ -15,10 +15,7 @@ export interface DownloadRequest {
 /** Attempts in a row without a single new byte. */
 const fruitlessAttemptsMax = 5;
 
-/**
- * The bytes of a blob, across lost connections: each new attempt asks only for what is missing. The caller checks the digest;
- * here only the length is watched, so that no server can send without end.
- */
+/** Downloads a blob, and resumes with a range request after a lost connection. The length is checked here, and the digest by the caller. */
 export async function* download(request: DownloadRequest): AsyncGenerator<Buffer> {
   const { size, digest, signal, clock } = request;
   let received = 0;

@@ -1,7 +1,7 @@
 import { AppError } from '../../../proto/rpc/error.ts';
 import { errorCodeOf, hasErrorCode } from '../../host/index.ts';
 
-/** Marks errors of the archive itself: their text has no subject yet. */
+/** Turns the tar reader's plain errors into `invalid`. The caller adds the subject to the message. */
 export function parseArchive(work: () => void): void {
   try {
     work();
@@ -17,7 +17,7 @@ function isCompressionFault(error: unknown): boolean {
   return /^(Z_|ZSTD_|ERR_ZLIB)/.test(errorCodeOf(error));
 }
 
-/** Whether the data is at fault, and not this host or the network. */
+/** Whether the archive is corrupt, as opposed to a local or network failure. */
 export function isArchiveFault(error: unknown): boolean {
   return isCompressionFault(error) || (error instanceof AppError && error.code === 'invalid');
 }
@@ -26,7 +26,7 @@ export function isFullDisk(error: unknown): boolean {
   return hasErrorCode(error, 'ENOSPC', 'EDQUOT');
 }
 
-/** The fault in words; other errors as they are. */
+/** Gives a full disk and corrupt compressed data a clear message. Other errors are returned unchanged. */
 export function explainFault(error: unknown): unknown {
   if (isFullDisk(error)) {
     return new AppError('exhausted', 'does not fit: no space left on device', error);

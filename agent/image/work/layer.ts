@@ -19,11 +19,10 @@ export type LayerSource =
 
 export interface LayerJob {
   readonly source: LayerSource;
-  /** Of the archive as it arrives; empty when it is to be found out. */
+  /** The expected digest of the archive; empty if unknown. */
   readonly digest: string;
-  /** Bytes of the archive. */
   readonly size: number;
-  /** Of the uncompressed archive; empty when it is to be found out. */
+  /** The expected digest of the uncompressed archive; empty if unknown. */
   readonly diffId: string;
   /** File for a copy of the archive as it arrives; empty for none. */
   readonly blobPath: string;
@@ -82,7 +81,7 @@ async function unpack(stream: AsyncGenerator<Buffer>, writer: TreeWriter): Promi
   return finishDigest(hash);
 }
 
-/** Damaged data fails in many ways. When the rest of it shows that the digest is wrong, that is what to say. */
+/** Corrupt data fails in many ways. If the whole blob has the wrong digest, that is the more useful error. */
 async function blameDigest(
   error: unknown,
   { digest, size }: LayerJob,
@@ -116,7 +115,7 @@ class ArchiveTap {
     }
   }
 
-  /** Of all that has passed so far. */
+  /** The digest of the bytes so far. */
   get digest(): string {
     return finishDigest(this.#hash.copy());
   }

@@ -18,14 +18,14 @@ export interface StartCommand<Name extends JobName> {
   readonly input: Jobs[Name]['input'];
 }
 
-/** Main thread -> helper. */
+/** From the main thread to a worker thread. */
 export type Command =
   | StartCommand<JobName>
   | { readonly kind: 'abort'; readonly id: number }
-  /** Finish what is running, and end. */
+  /** Finish the running jobs and exit. */
   | { readonly kind: 'end' };
 
-/** Helper -> main thread. Errors lose their class on the way, so they travel as data. */
+/** From a worker thread to the main thread. Errors are sent as data, because cloning loses their class. */
 export type Report =
   /** The thread is loaded. */
   | { readonly kind: 'ready' }

@@ -1,4 +1,4 @@
-/** The entry of a helper thread: see `Helpers`. A bundle of the agent must carry this file as an entry of its own. */
+/** The entry point of the `WorkerPool`'s threads. The agent's bundle must have it as a separate file. */
 import { parentPort } from 'node:worker_threads';
 import { assert } from '../../../proto/base/assert.ts';
 import { systemClock } from '../../../proto/base/index.ts';
@@ -35,7 +35,7 @@ port.on('message', (command: Command) => {
   }
 });
 
-/** Without its port, a thread with nothing left to do ends by itself. */
+/** A thread exits by itself once its port is closed and it has no work. */
 function endWhenDone(): void {
   if (ending && running.size === 0) port.close();
 }

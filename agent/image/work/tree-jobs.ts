@@ -11,7 +11,6 @@ import type { JobContext } from './layer.ts';
 export type ChangesJob = TreeComparison;
 
 export interface PackJob extends ChangesJob {
-  /** File for the layer's plain archive. */
   readonly blobPath: string;
   readonly latestTime?: number | undefined;
 }
@@ -47,7 +46,7 @@ function bytesOf(part: ArchivePart, buffer: Buffer): Iterable<Buffer> {
   return part instanceof Uint8Array ? [part] : readContent(part, buffer);
 }
 
-/** Hashes and writes in large steps: archives of small files come in tiny pieces. */
+/** Buffers hashing and writing, because an archive of small files comes in tiny chunks. */
 class ArchiveFile {
   readonly #descriptor: number;
   readonly #hash = createHash('sha256');

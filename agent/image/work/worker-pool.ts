@@ -7,7 +7,7 @@ import { fromFailure } from './protocol.ts';
 import type { Command, JobName, Jobs, Report } from './protocol.ts';
 
 const threadsMax = Math.min(4, availableParallelism());
-/** A helper costs memory: it ends when nothing came for this long. */
+/** A thread uses memory, so it exits after being idle for this long. */
 const idleMsMax = 10_000;
 
 interface Task {
@@ -19,7 +19,7 @@ interface Task {
 interface Helper {
   readonly worker: Worker;
   readonly tasks: Map<number, Task>;
-  /** Until a thread is loaded the process must not end: that would kill it inside a native call, and the process with it. */
+  /** The process must not exit while a thread loads: terminating it inside a native call would crash the process. */
   ready: boolean;
   cancelIdleTimer?: () => void;
 }
@@ -99,7 +99,7 @@ export class WorkerPool {
 
   #start(): Helper {
     const entry = import.meta.url.endsWith('.ts') ? './thread.ts' : './image-thread.js';
-    // Node would warn of descriptors that were opened by system calls of our own.
+    // Node would warn about descriptors that our own system calls opened.
     const worker = new Worker(new URL(entry, import.meta.url), { trackUnmanagedFds: false });
     const helper: Helper = { worker, tasks: new Map(), ready: false };
     worker.on('message', (report: Report) => {
@@ -135,10 +135,7 @@ export class WorkerPool {
   }
 }
 
-/**
- * Asks a thread to end and waits for it. `terminate` would be quicker, but it kills the whole process when it meets a thread inside
- * a native call, as while it loads.
- */
+/** Asks a thread to exit and waits for it. `terminate` is quicker, but crashes the process if the thread is inside a native call. */
 async function end({ worker, cancelIdleTimer }: Helper): Promise<void> {
   cancelIdleTimer?.();
   const exited = new Promise((resolve) => worker.once('exit', resolve));

@@ -13,7 +13,7 @@ export interface Address {
   readonly path: string;
 }
 
-/** `udp://host:514`, `tcp+tls://host`, `unix:///path`. Throws `invalid` for what the driver does not speak. */
+/** Parses `udp://host:514`, `tcp+tls://host` or `unix:///path`. Throws `invalid` for a protocol that the driver does not support. */
 export function parseAddress(text: string, allowed: readonly Address['protocol'][], defaultPort: number): Address {
   const match = /^([a-z+]+):\/\/(.*)$/.exec(text);
   const protocol = allowed.find((name) => name === match?.[1]);
@@ -28,7 +28,7 @@ export function parseAddress(text: string, allowed: readonly Address['protocol']
   return { protocol, host, port: Number(parts?.[3] ?? defaultPort), path: '' };
 }
 
-/** Sends messages; connects when it has to, and again after a failure. */
+/** Sends messages. Connects on first use, and reconnects after a failure. */
 export interface Wire {
   write(message: Buffer): Promise<void>;
   close(): void;

@@ -11,7 +11,7 @@ import type { LogLine, LogSink } from './sink.ts';
 const chunkBytes = 1420;
 const chunksMax = 128;
 
-/** Graylog's format: one compressed JSON object a datagram, or ended by a zero byte on TCP. */
+/** Graylog's format: one compressed JSON object per datagram, or NUL-terminated over TCP. */
 export function gelfSink(target: LogTarget): LogSink {
   const { options } = target;
   const text = options['gelf-address'];

@@ -37,7 +37,7 @@ export function jsonFileSink(target: LogTarget): LogSink {
   };
 }
 
-/** `x.1` becomes `x.2` and so on; the oldest goes. */
+/** Renames `x.1` to `x.2` and so on, and deletes the oldest. */
 async function shift(path: string, filesMax: number): Promise<void> {
   const nameOf = (number: number): string => (number === 0 ? path : `${path}.${number}`);
   await rm(nameOf(filesMax - 1), { force: true });

@@ -1,4 +1,4 @@
-/** The little of MessagePack that Fluentd's protocol needs. */
+/** The subset of MessagePack that Fluentd's protocol needs. */
 export function encodeText(text: string): Buffer {
   const bytes = Buffer.from(text);
   const head = Buffer.alloc(5);

@@ -1,6 +1,6 @@
 import type { LogTarget } from '../types.ts';
 
-/** One whole line on its way to another log system; very long ones come in pieces. */
+/** A line for another log system. Very long lines are split. */
 export interface LogLine {
   readonly stream: 'stdout' | 'stderr';
   readonly time: string;
@@ -8,9 +8,9 @@ export interface LogLine {
   readonly data: Buffer;
 }
 
-/** Takes lines to where a driver keeps them. */
+/** A log driver's destination. */
 export interface LogSink {
-  /** Resolves when the line is on its way; rejects when it must be sent again. */
+  /** Resolves when the line has been sent. A rejection causes a retry. */
   send(line: LogLine): Promise<void>;
   close(): Promise<void>;
 }

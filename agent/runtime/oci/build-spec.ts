@@ -10,7 +10,7 @@ import type { SeccompProfile } from './seccomp.ts';
 import type { OciDevice, OciDeviceRule, OciMount, OciNamespace, OciProcess, OciSeccomp, OciSpec } from './spec.ts';
 import type { ResolvedUser } from './user.ts';
 
-/** What was found out on the host before the bundle can be written. */
+/** The host state that the OCI spec depends on. */
 export interface SpecContext {
   readonly rootPath: string;
   /** Program and arguments, init included. */
@@ -35,13 +35,13 @@ export interface SpecContext {
   readonly seccompIsDefault: boolean;
   /** Empty or `unconfined` for none. */
   readonly appArmorProfile: string;
-  /** What the agent may hand on. */
+  /** The agent's own bounding set. */
   readonly capabilities: readonly string[];
   readonly architecture: string;
   readonly kernel: string;
 }
 
-/** The OCI configuration of a container: only data in, only data out. */
+/** Builds a container's OCI spec. It is a pure function. */
 export function buildSpec(config: ContainerConfig, host: SpecContext): OciSpec {
   const security = config.security ?? {};
   const privileged = security.privileged === true;
@@ -74,7 +74,7 @@ export function buildSpec(config: ContainerConfig, host: SpecContext): OciSpec {
   };
 }
 
-/** Process 1, or with another config an exec'd one: both obey the same rules. */
+/** The process section for the main process or an exec. */
 export function buildProcess(
   config: ContainerConfig,
   host: Pick<SpecContext, 'args' | 'user' | 'hostname' | 'capabilities' | 'appArmorProfile'>,
@@ -103,8 +103,8 @@ function consoleSize({ tty, terminalSize }: ContainerConfig): Pick<OciProcess, '
 const defaultPath = 'PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 
 /**
- * Docker's order: its own variables first, then the user's, which win; of two with one name the later. A name without `=` takes the
- * variable away.
+ * As in Docker, the defaults come first, and the user's variables override them. The last duplicate wins, and a name without `=`
+ * unsets the variable.
  */
 function environment(config: ContainerConfig, host: Pick<SpecContext, 'hostname' | 'user'>): string[] {
   const own = [defaultPath, `HOSTNAME=${host.hostname}`, ...(config.tty === true ? ['TERM=xterm'] : [])];
@@ -123,7 +123,7 @@ function rlimits({ ulimits = [] }: Limits = {}): NonNullable<OciProcess['rlimits
   return ulimits.map(({ name, soft, hard }) => ({ type: `RLIMIT_${name.toUpperCase()}`, soft, hard }));
 }
 
-/** A mount of the user's takes the place of the usual one. */
+/** A user's mount replaces the default one at the same path. */
 function allMounts(host: SpecContext, privileged: boolean): OciMount[] {
   const taken = new Set(host.mounts.map(({ destination }) => destination));
   return [...kernelMounts({ privileged }).filter(({ destination }) => !taken.has(destination)), ...host.mounts];
@@ -137,7 +137,7 @@ function namespaces(config: ContainerConfig, host: SpecContext): OciNamespace[] 
   if (request.uts !== 'host') list.push({ type: 'uts' });
   if (cgroupNamespace(request, host.cgroupVersion) === 'private') list.push({ type: 'cgroup' });
   if (request.user !== undefined && request.user !== 'host') {
-    // The network belongs to this one: in another the container would have no rights over it.
+    // This user namespace owns the network namespace. In another, the container would have no capabilities over its network.
     list.push(host.userNamespace === '' ? { type: 'user' } : { type: 'user', path: host.userNamespace });
   }
   return list;
@@ -148,7 +148,7 @@ function ownOrJoined(type: 'pid' | 'ipc', request: string | undefined, path: str
   return [path === undefined ? { type } : { type, path }];
 }
 
-/** Docker's default: a private view only where there is one tree to see. */
+/** As in Docker, the default is private only on cgroup v2. */
 export function cgroupNamespace(request: Namespaces, version: 1 | 2): 'private' | 'host' {
   return request.cgroup ?? (version === 2 ? 'private' : 'host');
 }
@@ -160,7 +160,7 @@ function idMappings(user: Namespaces['user']): Pick<OciSpec['linux'], 'uidMappin
   return { uidMappings: map(user.uids), gidMappings: map(user.gids) };
 }
 
-/** A bind that lets mounts through needs a root that lets them through. */
+/** A bind mount with propagation needs a root with the same propagation. */
 function rootPropagation(mounts: readonly OciMount[]): string {
   const options = new Set(mounts.flatMap(({ options: list = [] }) => list));
   if (options.has('shared') || options.has('rshared')) return 'shared';
@@ -174,7 +174,10 @@ function seccompOf(config: ContainerConfig, host: SpecContext): { seccomp?: OciS
   return { seccomp: host.seccompIsDefault ? withDockerRestrictions(resolved, capabilities) : resolved };
 }
 
-/** Those of a network namespace of its own have been set with it: process 1 may be in a user namespace without a right to them. */
+/**
+ * `net.*` sysctls were already set with the container's own network namespace. In a user namespace, the OCI runtime may not be
+ * allowed to set them.
+ */
 function sysctls(config: ContainerConfig, host: SpecContext): Record<string, string> {
   const owned = host.networkNamespace !== '' && config.network?.mode !== 'container';
   const domain = config.domainname ?? '';

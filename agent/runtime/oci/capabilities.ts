@@ -23,10 +23,7 @@ export function namesOfMask(hexadecimal: string): string[] {
   return allCapabilities.filter((_, bit) => ((mask >> BigInt(bit)) & 1n) === 1n);
 }
 
-/**
- * The names that the container may have. `available` are those that the agent itself may hand on: "all" means no more than these.
- * Throws `invalid` for a name that does not exist.
- */
+/** A container's capabilities. `ALL` means those in `available`, the agent's bounding set. Throws `invalid` for an unknown name. */
 export function capabilityNames(security: Security, available: readonly string[]): readonly string[] {
   if (security.privileged === true) return available;
   const add = (security.capAdd ?? []).map(normalize);
@@ -44,7 +41,7 @@ function normalize(name: string): string {
   return full;
 }
 
-/** Another user than root starts without effective ones, as execve(2) would have it; set-user-ID programs can still gain them. */
+/** As after execve(2), a non-root user has no effective capabilities. Set-user-ID programs can still gain them. */
 export function capabilitySets(names: readonly string[], uid: number): OciCapabilities {
   const held = uid === 0 ? names : [];
   return { bounding: names, effective: held, permitted: held, inheritable: [], ambient: [] };

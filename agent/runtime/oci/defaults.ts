@@ -18,7 +18,7 @@ export const maskedPaths = [
 
 export const readonlyPaths = ['/proc/bus', '/proc/fs', '/proc/irq', '/proc/sys', '/proc/sysrq-trigger'] as const;
 
-/** Whoever may create nodes still cannot open them: null, zero, full, random, urandom, terminals, and nothing else. */
+/** Any node can be created, but only null, zero, full, random, urandom and terminals can be opened. */
 export const deviceRules: readonly OciDeviceRule[] = [
   { allow: false, access: 'rwm' },
   { allow: true, type: 'c', access: 'm' },
@@ -40,7 +40,7 @@ export const anyDevice: readonly OciDeviceRule[] = [{ allow: true, access: 'rwm'
 
 const quiet = ['nosuid', 'noexec', 'nodev'];
 
-/** The mounts that every container has below its own. */
+/** The default mounts of every container. */
 export function kernelMounts(options: { readonly privileged: boolean }): OciMount[] {
   const access = options.privileged ? 'rw' : 'ro';
   return [

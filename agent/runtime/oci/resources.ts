@@ -1,12 +1,11 @@
 import type { DeviceRate, Limits } from '../config.ts';
 import type { OciResources, OciThrottle } from './spec.ts';
 
-/** Finds the numbers of a device file; throws when there is none. */
 export type DeviceNumbers = (path: string) => { readonly major: number; readonly minor: number };
 
 const defaultPeriodUs = 100_000;
 
-/** Limits in the OCI's terms; keys without a request are left out, so that an update changes nothing else. */
+/** Converts limits to OCI resources. Unset fields are omitted, so that an update changes nothing else. */
 export function toResources(limits: Limits, device: DeviceNumbers): OciResources {
   return dropEmpty({
     memory: dropEmpty({
@@ -29,7 +28,7 @@ export function toResources(limits: Limits, device: DeviceNumbers): OciResources
   });
 }
 
-/** Docker's rule: swap is as large again as memory unless said otherwise. */
+/** As in Docker, memory plus swap defaults to twice the memory limit. */
 function swapOf({ memoryBytes, memorySwapBytes }: Limits): number | undefined {
   if (memorySwapBytes !== undefined && memorySwapBytes !== 0) return memorySwapBytes;
   return memoryBytes === undefined || memoryBytes <= 0 ? undefined : memoryBytes * 2;

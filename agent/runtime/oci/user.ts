@@ -29,8 +29,8 @@ interface Group {
 const idMax = 2 ** 31 - 1;
 
 /**
- * Numbers for `user[:group]` by the image's files. Numbers need no entry; names do. An account's own groups are added unless a
- * group was named. Throws `notFound` with the name that is missing.
+ * Resolves `user[:group]` with the image's passwd and group files. Numeric IDs need no entry. Supplementary groups are added
+ * unless a group is given. Throws `notFound` for an unknown name.
  */
 export function resolveUser(request: string, files: UserFiles, extraGroups: readonly string[] = []): ResolvedUser {
   const [userSpec = '', groupSpec = ''] = request.split(':');
@@ -38,7 +38,7 @@ export function resolveUser(request: string, files: UserFiles, extraGroups: read
   const account = findAccount(userSpec === '' ? '0' : userSpec, parseAccounts(files.passwd));
   const gid = groupSpec === '' ? account.gid : findGroup(groupSpec, groups);
   const member = groupSpec === '' ? groups.filter(({ members }) => members.includes(account.name)) : [];
-  // The first group is among the others, too: a program that changes it must not lose what that group is denied (CVE-2022-36109).
+  // The primary group is also a supplementary one, so that a setgid program cannot bypass its negative permissions (CVE-2022-36109).
   const additional = [
     gid,
     ...member.map((group) => group.gid),
@@ -88,7 +88,7 @@ function parseGroups(text: string): Group[] {
   }));
 }
 
-/** Broken lines are passed over, as the C library does: the file is the image's, not ours. */
+/** Malformed lines are skipped, as the C library does. */
 function rows(text: string, fieldsMin: number): string[][] {
   return text
     .split('\n')

@@ -10,7 +10,7 @@ const applets =
     ' ',
   );
 
-/** The runtime's share of an image store: static busybox as the only image, on real overlay mounts. */
+/** A minimal image store with static busybox as its only image, on real overlay mounts. */
 export function busyboxStore(directory: string, defaults: ContainerDefaults = {}): RuntimeImages {
   const lower = makeBusybox(join(directory, 'busybox'));
   mkdirSync(join(directory, 'roots'), { recursive: true });

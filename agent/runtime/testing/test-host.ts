@@ -11,7 +11,7 @@ import type { Container, ContainerConfig, Runtime } from '../index.ts';
 import { busyboxStore } from './fake-images.ts';
 import { loopbackNetwork } from './fake-network.ts';
 
-/** Folders and control groups of a make-believe host: real containers, and nothing else of the agent. */
+/** The directories and cgroups of a test host, which has real containers but no other part of the agent. */
 export interface TestHost {
   readonly directory: string;
   /** What the runtime logged as a warning or an error. */
