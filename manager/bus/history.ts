@@ -14,6 +14,7 @@ import {
 } from 'nats';
 import { backoffMs, newId, Reconciler, sleep, untilAborted, type Clock, type Log } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
+import { deleteEventStream } from '../legacy/event-stream.ts';
 import { historyUser } from './server-config.ts';
 import { streams, type StreamName } from './streams.ts';
 
@@ -228,8 +229,7 @@ export class History {
   /** Runs at every connection, because the disk may have been replaced or written by an earlier release. */
   async #createStreams(connection: NatsConnection): Promise<JetStreamManager> {
     const manager = await connection.jetstreamManager();
-    // Format version 1 stored events, which nothing reads, with unencrypted join tokens and specs.
-    if ((await manager.streams.names().next()).includes('EVENTS')) await manager.streams.delete('EVENTS');
+    await deleteEventStream(manager);
     for (const [name, limits] of Object.entries(streams)) {
       const config = { ...limits, discard: DiscardPolicy.Old, no_ack: true };
       await manager.streams.add({ name, ...config }).catch(() => manager.streams.update(name, config));

@@ -1,8 +1,8 @@
 import type { ListRequestInput } from '../gen/tallship/v1/ListRequest.ts';
 import type { ObjectList } from '../gen/tallship/v1/ObjectList.ts';
 import type { TaskCounts } from '../gen/tallship/v1/TaskCounts.ts';
+import { taskCounterOf } from '../legacy/task-counts.ts';
 import { unwrap, type Service, type StoredObject } from '../model/index.ts';
-import { countersOf, taskCountsOf } from '../model/task-counts.ts';
 
 /** One call of `Control.List`. */
 type ListPage = (request: ListRequestInput) => Promise<ObjectList>;
@@ -38,16 +38,7 @@ export async function listAll(list: ListPage, request: ListRequestInput): Promis
 export async function listCountedServices(list: ListPage, request: ListRequestInput): Promise<CountedService[]> {
   const objects = await listAll(list, { ...request, kind: 'SERVICE', taskCounts: true });
   const services = objects.flatMap(({ service }) => service ?? []);
-  // An older manager does not count.
   const serviceIds = services.filter(({ taskCounts }) => taskCounts === undefined).map(({ id }) => id);
-  const tasks = serviceIds.length === 0 ? [] : await listAll(list, { kind: 'TASK', serviceIds });
-  const byService = Map.groupBy(
-    tasks.flatMap(({ task }) => task ?? []),
-    ({ serviceId }) => serviceId,
-  );
-  return services.map(({ taskCounts, ...service }) => {
-    const counters = (byService.get(service.id) ?? []).flatMap(countersOf);
-    const count = (counter: string): number => counters.filter((one) => one === counter).length;
-    return { service, counts: taskCounts ?? taskCountsOf(service, count) };
-  });
+  const count = taskCounterOf(serviceIds.length === 0 ? [] : await listAll(list, { kind: 'TASK', serviceIds }));
+  return services.map(({ taskCounts, ...service }) => ({ service, counts: taskCounts ?? count(service) }));
 }

@@ -1,5 +1,5 @@
 import { hostname } from 'node:os';
-import { Reconciler, sleep, systemClock, type Clock } from '../../../proto/base/index.ts';
+import { Reconciler, sleep, type Clock } from '../../../proto/base/index.ts';
 import type { ChangeInput } from '../../../proto/gen/tallship/v1/Change.ts';
 import type { ListRequestInput } from '../../../proto/gen/tallship/v1/ListRequest.ts';
 import { fieldOfKind, type KnownKind, type ObjectOfKind } from '../../../proto/model/index.ts';
@@ -22,7 +22,7 @@ export interface ClusterOptions {
   readonly member: () => SwarmMember | undefined;
   /** Undefined unless the node is locked. */
   readonly lockReason?: () => string | undefined;
-  readonly clock?: Clock;
+  readonly clock: Clock;
   /** The socket of this host's manager. */
   readonly managerSocket: string;
 }
@@ -64,7 +64,7 @@ export class Cluster {
   #client: Client<'Control'> | undefined;
 
   constructor(options: ClusterOptions) {
-    this.clock = options.clock ?? systemClock;
+    this.clock = options.clock;
     this.#options = options;
   }
 

@@ -24,7 +24,7 @@ interface Context {
 }
 
 /** The routes by which the tasks' socket differs from the node's own: it also shows the tasks that run on other nodes. */
-export function taskSocketRoutes(cluster: ClusterOptions, own: OwnApi, _log?: unknown): Routes {
+export function taskSocketRoutes(cluster: ClusterOptions, own: OwnApi): Routes {
   const { clock } = own.context;
   const events = new TaskEvents(own.context);
   const view = new ClusterView(new Cluster(cluster), events.emitRemote, own);

@@ -42,7 +42,8 @@ export async function startEngine(cgroupVersion: '1' | '2' = '1'): Promise<TestE
   const network = await openNetwork({
     stateDirectory: at('network'),
     runDirectory: at('run-network'),
-    nameServers: createNameServers(),
+    nameServers: createNameServers(undefined, systemClock),
+    clock: systemClock,
     log,
   });
   const volumes = await openVolumeStore({ root: at('volumes'), log, usersOf: (name) => usersOf(name) });
