@@ -17,7 +17,7 @@ import {
   context,
   defaultPath,
   filesOf,
-  folder,
+  directory,
   images,
   output,
   restartBuilder,
@@ -320,7 +320,7 @@ test('a cache mount is measured again only after a build has used it', async () 
   const { id, megabytes } = await measure();
   assert.equal(megabytes, 1);
   // Only another walk could find this file.
-  writeFileSync(join(folder, 'build/mounts', id, 'b'), Buffer.alloc(1e6));
+  writeFileSync(join(directory, 'build/mounts', id, 'b'), Buffer.alloc(1e6));
   await build('FROM base\nRUN --mount=type=cache,target=/unrelated true');
   await builder.pruneCache();
   assert.equal((await measure()).megabytes, 1);
@@ -397,7 +397,7 @@ test('takes a context as an archive, with a Dockerfile anywhere in it', async ()
 });
 
 test('fetches a repository, archive or Dockerfile as a context URL', async () => {
-  const repository = join(folder, 'repository.git');
+  const repository = join(directory, 'repository.git');
   mkdirSync(join(repository, 'sub'), { recursive: true });
   writeFileSync(join(repository, 'sub/Dockerfile'), 'FROM scratch\nCOPY f /');
   writeFileSync(join(repository, 'sub/f'), 'from git');
@@ -431,7 +431,7 @@ test('fetches a repository, archive or Dockerfile as a context URL', async () =>
     const plain = await build('', { context: `http://127.0.0.1:${port}/plain.git#other:sub` });
     assert.deepEqual(await filesOf(plain, 'f'), ['from git']);
     process.env['GIT_CONFIG_COUNT'] = '1';
-    process.env['GIT_CONFIG_KEY_0'] = `url.${folder}/.insteadOf`;
+    process.env['GIT_CONFIG_KEY_0'] = `url.${directory}/.insteadOf`;
     process.env['GIT_CONFIG_VALUE_0'] = 'git://host.example/';
     const cloned = await build('', { context: 'git://host.example/repository.git#other:sub' });
     assert.deepEqual(await filesOf(cloned, 'f'), ['from git']);
@@ -467,7 +467,7 @@ test('reports the position of a Dockerfile error', async () => {
     ['FROM nowhere', /Dockerfile:1:1: .*defaultRegistry/],
   ];
   for (const [dockerfile, reason] of cases) await assert.rejects(build(dockerfile), reason, dockerfile);
-  assert.deepEqual(readdirSync(join(folder, 'build/tmp')), []);
+  assert.deepEqual(readdirSync(join(directory, 'build/tmp')), []);
 });
 
 test('a cancelled build stops its command and leaves nothing', async () => {
@@ -478,8 +478,8 @@ test('a cancelled build stops its command and leaves nothing', async () => {
   await assert.rejects(build('FROM base\nRUN echo started && sleep 1000', { signal: controller.signal, onProgress }), {
     code: 'cancelled',
   });
-  assert.deepEqual(readdirSync(join(folder, 'build/tmp')), []);
-  assert.deepEqual(readdirSync(join(folder, 'images/containers')), []);
+  assert.deepEqual(readdirSync(join(directory, 'build/tmp')), []);
+  assert.deepEqual(readdirSync(join(directory, 'images/containers')), []);
 });
 
 test('the cache can be looked at and emptied', async () => {

@@ -40,7 +40,7 @@ export async function buildImage(builderContext: BuilderContext, request: BuildR
   const scratch = join(root, 'tmp', id);
   const memory = join(builderContext.runDirectory ?? join(root, 'tmp'), id);
   const roots = new ReadableRoots(images, id);
-  const ownImages = new Set<string>();
+  const temporaryImages = new Set<string>();
   const stop = new AbortController();
   const signal = request.signal === undefined ? stop.signal : AbortSignal.any([stop.signal, request.signal]);
   mkdirSync(scratch, { recursive: true });
@@ -51,7 +51,7 @@ export async function buildImage(builderContext: BuilderContext, request: BuildR
       scratch,
       memory,
       roots,
-      ownImages,
+      temporaryImages,
       signal,
       keptFiles,
     });
@@ -61,13 +61,13 @@ export async function buildImage(builderContext: BuilderContext, request: BuildR
     throw error;
   } finally {
     await roots.close();
-    for (const image of ownImages) await images.remove(image, { force: true });
-    for (const folder of [scratch, memory]) await rm(folder, { recursive: true, force: true });
+    for (const image of temporaryImages) await images.remove(image, { force: true });
+    for (const directory of [scratch, memory]) await rm(directory, { recursive: true, force: true });
     await builderContext.cache.settle();
   }
 }
 
-type Own = Pick<Session, 'id' | 'scratch' | 'memory' | 'roots' | 'ownImages' | 'signal' | 'keptFiles'>;
+type Own = Pick<Session, 'id' | 'scratch' | 'memory' | 'roots' | 'temporaryImages' | 'signal' | 'keptFiles'>;
 
 async function openSession(builderContext: BuilderContext, request: BuildRequest, own: Own): Promise<Session> {
   const context = await openContext(builderContext.images, request, own);
@@ -150,7 +150,8 @@ async function finish(session: Session, target: Stage, base: StageState, state: 
           ],
   };
   const hasOnlySettings = state.image === base.image && state.history.length > base.history.length;
-  const dated = hasOnlySettings && epochMs === undefined ? withOwnDate(session, state.image, described) : described;
+  const dated =
+    hasOnlySettings && epochMs === undefined ? withCreationTime(session, state.image, described) : described;
   const image = await images.create({ layersOf: state.image, hidden: false, config: dated });
   const result = request.squash === true ? await images.squash(image.id, base.image) : image;
   for (const tag of request.tags ?? []) await images.tag(result.id, tag);
@@ -158,11 +159,13 @@ async function finish(session: Session, target: Stage, base: StageState, state: 
 }
 
 /** An image that only changes settings is dated now, unless an identical one exists: a rebuild must give the same ID. */
-function withOwnDate({ images, clock }: Session, layersOf: string, config: Config): Config {
+function withCreationTime({ images, clock }: Session, layersOf: string, config: Config): Config {
   const { rootfs } = images.inspect(layersOf).config;
   const wanted: unknown = JSON.parse(JSON.stringify({ ...config, rootfs, created: '' }));
-  const twin = images.list({ all: true }).find((image) => isDeepStrictEqual({ ...image.config, created: '' }, wanted));
-  return { ...config, created: twin?.config.created ?? new Date(clock.now()).toISOString() };
+  const identical = images
+    .list({ all: true })
+    .find((image) => isDeepStrictEqual({ ...image.config, created: '' }, wanted));
+  return { ...config, created: identical?.config.created ?? new Date(clock.now()).toISOString() };
 }
 
 type Config = Omit<ImageConfig, 'rootfs'>;

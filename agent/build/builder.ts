@@ -15,8 +15,8 @@ export async function openBuilder(options: BuilderOptions): Promise<Builder> {
   mkdirSync(options.root, { recursive: true, mode: 0o700 });
   await rm(join(options.root, 'tmp'), { recursive: true, force: true });
   if (options.runDirectory !== undefined) await rm(options.runDirectory, { recursive: true, force: true });
-  const rubbish = options.images.rootIds().filter((id) => id.startsWith(buildPrefix));
-  await Promise.all(rubbish.map((id) => options.images.removeRoot(id)));
+  const leftovers = options.images.rootIds().filter((id) => id.startsWith(buildPrefix));
+  await Promise.all(leftovers.map((id) => options.images.removeRoot(id)));
   const { clock = systemClock } = options;
   const cache = new BuildCache(options.root, options.images, clock);
   await cache.open();

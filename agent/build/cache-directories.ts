@@ -18,8 +18,8 @@ const kinds = {
 } as const;
 
 /** A file beside a cache mount describes it. Directories of older releases have none. */
-const noteSuffix = '.json';
-const noteSchema = z.object({ description: z.string(), usageCount: z.number() });
+const metadataSuffix = '.json';
+const metadataSchema = z.object({ description: z.string(), usageCount: z.number() });
 
 /** The parts of the build cache that are plain directories: cache mounts and uploaded contexts. */
 export class CacheDirectories {
@@ -36,9 +36,12 @@ export class CacheDirectories {
 
   /** Records the use of a cache mount, and returns its ID. */
   use(path: string, description: string): string {
-    const note = `${path}${noteSuffix}`;
+    const metadataPath = `${path}${metadataSuffix}`;
     mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(note, JSON.stringify({ description, usageCount: (readNote(note)?.usageCount ?? 0) + 1 }));
+    writeFileSync(
+      metadataPath,
+      JSON.stringify({ description, usageCount: (readMetadata(metadataPath)?.usageCount ?? 0) + 1 }),
+    );
     this.#measured['exec.cachemount'].delete(basename(path));
     return basename(path);
   }
@@ -70,7 +73,7 @@ export class CacheDirectories {
     mkdirSync(dirname(trash), { recursive: true });
     renameSync(path, trash);
     this.#measured[type].delete(id);
-    rmSync(`${path}${noteSuffix}`, { force: true });
+    rmSync(`${path}${metadataSuffix}`, { force: true });
     await rm(trash, { recursive: true, force: true });
   }
 
@@ -99,21 +102,21 @@ export class CacheDirectories {
 async function measureDirectory(type: DirectoryType, path: string): Promise<DirectoryRecord | undefined> {
   const directory = await stat(path).catch(() => undefined);
   if (directory === undefined) return undefined;
-  const noted = await stat(`${path}${noteSuffix}`).catch(() => undefined);
+  const metadataStats = await stat(`${path}${metadataSuffix}`).catch(() => undefined);
   // A build links the uploaded files that it uses, which changes their ctime. Files may vanish meanwhile.
   const { stdout } = await run('du', ['-sb', '--time=ctime', '--time-style=+%s.%N', path]);
   const [bytes = 0, changed = 0] = stdout.split('\t', 2).map(Number);
   return {
     id: basename(path),
     type,
-    ...(readNote(`${path}${noteSuffix}`) ?? { description: kinds[type].description, usageCount: 1 }),
+    ...(readMetadata(`${path}${metadataSuffix}`) ?? { description: kinds[type].description, usageCount: 1 }),
     bytes,
     createdMs: Math.floor(directory.birthtimeMs || directory.ctimeMs),
-    lastUsedMs: Math.floor(Math.max(changed * 1000, noted?.mtimeMs ?? 0)),
+    lastUsedMs: Math.floor(Math.max(changed * 1000, metadataStats?.mtimeMs ?? 0)),
     shared: false,
   };
 }
 
-function readNote(path: string): z.infer<typeof noteSchema> | undefined {
-  return noteSchema.safeParse(readJsonIfValid(path)).data;
+function readMetadata(path: string): z.infer<typeof metadataSchema> | undefined {
+  return metadataSchema.safeParse(readJsonIfValid(path)).data;
 }

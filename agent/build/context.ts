@@ -17,20 +17,24 @@ import { downloadFile, isAddress } from './steps/remote.ts';
 import { escapeGlob } from './steps/sources.ts';
 import type { BuildContext, BuildImages, BuildRequest, RemoteDirectory } from './types.ts';
 
-/** Downloads and unpacked archives go in `place.scratch`. */
-export async function openContext(images: BuildImages, request: BuildRequest, place: Place): Promise<BuildContext> {
+/** Downloads and unpacked archives go in `workspace.scratch`. */
+export async function openContext(
+  images: BuildImages,
+  request: BuildRequest,
+  workspace: Workspace,
+): Promise<BuildContext> {
   const name = request.dockerfile ?? 'Dockerfile';
   const keepGitDirectory = /^(?:1|t|true)$/i.test(request.buildArgs?.['BUILDKIT_CONTEXT_KEEP_GIT_DIR'] ?? '');
-  const found = await findDirectory(images, request.context, place, keepGitDirectory);
-  const beside = request.dockerfileDirectory === undefined ? found : openRemote(request.dockerfileDirectory, place);
+  const found = await findDirectory(images, request.context, workspace, keepGitDirectory);
+  const beside = request.dockerfileDirectory === undefined ? found : openRemote(request.dockerfileDirectory, workspace);
   // Docker also accepts a lowercase name.
   const names = name === 'Dockerfile' ? [name, 'dockerfile'] : [name];
   await beside.bring([...names, ...names.map((one) => `${one}.dockerignore`)], []);
-  const text = found.dockerfileText ?? request.dockerfileText ?? readFirst(beside.folder, names);
+  const text = found.dockerfileText ?? request.dockerfileText ?? readFirst(beside.directory, names);
   if (text === undefined) throw new AppError('invalid', `Cannot locate specified Dockerfile: ${name}`);
-  const ignore = isRemote(request.context) ? [] : await readIgnore(found, beside.folder, names);
+  const ignore = isRemote(request.context) ? [] : await readIgnore(found, beside.directory, names);
   return {
-    folder: found.folder,
+    directory: found.directory,
     ignore,
     dockerfile: new Source(name, text.replace(/^\uFEFF/, '')),
     bring: (paths) => found.bring(paths, ignore),
@@ -41,14 +45,14 @@ export async function openContext(images: BuildImages, request: BuildRequest, pl
 export async function copyContext(
   images: BuildImages,
   id: string,
-  { folder, ignore, bring }: Pick<BuildContext, 'folder' | 'ignore' | 'bring'>,
+  { directory, ignore, bring }: Pick<BuildContext, 'directory' | 'ignore' | 'bring'>,
   path: string,
   idMap?: IdMap,
 ): Promise<{ readonly path: string }> {
   await bring([path]);
   const scratch = await images.create({ layersOf: '', config: { ...hostPlatform }, hidden: true });
   const root = await images.prepareRoot(id, scratch.id, { idMap });
-  const files = { root: folder, paths: [escapeGlob(path)], ignore, parents: joinDirectory('/', path) !== '/' };
+  const files = { root: directory, paths: [escapeGlob(path)], ignore, parents: joinDirectory('/', path) !== '/' };
   await images.copyFiles(id, { ...files, to: '/', owner: { uid: 0, gid: 0 } });
   return root;
 }
@@ -57,12 +61,17 @@ export async function copyContext(
 export async function contextImage(session: Session, context: string | RemoteDirectory): Promise<Image> {
   const { images } = session;
   const found = await findDirectory(images, context, session);
-  const ignore = isRemote(context) ? [] : await readIgnore(found, found.folder, []);
+  const ignore = isRemote(context) ? [] : await readIgnore(found, found.directory, []);
   const id = `${session.id}-${randomBytes(6).toString('hex')}`;
   try {
-    await copyContext(images, id, { folder: found.folder, ignore, bring: (paths) => found.bring(paths, ignore) }, '/');
+    await copyContext(
+      images,
+      id,
+      { directory: found.directory, ignore, bring: (paths) => found.bring(paths, ignore) },
+      '/',
+    );
     const image = await images.commit(id, { hidden: true });
-    session.ownImages.add(image.id);
+    session.temporaryImages.add(image.id);
     return image;
   } finally {
     await images.removeRoot(id);
@@ -74,13 +83,13 @@ export async function readRemoteFile(
   images: BuildImages,
   url: string,
   path: string | undefined,
-  place: FetchPlace,
+  workspace: FetchWorkspace,
 ): Promise<string | undefined> {
   if (path === undefined) {
-    const { root, name } = await downloadFile(place, url, undefined);
+    const { root, name } = await downloadFile(workspace, url, undefined);
     return readInside(root, name);
   }
-  return readInside((await fetchRemote(images, url, place)).folder, path);
+  return readInside((await fetchRemote(images, url, workspace)).directory, path);
 }
 
 /** As in BuildKit, .dockerignore does not filter a repository or a downloaded archive. */
@@ -88,11 +97,11 @@ function isRemote(context: BuildRequest['context']): boolean {
   return typeof context === 'string' && isAddress(context);
 }
 
-type FetchPlace = Pick<Session, 'scratch' | 'signal'>;
-type Place = FetchPlace & Pick<Session, 'keptFiles'>;
+type FetchWorkspace = Pick<Session, 'scratch' | 'signal'>;
+type Workspace = FetchWorkspace & Pick<Session, 'keptFiles'>;
 
 interface Files {
-  readonly folder: string;
+  readonly directory: string;
   readonly bring: (paths: readonly string[], ignore: readonly string[]) => Promise<void>;
 }
 
@@ -104,12 +113,12 @@ interface FoundContext extends Files {
 async function findDirectory(
   images: BuildImages,
   context: BuildRequest['context'],
-  place: Place,
+  workspace: Workspace,
   keepGitDirectory = false,
 ): Promise<FoundContext> {
   if (typeof context === 'object')
-    return 'bring' in context ? openRemote(context, place) : complete(await unpack(images, context, place));
-  if (isAddress(context)) return await fetchRemote(images, context, place, keepGitDirectory);
+    return 'bring' in context ? openRemote(context, workspace) : complete(await unpack(images, context, workspace));
+  if (isAddress(context)) return await fetchRemote(images, context, workspace, keepGitDirectory);
   if (existsSync(context)) return complete(context);
   throw new AppError('invalid', `unable to prepare context: path "${context}" not found`);
 }
@@ -117,12 +126,12 @@ async function findDirectory(
 async function fetchRemote(
   images: BuildImages,
   url: string,
-  place: FetchPlace,
+  workspace: FetchWorkspace,
   keepGitDirectory = false,
 ): Promise<FoundContext> {
   try {
-    if (isRepository(url)) return complete(await cloneRepository(place, url, { keepGitDirectory }));
-    return await fetchContext(images, url, place);
+    if (isRepository(url)) return complete(await cloneRepository(workspace, url, { keepGitDirectory }));
+    return await fetchContext(images, url, workspace);
   } catch (error) {
     const { code, message } = toAppError(error);
     // Clients are not told the message of an internal error.
@@ -131,13 +140,13 @@ async function fetchRemote(
 }
 
 /** A directory that needs no transfer. */
-function complete(folder: string): Files {
-  return { folder, bring: () => Promise.resolve() };
+function complete(directory: string): Files {
+  return { directory, bring: () => Promise.resolve() };
 }
 
 /** Serializes requests from concurrent stages, so that no file is transferred twice. */
-function openRemote(remote: RemoteDirectory, { keptFiles: kept, ...place }: Place): Files {
-  const into = scratchDirectory(place);
+function openRemote(remote: RemoteDirectory, { keptFiles: kept, ...workspace }: Workspace): Files {
+  const into = scratchDirectory(workspace);
   const asked = new Set<string>();
   const everything = JSON.stringify([]);
   const queue = new SerialQueue();
@@ -145,10 +154,10 @@ function openRemote(remote: RemoteDirectory, { keptFiles: kept, ...place }: Plac
     const paths = wanted.map(followedPath);
     const key = JSON.stringify(paths.includes('') ? [] : paths);
     if (asked.has(key) || asked.has(everything)) return;
-    await remote.bring({ into, kept, paths: key === everything ? [] : paths, ignore, signal: place.signal });
+    await remote.bring({ into, kept, paths: key === everything ? [] : paths, ignore, signal: workspace.signal });
     asked.add(key);
   };
-  return { folder: into, bring: (paths, ignore) => queue.run(() => next(paths, ignore)) };
+  return { directory: into, bring: (paths, ignore) => queue.run(() => next(paths, ignore)) };
 }
 
 /** The form that clients expect: relative, normalized, and cut at the first wildcard that spans directories. */
@@ -158,26 +167,26 @@ function followedPath(path: string): string {
   return (several < 0 ? parts : parts.slice(0, several)).join('/');
 }
 
-async function unpack(images: BuildImages, archive: NodeJS.ReadableStream, place: FetchPlace): Promise<string> {
-  const folder = scratchDirectory(place);
-  await images.unpackArchive(archive, folder);
-  return folder;
+async function unpack(images: BuildImages, archive: NodeJS.ReadableStream, workspace: FetchWorkspace): Promise<string> {
+  const directory = scratchDirectory(workspace);
+  await images.unpackArchive(archive, directory);
+  return directory;
 }
 
 /** A download that starts with text is a Dockerfile; anything else must be an archive. */
-async function fetchContext(images: BuildImages, url: string, place: FetchPlace): Promise<FoundContext> {
-  const path = join(scratchDirectory(place), 'context');
-  const { body } = await download(url, place.signal);
-  await pipeline(body, createWriteStream(path, { mode: 0o600 }), { signal: place.signal });
+async function fetchContext(images: BuildImages, url: string, workspace: FetchWorkspace): Promise<FoundContext> {
+  const path = join(scratchDirectory(workspace), 'context');
+  const { body } = await download(url, workspace.signal);
+  await pipeline(body, createWriteStream(path, { mode: 0o600 }), { signal: workspace.signal });
   const start = await buffer(createReadStream(path, { end: 511 }));
-  if (start.includes(0)) return complete(await unpack(images, createReadStream(path), place));
+  if (start.includes(0)) return complete(await unpack(images, createReadStream(path), workspace));
   checkDockerfileSize('the downloaded Dockerfile', statSync(path).size);
-  return { ...complete(scratchDirectory(place)), dockerfileText: readFileSync(path, 'utf8') };
+  return { ...complete(scratchDirectory(workspace)), dockerfileText: readFileSync(path, 'utf8') };
 }
 
-function readFirst(folder: string, names: readonly string[]): string | undefined {
+function readFirst(directory: string, names: readonly string[]): string | undefined {
   for (const name of names) {
-    const text = readInside(folder, name);
+    const text = readInside(directory, name);
     if (text !== undefined) return text;
   }
   return undefined;
@@ -190,7 +199,7 @@ async function readIgnore(context: Files, beside: string, dockerfiles: readonly 
     dockerfiles.map((name) => `${name}.dockerignore`),
   );
   if (own === undefined) await context.bring(['.dockerignore'], []);
-  const lines = (own ?? readInside(context.folder, '.dockerignore') ?? '').split(/\r?\n/).map((line) => line.trim());
+  const lines = (own ?? readInside(context.directory, '.dockerignore') ?? '').split(/\r?\n/).map((line) => line.trim());
   return lines.filter((line) => line !== '' && !line.startsWith('#')).map(cleanRule);
 }
 

@@ -27,7 +27,7 @@ export interface FileStep {
 /** Runs a step that changes files, or takes its result from the cache. Two builds that need the same step run it once. */
 export async function runFileStep(session: Session, state: StageState, step: FileStep): Promise<StageState> {
   // SOURCE_DATE_EPOCH changes file timestamps, so it is part of the key.
-  const key = keyOf(state.key, state.folders, step.inputs, session.epochMs ?? 'now');
+  const key = keyOf(state.key, state.directories, step.inputs, session.epochMs ?? 'now');
   return await session.locks.run(`step ${key}`, async () => {
     session.signal.throwIfAborted();
     const cached = state.isFresh ? undefined : session.cache.find(key);
@@ -53,7 +53,7 @@ function afterStep(
   const layersOf = (id: string): number => session.images.inspect(id).layers.length;
   const empty = layersOf(image) === layersOf(state.image) ? { empty_layer: true } : {};
   const history = [...state.history, { created, created_by: createdBy, comment: historyComment, ...empty }];
-  return { ...state, image, key, created, history, folders: [] };
+  return { ...state, image, key, created, history, directories: [] };
 }
 
 async function makeLayer(
@@ -78,9 +78,9 @@ async function makeLayer(
 }
 
 async function makeDirectories(session: Session, state: StageState, root: StepRoot): Promise<void> {
-  if (state.folders.length === 0) return;
+  if (state.directories.length === 0) return;
   const empty = scratchDirectory(session);
-  for (const { path, user } of state.folders) {
+  for (const { path, user } of state.directories) {
     const owner = user === '' ? { uid: 0, gid: 0 } : ownerIn(root.path, user);
     await session.images.copyFiles(root.id, { root: empty, paths: ['.'], ignore: [], to: `${path}/`, owner });
   }
@@ -88,11 +88,11 @@ async function makeDirectories(session: Session, state: StageState, root: StepRo
 
 /** Creates the directories of trailing WORKDIR instructions. */
 export async function finishDirectories(session: Session, state: StageState): Promise<StageState> {
-  if (state.folders.length === 0) return state;
+  if (state.directories.length === 0) return state;
   const step = {
     step: 0,
     inputs: ['WORKDIR'],
-    createdBy: `WORKDIR ${state.folders.at(-1)?.path}`,
+    createdBy: `WORKDIR ${state.directories.at(-1)?.path}`,
     work: () => Promise.resolve(),
   };
   const after = await runFileStep(session, state, step);

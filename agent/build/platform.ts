@@ -2,7 +2,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { hostPlatform, platformText } from '../host/index.ts';
 import type { Platform } from '../image/index.ts';
 
-const otherNames: Readonly<Record<string, string>> = { x86_64: 'amd64', 'x86-64': 'amd64', aarch64: 'arm64' };
+const aliases: Readonly<Record<string, string>> = { x86_64: 'amd64', 'x86-64': 'amd64', aarch64: 'arm64' };
 const knownArchitectures = ['amd64', '386', 'arm64', 'arm', 'ppc64le', 's390x', 'riscv64', 'loong64', 'mips64le'];
 
 /** `linux/arm64/v8` and `linux/arm64`; `arm64` alone means Linux, and `linux` alone this host's architecture. */
@@ -11,12 +11,12 @@ export function parsePlatform(text: string): Platform {
   const [os = '', name = '', variant] = parts.length === 1 ? completed(parts[0] ?? '') : parts;
   if (parts.length > 3 || os === '' || name === '')
     throw new AppError('invalid', `"${text}" is an invalid platform: expected os/architecture`);
-  return { os, architecture: otherNames[name] ?? name, ...(variant === undefined ? {} : { variant }) };
+  return { os, architecture: aliases[name] ?? name, ...(variant === undefined ? {} : { variant }) };
 }
 
 function completed(word: string): string[] {
   if (word === 'linux') return [word, hostPlatform.architecture];
-  if (knownArchitectures.includes(otherNames[word] ?? word)) return ['linux', word];
+  if (knownArchitectures.includes(aliases[word] ?? word)) return ['linux', word];
   throw new AppError('invalid', `"${word}": unknown operating system or architecture`);
 }
 

@@ -34,7 +34,7 @@ export interface Session {
   readonly clock: Clock;
   readonly roots: ReadableRoots;
   /** Temporary images, deleted after the build. */
-  readonly ownImages: Set<string>;
+  readonly temporaryImages: Set<string>;
   /** One runner per key and per locked cache mount, across all builds. */
   readonly locks: KeyedLock;
   readonly signal: AbortSignal;
@@ -86,7 +86,7 @@ export function keyOf(...parts: readonly unknown[]): string {
 }
 
 export function scratchDirectory({ scratch }: Pick<Session, 'scratch'>): string {
-  const folder = join(scratch, randomBytes(6).toString('hex'));
-  mkdirSync(folder, { recursive: true });
-  return folder;
+  const directory = join(scratch, randomBytes(6).toString('hex'));
+  mkdirSync(directory, { recursive: true });
+  return directory;
 }

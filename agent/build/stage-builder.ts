@@ -2,7 +2,7 @@ import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { hostPlatform } from '../host/index.ts';
 import type { Image, Platform } from '../image/index.ts';
 import { contextImage } from './context.ts';
-import { stageReferencesOf } from './dockerfile/stages.ts';
+import { progressLabelsOf } from './dockerfile/stages.ts';
 import type { Stage } from './dockerfile/stages.ts';
 import { parsePlatform } from './platform.ts';
 import type { Session } from './session.ts';
@@ -76,15 +76,15 @@ export class StageBuilder {
     const session = this.#session;
     const step = this.#firstSteps.get(stage.index) ?? 0;
     const { position } = stage.instruction;
-    const places = stageReferencesOf(stage, session.plan.stages.length);
-    const start = await reported(session, stage, stage.instruction, { step, place: places[0] }, async () =>
+    const labels = progressLabelsOf(stage, session.plan.stages.length);
+    const start = await reported(session, stage, stage.instruction, { step, place: labels[0] }, async () =>
       this.#start(stage).catch((error: unknown) => {
         throw session.context.dockerfile.locate(position, toAppError(error));
       }),
     );
     this.#starts.set(stage.index, start);
     const isFresh = namesStage(session.request.noCache ?? false, stage);
-    return await runStage(session, this.#sources, stage, { ...start, isFresh }, { step, places });
+    return await runStage(session, this.#sources, stage, { ...start, isFresh }, { step, labels });
   }
 
   async #start(stage: Stage): Promise<StageState> {

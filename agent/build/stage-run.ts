@@ -33,7 +33,7 @@ export function startFrom(image: Image): StageState {
     args: new Map(),
     history: image.config.history ?? [],
     created: image.config.created ?? new Date(0).toISOString(),
-    folders: [],
+    directories: [],
     isFresh: false,
     triggers: OnBuild ?? [],
   };
@@ -58,12 +58,12 @@ export async function runStage(
   sources: Sources,
   stage: Stage,
   start: StageState,
-  { step: first, places }: { readonly step: number; readonly places: readonly (string | undefined)[] },
+  { step: first, labels }: { readonly step: number; readonly labels: readonly (string | undefined)[] },
 ): Promise<StageState> {
   let state = await runTriggers(session, sources, stage, start, first);
   for (const [index, instruction] of stage.instructions.entries()) {
     const step = first + 1 + index;
-    state = await reported(session, stage, instruction, { step, place: places[index + 1] }, () =>
+    state = await reported(session, stage, instruction, { step, place: labels[index + 1] }, () =>
       located(session.context.dockerfile, instruction, () =>
         runInstruction(session, sources, stage, state, instruction, step),
       ),
@@ -138,9 +138,10 @@ async function runInstruction(
   const settings = applySetting(state.settings, instruction, rules);
   if (settings === undefined) throw new Error(`${keyword} is not allowed here`);
   const { WorkingDir: path, User: user = '' } = settings.config;
-  const folders = keyword === 'WORKDIR' && path !== undefined ? [...state.folders, { path, user }] : state.folders;
+  const directories =
+    keyword === 'WORKDIR' && path !== undefined ? [...state.directories, { path, user }] : state.directories;
   const assigned = keyword === 'ENV' ? namedValues(instruction.text, rules).map(([name]) => name) : [];
-  return withEmptyStep({ ...state, settings, folders, args: argsWithout(state, assigned) }, original);
+  return withEmptyStep({ ...state, settings, directories, args: argsWithout(state, assigned) }, original);
 }
 
 /** An ARG takes the user's value, or else its default, or else the value of the global ARG with that name. */

@@ -18,7 +18,7 @@ export interface StageState {
   /** RFC 3339 time of the last change of files; the image's own, so that a cached build gives the same image. */
   readonly created: string;
   /** Directories of WORKDIR that the next step makes, for the USER that was set then. */
-  readonly folders: readonly { readonly path: string; readonly user: string }[];
+  readonly directories: readonly { readonly path: string; readonly user: string }[];
   /** Whether steps run although the cache has their results. */
   readonly isFresh: boolean;
   /** Triggers of the base image, to run first. */

@@ -212,7 +212,7 @@ export interface Builder {
 
 /** The files that a build may use. */
 export interface BuildContext {
-  readonly folder: string;
+  readonly directory: string;
   /** Lines of .dockerignore. */
   readonly ignore: readonly string[];
   readonly dockerfile: Source;

@@ -9,7 +9,7 @@ export interface Download {
 }
 
 /** A server may have to generate an archive first. */
-const silenceMs = 300_000;
+const idleMs = 300_000;
 
 /** Fetches a file by HTTP. Throws `unavailable` with the address and the reason. */
 export async function download(url: string, signal?: AbortSignal): Promise<Download> {
@@ -20,7 +20,7 @@ export async function download(url: string, signal?: AbortSignal): Promise<Downl
       url: new URL(url),
       headers: { accept: '*/*' },
       signal,
-      silenceMs,
+      idleMs,
     });
     if (status < 200 || status > 299) throw new Error(`HTTP ${status}`);
     body.once('close', () => transport.close());

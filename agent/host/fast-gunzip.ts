@@ -53,15 +53,15 @@ export class FastGunzip {
   }
 
   /** Decompresses a chunk into the buffers that `nextBuffer` returns. */
-  *write(input: Buffer, room: () => Buffer): Generator<Buffer> {
+  *write(input: Buffer, nextBuffer: () => Buffer): Generator<Buffer> {
     const state = this.#state;
     state.writeBigUInt64LE(koffi.address(input), at.input);
     state.writeUInt32LE(input.length, at.inputLeft);
     for (let isFull = false; isFull || this.#hasMore(input);) {
-      const output = room();
+      const output = nextBuffer();
       state.writeBigUInt64LE(koffi.address(output), at.output);
       state.writeUInt32LE(output.length, at.outputLeft);
-      if (this.#library.inflate(state) !== 0) throw fault('Z_DATA_ERROR', 'invalid gzip data');
+      if (this.#library.inflate(state) !== 0) throw zlibError('Z_DATA_ERROR', 'invalid gzip data');
       const left = state.readUInt32LE(at.outputLeft);
       isFull = left === 0;
       if (left < output.length) yield output.subarray(0, output.length - left);
@@ -70,7 +70,7 @@ export class FastGunzip {
 
   /** Call it after the last chunk. Throws if the stream is truncated. */
   end(): void {
-    if (!this.#isFinished) throw fault('Z_BUF_ERROR', 'unexpected end of file');
+    if (!this.#isFinished) throw zlibError('Z_BUF_ERROR', 'unexpected end of file');
   }
 
   get #isFinished(): boolean {
@@ -88,6 +88,6 @@ export class FastGunzip {
   }
 }
 
-function fault(code: string, message: string): Error {
+function zlibError(code: string, message: string): Error {
   return Object.assign(new Error(message), { code });
 }

@@ -7,46 +7,46 @@ import { getAttribute, listAttributes, makeNode, setAttribute, writeFileAtomic }
 import { mount, mountFlags, mountInfo, parseMountInfo, unmount } from './mount.ts';
 import { hostFacts } from './facts.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'ts-host-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), 'ts-host-'));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 test('extended attributes keep binary values, and a missing one is undefined', () => {
-  const path = join(folder, 'attributes');
+  const path = join(directory, 'attributes');
   writeFileSync(path, '');
   const value = Buffer.from([0, 1, 0, 255, 10]);
   setAttribute(path, 'trusted.ts', value);
   assert.deepEqual(getAttribute(path, 'trusted.ts'), value);
   assert.deepEqual(listAttributes(path), ['trusted.ts']);
   assert.equal(getAttribute(path, 'trusted.none'), undefined);
-  assert.throws(() => getAttribute(join(folder, 'none'), 'trusted.ts'), /none.*ENOENT/);
+  assert.throws(() => getAttribute(join(directory, 'none'), 'trusted.ts'), /none.*ENOENT/);
 });
 
 test('a name need not be text', () => {
-  const path = Buffer.from(`${folder}/\xff\xfe`, 'latin1');
+  const path = Buffer.from(`${directory}/\xff\xfe`, 'latin1');
   writeFileSync(path, '');
   setAttribute(path, 'trusted.ts', Buffer.from('x'));
   assert.deepEqual([listAttributes(path), getAttribute(path, 'trusted.ts')?.toString()], [['trusted.ts'], 'x']);
 });
 
 test('device nodes are made as asked', () => {
-  makeNode(join(folder, 'null'), { type: 'character', mode: 0o600, major: 1, minor: 3 });
-  const node = lstatSync(join(folder, 'null'));
+  makeNode(join(directory, 'null'), { type: 'character', mode: 0o600, major: 1, minor: 3 });
+  const node = lstatSync(join(directory, 'null'));
   assert.deepEqual([node.isCharacterDevice(), node.rdev], [true, 0x103]);
 });
 
 test('an atomic write replaces the content and leaves no other file', async () => {
-  const path = join(folder, 'state.json');
+  const path = join(directory, 'state.json');
   await writeFileAtomic(path, 'one');
   await Promise.all([writeFileAtomic(path, 'two'), writeFileAtomic(path, 'two')]);
   assert.equal(readFileSync(path, 'utf8'), 'two');
   assert.deepEqual(
-    readdirSync(folder).filter((name) => name.startsWith('state')),
+    readdirSync(directory).filter((name) => name.startsWith('state')),
     ['state.json'],
   );
 });
 
 test('a bind mount is seen in the mount table and can be taken away twice', () => {
-  const [source, target] = [join(folder, 'a b'), join(folder, 'target')];
+  const [source, target] = [join(directory, 'a b'), join(directory, 'target')];
   writeFileSync(source, 'x');
   writeFileSync(target, '');
   mount(source, target, '', mountFlags.bind);

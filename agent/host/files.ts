@@ -37,14 +37,14 @@ export type FilePath = string | Buffer;
 const end = Buffer.alloc(1);
 
 /** Appends the terminating NUL to a buffer. */
-export function toCall(path: FilePath): FilePath {
+export function toCString(path: FilePath): FilePath {
   return typeof path === 'string' ? path : Buffer.concat([path, end]);
 }
 
 /** Makes a device node, FIFO or socket file. */
 export function makeNode(path: FilePath, node: DeviceNode): void {
   const device = deviceNumber(node.major ?? 0, node.minor ?? 0);
-  checked(mknod(toCall(path), nodeTypes[node.type] | node.mode, device), `create ${node.type} node ${String(path)}`);
+  checked(mknod(toCString(path), nodeTypes[node.type] | node.mode, device), `create ${node.type} node ${String(path)}`);
 }
 
 /** glibc's `makedev`: 12 + 20 bits of major and 8 + 24 bits of minor, interleaved. */
@@ -60,7 +60,7 @@ export function splitDevice(device: number): { readonly major: number; readonly 
 
 /** Does not follow symlinks. Undefined if the attribute is not set or not supported. */
 export function getAttribute(path: FilePath, name: string): Buffer | undefined {
-  const place = toCall(path);
+  const place = toCString(path);
   return readGrowing(
     (value, size) => lgetxattr(place, name, value, size),
     () => `read attribute ${name} of ${String(path)}`,
@@ -93,13 +93,13 @@ export function setAttribute(file: FilePath | number, name: string, value: Uint8
   const result =
     typeof file === 'number'
       ? fsetxattr(file, name, value, value.length, 0)
-      : lsetxattr(toCall(file), name, value, value.length, 0);
+      : lsetxattr(toCString(file), name, value, value.length, 0);
   checked(result, `set attribute ${name} of ${String(file)}`);
 }
 
 /** Does not follow symlinks. Empty if the file system has no extended attributes. */
 export function listAttributes(path: FilePath): string[] {
-  const place = toCall(path);
+  const place = toCString(path);
   const list = readGrowing(
     (value, size) => llistxattr(place, value, size),
     () => `list attributes of ${String(path)}`,

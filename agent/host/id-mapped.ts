@@ -7,14 +7,14 @@ import { spawnPiped } from './spawn.ts';
 
 /** A user namespace with these ranges, as a descriptor for `mountIdMapped` that the caller closes. */
 export function openUserNamespace(ids: IdMap): Promise<number> {
-  return inNewNamespaces(ids, ['--user'], (folder) => openSync(`${folder}/user`, 'r'));
+  return inNewNamespaces(ids, ['--user'], (directory) => openSync(`${directory}/user`, 'r'));
 }
 
 /** Creates a network namespace at `path` that is owned by a new user namespace, which is pinned at `userNamespaceOf(path)`. */
 export async function createOwnedNamespace(path: string, ids: IdMap): Promise<void> {
-  await inNewNamespaces(ids, ['--user', '--net'], (folder) => {
-    holdNamespace(`${folder}/net`, path);
-    holdNamespace(`${folder}/user`, userNamespaceOf(path));
+  await inNewNamespaces(ids, ['--user', '--net'], (directory) => {
+    holdNamespace(`${directory}/net`, path);
+    holdNamespace(`${directory}/user`, userNamespaceOf(path));
   });
 }
 
@@ -22,7 +22,7 @@ export async function createOwnedNamespace(path: string, ids: IdMap): Promise<vo
 async function inNewNamespaces<T>(
   { uids, gids }: IdMap,
   kinds: readonly string[],
-  work: (folder: string) => T,
+  work: (directory: string) => T,
 ): Promise<T> {
   const child = spawnPiped('unshare', [...kinds, 'cat'], ['stdin', 'stdout']);
   try {

@@ -2,7 +2,7 @@ import { constants, fstatSync, openSync, readlinkSync, readSync } from 'node:fs'
 import { AppError } from '../../proto/rpc/error.ts';
 import { Descriptor } from './descriptors.ts';
 import { hasErrorCode } from './errors.ts';
-import { toCall } from './files.ts';
+import { toCString } from './files.ts';
 import type { FilePath } from './files.ts';
 import { closeOnExec, KernelError, lastErrno, libc } from './libc.ts';
 
@@ -29,7 +29,7 @@ export function openInside(root: FilePath, path: FilePath, flags = 0): number {
   using directory = new Descriptor(openSync(root, 'r'));
   const how = BigUint64Array.from([BigInt(flags | closeOnExec), 0n, BigInt(insideRoot | noMagicLinks)]);
   for (;;) {
-    const descriptor = openat2(openat2Number, directory.fd, toCall(path), how, how.byteLength);
+    const descriptor = openat2(openat2Number, directory.fd, toCString(path), how, how.byteLength);
     if (descriptor >= 0) return descriptor;
     const error = new KernelError(`open ${String(path)} in ${String(root)}`, lastErrno());
     // The kernel asks for a retry when a concurrent rename may have affected the lookup.

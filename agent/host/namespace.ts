@@ -10,7 +10,7 @@ export const setns: (descriptor: number, type: number) => number = libc.func('in
 const newNetwork = 0x40000000;
 /** Only the calling thread changes namespaces. */
 const ownNamespace = '/proc/thread-self/ns/net';
-let home = -1;
+let ownDescriptor = -1;
 
 /**
  * Calls `work` in a network namespace, or in the agent's own if `path` is undefined. Only its synchronous part runs there:
@@ -19,25 +19,25 @@ let home = -1;
 export function inNamespace<T>(path: string | undefined, work: () => T): T {
   if (path === undefined) return work();
   using target = new Descriptor(openSync(path, 'r'));
-  return away(() => {
+  return restoringNamespace(() => {
     checked(setns(target.fd, newNetwork), `enter network namespace ${path}`);
     return work();
   });
 }
 
 /** An agent that cannot return to its namespace would configure the wrong one, so it aborts and its supervisor restarts it. */
-function away<T>(work: () => T): T {
-  if (home === -1) home = openSync(ownNamespace, 'r');
+function restoringNamespace<T>(work: () => T): T {
+  if (ownDescriptor === -1) ownDescriptor = openSync(ownNamespace, 'r');
   try {
     return work();
   } finally {
-    if (setns(home, newNetwork) === -1) process.abort();
+    if (setns(ownDescriptor, newNetwork) === -1) process.abort();
   }
 }
 
 /** Creates a network namespace and pins it to a file, like `ip netns add`. */
 export function createNamespace(path: string): void {
-  away(() => {
+  restoringNamespace(() => {
     checked(unshare(newNetwork), `create network namespace ${path}`);
     holdNamespace(ownNamespace, path);
   });

@@ -16,12 +16,12 @@ const receiveFrom: (
 );
 
 /** SOCK_DGRAM strips the link-layer header, which differs between device types. */
-const packetsNotWaitingCloseOnExec = { domain: 17, type: 2 | 0o4000 | 0o2000000 };
+const packetSocket = { domain: 17, type: 2 | 0o4000 | 0o2000000 };
 const allProtocols = 3;
 const filterOption = { level: 1, option: 26 };
 const forceReceiveBuffer = 33;
 const queueBytes = 2 << 20;
-const leavingType = 4;
+const outgoingType = 4;
 const addressBytes = 20;
 /** Only headers are captured. */
 const keptBytes = 256;
@@ -56,14 +56,14 @@ export class PacketTap implements Disposable {
 
   /** The packets since the last call. */
   read(): CapturedPacket[] {
-    const passages: CapturedPacket[] = [];
+    const packets: CapturedPacket[] = [];
     const buffer = Buffer.alloc(keptBytes);
     const address = Buffer.alloc(addressBytes);
     for (;;) {
       const bytes = receiveFrom(this.#descriptor, buffer, buffer.length, 0, address, [address.length]);
-      if (bytes < 0) return passages;
-      const leaving = address.readUInt8(10) === leavingType;
-      passages.push({ deviceIndex: address.readInt32LE(4), leaving, packet: Buffer.from(buffer.subarray(0, bytes)) });
+      if (bytes < 0) return packets;
+      const leaving = address.readUInt8(10) === outgoingType;
+      packets.push({ deviceIndex: address.readInt32LE(4), leaving, packet: Buffer.from(buffer.subarray(0, bytes)) });
     }
   }
 
@@ -75,14 +75,14 @@ export class PacketTap implements Disposable {
 /** struct sockaddr_ll, for every interface. */
 export function linkLayerAddress(etherType: number): Buffer {
   const address = Buffer.alloc(addressBytes);
-  address.writeUInt16LE(packetsNotWaitingCloseOnExec.domain);
+  address.writeUInt16LE(packetSocket.domain);
   address.writeUInt16BE(etherType, 2);
   return address;
 }
 
 /** The socket receives nothing until it is bound, and by then the filter is in place. */
 export function openPacketSocket(etherType: number, patterns: readonly (readonly PacketCondition[])[]): number {
-  const { domain, type } = packetsNotWaitingCloseOnExec;
+  const { domain, type } = packetSocket;
   const descriptor = checked(socketCall(domain, type, 0), 'open a packet capture socket');
   try {
     attachFilter(descriptor, patterns);

@@ -10,8 +10,8 @@ import { Netlink, changeLink, createNamespace, deleteNamespace, getLink, openSoc
 
 /* Needs root: works in a network namespace of its own. */
 
-const folder = mkdtempSync(join(tmpdir(), 'ts-sockets-'));
-const namespace = join(folder, 'namespace');
+const directory = mkdtempSync(join(tmpdir(), 'ts-sockets-'));
+const namespace = join(directory, 'namespace');
 
 before(async () => {
   createNamespace(namespace);
@@ -22,7 +22,7 @@ before(async () => {
 
 after(() => {
   deleteNamespace(namespace);
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 for (const address of ['127.0.0.11', '::1'])

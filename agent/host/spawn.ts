@@ -80,13 +80,13 @@ export interface Child {
   readonly exited: Promise<ChildExit>;
 }
 
-interface Watched {
+interface WatchedChild {
   readonly resolve: (exit: ChildExit) => void;
   /** A detached child does not keep the event loop alive. */
   readonly detached: boolean;
 }
 
-const children = new Map<number, Watched>();
+const children = new Map<number, WatchedChild>();
 let reapTimer: NodeJS.Timeout | undefined;
 let nullDevice = -1;
 
@@ -175,7 +175,7 @@ function addDescriptors(actions: Buffer, wanted: Readonly<Record<number, number>
   actionsCloseFrom(actions, highest + 1);
 }
 
-function watchChild(pid: number, child: Watched): void {
+function watchChild(pid: number, child: WatchedChild): void {
   if (children.size === 0) reapTimer = setInterval(reapChildren, reapPeriodMs);
   children.set(pid, child);
   holdLoop();

@@ -13,7 +13,7 @@ const http = process.getBuiltinModule('node:http');
 /** An unreachable server may not even refuse the connection. */
 const connectMsMax = 10_000;
 /** A peer that sends nothing for this long is considered dead. */
-const silenceMsMax = 30_000;
+const idleMsMax = 30_000;
 const redirectsMax = 10;
 /** Connections per host: enough to fill a link from several layers at once. */
 const connectionsMax = 8;
@@ -32,7 +32,7 @@ export interface HttpRequest {
   readonly body?: Uint8Array | Readable;
   readonly signal?: AbortSignal | undefined;
   /** How long the server may send nothing. */
-  readonly silenceMs?: number;
+  readonly idleMs?: number;
 }
 
 export interface HttpResponse {
@@ -77,7 +77,7 @@ export class Transport {
     for (const agent of this.#agents.values()) agent.destroy();
   }
 
-  #sendOnce({ method, url, headers, body, signal, silenceMs = silenceMsMax }: HttpRequest): Promise<IncomingMessage> {
+  #sendOnce({ method, url, headers, body, signal, idleMs = idleMsMax }: HttpRequest): Promise<IncomingMessage> {
     const proxy = proxyFor(url, process.env);
     const agent = this.#agentFor(url.protocol, proxy);
     return new Promise((resolve, reject) => {
@@ -92,7 +92,7 @@ export class Transport {
       request.on('response', resolve);
       request.on('error', (error) => reject(proxy === undefined ? error : namingProxy(error, proxy)));
       // This timeout starts once the socket is connected.
-      request.setTimeout(silenceMs, () => {
+      request.setTimeout(idleMs, () => {
         const text = `${url.host} did not respond in time`;
         request.destroy(request.socket?.connecting === true ? new AppError('timeout', text) : new Error(text));
       });

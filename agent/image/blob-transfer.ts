@@ -13,32 +13,32 @@ import { requireImage } from './store/resolve.ts';
 import type { ImageStore } from './types.ts';
 
 /** Moves images in and out of the store as separate blob files, which is how nodes exchange them. */
-export function blobTransfers(parts: StoreContext): Pick<ImageStore, 'findBlob' | 'exportBlobs' | 'importBlobs'> {
-  const { blobs, pins, durability } = parts;
+export function blobTransfers(store: StoreContext): Pick<ImageStore, 'findBlob' | 'exportBlobs' | 'importBlobs'> {
+  const { blobs, pins, durability } = store;
   return {
     findBlob: (digest) => (blobs.has(digest) ? blobs.path(digest) : undefined),
     exportBlobs: (reference, use) =>
       pins.during((pin) => {
-        const image = requireImage(parts, reference);
+        const image = requireImage(store, reference);
         const config = { digest: image.id, size: blobs.sizeOf(image.id) };
         const layers = image.layers
-          .flatMap(({ chainId }) => parts.layers.get(chainId)?.blob ?? [])
+          .flatMap(({ chainId }) => store.layers.get(chainId)?.blob ?? [])
           .map(({ digest, size, mediaType }) => ({ digest, size, mediaType }));
         for (const { digest } of [config, ...layers]) pin(digest);
         return use({ kind: 'image', config, layers }, (digest) => blobs.path(digest));
       }),
     importBlobs: (reference, manifest, pathOf) =>
-      durability.during(() => forCluster(() => importBlobs(parts, reference, manifest, pathOf))),
+      durability.during(() => forCluster(() => importBlobs(store, reference, manifest, pathOf))),
   };
 }
 
 async function importBlobs(
-  parts: StoreContext,
+  store: StoreContext,
   text: string,
   manifest: ImageManifest,
   pathOf: (digest: string) => string,
 ): Promise<void> {
-  const reference = normalize(parseReference(text), parts.registries);
+  const reference = normalize(parseReference(text), store.registries);
   const id = manifest.config.digest;
   const config = await readFile(pathOf(id));
   const diffIds = parseConfig(config, `the configuration of ${text}`).rootfs.diff_ids;
@@ -46,12 +46,12 @@ async function importBlobs(
     throw new AppError('invalid', `the configuration of ${text} does not match its manifest`);
   }
   const chain = chainIds(diffIds);
-  await parts.pins.during(async (pin) => {
+  await store.pins.during(async (pin) => {
     for (const digest of [id, ...chain]) pin(digest);
     let below: LayerRecord | undefined;
     for (const [index, blob] of manifest.layers.entries()) {
       const source = { kind: 'file', path: pathOf(blob.digest) } as const;
-      below = await ensureLayer(parts, {
+      below = await ensureLayer(store, {
         chainId: chain[index] ?? '',
         diffId: diffIds[index] ?? '',
         blob,
@@ -59,15 +59,15 @@ async function importBlobs(
         below,
       });
     }
-    parts.blobs.write(config);
-    parts.catalog.add({
+    store.blobs.write(config);
+    store.catalog.add({
       id,
       manifest: '',
       parent: '',
-      lastTaggedMs: parts.clock.now(),
-      ...parts.catalog.record(id),
+      lastTaggedMs: store.clock.now(),
+      ...store.catalog.record(id),
       hidden: false,
     });
-    await parts.catalog.name(id, [`${nameOf(reference)}@${reference.digest}`]);
+    await store.catalog.name(id, [`${nameOf(reference)}@${reference.digest}`]);
   });
 }

@@ -13,8 +13,8 @@ import { imageOf, tarOf } from './testing/images.ts';
 import { startScriptedRegistry } from './testing/scripted-registry.ts';
 import type { ScriptedRegistry } from './testing/scripted-registry.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'crash-test-'));
-const root = join(folder, 'store');
+const directory = mkdtempSync(join(tmpdir(), 'crash-test-'));
+const root = join(directory, 'store');
 const kills = 8;
 let registry: ScriptedRegistry;
 
@@ -29,7 +29,7 @@ before(async () => {
 
 after(async () => {
   await registry.stop();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 /** Starts a process that works on the store, and kills it at some moment. */
@@ -67,7 +67,7 @@ test('a kill at any moment leaves whole images and no rubbish', async () => {
     await store.close();
   }
   assert.deepEqual(
-    mountInfo().filter(({ mountPoint }) => mountPoint.startsWith(folder)),
+    mountInfo().filter(({ mountPoint }) => mountPoint.startsWith(directory)),
     [],
   );
 });

@@ -23,13 +23,13 @@ const manifestType = 'application/vnd.oci.image.manifest.v1+json';
 const configType = 'application/vnd.oci.image.config.v1+json';
 
 /** Uses the image's original manifest if all its blobs are still stored, and otherwise creates an OCI manifest. */
-export function exportedImageOf(parts: StoreContext, image: Image): ExportedImage {
-  const layers = image.layers.flatMap(({ chainId }) => parts.layers.get(chainId) ?? []);
-  const stored = parts.catalog.record(image.id)?.manifest ?? '';
-  if (stored !== '' && parts.blobs.has(stored)) {
-    const body = parts.blobs.read(stored);
+export function exportedImageOf(store: StoreContext, image: Image): ExportedImage {
+  const layers = image.layers.flatMap(({ chainId }) => store.layers.get(chainId) ?? []);
+  const stored = store.catalog.record(image.id)?.manifest ?? '';
+  if (stored !== '' && store.blobs.has(stored)) {
+    const body = store.blobs.read(stored);
     const manifest = parseManifest(body, `the manifest of ${image.id}`);
-    if ('layers' in manifest && manifest.layers.every(({ digest }) => parts.blobs.has(digest))) {
+    if ('layers' in manifest && manifest.layers.every(({ digest }) => store.blobs.has(digest))) {
       return {
         manifest: body,
         mediaType: manifest.mediaType ?? manifestType,
@@ -39,7 +39,7 @@ export function exportedImageOf(parts: StoreContext, image: Image): ExportedImag
       };
     }
   }
-  const config = { mediaType: configType, digest: image.id, size: parts.blobs.sizeOf(image.id) };
+  const config = { mediaType: configType, digest: image.id, size: store.blobs.sizeOf(image.id) };
   const descriptors = layers.map(({ blob }) => ({ ...blob, mediaType: ociLayerType(blob.mediaType) }));
   const manifest = Buffer.from(
     JSON.stringify({ schemaVersion: 2, mediaType: manifestType, config, layers: descriptors }),
@@ -57,19 +57,19 @@ const lock = new KeyedLock();
 
 /** Locally built layers are stored uncompressed. The first push replaces them with compressed blobs. */
 export async function compressLayers(
-  parts: StoreContext,
+  store: StoreContext,
   image: Image,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const compress = async (layer: LayerRecord | undefined): Promise<void> => {
     if (layer?.blob.mediaType !== plainLayerType) return;
-    await using incoming = parts.blobs.incoming();
-    const job = { path: parts.blobs.path(layer.blob.digest), blobPath: incoming.path };
-    const { digest, size } = await parts.helpers.run('compress', job, { signal });
-    parts.blobs.adopt(incoming.path, digest);
-    parts.layers.add({ ...layer, blob: { digest, size, mediaType: `${plainLayerType}+gzip` } });
+    await using incoming = store.blobs.incoming();
+    const job = { path: store.blobs.path(layer.blob.digest), blobPath: incoming.path };
+    const { digest, size } = await store.workers.run('compress', job, { signal });
+    store.blobs.adopt(incoming.path, digest);
+    store.layers.add({ ...layer, blob: { digest, size, mediaType: `${plainLayerType}+gzip` } });
   };
-  await Promise.all(image.layers.map(({ chainId }) => lock.run(chainId, () => compress(parts.layers.get(chainId)))));
+  await Promise.all(image.layers.map(({ chainId }) => lock.run(chainId, () => compress(store.layers.get(chainId)))));
 }
 
 /** The media type of a layer archive, from its magic number. */

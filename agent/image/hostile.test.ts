@@ -12,8 +12,8 @@ import type { TestFile, TestImage } from './testing/images.ts';
 import { sendRange, startScriptedRegistry } from './testing/scripted-registry.ts';
 import type { Script, ScriptedRegistry } from './testing/scripted-registry.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'hostile-test-'));
-const root = join(folder, 'store');
+const directory = mkdtempSync(join(tmpdir(), 'hostile-test-'));
+const root = join(directory, 'store');
 let store: ImageStore;
 let registry: ScriptedRegistry;
 let script: Script = () => false;
@@ -26,7 +26,7 @@ before(async () => {
 after(async () => {
   await store.close();
   await registry.stop();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 function leftovers(): string[] {
@@ -49,7 +49,7 @@ async function refuses(image: TestImage, reason: RegExp, code = 'invalid'): Prom
 }
 
 test('refuses archives that would write outside of their root', async () => {
-  const outside = join(folder, 'outside');
+  const outside = join(directory, 'outside');
   mkdirSync(outside);
   const up = '../'.repeat(12);
   const cases: [string, TestFile[], RegExp][] = [
@@ -261,7 +261,7 @@ test('two pulls of the same image fetch each layer once', async () => {
 });
 
 test('a full disk fails with a clear error, leaves nothing, and the next pull works', async () => {
-  const small = join(folder, 'small');
+  const small = join(directory, 'small');
   mkdirSync(small);
   mount('tmpfs', small, 'tmpfs', 0, 'size=2m');
   const own = await openImageStore({ root: join(small, 'store') });
@@ -282,7 +282,7 @@ test('a full disk fails with a clear error, leaves nothing, and the next pull wo
 
 test('refuses device nodes where they are forbidden', async () => {
   const own = await openImageStore({
-    root: join(folder, 'strict'),
+    root: join(directory, 'strict'),
     limits: { allowDevices: false, allowAbsoluteNames: true },
   });
   registry.add('device', imageOf([tarOf([{ path: 'dev/sda', type: 'block', deviceMajor: 8 }])]));

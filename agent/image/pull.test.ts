@@ -9,19 +9,19 @@ import { busyboxLayer, imageOf, publish, tarOf } from './testing/images.ts';
 import { startRegistry } from './testing/registry.ts';
 import type { TestRegistry } from './testing/registry.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'pull-test-'));
+const directory = mkdtempSync(join(tmpdir(), 'pull-test-'));
 let registry: TestRegistry;
 let store: ImageStore;
 
 before(async () => {
-  registry = await startRegistry(join(folder, 'registry'));
-  store = await openImageStore({ root: join(folder, 'store') });
+  registry = await startRegistry(join(directory, 'registry'));
+  store = await openImageStore({ root: join(directory, 'store') });
 });
 
 after(async () => {
   await store.close();
   await registry.stop();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 test('pulls an image and gives a container a root of its own', async () => {
@@ -33,7 +33,7 @@ test('pulls an image and gives a container a root of its own', async () => {
   ]);
   const lower = tarOf([{ path: 'var/old', content: 'x' }]);
   const name = `${registry.host}/shop/web:1`;
-  await publish(folder, imageOf([busyboxLayer(), lower, upper], { config: { Cmd: ['sh'] } }), name);
+  await publish(directory, imageOf([busyboxLayer(), lower, upper], { config: { Cmd: ['sh'] } }), name);
 
   const image = await store.pull(name);
   assert.deepEqual(image.repoTags, [name]);

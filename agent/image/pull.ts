@@ -22,7 +22,7 @@ const configBytesMax = 8 << 20;
 const attemptsMax = 3;
 
 interface Pull {
-  readonly parts: StoreContext;
+  readonly store: StoreContext;
   readonly reference: Reference;
   readonly location: Location;
   readonly access: RegistryAccess;
@@ -33,51 +33,51 @@ interface Pull {
 }
 
 /** Downloads the missing parts of an image, and tags it. */
-export async function pullImage(parts: StoreContext, text: string, options: PullOptions): Promise<Image> {
-  const reference = localReference(parts, parseReference(text));
-  const location = locate(reference, parts.registries);
-  const access = await accessTo(parts.registries, location.registry, options.auth);
+export async function pullImage(store: StoreContext, text: string, options: PullOptions): Promise<Image> {
+  const reference = localReference(store, parseReference(text));
+  const location = locate(reference, store.registries);
+  const access = await accessTo(store.registries, location.registry, options.auth);
   using client = new RegistryClient(access);
   const report = options.onProgress ?? (() => undefined);
   return await withErrorContext(`cannot pull "${text}":`, () =>
-    parts.pins.during((pin) => pullPinned({ parts, reference, location, access, client, options, report, pin })),
+    store.pins.during((pin) => pullPinned({ store, reference, location, access, client, options, report, pin })),
   );
 }
 
 async function pullPinned(pull: Pull): Promise<Image> {
-  const { parts, reference, report } = pull;
+  const { store, reference, report } = pull;
   const wanted = reference.digest || reference.tag || defaultTag;
   report({ id: wanted, status: `Pulling from ${pull.location.repository}` });
   const top = await fetchManifest(pull, wanted);
   const { manifest, body } = await chooseManifest(pull, top);
   // The worker threads start while the configuration downloads.
-  if (manifest.layers.some(({ digest }) => !parts.blobs.has(digest))) parts.helpers.warmUp();
+  if (manifest.layers.some(({ digest }) => !store.blobs.has(digest))) store.workers.warmUp();
   const configBody = await fetchConfig(pull, manifest.config);
   const config = parseConfig(configBody, 'its configuration');
   checkPlatform(pull, config);
   await fetchLayers(pull, manifest, config);
 
-  const before = parts.catalog.byName(taggedName(reference))?.id;
-  const id = parts.blobs.write(configBody);
+  const before = store.catalog.byName(taggedName(reference))?.id;
+  const id = store.blobs.write(configBody);
   pull.pin(digestOf(body));
-  const manifestDigest = parts.blobs.write(body);
-  parts.catalog.add({ id, manifest: manifestDigest, parent: '', hidden: false, lastTaggedMs: parts.clock.now() });
+  const manifestDigest = store.blobs.write(body);
+  store.catalog.add({ id, manifest: manifestDigest, parent: '', hidden: false, lastTaggedMs: store.clock.now() });
   const byDigest = `${nameOf(reference)}@${top.digest}`;
-  await parts.catalog.name(id, reference.digest === '' ? [taggedName(reference), byDigest] : [byDigest]);
+  await store.catalog.name(id, reference.digest === '' ? [taggedName(reference), byDigest] : [byDigest]);
   report({ id: '', status: `Digest: ${top.digest}` });
   const shown = reference.digest === '' ? taggedName(reference) : byDigest;
   report({
     id: '',
     status: `Status: ${before === id ? 'Image is up to date' : 'Downloaded newer image'} for ${shown}`,
   });
-  const image = parts.catalog.get(id);
+  const image = store.catalog.get(id);
   if (image === undefined) throw new AppError('conflict', 'it was removed while it was being pulled');
   return image;
 }
 
-async function fetchManifest({ parts, client, location, options }: Pull, reference: string): Promise<RemoteManifest> {
+async function fetchManifest({ store, client, location, options }: Pull, reference: string): Promise<RemoteManifest> {
   const { signal } = options;
-  return await withRetry({ attempts: attemptsMax, signal, clock: parts.clock }, () =>
+  return await withRetry({ attempts: attemptsMax, signal, clock: store.clock }, () =>
     client.fetchManifest(location.repository, reference, signal),
   );
 }
@@ -96,13 +96,13 @@ async function chooseManifest(pull: Pull, found: RemoteManifest): Promise<{ mani
   return { manifest, body };
 }
 
-async function fetchConfig({ parts, client, location, options, pin }: Pull, config: Descriptor): Promise<Buffer> {
+async function fetchConfig({ store, client, location, options, pin }: Pull, config: Descriptor): Promise<Buffer> {
   pin(config.digest);
-  if (parts.blobs.has(config.digest)) return parts.blobs.read(config.digest);
+  if (store.blobs.has(config.digest)) return store.blobs.read(config.digest);
   if (config.size > configBytesMax)
     throw new AppError('invalid', `its configuration is too large (${config.size} bytes)`);
   const { signal } = options;
-  return await withRetry({ attempts: attemptsMax, signal, clock: parts.clock }, async () => {
+  return await withRetry({ attempts: attemptsMax, signal, clock: store.clock }, async () => {
     const { body } = await client.openBlob(location.repository, config.digest, 0, signal);
     const data = await readBody(body, configBytesMax);
     if (digestOf(data) === config.digest) return data;
@@ -158,7 +158,7 @@ async function fetchLayers(pull: Pull, manifest: Manifest, config: ImageConfig):
 }
 
 async function fetchLayer(
-  { parts, access, location, report }: Pull,
+  { store, access, location, report }: Pull,
   blob: Descriptor,
   diffId: Digest,
   chainId: Digest,
@@ -166,7 +166,7 @@ async function fetchLayer(
   signal: AbortSignal,
 ): Promise<LayerRecord> {
   const id = shortDigest(blob.digest);
-  const known = parts.layers.get(chainId);
+  const known = store.layers.get(chainId);
   if (known !== undefined) {
     report({ id, status: 'Already exists' });
     return known;
@@ -175,7 +175,7 @@ async function fetchLayer(
   const source = { kind: 'registry', access, repository: location.repository } as const;
   const onProgress = (bytes: number): void => report({ id, status: 'Downloading', current: bytes, total: blob.size });
   const record = await withErrorContext(`layer ${id}`, () =>
-    ensureLayer(parts, { chainId, diffId, blob, source, below }, { signal, onProgress }),
+    ensureLayer(store, { chainId, diffId, blob, source, below }, { signal, onProgress }),
   );
   report({ id, status: 'Pull complete' });
   return record;

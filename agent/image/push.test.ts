@@ -13,22 +13,22 @@ import { startRegistry } from './testing/registry.ts';
 import type { TestRegistry } from './testing/registry.ts';
 import { startScriptedRegistry } from './testing/scripted-registry.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'push-test-'));
+const directory = mkdtempSync(join(tmpdir(), 'push-test-'));
 let registry: TestRegistry;
 let store: ImageStore;
 let other: ImageStore;
 
 before(async () => {
-  registry = await startRegistry(join(folder, 'registry'));
-  store = await openImageStore({ root: join(folder, 'store') });
-  other = await openImageStore({ root: join(folder, 'other') });
+  registry = await startRegistry(join(directory, 'registry'));
+  store = await openImageStore({ root: join(directory, 'store') });
+  other = await openImageStore({ root: join(directory, 'other') });
 });
 
 after(async () => {
   await store.close();
   await other.close();
   await registry.stop();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 test('a pushed local image can be pulled unchanged', async () => {
@@ -63,7 +63,7 @@ test('an image that was pulled is pushed with the same digest', async () => {
   const image = imageOf([tarOf([{ path: 'x', content: 'zstd' }])], {
     compress: (layer) => zstdCompressSync(layer),
   });
-  await publish(folder, image, `${registry.host}/zstd:1`);
+  await publish(directory, image, `${registry.host}/zstd:1`);
   const pulled = await store.pull(`${registry.host}/zstd:1`);
   await store.tag(pulled.id, `${registry.host}/copy:1`);
   const { digest } = await store.push(`${registry.host}/copy:1`);
@@ -71,15 +71,15 @@ test('an image that was pulled is pushed with the same digest', async () => {
 });
 
 test('skopeo reads saved archives in both formats, and its archives load', async () => {
-  const archive = join(folder, 'saved.tar');
+  const archive = join(directory, 'saved.tar');
   const output = new PassThrough();
   await Promise.all([pipeline(output, createWriteStream(archive)), store.save(['web'], output)]);
   const { id } = store.inspect('web');
-  const again = join(folder, 'again.tar');
+  const again = join(directory, 'again.tar');
   await skopeo('copy', `docker-archive:${archive}`, `docker-archive:${again}:hub.example/docker:1`);
   assert.deepEqual(await other.load(Readable.from([readFileSync(again)])), ['hub.example/docker:1']);
   assert.equal(other.inspect('hub.example/docker:1').id, id);
-  const third = join(folder, 'third.tar');
+  const third = join(directory, 'third.tar');
   await skopeo('copy', `oci-archive:${archive}`, `oci-archive:${third}:hub.example/oci:1`);
   assert.deepEqual(await other.load(Readable.from([readFileSync(third)])), ['hub.example/oci:1']);
   assert.equal(other.inspect('hub.example/oci:1').id, id);
@@ -87,7 +87,7 @@ test('skopeo reads saved archives in both formats, and its archives load', async
 
 test('authenticates to a registry that requires a password', async () => {
   const htpasswd = 'user:$2b$05$abcdefghijklmnopqrstuuOQiyCxlgf/oeuTqixKmWdcYUh4Hjl0a';
-  const closed = await startRegistry(join(folder, 'closed'), { htpasswd });
+  const closed = await startRegistry(join(directory, 'closed'), { htpasswd });
   try {
     const name = `${closed.host}/web:1`;
     await store.tag('web', name);
@@ -109,16 +109,16 @@ test('authenticates to a registry that requires a password', async () => {
 
 /** Credentials may be written in a file like Docker's, or come from a helper program that it names. */
 async function checkStoredCredentials(host: string): Promise<void> {
-  const credentialsFile = join(folder, 'config.json');
+  const credentialsFile = join(directory, 'config.json');
   const auth = Buffer.from('user:secret').toString('base64');
   writeFileSync(credentialsFile, JSON.stringify({ auths: { [`https://${host}/v1/`]: { auth } } }));
-  const own = await openImageStore({ root: join(folder, 'credentials'), registries: { credentialsFile } });
+  const own = await openImageStore({ root: join(directory, 'credentials'), registries: { credentialsFile } });
   const path = process.env['PATH'];
   try {
     await own.pull(`${host}/web:1`);
     const helper = `#!/bin/sh\nread host; echo '{"Username":"user","Secret":"secret"}'`;
-    writeFileSync(join(folder, 'docker-credential-test'), helper, { mode: 0o755 });
-    process.env['PATH'] = `${folder}:${path}`;
+    writeFileSync(join(directory, 'docker-credential-test'), helper, { mode: 0o755 });
+    process.env['PATH'] = `${directory}:${path}`;
     writeFileSync(credentialsFile, JSON.stringify({ credHelpers: { [host]: 'test' } }));
     assert.equal((await own.describeRemote(`${host}/web:1`)).platforms[0]?.os, 'linux');
     writeFileSync(credentialsFile, '{}');
@@ -168,7 +168,7 @@ test('tries mirrors first and falls back to the registry', async () => {
     defaultRegistry: registry.host,
     registries: { [registry.host]: { mirrors: [`http://${mirror.host}`] } },
   };
-  const own = await openImageStore({ root: join(folder, 'mirrored'), registries: settings });
+  const own = await openImageStore({ root: join(directory, 'mirrored'), registries: settings });
   try {
     assert.equal((await own.pull('only/there:2')).size, 8);
     assert.deepEqual(own.list()[0]?.repoTags, ['only/there:2']);

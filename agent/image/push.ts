@@ -18,7 +18,7 @@ import { chunkBytes } from './work/compression.ts';
 const attemptsMax = 5;
 
 interface Push {
-  readonly parts: StoreContext;
+  readonly store: StoreContext;
   readonly client: RegistryClient;
   readonly location: Location;
   readonly signal: AbortSignal | undefined;
@@ -27,21 +27,21 @@ interface Push {
 
 /** Uploads the missing blobs of an image, and the manifest last, so that the registry never has an incomplete image. */
 export async function pushImage(
-  parts: StoreContext,
+  store: StoreContext,
   text: string,
   options: TransferOptions,
 ): Promise<{ digest: string; size: number }> {
-  const reference = localReference(parts, parseReference(text));
+  const reference = localReference(store, parseReference(text));
   const name = taggedName(reference);
-  const image = parts.catalog.byName(name);
+  const image = store.catalog.byName(name);
   if (image === undefined) throw new AppError('notFound', `An image does not exist locally with the tag: ${name}`);
-  const location = locate(reference, parts.registries);
-  using client = new RegistryClient(await accessTo(parts.registries, location.registry, options.auth));
+  const location = locate(reference, store.registries);
+  using client = new RegistryClient(await accessTo(store.registries, location.registry, options.auth));
   const { signal, onProgress: report = () => undefined } = options;
-  const push: Push = { parts, client, location, signal, report };
+  const push: Push = { store, client, location, signal, report };
   push.report({ id: '', status: `The push refers to repository [${location.registry}/${location.repository}]` });
   return await withErrorContext(`cannot push "${text}":`, () =>
-    parts.pins.during((pin) => pushPinned(push, image, reference, pin)),
+    store.pins.during((pin) => pushPinned(push, image, reference, pin)),
   );
 }
 
@@ -51,37 +51,37 @@ async function pushPinned(
   reference: Reference,
   pin: Pin,
 ): Promise<{ digest: string; size: number }> {
-  const { parts, client, location, signal, report } = push;
+  const { store, client, location, signal, report } = push;
   for (const { chainId } of image.layers) pin(chainId);
   pin(image.id);
-  await compressLayers(parts, image, signal);
-  const { manifest, mediaType, digest, layers, config } = exportedImageOf(parts, image);
+  await compressLayers(store, image, signal);
+  const { manifest, mediaType, digest, layers, config } = exportedImageOf(store, image);
   for (const layer of layers) pin(layer.digest);
   await Promise.all(layers.map((layer) => pushBlob(push, layer, sourceOf(push, image, layer))));
   await pushBlob(push, config, undefined);
   const tag = reference.tag || defaultTag;
-  await withRetry({ attempts: attemptsMax, signal, clock: push.parts.clock }, () =>
+  await withRetry({ attempts: attemptsMax, signal, clock: push.store.clock }, () =>
     client.putManifest(location.repository, tag, mediaType, manifest, signal),
   );
   pin(digest);
-  parts.blobs.write(manifest);
-  const record = parts.catalog.record(image.id);
-  if (record !== undefined) parts.catalog.replace({ ...record, manifest: digest });
-  await parts.catalog.name(image.id, [`${nameOf(reference)}@${digest}`]);
+  store.blobs.write(manifest);
+  const record = store.catalog.record(image.id);
+  if (record !== undefined) store.catalog.replace({ ...record, manifest: digest });
+  await store.catalog.name(image.id, [`${nameOf(reference)}@${digest}`]);
   report({ id: '', status: `${tag}: digest: ${digest} size: ${manifest.length}` });
   return { digest, size: manifest.length };
 }
 
 /** Another repository of the same registry that has the layer, because an image with it was pulled from or pushed to there. */
-function sourceOf({ parts, location }: Push, image: Image, layer: Descriptor): string | undefined {
+function sourceOf({ store, location }: Push, image: Image, layer: Descriptor): string | undefined {
   const chainIds = new Set(
-    parts.layers.all().flatMap(({ blob, chainId }) => (blob.digest === layer.digest ? [chainId] : [])),
+    store.layers.all().flatMap(({ blob, chainId }) => (blob.digest === layer.digest ? [chainId] : [])),
   );
-  const holders = parts.catalog.all().filter((other) => other.layers.some(({ chainId }) => chainIds.has(chainId)));
+  const holders = store.catalog.all().filter((other) => other.layers.some(({ chainId }) => chainIds.has(chainId)));
   for (const name of [image, ...holders].flatMap(({ repoDigests }) => repoDigests)) {
     const other = parseReference(name);
-    if (other.domain === '' && defaultRegistryOf(parts.registries) === '') continue;
-    const candidate = locate(other, parts.registries);
+    if (other.domain === '' && defaultRegistryOf(store.registries) === '') continue;
+    const candidate = locate(other, store.registries);
     if (candidate.registry === location.registry && candidate.repository !== location.repository)
       return candidate.repository;
   }
@@ -92,7 +92,7 @@ async function pushBlob(push: Push, blob: Descriptor, from: string | undefined):
   const { client, location, signal, report } = push;
   const { repository } = location;
   const id = shortDigest(blob.digest);
-  await withRetry({ attempts: attemptsMax, signal, clock: push.parts.clock }, async () => {
+  await withRetry({ attempts: attemptsMax, signal, clock: push.store.clock }, async () => {
     if (await client.hasBlob(repository, blob.digest, signal)) {
       report({ id, status: 'Layer already exists' });
       return;
@@ -108,12 +108,12 @@ async function pushBlob(push: Push, blob: Descriptor, from: string | undefined):
 }
 
 async function upload(
-  { parts, client, location, signal, report }: Push,
+  { store, client, location, signal, report }: Push,
   blob: Descriptor,
   url: string,
   id: string,
 ): Promise<void> {
-  const file = createReadStream(parts.blobs.path(blob.digest), { highWaterMark: chunkBytes });
+  const file = createReadStream(store.blobs.path(blob.digest), { highWaterMark: chunkBytes });
   // Opening can fail before the request reads the body, which then reports the error.
   file.on('error', () => undefined);
   async function* counted(): AsyncGenerator<Buffer> {

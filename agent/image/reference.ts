@@ -25,7 +25,7 @@ const nameLengthMax = 255;
 
 export const defaultTag = 'latest';
 
-function refuse(text: string, reason: string): AppError {
+function invalidReference(text: string, reason: string): AppError {
   return new AppError('invalid', `invalid reference format: "${text.slice(0, 300)}" ${reason}`);
 }
 
@@ -47,15 +47,19 @@ export function parseReference(text: string): Reference {
   const name = hasTag ? named.slice(0, colon) : named;
   const { domain, path } = splitName(name);
 
-  if (name === '') throw refuse(text, 'has no name');
-  if (name.length > nameLengthMax) throw refuse(text, `has a name of more than ${nameLengthMax} characters`);
-  if (domain !== '' && !domainPattern.test(domain)) throw refuse(text, `has an invalid registry address "${domain}"`);
+  if (name === '') throw invalidReference(text, 'has no name');
+  if (name.length > nameLengthMax) throw invalidReference(text, `has a name of more than ${nameLengthMax} characters`);
+  if (domain !== '' && !domainPattern.test(domain))
+    throw invalidReference(text, `has an invalid registry address "${domain}"`);
   if (!pathPattern.test(path)) {
     const lower = pathPattern.test(path.toLowerCase());
-    throw refuse(text, lower ? `: repository name (${path}) must be lowercase` : `has an invalid name "${path}"`);
+    throw invalidReference(
+      text,
+      lower ? `: repository name (${path}) must be lowercase` : `has an invalid name "${path}"`,
+    );
   }
-  if (hasTag && !tagPattern.test(tag)) throw refuse(text, `has an invalid tag "${tag}"`);
-  if (at >= 0 && !digestPattern.test(digest)) throw refuse(text, `has an invalid digest "${digest}"`);
+  if (hasTag && !tagPattern.test(tag)) throw invalidReference(text, `has an invalid tag "${tag}"`);
+  if (at >= 0 && !digestPattern.test(digest)) throw invalidReference(text, `has an invalid digest "${digest}"`);
   return { domain, path, tag, digest };
 }
 

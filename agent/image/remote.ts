@@ -28,17 +28,17 @@ function chosenRegistry(settings: RegistrySettings, registry: string): string {
 }
 
 /** Throws `unauthenticated` when the registry refuses the user. */
-export async function checkLogin(parts: StoreContext, registry: string, auth: RegistryAuth): Promise<void> {
-  await withClient(parts, chosenRegistry(parts.registries, registry), { auth }, (client) => client.checkLogin());
+export async function checkLogin(store: StoreContext, registry: string, auth: RegistryAuth): Promise<void> {
+  await withClient(store, chosenRegistry(store.registries, registry), { auth }, (client) => client.checkLogin());
 }
 
 /** The repositories in a registry's catalog whose name contains the term. */
 export async function searchRepositories(
-  parts: StoreContext,
+  store: StoreContext,
   term: string,
   options: TransferOptions,
 ): Promise<string[]> {
-  const settings = parts.registries;
+  const settings = store.registries;
   const slash = term.indexOf('/');
   const named = slash > 0 && /[.:]/.test(term.slice(0, slash));
   const registry = chosenRegistry(settings, named ? term.slice(0, slash) : '');
@@ -49,30 +49,30 @@ export async function searchRepositories(
     );
   }
   const wanted = named ? term.slice(slash + 1) : term;
-  const names = await withClient(parts, registry, options, (client) => client.catalog(options.signal));
+  const names = await withClient(store, registry, options, (client) => client.catalog(options.signal));
   const prefix = registry === defaultRegistryOf(settings) ? '' : `${registry}/`;
   return names.filter((name) => name.includes(wanted)).map((name) => `${prefix}${name}`);
 }
 
 /** All tags of a repository, as full references. */
-export async function listVersions(parts: StoreContext, text: string, options: TransferOptions): Promise<string[]> {
-  const { registry, repository } = locate(normalize(parseReference(text), parts.registries), parts.registries);
+export async function listVersions(store: StoreContext, text: string, options: TransferOptions): Promise<string[]> {
+  const { registry, repository } = locate(normalize(parseReference(text), store.registries), store.registries);
   return await withErrorContext(`cannot list the tags of "${text}":`, async () => {
-    const tags = await withClient(parts, registry, options, (client) => client.tags(repository, options.signal));
+    const tags = await withClient(store, registry, options, (client) => client.tags(repository, options.signal));
     return tags.map((tag) => `${text}:${tag}`);
   });
 }
 
 /** Describes a remote image without pulling it. */
 export async function describeRemote(
-  parts: StoreContext,
+  store: StoreContext,
   text: string,
   options: TransferOptions,
 ): Promise<RemoteImage> {
-  const reference = normalize(parseReference(text), parts.registries);
-  const { registry, repository } = locate(reference, parts.registries);
+  const reference = normalize(parseReference(text), store.registries);
+  const { registry, repository } = locate(reference, store.registries);
   return await withErrorContext(`cannot look up "${text}":`, () =>
-    withClient(parts, registry, options, async (client) => {
+    withClient(store, registry, options, async (client) => {
       const wanted = reference.digest || reference.tag || defaultTag;
       const { body, digest, mediaType } = await client.fetchManifest(repository, wanted, options.signal);
       const manifest = parseManifest(body, 'its manifest');

@@ -12,27 +12,27 @@ import type { Image, PruneOptions, Removed, RemoveOptions } from './types.ts';
  * names. Running containers and child images always block deletion. Stopped containers and names in several repositories do unless
  * forced.
  */
-export async function removeImage(parts: StoreContext, text: string, options: RemoveOptions): Promise<Removed[]> {
-  const image = requireImage(parts, text);
+export async function removeImage(store: StoreContext, text: string, options: RemoveOptions): Promise<Removed[]> {
+  const image = requireImage(store, text);
   const removed: Removed[] = [];
-  if (isIdStart(image.id, text)) {
+  if (isIdPrefix(image.id, text)) {
     if (hasOneName(image)) {
-      refuseConflict(parts, image, { ...options, namesCount: false });
-      await untag(parts, namesOf(image), removed);
+      checkRemovable(store, image, { ...options, namesCount: false });
+      await untag(store, namesOf(image), removed);
     }
-    await deleteImage(parts, image.id, options, removed, false);
+    await deleteImage(store, image.id, options, removed, false);
     return removed;
   }
-  if (options.force !== true && hasOneName(image)) refuseUsedName(parts, image, text);
-  await untag(parts, namesGoingWith(parts, image, text), removed);
-  const left = parts.catalog.get(image.id);
-  if (left !== undefined && namesOf(left).length === 0) await deleteImage(parts, image.id, options, removed, true);
+  if (options.force !== true && hasOneName(image)) checkNameUnused(store, image, text);
+  await untag(store, namesToUntag(store, image, text), removed);
+  const left = store.catalog.get(image.id);
+  if (left !== undefined && namesOf(left).length === 0) await deleteImage(store, image.id, options, removed, true);
   return removed;
 }
 
 /** Deletes what nothing uses: images without a tag, or with `all` every image without a container. */
-export async function pruneImages(parts: StoreContext, options: PruneOptions): Promise<Removed[]> {
-  const used = new Set(parts.roots.all().map(({ imageId }) => imageId));
+export async function pruneImages(store: StoreContext, options: PruneOptions): Promise<Removed[]> {
+  const used = new Set(store.roots.all().map(({ imageId }) => imageId));
   const removed: Removed[] = [];
   const isUnused = (image: Image): boolean =>
     !image.hidden &&
@@ -42,16 +42,16 @@ export async function pruneImages(parts: StoreContext, options: PruneOptions): P
   // Removing an image may make its parent removable.
   for (let before = -1; before < removed.length;) {
     before = removed.length;
-    for (const image of parts.catalog.all().filter(isUnused)) {
-      if (childrenOf(parts, image.id).length > 0) continue;
-      await untag(parts, namesOf(image), removed);
-      await deleteImage(parts, image.id, {}, removed, true);
+    for (const image of store.catalog.all().filter(isUnused)) {
+      if (childrenOf(store, image.id).length > 0) continue;
+      await untag(store, namesOf(image), removed);
+      await deleteImage(store, image.id, {}, removed, true);
     }
   }
   return removed;
 }
 
-function isIdStart(id: Digest, text: string): boolean {
+function isIdPrefix(id: Digest, text: string): boolean {
   return id.startsWith(text) || id.startsWith(`sha256:${text}`);
 }
 
@@ -65,8 +65,8 @@ function hasOneName(image: Image): boolean {
 }
 
 /** The name itself, and with a repository's last tag also its digests. */
-function namesGoingWith(parts: StoreContext, image: Image, text: string): string[] {
-  const reference = localReference(parts, parseReference(text));
+function namesToUntag(store: StoreContext, image: Image, text: string): string[] {
+  const reference = localReference(store, parseReference(text));
   if (reference.digest !== '') return [`${nameOf(reference)}@${reference.digest}`];
   const tag = taggedName(reference);
   const sameRepository = (name: string): boolean => repositoryOf(name) === nameOf(reference);
@@ -74,29 +74,29 @@ function namesGoingWith(parts: StoreContext, image: Image, text: string): string
   return isLast ? [tag, ...image.repoDigests.filter(sameRepository)] : [tag];
 }
 
-async function untag(parts: StoreContext, names: readonly string[], removed: Removed[]): Promise<void> {
+async function untag(store: StoreContext, names: readonly string[], removed: Removed[]): Promise<void> {
   if (names.length === 0) return;
-  await parts.catalog.unname(names);
+  await store.catalog.unname(names);
   removed.push(...names.map((untagged) => ({ untagged })));
 }
 
 function containersOf(
-  parts: StoreContext,
+  store: StoreContext,
   id: Digest,
   isRunning: RemoveOptions['isRunning'],
 ): { running: string[]; stopped: string[] } {
-  const ids = parts.roots.all().flatMap(({ imageId, containerId }) => (imageId === id ? [containerId] : []));
-  const running = ids.filter((containerId) => isRunning?.(containerId) ?? parts.roots.isInUse(containerId));
+  const ids = store.roots.all().flatMap(({ imageId, containerId }) => (imageId === id ? [containerId] : []));
+  const running = ids.filter((containerId) => isRunning?.(containerId) ?? store.roots.isInUse(containerId));
   return { running, stopped: ids.filter((containerId) => !running.includes(containerId)) };
 }
 
 /** Build cache steps are not counted. */
-function childrenOf(parts: StoreContext, id: Digest): Image[] {
-  return parts.catalog.all().filter((child) => child.parent === id && !child.hidden);
+function childrenOf(store: StoreContext, id: Digest): Image[] {
+  return store.catalog.all().filter((child) => child.parent === id && !child.hidden);
 }
 
-function refuseUsedName(parts: StoreContext, image: Image, text: string): void {
-  const { running, stopped } = containersOf(parts, image.id, undefined);
+function checkNameUnused(store: StoreContext, image: Image, text: string): void {
+  const { running, stopped } = containersOf(store, image.id, undefined);
   const [container] = [...running, ...stopped];
   if (container === undefined) return;
   const reason = `container ${container.slice(0, 12)} is using its referenced image ${shortDigest(image.id)}`;
@@ -108,13 +108,13 @@ interface ConflictRules extends Pick<RemoveOptions, 'force' | 'isRunning'> {
   readonly namesCount: boolean;
 }
 
-function refuseConflict(parts: StoreContext, image: Image, { force, namesCount, isRunning }: ConflictRules): void {
+function checkRemovable(store: StoreContext, image: Image, { force, namesCount, isRunning }: ConflictRules): void {
   const refuse = (hard: boolean, reason: string): AppError => {
     const way = hard ? 'cannot be forced' : 'must be forced';
     return new AppError('conflict', `conflict: unable to delete ${shortDigest(image.id)} (${way}) - ${reason}`);
   };
-  const { running, stopped } = containersOf(parts, image.id, isRunning);
-  if (childrenOf(parts, image.id).length > 0) throw refuse(true, 'image has dependent child images');
+  const { running, stopped } = containersOf(store, image.id, isRunning);
+  if (childrenOf(store, image.id).length > 0) throw refuse(true, 'image has dependent child images');
   if (running[0] !== undefined)
     throw refuse(true, `image is being used by running container ${running[0].slice(0, 12)}`);
   if (force === true) return;
@@ -125,29 +125,29 @@ function refuseConflict(parts: StoreContext, image: Image, { force, namesCount, 
 
 /** With `quiet`, a conflict keeps the image and is not an error, because the requested untagging has succeeded. */
 async function deleteImage(
-  parts: StoreContext,
+  store: StoreContext,
   id: Digest,
   options: RemoveOptions,
   removed: Removed[],
   quiet: boolean,
 ): Promise<void> {
-  const image = parts.catalog.get(id);
+  const image = store.catalog.get(id);
   if (image === undefined) return;
   try {
-    refuseConflict(parts, image, { ...options, namesCount: true });
+    checkRemovable(store, image, { ...options, namesCount: true });
   } catch (error) {
     if (quiet) return;
     throw error;
   }
-  await untag(parts, namesOf(image), removed);
-  parts.catalog.remove(id);
+  await untag(store, namesOf(image), removed);
+  store.catalog.remove(id);
   removed.push({ deleted: id });
-  const left = new Set(parts.catalog.all().flatMap(({ layers }) => layers.map(({ chainId }) => chainId)));
-  for (const { top } of parts.roots.all()) for (const { chainId } of parts.layers.stack(top)) left.add(chainId);
+  const left = new Set(store.catalog.all().flatMap(({ layers }) => layers.map(({ chainId }) => chainId)));
+  for (const { top } of store.roots.all()) for (const { chainId } of store.layers.stack(top)) left.add(chainId);
   removed.push(
     ...image.layers.flatMap(({ chainId }) => (left.has(chainId) ? [] : [{ deleted: chainId }])).toReversed(),
   );
-  const parent = parts.catalog.get(image.parent);
+  const parent = store.catalog.get(image.parent);
   if (options.noPrune === true || parent === undefined || namesOf(parent).length > 0) return;
-  await deleteImage(parts, parent.id, { noPrune: false }, removed, true);
+  await deleteImage(store, parent.id, { noPrune: false }, removed, true);
 }

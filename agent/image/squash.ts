@@ -10,35 +10,35 @@ import type { Image } from './types.ts';
 export const squashPrefix = 'squash-';
 
 /** Merges the layers that `image` has above those of `onto`. Its history stays readable: the merged steps count as empty. */
-export async function squashImage(parts: StoreContext, image: string, onto: string): Promise<Image> {
-  const whole = requireImage(parts, image);
-  const base = onto === '' ? undefined : requireImage(parts, onto);
+export async function squashImage(store: StoreContext, image: string, onto: string): Promise<Image> {
+  const whole = requireImage(store, image);
+  const base = onto === '' ? undefined : requireImage(store, onto);
   const below = base?.layers ?? [];
   if (below.some(({ chainId }, index) => whole.layers[index]?.chainId !== chainId)) {
     throw new AppError('invalid', `image ${image} is not based on ${onto}, so it cannot be squashed`);
   }
-  const lower = parts.layers.lowerDirectories(below.at(-1)?.chainId ?? '');
+  const lower = store.layers.lowerDirectories(below.at(-1)?.chainId ?? '');
   const container = {
     containerId: `${squashPrefix}${randomBytes(6).toString('hex')}`,
     imageId: whole.id,
     top: whole.layers.at(-1)?.chainId ?? '',
   };
-  return await parts.pins.during(async (pin) => {
+  return await store.pins.during(async (pin) => {
     for (const { chainId } of whole.layers) pin(chainId);
-    const path = await parts.roots.prepare(container);
+    const path = await store.roots.prepare(container);
     try {
-      const layer = await packChanges(parts, { tree: path, form: 'whole', lower }, pin);
+      const layer = await packChanges(store, { tree: path, form: 'whole', lower }, pin);
       const diffIds = below.map(({ diffId }) => diffId);
       const empty = isEmptyLayer(layer.diffId);
-      if (!empty) pin((await addLayer(parts, diffIds, layer)).chainId);
+      if (!empty) pin((await addLayer(store, diffIds, layer)).chainId);
       const config = {
         ...whole.config,
         rootfs: { type: 'layers', diff_ids: empty ? diffIds : [...diffIds, layer.diffId] },
         history: mergedHistory(whole, below.length, empty),
       } as const;
-      return await createImage(parts, pin, { config, parent: '', hidden: false });
+      return await createImage(store, pin, { config, parent: '', hidden: false });
     } finally {
-      await parts.roots.remove(container.containerId);
+      await store.roots.remove(container.containerId);
     }
   });
 }

@@ -22,8 +22,8 @@ import { onSmallDisk } from './testing/full-disk.ts';
 import { tarOf } from './testing/images.ts';
 import type { TestFile } from './testing/images.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'store-test-'));
-const root = join(folder, 'store');
+const directory = mkdtempSync(join(tmpdir(), 'store-test-'));
+const root = join(directory, 'store');
 let store: ImageStore;
 
 before(async () => {
@@ -32,7 +32,7 @@ before(async () => {
 
 after(async () => {
   await store.close();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 async function importFiles(reference: string, files: readonly TestFile[]): Promise<Image> {
@@ -205,8 +205,8 @@ test('rejects archives that are not images, and cleans up', async () => {
 });
 
 test('a full disk is emptied by removing images', async () => {
-  await onSmallDisk(join(folder, 'small'), '8m', async (fill) => {
-    const options = { root: join(folder, 'small/store'), driver: 'vfs' } as const;
+  await onSmallDisk(join(directory, 'small'), '8m', async (fill) => {
+    const options = { root: join(directory, 'small/store'), driver: 'vfs' } as const;
     const small = await openImageStore(options);
     await small.import(Readable.from([tarOf([{ path: 'f', content: 'x' }])]), { reference: 'a:1' });
     fill();

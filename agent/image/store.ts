@@ -43,14 +43,14 @@ import { WorkerPool } from './work/worker-pool.ts';
 
 const silent: ImageLog = { warn: () => undefined };
 
-function driverOf(name: StorageDriverName, root: string, helpers: WorkerPool): RootDriver {
+function driverOf(name: StorageDriverName, root: string, workers: WorkerPool): RootDriver {
   switch (name) {
     case 'overlay':
       return overlayDriver;
     case 'vfs':
-      return vfsDriver(helpers);
+      return vfsDriver(workers);
     case 'btrfs':
-      return btrfsDriver(root, helpers);
+      return btrfsDriver(root, workers);
   }
 }
 
@@ -73,27 +73,27 @@ export async function openImageStore(options: ImageStoreOptions): Promise<ImageS
   mkdirSync(root, { recursive: true, mode: 0o711 });
   const lock = lockStore(root);
   try {
-    const helpers = new WorkerPool(clock);
-    const driver = await chooseDriver(root, options.driver, helpers);
+    const workers = new WorkerPool(clock);
+    const driver = await chooseDriver(root, options.driver, workers);
     const blobs = new BlobStore(root);
     const layers = new LayerStore(root);
     const catalog = new Catalog(root, blobs, layers, clock);
     const roots = new RootStore(root, layers, driver);
-    const parts: StoreContext = {
+    const store: StoreContext = {
       blobs,
       layers,
       catalog,
       roots,
       log,
       clock,
-      helpers,
+      workers,
       durability: new Durability(root, clock, log),
       pins: new Pins(),
       registries: options.registries ?? {},
       limits: limitsOf(options.limits),
     };
-    await restore(parts);
-    return makeStore(parts, lock);
+    await restore(store);
+    return makeStore(store, lock);
   } catch (error) {
     closeSync(lock);
     throw error;
@@ -101,20 +101,20 @@ export async function openImageStore(options: ImageStoreOptions): Promise<ImageS
 }
 
 /** Loads and repairs the state that an earlier process left. */
-async function restore(parts: StoreContext): Promise<void> {
-  const { blobs, layers, catalog, roots, durability, log } = parts;
+async function restore(store: StoreContext): Promise<void> {
+  const { blobs, layers, catalog, roots, durability, log } = store;
   await blobs.open();
   await layers.open((layer) => blobs.has(layer.blob.digest));
   const damagedSince = durability.damagedSince();
-  if (damagedSince !== undefined) await repairAfterPowerCut(parts, damagedSince);
+  if (damagedSince !== undefined) await repairAfterPowerCut(store, damagedSince);
   durability.takeOver();
   catalog.open(log);
-  catalog.normalizeNames((name) => storedName(normalize(parseReference(name), parts.registries)));
+  catalog.normalizeNames((name) => storedName(normalize(parseReference(name), store.registries)));
   await roots.open();
   // Left by an interrupted squash.
-  const rubbish = roots.all().filter(({ containerId }) => containerId.startsWith(squashPrefix));
-  await Promise.all(rubbish.map(({ containerId }) => roots.remove(containerId)));
-  await collectGarbage(parts);
+  const leftovers = roots.all().filter(({ containerId }) => containerId.startsWith(squashPrefix));
+  await Promise.all(leftovers.map(({ containerId }) => roots.remove(containerId)));
+  await collectGarbage(store);
 }
 
 function lockStore(root: string): number {
@@ -128,7 +128,7 @@ function lockStore(root: string): number {
 async function chooseDriver(
   root: string,
   wanted: StorageDriverName | undefined,
-  helpers: WorkerPool,
+  workers: WorkerPool,
 ): Promise<RootDriver> {
   const path = join(root, 'driver');
   const stored = readTextIfReadable(path)?.trim();
@@ -139,7 +139,7 @@ async function chooseDriver(
       `image store ${root} was created with the ${stored} driver: set storageDriver to match, or use another stateDirectory`,
     );
   }
-  const driver = driverOf(name, root, helpers);
+  const driver = driverOf(name, root, workers);
   if (stored === undefined) {
     await driver.check(root);
     await writeFileAtomic(path, name);
@@ -152,60 +152,60 @@ function driverName(text: string): StorageDriverName {
   throw new AppError('invalid', `unknown storage driver "${text}"`);
 }
 
-function makeStore(parts: StoreContext, lock: number): ImageStore {
+function makeStore(store: StoreContext, lock: number): ImageStore {
   return {
-    resolve: (reference) => resolveImage(parts, reference),
-    inspect: (reference) => requireImage(parts, reference),
-    list: ({ all = false } = {}) => listImages(parts, all),
-    history: (reference) => historyOf(requireImage(parts, reference)),
-    tag: (source, target) => parts.durability.during(() => nameImage(parts, requireImage(parts, source).id, target)),
+    resolve: (reference) => resolveImage(store, reference),
+    inspect: (reference) => requireImage(store, reference),
+    list: ({ all = false } = {}) => listImages(store, all),
+    history: (reference) => historyOf(requireImage(store, reference)),
+    tag: (source, target) => store.durability.during(() => nameImage(store, requireImage(store, source).id, target)),
     remove: async (reference, options = {}) => {
-      const removed = await removeImage(parts, reference, options);
-      await collectGarbage(parts);
-      await parts.catalog.settle();
+      const removed = await removeImage(store, reference, options);
+      await collectGarbage(store);
+      await store.catalog.settle();
       return removed;
     },
     prune: async (options = {}) => {
-      const removed = await pruneImages(parts, options);
-      const reclaimed = await collectGarbage(parts);
-      await parts.catalog.settle();
+      const removed = await pruneImages(store, options);
+      const reclaimed = await collectGarbage(store);
+      await store.catalog.settle();
       return { removed, ...reclaimed };
     },
     markUsed: (ids, nowMs) => {
-      const used = new Set([...ids, ...parts.roots.all().map(({ imageId }) => imageId)]);
-      for (const id of used) parts.catalog.markUsed(id, nowMs);
+      const used = new Set([...ids, ...store.roots.all().map(({ imageId }) => imageId)]);
+      for (const id of used) store.catalog.markUsed(id, nowMs);
     },
-    rootBytes: (containerId) => writableBytes(parts, containerId),
-    diskUsage: () => diskUsage(parts),
-    garbageCollect: () => collectGarbage(parts),
+    rootBytes: (containerId) => writableBytes(store, containerId),
+    diskUsage: () => diskUsage(store),
+    garbageCollect: () => collectGarbage(store),
     close: async () => {
-      parts.durability.close();
-      await parts.helpers.close();
+      store.durability.close();
+      await store.workers.close();
       closeSync(lock);
     },
-    ...transfers(parts),
-    ...blobTransfers(parts),
-    ...containerRoots(parts),
-    ...buildTools(parts),
+    ...transfers(store),
+    ...blobTransfers(store),
+    ...containerRoots(store),
+    ...buildTools(store),
   };
 }
 
 function transfers(
-  parts: StoreContext,
+  store: StoreContext,
 ): Pick<
   ImageStore,
   'pull' | 'push' | 'checkLogin' | 'search' | 'listVersions' | 'describeRemote' | 'save' | 'load' | 'import'
 > {
   return {
-    pull: (reference, options = {}) => cleaning(parts, () => pullImage(parts, reference, options)),
-    push: (reference, options = {}) => parts.durability.during(() => pushImage(parts, reference, options)),
-    checkLogin: (registry, auth) => checkLogin(parts, registry, auth),
-    search: (term, options = {}) => searchRepositories(parts, term, options),
-    listVersions: (reference, options = {}) => listVersions(parts, reference, options),
-    describeRemote: (reference, options = {}) => describeRemote(parts, reference, options),
-    save: (references, output) => saveImages(parts, references, output),
-    load: (input, { platform } = {}) => cleaning(parts, () => loadImages(parts, input, platform)),
-    import: (input, options = {}) => cleaning(parts, () => importImage(parts, input, options)),
+    pull: (reference, options = {}) => collectingOnFailure(store, () => pullImage(store, reference, options)),
+    push: (reference, options = {}) => store.durability.during(() => pushImage(store, reference, options)),
+    checkLogin: (registry, auth) => checkLogin(store, registry, auth),
+    search: (term, options = {}) => searchRepositories(store, term, options),
+    listVersions: (reference, options = {}) => listVersions(store, reference, options),
+    describeRemote: (reference, options = {}) => describeRemote(store, reference, options),
+    save: (references, output) => saveImages(store, references, output),
+    load: (input, { platform } = {}) => collectingOnFailure(store, () => loadImages(store, input, platform)),
+    import: (input, options = {}) => collectingOnFailure(store, () => importImage(store, input, options)),
   };
 }
 
@@ -214,28 +214,29 @@ type Roots = Pick<
   'rootIds' | 'prepareRoot' | 'visitRoot' | 'releaseRoot' | 'removeRoot' | 'commit' | 'diff' | 'exportRoot'
 >;
 
-function containerRoots(parts: StoreContext): Roots {
+function containerRoots(store: StoreContext): Roots {
   return {
     prepareRoot: async (containerId, imageId, options = {}) => {
       // The image may be gone by now (`rmi --force`): its layers stay as long as the root.
-      const known = parts.roots.get(containerId);
-      if (known !== undefined && known.imageId === imageId) return { path: await parts.roots.prepare(known) };
-      const image = requireImage(parts, imageId);
+      const known = store.roots.get(containerId);
+      if (known !== undefined && known.imageId === imageId) return { path: await store.roots.prepare(known) };
+      const image = requireImage(store, imageId);
       const top = image.layers.at(-1)?.chainId ?? '';
-      return await parts.pins.during(async (pin) => {
+      return await store.pins.during(async (pin) => {
         for (const { chainId } of image.layers) pin(chainId);
-        return { path: await parts.roots.prepare({ containerId, imageId: image.id, top, ...options }) };
+        return { path: await store.roots.prepare({ containerId, imageId: image.id, top, ...options }) };
       });
     },
-    visitRoot: (containerId) => parts.roots.visit(requireRoot(parts, containerId)),
-    rootIds: () => parts.roots.all().map(({ containerId }) => containerId),
-    releaseRoot: (containerId) => parts.roots.release(containerId),
-    removeRoot: (containerId) => parts.roots.remove(containerId),
-    commit: (containerId, options = {}) => cleaning(parts, () => commitContainer(parts, containerId, options)),
-    diff: (containerId) => containerChanges(parts, containerId),
+    visitRoot: (containerId) => store.roots.visit(requireRoot(store, containerId)),
+    rootIds: () => store.roots.all().map(({ containerId }) => containerId),
+    releaseRoot: (containerId) => store.roots.release(containerId),
+    removeRoot: (containerId) => store.roots.remove(containerId),
+    commit: (containerId, options = {}) =>
+      collectingOnFailure(store, () => commitContainer(store, containerId, options)),
+    diff: (containerId) => containerChanges(store, containerId),
     exportRoot: async (containerId, output) => {
-      const root = requireRoot(parts, containerId);
-      const { path, leave } = await parts.roots.visit(root);
+      const root = requireRoot(store, containerId);
+      const { path, leave } = await store.roots.visit(root);
       try {
         await sendArchive(packTree(path, { idMap: root.idMap }), output);
       } finally {
@@ -246,37 +247,37 @@ function containerRoots(parts: StoreContext): Roots {
 }
 
 function buildTools(
-  parts: StoreContext,
+  store: StoreContext,
 ): Pick<ImageStore, 'create' | 'squash' | 'copyFiles' | 'digestFiles' | 'unpackArchive'> {
-  const { helpers, blobs, limits } = parts;
+  const { workers, blobs, limits } = store;
   return {
-    create: (request) => parts.durability.during(() => assembleImage(parts, request)),
-    squash: (image, onto) => cleaning(parts, () => squashImage(parts, image, onto)),
+    create: (request) => store.durability.during(() => assembleImage(store, request)),
+    squash: (image, onto) => collectingOnFailure(store, () => squashImage(store, image, onto)),
     copyFiles: async (containerId, { signal, ...request }) => {
-      const root = requireRoot(parts, containerId);
-      const target = parts.roots.driver.rootPath(parts.roots.place(root));
+      const root = requireRoot(store, containerId);
+      const target = store.roots.driver.rootPath(store.roots.location(root));
       const to = cleanPath(toByteString(request.to), true);
       const job = { unpack: false, parents: false, ...request, to: toText(to), toDirectory: request.to.endsWith('/') };
       await using scratch = blobs.incoming();
-      await helpers.run('copyFiles', { ...job, target, scratch: scratch.path, limits, idMap: root.idMap }, { signal });
+      await workers.run('copyFiles', { ...job, target, scratch: scratch.path, limits, idMap: root.idMap }, { signal });
     },
     digestFiles: ({ root, paths, ignore, owners, parents }, signal) =>
-      helpers.run('digestFiles', { root, paths, ignore, owners, parents }, { signal }),
-    unpackArchive: (input, folder) =>
+      workers.run('digestFiles', { root, paths, ignore, owners, parents }, { signal }),
+    unpackArchive: (input, directory) =>
       withErrorContext('cannot unpack: the archive', async () => {
         await using incoming = blobs.incoming();
         await receiveArchive(input, incoming.path);
-        await helpers.run('unpackArchive', { path: incoming.path, folder, limits });
+        await workers.run('unpackArchive', { path: incoming.path, directory, limits });
       }),
   };
 }
 
 /** After a failure, collects the layers that the operation has already added. */
-async function cleaning<T>(parts: StoreContext, work: () => Promise<T>): Promise<T> {
+async function collectingOnFailure<T>(store: StoreContext, work: () => Promise<T>): Promise<T> {
   try {
-    return await parts.durability.during(work);
+    return await store.durability.during(work);
   } catch (error) {
-    await collectGarbage(parts);
+    await collectGarbage(store);
     throw error;
   }
 }

@@ -4,22 +4,22 @@ import type { StoreContext } from './store/context.ts';
 import { localReference } from './store/resolve.ts';
 import type { Image } from './types.ts';
 
-export async function withName(parts: StoreContext, image: Image, reference: string | undefined): Promise<Image> {
-  if (reference !== undefined) await nameImage(parts, image.id, reference);
-  return parts.catalog.get(image.id) ?? image;
+export async function withName(store: StoreContext, image: Image, reference: string | undefined): Promise<Image> {
+  if (reference !== undefined) await nameImage(store, image.id, reference);
+  return store.catalog.get(image.id) ?? image;
 }
 
 /** Names an image `name:tag`, with `latest` where the target has no tag. */
-export async function nameImage(parts: StoreContext, id: string, target: string): Promise<void> {
-  const reference = localReference(parts, parseReference(target));
+export async function nameImage(store: StoreContext, id: string, target: string): Promise<void> {
+  const reference = localReference(store, parseReference(target));
   if (reference.digest !== '')
     throw new AppError('invalid', `refusing to create a tag with a digest reference: "${target}"`);
   // `sha256:…` is how images are named by their id.
   if (nameOf(reference) === 'sha256') throw new AppError('invalid', `refusing to create an ambiguous tag: "${target}"`);
-  const record = parts.catalog.record(id);
+  const record = store.catalog.record(id);
   if (record === undefined) throw new AppError('notFound', `No such image: ${id}`);
-  parts.catalog.add({ ...record, hidden: false, lastTaggedMs: parts.clock.now() });
-  await parts.catalog.name(id, [taggedName(reference)]);
+  store.catalog.add({ ...record, hidden: false, lastTaggedMs: store.clock.now() });
+  await store.catalog.name(id, [taggedName(reference)]);
 }
 
 /** The repository part of a stored name: `web` of `web:1` and of `web@sha256:…`. */

@@ -383,7 +383,7 @@ export interface ImageStore {
   /** A digest of the names, modes and contents of the selected files, for cache keys. */
   digestFiles(selection: FileSelection, signal?: AbortSignal): Promise<string>;
   /** Unpacks an archive, plain or compressed, into an existing directory of this host. */
-  unpackArchive(input: NodeJS.ReadableStream, folder: string): Promise<void>;
+  unpackArchive(input: NodeJS.ReadableStream, directory: string): Promise<void>;
 
   /** Bytes that a container wrote (`SizeRw`). */
   rootBytes(containerId: string): Promise<number>;

@@ -3,8 +3,8 @@ import type { StoreContext } from './store/context.ts';
 import type { ImageDiskUsage } from './types.ts';
 
 /** Writable layers are walked in a worker thread. All other sizes are already known. */
-export async function diskUsage(parts: StoreContext): Promise<ImageDiskUsage> {
-  const { blobs, layers, catalog, roots } = parts;
+export async function diskUsage(store: StoreContext): Promise<ImageDiskUsage> {
+  const { blobs, layers, catalog, roots } = store;
   const users = new Map<string, number>();
   for (const image of catalog.all()) {
     for (const { chainId } of image.layers) users.set(chainId, (users.get(chainId) ?? 0) + 1);
@@ -22,12 +22,12 @@ export async function diskUsage(parts: StoreContext): Promise<ImageDiskUsage> {
     blobsBytes: blobs.digests().reduce((sum, digest) => sum + blobs.sizeOf(digest), 0),
     images,
     roots: await Promise.all(
-      roots.all().map(async ({ containerId }) => ({ containerId, bytes: await writableBytes(parts, containerId) })),
+      roots.all().map(async ({ containerId }) => ({ containerId, bytes: await writableBytes(store, containerId) })),
     ),
   };
 }
 
 /** Bytes that a container wrote (`SizeRw`). */
-export async function writableBytes(parts: StoreContext, containerId: string): Promise<number> {
-  return await parts.helpers.run('measureChanges', parts.roots.changesJob(requireRoot(parts, containerId)));
+export async function writableBytes(store: StoreContext, containerId: string): Promise<number> {
+  return await store.workers.run('measureChanges', store.roots.changesJob(requireRoot(store, containerId)));
 }

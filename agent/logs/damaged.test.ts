@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { bounded, checkDamaged, collect, damage, edits } from '../../proto/testing/damage.ts';
-import { LineCutter } from './format.ts';
+import { LineSplitter } from './format.ts';
 import { readLines } from './lines.ts';
 import { readRecords } from './read.ts';
 import { currentName, segmentName } from './segments.ts';
@@ -47,5 +47,5 @@ test('a long hole in a segment is skipped without being held in memory', async (
   truncateSync(join(directory, currentName), 20 << 20);
   appendFileSync(join(directory, currentName), `\n${record('stdout F after')}`);
   assert.equal(await bounded(tail), 'last\nafter\n');
-  assert.equal([...new LineCutter().cut(Buffer.alloc(5 << 20))].length, 1);
+  assert.equal(new LineSplitter().split(Buffer.alloc(5 << 20)).toArray().length, 1);
 });

@@ -35,11 +35,11 @@ function utc(time: string): string {
 }
 
 /** Splits chunks into lines, with their line feeds. An unfinished line waits for the next chunk, unless it is too long for a record. */
-export class LineCutter {
+export class LineSplitter {
   #rest: Buffer[] = [];
   #restBytes = 0;
 
-  *cut(chunk: Buffer): Generator<Buffer> {
+  *split(chunk: Buffer): Generator<Buffer> {
     let start = 0;
     for (;;) {
       const end = chunk.indexOf(lineFeed, start);

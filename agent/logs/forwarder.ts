@@ -12,7 +12,7 @@ import type { LogRecord } from './types.ts';
 /** Longer lines are split, as in Docker. */
 const lineBytesMax = 16 * 1024;
 const sendBackoff = { firstMs: 100, maxMs: 10_000 };
-const noteEvery = 256;
+const saveEveryRecords = 256;
 
 /**
  * Forwards a container's log to another system from the agent's own copy. The container never waits for the network, and the
@@ -42,16 +42,16 @@ export class Forwarder {
     const assembler = new LineAssembler();
     let position = readJsonIfValid<Position>(this.#positionPath);
     let count = 0;
-    for await (const placed of followRecords(live.directory, live, { from: position, follow: true, signal })) {
-      const line = assembler.add(placed.record);
+    for await (const positioned of followRecords(live.directory, live, { from: position, follow: true, signal })) {
+      const line = assembler.add(positioned.record);
       if (line !== undefined) await this.#send(line);
       if (signal.aborted) break;
-      position = placed.position;
+      position = positioned.position;
       count += 1;
-      if (count % noteEvery === 0) await this.#note(position);
+      if (count % saveEveryRecords === 0) await this.#savePosition(position);
     }
     for (const line of assembler.rest()) await this.#send(line);
-    if (position !== undefined) await this.#note(position);
+    if (position !== undefined) await this.#savePosition(position);
     await this.#sink.close();
   }
 
@@ -67,7 +67,7 @@ export class Forwarder {
   }
 
   /** The directory may have been removed with its container. */
-  async #note(position: Position): Promise<void> {
+  async #savePosition(position: Position): Promise<void> {
     await writeFile(this.#positionPath, JSON.stringify(position)).catch(() => undefined);
   }
 }

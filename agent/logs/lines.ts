@@ -2,7 +2,7 @@ import type { Clock } from '../../proto/base/index.ts';
 import { systemClock } from '../../proto/base/index.ts';
 import type { LogCursor } from '../../proto/gen/tallship/v1/LogCursor.ts';
 import type { LiveLog } from './live-log.ts';
-import { followBatches, type PlacedRecord } from './read.ts';
+import { followBatches, type PositionedRecord } from './read.ts';
 import { closedSegments, currentNumber } from './segments.ts';
 import type { Position } from './tail.ts';
 import type { Line, LineBatch, LogRecord } from './types.ts';
@@ -66,7 +66,7 @@ class LineAssembler {
     this.#position = after.position;
   }
 
-  add({ record: { stream, time, data }, position }: PlacedRecord): void {
+  add({ record: { stream, time, data }, position }: PositionedRecord): void {
     if (position.number > this.#segment + 1) this.skipTo(position.number);
     if (this.#gap !== undefined) this.#reportGap(Date.parse(time));
     this.#segment = position.number;

@@ -46,12 +46,12 @@ export class LiveLog {
   number: number;
   ended = false;
   /** The container has exited. Readers are told after a rotation in progress has finished. */
-  #over = false;
+  #hasExited = false;
   /** Incremented by every change that readers may care about. */
-  news = 0;
+  version = 0;
   #waiting = Promise.withResolvers<void>();
   #cancelCheck: (() => void) | undefined;
-  readonly #renames = new SerialQueue();
+  readonly #rotations = new SerialQueue();
   readonly #cleanups = new SerialQueue();
 
   private constructor(options: LiveLogOptions, number: number) {
@@ -60,7 +60,7 @@ export class LiveLog {
     this.number = number;
     this.#watcher = watch(this.directory, (_, name) => {
       if (name !== currentName) return;
-      this.#tell();
+      this.#notify();
       this.#checkSoon();
     });
   }
@@ -75,31 +75,31 @@ export class LiveLog {
 
   /** Resolves when the version differs from the one that the reader has seen, or the signal aborts. */
   async changed(seen: number, signal?: AbortSignal): Promise<void> {
-    if (this.news !== seen || this.ended) return;
+    if (this.version !== seen || this.ended) return;
     const { promise } = this.#waiting;
     await (signal === undefined ? promise : untilAborted(promise, signal).catch(() => undefined));
   }
 
-  #tell(): void {
-    this.news += 1;
+  #notify(): void {
+    this.version += 1;
     this.#waiting.resolve();
     this.#waiting = Promise.withResolvers<void>();
   }
 
   /** Call it when the container has exited and all its output is in the file. */
   async end(): Promise<void> {
-    this.#over = true;
+    this.#hasExited = true;
     this.#cancelCheck?.();
-    await this.#renames.settled();
+    await this.#rotations.settled();
     await this.#cleanups.settled();
     this.#watcher.close();
     this.ended = true;
-    this.#tell();
+    this.#notify();
   }
 
   /** Runs a task while no rotation is in progress. */
-  undisturbed<T>(task: () => Promise<T>): Promise<T> {
-    return this.#renames.run(task);
+  withoutRotation<T>(task: () => Promise<T>): Promise<T> {
+    return this.#rotations.run(task);
   }
 
   #checkSoon(): void {
@@ -107,11 +107,11 @@ export class LiveLog {
     if (retention.bytesMax === Infinity) return;
     this.#cancelCheck ??= clock.after(checkPeriodMs, () => {
       this.#cancelCheck = undefined;
-      this.#renames.run(() => this.#turnIfFull()).catch(onError);
+      this.#rotations.run(() => this.#rotateIfFull()).catch(onError);
     });
   }
 
-  async #turnIfFull(): Promise<void> {
+  async #rotateIfFull(): Promise<void> {
     const path = join(this.directory, currentName);
     const { retention, controlPath, clock, onError } = this.#options;
     const length = (await stat(path).catch(() => undefined))?.size ?? 0;
@@ -119,13 +119,13 @@ export class LiveLog {
     await rename(path, join(this.directory, segmentName(this.number)));
     // conmon closes the old file before it opens the new one. It opens none if its container has just exited.
     if (writeToFifo(controlPath, reopenMessage))
-      await pollUntil(clock, reopenPolling, () => this.#over || existsSync(path));
+      await pollUntil(clock, reopenPolling, () => this.#hasExited || existsSync(path));
     this.number += 1;
-    this.#tell();
-    this.#cleanups.run(() => this.#tidy()).catch(onError);
+    this.#notify();
+    this.#cleanups.run(() => this.#applyRetention()).catch(onError);
   }
 
-  async #tidy(): Promise<void> {
+  async #applyRetention(): Promise<void> {
     const { retention, onError } = this.#options;
     const closed = await closedSegments(this.directory);
     const keep = Math.max(0, retention.filesMax - 1);

@@ -34,7 +34,7 @@ const sinks: Readonly<Record<string, (target: LogTarget) => LogSink>> = {
 };
 
 /** How long an exit waits for the last lines to reach a remote system. Forwarding continues afterwards, until the container is removed. */
-const farewellMs = 1000;
+const flushTimeoutMs = 1000;
 
 interface Running {
   readonly live: LiveLog;
@@ -74,10 +74,10 @@ class Logs implements ContainerLogs {
   async begin(target: LogTarget): Promise<string> {
     if (target.driver === 'none') return 'none';
     await mkdir(target.directory, { recursive: true, mode: 0o710 });
-    const complain = (error: unknown): void =>
+    const onError = (error: unknown): void =>
       this.#options.log.warn({ id: target.id, error }, 'failed to rotate a log file');
     const retention = retentionOf(target.driver, target.options);
-    const live = await LiveLog.open({ ...target, retention, clock: this.#clock, onError: complain });
+    const live = await LiveLog.open({ ...target, retention, clock: this.#clock, onError });
     const sink = sinks[target.driver]?.(target);
     const forwarder = sink === undefined ? undefined : new Forwarder(live, sink, this.#clock);
     this.#running.set(target.id, { live, forwarder });
@@ -89,7 +89,7 @@ class Logs implements ContainerLogs {
     if (running === undefined) return;
     this.#running.delete(id);
     await running.live.end();
-    if (running.forwarder !== undefined) await settlesWithin(this.#clock, running.forwarder.finished, farewellMs);
+    if (running.forwarder !== undefined) await settlesWithin(this.#clock, running.forwarder.finished, flushTimeoutMs);
   }
 
   async *read(target: LogTarget, query: LogQuery): AsyncGenerator<LogRecord> {

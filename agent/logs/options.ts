@@ -13,13 +13,13 @@ type Options = Readonly<Record<string, string>>;
 
 /** How much of a log is kept on disk. As in Docker, `json-file` is unlimited by default. The local copy of every other driver is bounded. */
 export function retentionOf(driver: string, options: Options): Retention {
-  const endless = driver === 'json-file';
-  const filesMax = Number(options['max-file'] ?? (endless ? 1 : 5));
+  const isUnlimited = driver === 'json-file';
+  const filesMax = Number(options['max-file'] ?? (isUnlimited ? 1 : 5));
   if (!Number.isInteger(filesMax) || filesMax < 1) {
     throw new AppError('invalid', `max-file must be a positive number, not ${options['max-file']}`);
   }
-  const bytesMax = sizeOption(options['max-size'] ?? (endless ? '-1' : '20m'), 'max-size');
-  return { bytesMax, filesMax, compress: (options['compress'] ?? String(!endless)) === 'true' };
+  const bytesMax = sizeOption(options['max-size'] ?? (isUnlimited ? '-1' : '20m'), 'max-size');
+  return { bytesMax, filesMax, compress: (options['compress'] ?? String(!isUnlimited)) === 'true' };
 }
 
 const common = ['mode', 'max-buffer-size', 'max-size', 'max-file', 'compress'];

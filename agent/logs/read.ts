@@ -1,7 +1,7 @@
 import { open } from 'node:fs/promises';
 import type { FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
-import { LineCutter, parseRecord } from './format.ts';
+import { LineSplitter, parseRecord } from './format.ts';
 import type { LiveLog } from './live-log.ts';
 import { closedSegments, currentName, currentNumber, openClosed } from './segments.ts';
 import { findTail } from './tail.ts';
@@ -11,7 +11,7 @@ import type { LogQuery, LogRecord } from './types.ts';
 const chunkBytes = 64 * 1024;
 const lineFeed = 0x0a;
 
-export interface PlacedRecord {
+export interface PositionedRecord {
   readonly record: LogRecord;
   /** The end of the record. */
   readonly position: Position;
@@ -49,12 +49,12 @@ export async function* followRecords(
   directory: string,
   live: LiveLog | undefined,
   options: FollowOptions,
-): AsyncGenerator<PlacedRecord> {
+): AsyncGenerator<PositionedRecord> {
   for await (const batch of followBatches(directory, live, options)) yield* batch;
 }
 
 /** Records are passed on in batches, because yielding each one takes longer than reading it. */
-type Batch = readonly PlacedRecord[];
+type Batch = readonly PositionedRecord[];
 
 export async function* followBatches(
   directory: string,
@@ -63,7 +63,7 @@ export async function* followBatches(
 ): AsyncGenerator<Batch> {
   let { number, offset } = options.from ?? { number: 0, offset: 0 };
   for (;;) {
-    const seen = live?.news ?? 0;
+    const seen = live?.version ?? 0;
     const current = await openCurrent(directory, live);
     if (current.file === undefined && options.follow === true && live?.ended === false) {
       // conmon has not created it yet.
@@ -75,11 +75,11 @@ export async function* followBatches(
       for (const closed of await closedSegments(directory)) {
         if (closed < number || closed >= current.number) continue;
         const stream = await openClosed(directory, closed);
-        if (stream !== undefined) yield* placed(stream, closed, closed === number ? offset : 0);
+        if (stream !== undefined) yield* positioned(stream, closed, closed === number ? offset : 0);
       }
       const start = number === current.number ? offset : 0;
       if (current.file !== undefined) {
-        yield* placed(chunksOf(current.file, current.number, start, live, options), current.number, 0, start);
+        yield* positioned(chunksOf(current.file, current.number, start, live, options), current.number, 0, start);
       }
     } finally {
       await current.file?.close();
@@ -96,17 +96,22 @@ async function openCurrent(
   live: LiveLog | undefined,
 ): Promise<{ number: number; file: FileHandle | undefined }> {
   const start = async (): Promise<FileHandle | undefined> => open(join(directory, currentName)).catch(() => undefined);
-  if (live !== undefined) return live.undisturbed(async () => ({ number: live.number, file: await start() }));
+  if (live !== undefined) return live.withoutRotation(async () => ({ number: live.number, file: await start() }));
   return { number: await currentNumber(directory), file: await start() };
 }
 
 /** A compressed file cannot be seeked, so the bytes before `skip` are read and discarded. */
-async function* placed(chunks: AsyncIterable<Buffer>, number: number, skip: number, start = 0): AsyncGenerator<Batch> {
-  const lines = new LineCutter();
+async function* positioned(
+  chunks: AsyncIterable<Buffer>,
+  number: number,
+  skip: number,
+  start = 0,
+): AsyncGenerator<Batch> {
+  const lines = new LineSplitter();
   let offset = start;
   for await (const chunk of chunks) {
-    const batch: PlacedRecord[] = [];
-    for (const line of lines.cut(chunk)) {
+    const batch: PositionedRecord[] = [];
+    for (const line of lines.split(chunk)) {
       offset += line.length;
       const record = offset <= skip ? undefined : parseRecord(line);
       if (record !== undefined) batch.push({ record, position: { number, offset } });
@@ -126,7 +131,7 @@ async function* chunksOf(
   let offset = start;
   for (;;) {
     // Read before the file, so that a later write changes the version and wakes this reader.
-    const [seen, over] = [live?.news ?? 0, live === undefined || live.ended || live.number > number];
+    const [seen, over] = [live?.version ?? 0, live === undefined || live.ended || live.number > number];
     const chunk = await readChunk(file, offset);
     offset += chunk?.length ?? 0;
     if (chunk !== undefined) yield chunk;

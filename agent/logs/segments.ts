@@ -12,7 +12,7 @@ import { toAppError } from '../../proto/rpc/error.ts';
 
 export const currentName = 'current.log';
 /** With Node's default of 16 KiB, passing chunks between threads costs more than decompressing them. */
-const unpackedBytes = 256 * 1024;
+const gunzipChunkBytes = 256 * 1024;
 const numbered = /^(\d{10})\.log(\.gz)?$/;
 
 export function segmentName(number: number): string {
@@ -55,7 +55,7 @@ export async function openClosed(directory: string, number: number): Promise<Asy
 async function* decompress(file: FileHandle, path: string): AsyncGenerator<Buffer> {
   const { mtime } = await file.stat();
   const packed = file.createReadStream();
-  const gunzip = createGunzip({ chunkSize: unpackedBytes });
+  const gunzip = createGunzip({ chunkSize: gunzipChunkBytes });
   try {
     yield* packed.on('error', (error) => gunzip.destroy(error)).pipe(gunzip);
   } catch (error) {

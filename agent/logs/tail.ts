@@ -1,6 +1,6 @@
 import { open } from 'node:fs/promises';
 import { join } from 'node:path';
-import { LineCutter } from './format.ts';
+import { LineSplitter } from './format.ts';
 import { closedSegments, currentName, openClosed } from './segments.ts';
 
 /** Where a reader is: everything before it has been read. */
@@ -67,11 +67,11 @@ function startsIn(block: Buffer, base: number): number[] {
 /** The last `count` starts at most, for a file that is compressed or too large to hold in memory. */
 async function scanStarts(stream: AsyncIterable<Buffer> | undefined, count: number): Promise<number[]> {
   const starts: number[] = [];
-  const lines = new LineCutter();
+  const lines = new LineSplitter();
   let offset = 0;
   let begins = true;
   for await (const chunk of stream ?? []) {
-    for (const line of lines.cut(chunk)) {
+    for (const line of lines.split(chunk)) {
       if (begins) starts.push(offset);
       if (starts.length > 2 * count) starts.splice(0, count);
       begins = line[tagOffset] === wholeLine;

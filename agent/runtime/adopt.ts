@@ -1,41 +1,41 @@
 import { existsSync } from 'node:fs';
 import { readdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { discardVolumes, keepVolumes } from './anonymous-volumes.ts';
+import { discardVolumes, commitVolumes } from './anonymous-volumes.ts';
 import type { Context } from './context.ts';
-import { forget } from './create.ts';
+import { deleteContainerFiles } from './create.ts';
 import { missedExits } from './exits.ts';
 import { clearUnfinishedRun } from './leftovers.ts';
 import type { Lifecycle } from './lifecycle.ts';
-import { loadUnits } from './records.ts';
-import { logTarget, sandboxRequest, runMark } from './start.ts';
+import { loadEntries } from './records.ts';
+import { logTarget, sandboxRequest, inUseMarker } from './start.ts';
 import { isMonitorAlive, isProcessAlive } from './liveness.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 /**
  * Adopts the containers of an earlier agent: running, exited, partly created or partly removed. Exits must already be watched, so
  * that none is missed.
  */
 export async function adoptAll(context: Context, lifecycle: Lifecycle): Promise<void> {
-  const { units, remains, quarantined } = await loadUnits(context.paths);
-  for (const unit of units) {
-    context.units.add(unit);
-    context.units.claimName(unit.container.name, unit.id);
+  const { containers, leftovers, quarantined } = await loadEntries(context.paths);
+  for (const entry of containers) {
+    context.containers.add(entry);
+    context.containers.claimName(entry.container.name, entry.id);
   }
-  const known = new Set([...units.map(({ id }) => id), ...quarantined.keys()]);
+  const known = new Set([...containers.map(({ id }) => id), ...quarantined.keys()]);
   const bundles = await readdir(dirname(context.paths.bundle('x'))).catch(() => []);
-  const strangers = new Set([...remains, ...bundles.filter((id) => !known.has(id))]);
+  const orphans = new Set([...leftovers, ...bundles.filter((id) => !known.has(id))]);
   const report = (id: string) => (error: unknown) => context.log.error({ id, error }, 'failed to restore a container');
   await Promise.all([
-    ...units.map((unit) => adoptOne(context, lifecycle, unit).catch(report(unit.id))),
+    ...containers.map((entry) => adoptOne(context, lifecycle, entry).catch(report(entry.id))),
     ...[...quarantined].map(([id, reason]) => quarantine(context, id, reason).catch(report(id))),
-    ...[...strangers].map((id) => clearStranger(context, id).catch(report(id))),
+    ...[...orphans].map((id) => clearOrphan(context, id).catch(report(id))),
   ]);
   for (const id of await missedExits(context.paths.exits)) {
-    const unit = context.units.find(id);
-    if (unit !== undefined) await lifecycle.ended(unit).catch(report(id));
+    const entry = context.containers.find(id);
+    if (entry !== undefined) await lifecycle.ended(entry).catch(report(id));
   }
-  for (const unit of units) if (wantsToRun(unit)) lifecycle.revive(unit);
+  for (const entry of containers) if (shouldRestart(entry)) lifecycle.restartByPolicy(entry);
 }
 
 /** Keeps all of the container's files. Its process is killed, because a replacement task would write to the same volumes. */
@@ -49,42 +49,42 @@ async function quarantine(context: Context, id: string, reason: string): Promise
 }
 
 /** Cleans up a container without a record, whose creation or removal was interrupted. */
-async function clearStranger(context: Context, id: string): Promise<void> {
+async function clearOrphan(context: Context, id: string): Promise<void> {
   await clearUnfinishedRun(context, id);
   await discardVolumes(context, id);
-  await forget(context, id);
+  await deleteContainerFiles(context, id);
 }
 
-async function adoptOne(context: Context, lifecycle: Lifecycle, unit: Unit): Promise<void> {
-  const { status, config } = unit.container;
-  await keepVolumes(context, unit.id);
+async function adoptOne(context: Context, lifecycle: Lifecycle, entry: ContainerEntry): Promise<void> {
+  const { status, config } = entry.container;
+  await commitVolumes(context, entry.id);
   const isOver = status === 'exited' && config.autoRemove === true;
-  if (status === 'removing' || isOver) return lifecycle.remove(unit, { volumes: true });
+  if (status === 'removing' || isOver) return lifecycle.remove(entry, { volumes: true });
   if (status !== 'running' && status !== 'paused') {
     // A start may have been interrupted before it was recorded, or a cleanup.
-    if (existsSync(runMark(context, unit.id))) await clearUnfinishedRun(context, unit.id);
+    if (existsSync(inUseMarker(context, entry.id))) await clearUnfinishedRun(context, entry.id);
     return;
   }
-  unit.began();
-  if (!(await isProcessAlive(unit))) {
+  entry.markRunning();
+  if (!(await isProcessAlive(entry))) {
     // Its conmon may be just about to write the exit code.
-    if (await isMonitorAlive(context, unit.id)) lifecycle.followMonitor(unit);
-    else await lifecycle.ended(unit);
+    if (await isMonitorAlive(context, entry.id)) lifecycle.followMonitor(entry);
+    else await lifecycle.ended(entry);
     return;
   }
-  const sandbox = await context.network.setUp(sandboxRequest(context, unit));
-  unit.change({ endpoints: sandbox.endpoints, ports: sandbox.ports });
-  await context.logs.begin(logTarget(context, unit));
-  lifecycle.watch(unit);
+  const sandbox = await context.network.setUp(sandboxRequest(context, entry));
+  entry.change({ endpoints: sandbox.endpoints, ports: sandbox.ports });
+  await context.logs.begin(logTarget(context, entry));
+  lifecycle.watch(entry);
 }
 
 /**
  * Applies restart policies after a reboot or an agent restart. As in Docker, `always` also restarts a manually stopped container,
  * and `unless-stopped` does not.
  */
-function wantsToRun({ container, hidden, alive }: Unit): boolean {
+function shouldRestart({ container, internal, alive }: ContainerEntry): boolean {
   if (alive || container.startedAt === '' || container.status === 'removing') return false;
   if (container.status === 'restarting') return true;
   const policy = container.config.restart?.name;
-  return policy === 'always' || (policy === 'unless-stopped' && !hidden.stoppedByHand);
+  return policy === 'always' || (policy === 'unless-stopped' && !internal.stoppedByHand);
 }

@@ -18,14 +18,14 @@ export async function nameVolumes(context: Context, id: string, config: Containe
 }
 
 /** The anonymous volumes that a configuration inherits from other containers. */
-export function takenVolumes({ units }: Context, { mounts = [] }: ContainerConfig): string[] {
-  const anonymous = new Set(units.all().flatMap(({ hidden }) => hidden.anonymousVolumes));
+export function inheritedVolumes({ containers }: Context, { mounts = [] }: ContainerConfig): string[] {
+  const anonymous = new Set(containers.all().flatMap(({ internal }) => internal.anonymousVolumes));
   const taken = mounts.flatMap((mount) => (mount.type === 'volume' && mount.taken === true ? [mount.source] : []));
   return taken.filter((name) => anonymous.has(name));
 }
 
 /** Call it once the container's record lists the volumes. */
-export async function keepVolumes(context: Context, id: string): Promise<void> {
+export async function commitVolumes(context: Context, id: string): Promise<void> {
   await rm(context.paths.newVolumes(id), { force: true });
 }
 

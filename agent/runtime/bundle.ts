@@ -26,7 +26,7 @@ export function commandOf(config: ContainerConfig, initPath: string | undefined)
 }
 
 /** The directory of a run's hostname, hosts and resolv.conf. */
-export function ownFilesIn(bundle: string): string {
+export function etcDirectory(bundle: string): string {
   return join(bundle, 'etc');
 }
 
@@ -34,20 +34,22 @@ export function ownFilesIn(bundle: string): string {
  * Writes /etc/hostname, /etc/hosts and /etc/resolv.conf, and returns their mounts. They have their own tmpfs, because a container
  * can write to them and could otherwise fill the host's /run.
  */
-export async function writeOwnFiles(
+export async function writeEtcFiles(
   bundle: string,
   { hostname, readOnly }: { readonly hostname: string; readonly readOnly: boolean },
   sandbox: Sandbox,
 ): Promise<OciMount[]> {
-  const folder = ownFilesIn(bundle);
-  await mkdir(folder, { recursive: true });
-  mount('tmpfs', folder, 'tmpfs', mountFlags.noSuid | mountFlags.noDevices | mountFlags.noExec, 'mode=0755,size=1m');
+  const directory = etcDirectory(bundle);
+  await mkdir(directory, { recursive: true });
+  mount('tmpfs', directory, 'tmpfs', mountFlags.noSuid | mountFlags.noDevices | mountFlags.noExec, 'mode=0755,size=1m');
   const files = { hostname: `${hostname}\n`, hosts: sandbox.hosts, 'resolv.conf': sandbox.resolvConf };
-  await Promise.all(Object.entries(files).map(([name, text]) => writeFile(join(folder, name), text, { mode: 0o644 })));
+  await Promise.all(
+    Object.entries(files).map(([name, text]) => writeFile(join(directory, name), text, { mode: 0o644 })),
+  );
   return Object.keys(files).map((name) => ({
     destination: `/etc/${name}`,
     type: 'bind',
-    source: join(folder, name),
+    source: join(directory, name),
     options: ['rbind', 'rprivate', ...(readOnly ? ['ro'] : [])],
   }));
 }

@@ -6,8 +6,8 @@ import { after, test } from 'node:test';
 import { addCdiDevices } from './cdi.ts';
 import type { OciSpec } from './oci/spec.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'ts-cdi-'));
-after(() => rmSync(folder, { recursive: true }));
+const directory = mkdtempSync(join(tmpdir(), 'ts-cdi-'));
+after(() => rmSync(directory, { recursive: true }));
 
 const plain: OciSpec = {
   ociVersion: '1.0.2',
@@ -26,7 +26,7 @@ const plain: OciSpec = {
 
 test('a device brings its nodes, mounts, variables and hooks, with those of its kind', () => {
   writeFileSync(
-    join(folder, 'vendor.yaml'),
+    join(directory, 'vendor.yaml'),
     `cdiVersion: 0.6.0
 kind: vendor.example/gpu
 containerEdits:
@@ -39,7 +39,7 @@ devices:
       hooks: [{ hookName: createContainer, path: /bin/true, args: [true] }]
 `.replace('args: [true]', 'args: ["true"]'),
   );
-  const spec = addCdiDevices(plain, ['vendor.example/gpu=0'], [folder]);
+  const spec = addCdiDevices(plain, ['vendor.example/gpu=0'], [directory]);
   assert.deepEqual(spec.process.env, ['A=1', 'DRIVER=7']);
   assert.deepEqual(
     spec.linux.devices.map(({ path, major, minor }) => [path, major, minor]),
@@ -50,5 +50,5 @@ devices:
 });
 
 test('a device that no file describes is refused by name', () => {
-  assert.throws(() => addCdiDevices(plain, ['vendor.example/gpu=9'], [folder]), /vendor.example\/gpu=9/);
+  assert.throws(() => addCdiDevices(plain, ['vendor.example/gpu=9'], [directory]), /vendor.example\/gpu=9/);
 });

@@ -7,7 +7,7 @@ import { requestedDevices } from './devices.ts';
 import type { OciHook, OciHooks, OciMount, OciSpec } from './oci/spec.ts';
 
 /** The spec directories of the Container Device Interface 0.8. The later one takes precedence. */
-const folders = ['/etc/cdi', '/var/run/cdi'];
+const specDirectories = ['/etc/cdi', '/var/run/cdi'];
 
 const edits = z.object({
   env: z.array(z.string()).default([]),
@@ -48,21 +48,24 @@ function editsOf(name: string, directories: readonly string[]): Edits[] {
       return [...(description.containerEdits === undefined ? [] : [description.containerEdits]), found.containerEdits];
     }
   }
-  throw new AppError('notFound', `could not select device ${name}: no CDI spec in ${folders.join(' or ')} defines it`);
+  throw new AppError(
+    'notFound',
+    `could not select device ${name}: no CDI spec in ${specDirectories.join(' or ')} defines it`,
+  );
 }
 
-function readDirectory(folder: string): z.infer<typeof file>[] {
+function readDirectory(directory: string): z.infer<typeof file>[] {
   let names: string[];
   try {
-    names = readdirSync(folder).toSorted();
+    names = readdirSync(directory).toSorted();
   } catch {
     return [];
   }
   return names
     .filter((name) => /\.(json|ya?ml)$/.test(name))
     .map((name) => {
-      const result = file.safeParse(parse(readFileSync(join(folder, name), 'utf8')));
-      if (!result.success) throw new AppError('invalid', `${join(folder, name)}: ${z.prettifyError(result.error)}`);
+      const result = file.safeParse(parse(readFileSync(join(directory, name), 'utf8')));
+      if (!result.success) throw new AppError('invalid', `${join(directory, name)}: ${z.prettifyError(result.error)}`);
       return result.data;
     });
 }
@@ -71,7 +74,7 @@ function readDirectory(folder: string): z.infer<typeof file>[] {
 export function addCdiDevices(
   spec: OciSpec,
   names: readonly string[],
-  directories: readonly string[] = folders,
+  directories: readonly string[] = specDirectories,
 ): OciSpec {
   return names.flatMap((name) => editsOf(name, directories)).reduce(applyEdits, spec);
 }

@@ -6,7 +6,7 @@ import { Descriptor, findInside, openFlags, openInside, realPathInside } from '.
 import type { MountPoint } from './container.ts';
 import type { Context } from './context.ts';
 import type { PathStat } from './port.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 /** A container's file system, as seen from the host. */
 export interface FileView extends AsyncDisposable {
@@ -15,10 +15,10 @@ export interface FileView extends AsyncDisposable {
 }
 
 /** A running container's view includes its mounts. A stopped container's layer is mounted until the view is disposed. */
-export async function viewFiles(context: Context, unit: Unit): Promise<FileView> {
-  if (unit.container.pid > 0)
-    return { root: `/proc/${unit.container.pid}/root`, [Symbol.asyncDispose]: async () => {} };
-  const { path, leave } = await context.images.visitRoot(unit.id);
+export async function viewFiles(context: Context, entry: ContainerEntry): Promise<FileView> {
+  if (entry.container.pid > 0)
+    return { root: `/proc/${entry.container.pid}/root`, [Symbol.asyncDispose]: async () => {} };
+  const { path, leave } = await context.images.visitRoot(entry.id);
   return { root: path, [Symbol.asyncDispose]: leave };
 }
 
@@ -31,11 +31,11 @@ export interface ResolvedPath {
 }
 
 /** A stopped container's volumes are not mounted, so paths below them are resolved at their source. */
-export function resolveContainerPath(unit: Unit, view: FileView, request: string): ResolvedPath {
+export function resolveContainerPath(entry: ContainerEntry, view: FileView, request: string): ResolvedPath {
   const inside = normalize(join('/', request.replace(/\/\.$/, '/')));
   const usual = { root: view.root, path: inside, inside };
-  if (unit.container.pid > 0) return usual;
-  const mounts = unit.container.mounts.filter(({ source }) => source !== '');
+  if (entry.container.pid > 0) return usual;
+  const mounts = entry.container.mounts.filter(({ source }) => source !== '');
   const deepest = mountContaining(mounts, inside);
   if (deepest === undefined) return usual;
   const { source, destination } = deepest;
@@ -53,12 +53,12 @@ export function mountContaining(mounts: readonly MountPoint[], path: string): Mo
 const linksMax = 40;
 
 /** Resolves symlinks one at a time, because one in a volume may lead out of it. `shown` is the path for error messages. */
-export function followPath(unit: Unit, view: FileView, path: string, shown: string): string {
+export function followPath(entry: ContainerEntry, view: FileView, path: string, shown: string): string {
   const left = path.split('/');
   let reached = '/';
   for (let links = 0; left.length > 0;) {
     const next = join(reached, left.shift() ?? '');
-    const target = next === reached ? undefined : linkAt(resolveContainerPath(unit, view, next), shown);
+    const target = next === reached ? undefined : linkAt(resolveContainerPath(entry, view, next), shown);
     if (target === undefined) reached = next;
     else if (++links > linksMax) throw new AppError('invalid', `${shown}: too many levels of symbolic links`);
     else {
@@ -69,8 +69,8 @@ export function followPath(unit: Unit, view: FileView, path: string, shown: stri
   return reached;
 }
 
-function linkAt(place: ResolvedPath, shown: string): string | undefined {
-  using held = holdPath(place, shown);
+function linkAt(resolved: ResolvedPath, shown: string): string | undefined {
+  using held = holdPath(resolved, shown);
   const isLink = lstatSync(held.path, { throwIfNoEntry: false })?.isSymbolicLink() === true;
   return isLink ? readlinkSync(held.path) : undefined;
 }
@@ -79,7 +79,7 @@ function linkAt(place: ResolvedPath, shown: string): string | undefined {
 export interface HeldName extends Disposable {
   /** The path through the descriptor, for calls that do not follow a final symlink. */
   readonly path: string;
-  readonly folder: string;
+  readonly directory: string;
   readonly name: string;
 }
 
@@ -91,7 +91,7 @@ export function holdName(root: string, path: string, shown = path): HeldName {
 }
 
 function heldName(parent: Descriptor, name: string): HeldName {
-  return { path: `${parent.path}/${name}`, folder: parent.path, name, [Symbol.dispose]: () => closeSync(parent.fd) };
+  return { path: `${parent.path}/${name}`, directory: parent.path, name, [Symbol.dispose]: () => closeSync(parent.fd) };
 }
 
 /** Like `mkdir -p` inside a container. Also creates the target of a dangling symlink, up to the kernel's limit of links. */
@@ -128,20 +128,20 @@ function missing(shown: string): AppError {
 }
 
 /** Describes a path for error messages. */
-export function shownPath({ container }: Unit, path: string): string {
+export function shownPath({ container }: ContainerEntry, path: string): string {
   return `${path} in container ${container.name}`;
 }
 
-export function statResolvedPath(place: ResolvedPath, shown: string): PathStat {
-  using held = holdPath(place, shown);
+export function statResolvedPath(resolved: ResolvedPath, shown: string): PathStat {
+  using held = holdPath(resolved, shown);
   const stats = lstatSync(held.path, { throwIfNoEntry: false });
   if (stats === undefined) throw missing(shown);
   return {
-    name: basename(place.inside) || '/',
+    name: basename(resolved.inside) || '/',
     size: stats.size,
     mode: goMode(stats),
     mtime: stats.mtime.toISOString(),
-    linkTarget: stats.isSymbolicLink() ? linkTarget(place, readlinkSync(held.path)) : '',
+    linkTarget: stats.isSymbolicLink() ? linkTarget(resolved, readlinkSync(held.path)) : '',
   };
 }
 

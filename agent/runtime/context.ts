@@ -13,7 +13,7 @@ import type { AppArmor } from './apparmor.ts';
 import type { SeccompProfiles } from './seccomp-profiles.ts';
 import type { SeccompCache } from './seccomp-cache.ts';
 import type { Paths } from './paths.ts';
-import type { Units } from './units.ts';
+import type { ContainerTable } from './container-table.ts';
 
 /** The subset of pino's logger that the runtime uses. */
 export type RuntimeLog = Record<'info' | 'warn' | 'error', (details: object, message: string) => void>;
@@ -32,7 +32,7 @@ export type ArchiveReader = (sink: TarSink) => { write(chunk: Buffer): void; fin
 export interface Context {
   readonly paths: Paths;
   readonly tools: Tools;
-  readonly units: Units;
+  readonly containers: ContainerTable;
   readonly events: Events;
   /** One change at a time per container. Never held while waiting for a process to end. */
   readonly locks: KeyedLock;

@@ -11,31 +11,31 @@ import {
 import type { Context } from './context.ts';
 import type { CopyInOptions } from './port.ts';
 import { userIn } from './spec-context.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 import { Unpacker } from './unpacker.ts';
 import { idMapOf } from './user-namespace.ts';
 
 /** Unpacks an archive into an existing directory of a container. */
 export async function copyIn(
   context: Context,
-  unit: Unit,
+  entry: ContainerEntry,
   path: string,
   archive: Readable,
   options: CopyInOptions = {},
 ): Promise<void> {
-  await using view = await viewFiles(context, unit);
-  const shown = shownPath(unit, path);
-  const folder = followPath(unit, view, path, shown);
-  const place = resolveContainerPath(unit, view, folder);
-  const target = place.path.replace(/(.)\/$/, '$1');
-  holdPath({ ...place, path: `${target}/` }, shown)[Symbol.dispose]();
-  checkWritable(unit, folder);
-  const { user = '' } = unit.container.config;
+  await using view = await viewFiles(context, entry);
+  const shown = shownPath(entry, path);
+  const directory = followPath(entry, view, path, shown);
+  const resolved = resolveContainerPath(entry, view, directory);
+  const target = resolved.path.replace(/(.)\/$/, '$1');
+  holdPath({ ...resolved, path: `${target}/` }, shown)[Symbol.dispose]();
+  checkWritable(entry, directory);
+  const { user = '' } = entry.container.config;
   const owner = options.copyUidGid === true && user !== '' ? userIn(view.root, user) : undefined;
-  const unpacker = new Unpacker(place.root, target, {
+  const unpacker = new Unpacker(resolved.root, target, {
     noOverwriteDirNonDir: options.noOverwriteDirNonDir === true,
     owner,
-    idMap: idMapOf(unit.container.config),
+    idMap: idMapOf(entry.container.config),
   });
   const reader = context.readArchive(unpacker);
   try {
@@ -50,8 +50,8 @@ export async function copyIn(
   }
 }
 
-function checkWritable(unit: Unit, path: string): void {
-  const { config, mounts } = unit.container;
+function checkWritable(entry: ContainerEntry, path: string): void {
+  const { config, mounts } = entry.container;
   const mount = mountContaining(mounts, path);
   if (mount?.readOnly === true) throw new AppError('forbidden', 'mounted volume is marked read-only');
   if (mount === undefined && config.readonlyRootfs === true) {

@@ -7,25 +7,25 @@ import { holdPath, resolveContainerPath, shownPath, statResolvedPath, viewFiles 
 import type { HeldName } from './container-files.ts';
 import type { Context } from './context.ts';
 import type { PathStat } from './port.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 /** Archives a file or directory of a container. Entry names start with the path's last component: `d/`, or `./` for `/d/.`. */
 export async function copyOut(
   context: Context,
-  unit: Unit,
+  entry: ContainerEntry,
   path: string,
 ): Promise<{ stat: PathStat; archive: Readable }> {
-  const view = await viewFiles(context, unit);
+  const view = await viewFiles(context, entry);
   try {
-    const place = resolveContainerPath(unit, view, path);
-    const stat = statResolvedPath(place, shownPath(unit, path));
-    const held = holdPath(place, shownPath(unit, path));
-    const shown = basename(path) === '.' ? '.' : basename(place.inside) || '.';
+    const resolved = resolveContainerPath(entry, view, path);
+    const stat = statResolvedPath(resolved, shownPath(entry, path));
+    const held = holdPath(resolved, shownPath(entry, path));
+    const shown = basename(path) === '.' ? '.' : basename(resolved.inside) || '.';
     // GNU tar does not follow symlinks, and starts in a directory that is held open.
     const archive = pack(held, shown, () => {
       held[Symbol.dispose]();
       Promise.resolve(view[Symbol.asyncDispose]()).catch((error: unknown) => {
-        context.log.warn({ id: unit.id, error }, 'failed to release a container file system');
+        context.log.warn({ id: entry.id, error }, 'failed to release a container file system');
       });
     });
     return { stat, archive };
@@ -35,12 +35,12 @@ export async function copyOut(
   }
 }
 
-function pack({ folder, name }: HeldName, shown: string, done: () => void): Readable {
+function pack({ directory, name }: HeldName, shown: string, done: () => void): Readable {
   // Renames the first component of entry names, but not of symlink targets.
   const renamed = name === shown ? [] : [`--transform=s|^[^/]*|${shown.replace(/[\\&|]/g, '\\$&')}|S`];
   const format = ['--numeric-owner', '--format=pax', '--xattrs', '--xattrs-include=security.capability'];
   const args = ['--create', '--file=-', ...format, ...renamed, '--', name];
-  const { stdout: output, exited } = spawnPiped('tar', args, ['stdout'], { cwd: folder });
+  const { stdout: output, exited } = spawnPiped('tar', args, ['stdout'], { cwd: directory });
   const archive = new PassThrough();
   output.pipe(archive, { end: false });
   archive.on('close', () => output.destroy());

@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { join, normalize } from 'node:path';
-import { discardVolumes, keepVolumes, nameVolumes, takenVolumes } from './anonymous-volumes.ts';
+import { discardVolumes, commitVolumes, nameVolumes, inheritedVolumes } from './anonymous-volumes.ts';
 import { commandOf, writeSecretFiles } from './bundle.ts';
 import { parseSize } from '../../proto/base/size.ts';
 import { AppError } from '../../proto/rpc/error.ts';
@@ -15,13 +15,13 @@ import { possibleLimits } from './update.ts';
 import { mergeImage } from './merge-image.ts';
 import { rootsOf, resolveMounts } from './mounts.ts';
 import { makeName } from './names.ts';
-import { createStateDirectory, removeStateDirectory, saveUnit } from './records.ts';
+import { createStateDirectory, removeStateDirectory, saveRecord } from './records.ts';
 import { logTarget, removeBundle } from './start.ts';
-import { Unit } from './unit.ts';
+import { ContainerEntry } from './container-entry.ts';
 import { idMapOf, withUserNamespace } from './user-namespace.ts';
 
 /** Creates a container. A failure leaves nothing behind. */
-export async function createUnit(context: Context, request: ContainerConfig): Promise<Unit> {
+export async function createContainer(context: Context, request: ContainerConfig): Promise<ContainerEntry> {
   const image = context.images.inspect(request.image);
   checkRequest(request, image);
   const completed = mergeImage(withDefaults(request, context.defaults), image.config.config ?? {});
@@ -30,8 +30,8 @@ export async function createUnit(context: Context, request: ContainerConfig): Pr
   const config = { taskId: '', ...merged, limits, log: context.logs.settle(merged.log ?? {}) };
   const [path = '', ...args] = commandOf({ ...config, init: false }, undefined);
   const id = randomBytes(32).toString('hex');
-  const name = request.name === '' ? makeName((taken) => context.units.isClaimed(taken)) : request.name;
-  const unit = new Unit({
+  const name = request.name === '' ? makeName((taken) => context.containers.isClaimed(taken)) : request.name;
+  const entry = new ContainerEntry({
     ...blankContainer,
     id,
     name,
@@ -41,8 +41,8 @@ export async function createUnit(context: Context, request: ContainerConfig): Pr
     args,
     createdAt: timestamp(context.clock),
   });
-  context.logs.check(logTarget(context, unit));
-  context.units.claimName(name, id);
+  context.logs.check(logTarget(context, entry));
+  context.containers.claimName(name, id);
   let unreserve: (() => void) | undefined;
   try {
     await createStateDirectory(context.paths, id);
@@ -54,22 +54,22 @@ export async function createUnit(context: Context, request: ContainerConfig): Pr
     // Created now, because clients copy files there before the start.
     if (idMapOf(config) === undefined) makeDirectories(root.path, normalize(config.workingDir || '/'));
     await writeSecretFiles(join(context.paths.bundle(id), 'files'), config);
-    const logPath = context.logs.pathOf(logTarget(context, unit));
-    const anonymousVolumes = [...anonymous, ...takenVolumes(context, config)];
-    unit.change({ config: withoutSecrets(config), mounts: points, logPath }, { anonymousVolumes });
-    await saveUnit(context.paths, unit);
-    if (anonymous.length > 0) await keepVolumes(context, id);
+    const logPath = context.logs.pathOf(logTarget(context, entry));
+    const anonymousVolumes = [...anonymous, ...inheritedVolumes(context, config)];
+    entry.change({ config: withoutSecrets(config), mounts: points, logPath }, { anonymousVolumes });
+    await saveRecord(context.paths, entry);
+    if (anonymous.length > 0) await commitVolumes(context, id);
   } catch (error) {
     unreserve?.();
-    context.units.freeName(name, id);
+    context.containers.freeName(name, id);
     await discardVolumes(context, id);
-    await forget(context, id);
+    await deleteContainerFiles(context, id);
     throw error;
   }
-  context.units.add(unit);
+  context.containers.add(entry);
   unreserve();
-  context.events.emit(unit.container, 'create');
-  return unit;
+  context.events.emit(entry.container, 'create');
+  return entry;
 }
 
 /** Rejects an image that does not match the requested platform. */
@@ -117,7 +117,7 @@ function withoutSecrets(config: ContainerConfig): ContainerConfig {
 }
 
 /** Deletes all files of a container. It is idempotent, and works for a partly created one. */
-export async function forget(context: Context, id: string): Promise<void> {
+export async function deleteContainerFiles(context: Context, id: string): Promise<void> {
   await removeBundle(context, id);
   for (const root of rootsOf(context, id)) await context.images.removeRoot(root);
   await removeStateDirectory(context.paths, id);

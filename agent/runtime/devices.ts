@@ -48,10 +48,10 @@ export function requestedDevices({ hostPath, containerPath, permissions }: Devic
 }
 
 /** All device nodes below a directory, at the same relative paths below `target`. */
-function hostDevices(folder: string, target: string): OciDevice[] {
-  return readdirSync(folder, { withFileTypes: true }).flatMap((entry) => {
-    if (folder === '/dev' && ownDirectories.has(entry.name)) return [];
-    const [from, to] = [join(folder, entry.name), join(target === '' ? folder : target, entry.name)];
+function hostDevices(directory: string, target: string): OciDevice[] {
+  return readdirSync(directory, { withFileTypes: true }).flatMap((entry) => {
+    if (directory === '/dev' && ownDirectories.has(entry.name)) return [];
+    const [from, to] = [join(directory, entry.name), join(target === '' ? directory : target, entry.name)];
     if (entry.isDirectory()) return hostDevices(from, to);
     const device = entry.isCharacterDevice() || entry.isBlockDevice() ? nodeAt(from, to) : undefined;
     return device === undefined ? [] : [device];

@@ -15,19 +15,19 @@ import type { OciProcess } from './oci/spec.ts';
 import type { Exec, ExecConfig, ProcessStreams } from './port.ts';
 import { connectStreams } from './streams.ts';
 import { hostnameOf, ownCapabilities, userIn } from './spec-context.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 /** An exec instance, from its creation until its result expires. */
 export class ExecSession {
   readonly id = randomBytes(32).toString('hex');
-  readonly unit: Unit;
+  readonly entry: ContainerEntry;
   readonly config: ExecConfig;
   readonly #begun = Promise.withResolvers<void>();
   readonly #ended = Promise.withResolvers<number>();
   #state = { started: false, pid: 0, exitCode: undefined as number | undefined, error: '' };
 
-  constructor(unit: Unit, config: ExecConfig) {
-    this.unit = unit;
+  constructor(entry: ContainerEntry, config: ExecConfig) {
+    this.entry = entry;
     this.config = config;
   }
 
@@ -35,7 +35,7 @@ export class ExecSession {
     const { pid, exitCode, started, error } = this.#state;
     return {
       id: this.id,
-      containerId: this.unit.id,
+      containerId: this.entry.id,
       config: this.config,
       running: started && exitCode === undefined,
       pid,
@@ -75,7 +75,7 @@ export class ExecSession {
 }
 
 export function execDirectory(context: Context, session: ExecSession): string {
-  return join(context.paths.bundle(session.unit.id), 'execs', session.id);
+  return join(context.paths.bundle(session.entry.id), 'execs', session.id);
 }
 
 const runtimeLog = (directory: string): string => join(directory, 'runtime.log');
@@ -91,8 +91,8 @@ export async function runExec(context: Context, session: ExecSession): Promise<P
     writeFileSync(join(directory, 'process.json'), specText(processOf(context, session)));
     const monitor = spawnExecMonitor(context, session, directory);
     const streams = await connectFirst(monitor, join(directory, 'attach'));
-    monitor.go();
-    context.events.emit(session.unit.container, `exec_start: ${session.config.command.join(' ')}`, {
+    monitor.start();
+    context.events.emit(session.entry.container, `exec_start: ${session.config.command.join(' ')}`, {
       execID: session.id,
     });
     void follow(context, session, monitor.messages, directory);
@@ -117,7 +117,7 @@ async function connectFirst(monitor: ExecMonitor, socketPath: string): Promise<P
 interface ExecMonitor {
   /** Resolves to a line when the attach socket is ready, or to an empty string if conmon failed. */
   readonly ready: Promise<string>;
-  go(): void;
+  start(): void;
   /** Closes the start pipe, which makes conmon exit. */
   abandon(): void;
   /** conmon's messages: the PID, then the exit code. */
@@ -126,9 +126,9 @@ interface ExecMonitor {
 
 function spawnExecMonitor(context: Context, session: ExecSession, directory: string): ExecMonitor {
   const [sync, start, attach] = [createPipe(), createPipe(), createPipe()];
-  const { config, unit } = session;
+  const { config, entry } = session;
   const launch = {
-    id: unit.id,
+    id: entry.id,
     bundle: directory,
     tty: config.tty === true,
     stdin: config.openStdin === true || config.attachStdin === true,
@@ -153,7 +153,7 @@ function spawnExecMonitor(context: Context, session: ExecSession, directory: str
   return {
     ready,
     messages,
-    go: () => {
+    start: () => {
       writeSync(start.write, 'x');
       closeSync(start.write);
     },
@@ -187,7 +187,7 @@ async function follow(
       }
     }
   } catch (error) {
-    context.log.warn({ id: session.unit.id, error }, 'failed to wait for the conmon process of an exec');
+    context.log.warn({ id: session.entry.id, error }, 'failed to wait for the conmon process of an exec');
   }
   if (session.snapshot.pid === 0 && failure === '') {
     // conmon 2.2 exits without a message when the runtime cannot start the command.
@@ -196,14 +196,18 @@ async function follow(
   }
   exitCode ??= (await exitCodeInFile(context, session, directory)) ?? 255;
   session.end(exitCode, failure);
-  context.events.emit(session.unit.container, 'exec_die', { execID: session.id, exitCode: String(exitCode) });
+  context.events.emit(session.entry.container, 'exec_die', { execID: session.id, exitCode: String(exitCode) });
   await rm(directory, { recursive: true, force: true }).catch(() => undefined);
 }
 
 /** conmon 2.0.25 closes its pipe before it reports the exit code. It still writes the exit file, just before it ends. */
-async function exitCodeInFile(context: Context, { unit }: ExecSession, directory: string): Promise<number | undefined> {
-  await monitorEnd(context, unit.id, directory);
-  return readExitCode(directory, unit.id);
+async function exitCodeInFile(
+  context: Context,
+  { entry }: ExecSession,
+  directory: string,
+): Promise<number | undefined> {
+  await monitorEnd(context, entry.id, directory);
+  return readExitCode(directory, entry.id);
 }
 
 /** The exit code for a command that the OCI runtime could not start. */
@@ -211,9 +215,9 @@ function failureCode(data: number, message: string): number {
   return shellExitCode(runtimeMessage(message)) ?? (data < -1 ? -data : 126);
 }
 
-function processOf(context: Context, { config, unit }: ExecSession): OciProcess {
-  const container = unit.container.config;
-  const root = `/proc/${unit.container.pid}/root`;
+function processOf(context: Context, { config, entry }: ExecSession): OciProcess {
+  const container = entry.container.config;
+  const root = `/proc/${entry.container.pid}/root`;
   const user = config.user === undefined || config.user === '' ? (container.user ?? '') : config.user;
   const merged: ContainerConfig = {
     ...container,
@@ -225,8 +229,8 @@ function processOf(context: Context, { config, unit }: ExecSession): OciProcess 
   return buildProcess(merged, {
     args: config.command,
     user: userIn(root, user, container.groups),
-    hostname: hostnameOf(context, unit),
+    hostname: hostnameOf(context, entry),
     capabilities: ownCapabilities(),
-    appArmorProfile: unit.container.appArmorProfile ?? container.security?.apparmor ?? '',
+    appArmorProfile: entry.container.appArmorProfile ?? container.security?.apparmor ?? '',
   });
 }

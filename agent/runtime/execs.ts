@@ -5,7 +5,7 @@ import type { Context } from './context.ts';
 import { resizeTerminal } from './control.ts';
 import { ExecSession, execDirectory, runExec } from './exec.ts';
 import type { ExecConfig, ProcessStreams, TerminalSize } from './port.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 /** How long a finished exec can be inspected. */
 const keepMs = 5 * 60_000;
@@ -28,23 +28,23 @@ export class Execs {
     this.#context = context;
   }
 
-  create(unit: Unit, config: ExecConfig): ExecSession {
-    const { status, name } = unit.container;
+  create(entry: ContainerEntry, config: ExecConfig): ExecSession {
+    const { status, name } = entry.container;
     if (status === 'paused')
       throw new AppError('conflict', `container ${name} is paused, unpause the container before exec`);
-    if (status !== 'running') throw new AppError('conflict', `container ${unit.id} is not running`);
+    if (status !== 'running') throw new AppError('conflict', `container ${entry.id} is not running`);
     if (config.command.length === 0) throw new AppError('invalid', 'No exec command specified');
-    const session = new ExecSession(unit, config);
+    const session = new ExecSession(entry, config);
     this.#sessions.set(session.id, session);
-    unit.change({ execIds: [...unit.container.execIds, session.id] });
-    this.#context.events.emit(unit.container, `exec_create: ${config.command.join(' ')}`, { execID: session.id });
+    entry.change({ execIds: [...entry.container.execIds, session.id] });
+    this.#context.events.emit(entry.container, `exec_create: ${config.command.join(' ')}`, { execID: session.id });
     void session.ended.then(() => this.#retire(session));
     return session;
   }
 
   #retire(session: ExecSession): void {
-    const { unit } = session;
-    unit.change({ execIds: unit.container.execIds.filter((id) => id !== session.id) });
+    const { entry } = session;
+    entry.change({ execIds: entry.container.execIds.filter((id) => id !== session.id) });
     this.#expiries.set(session.id, this.#context.clock.now() + keepMs);
     this.#expire();
   }
@@ -66,8 +66,8 @@ export class Execs {
 
   async start(id: string): Promise<ProcessStreams> {
     const session = this.get(id);
-    const { status } = session.unit.container;
-    if (status !== 'running') throw new AppError('conflict', `container ${session.unit.id} is not running`);
+    const { status } = session.entry.container;
+    if (status !== 'running') throw new AppError('conflict', `container ${session.entry.id} is not running`);
     return runExec(this.#context, session);
   }
 
@@ -86,11 +86,11 @@ export class Execs {
   }
 
   async collect(
-    unit: Unit,
+    entry: ContainerEntry,
     config: ExecConfig,
     { timeoutMs = -1, maxBytes }: CollectOptions = {},
   ): Promise<CollectedOutput> {
-    const session = this.create(unit, config);
+    const session = this.create(entry, config);
     const streams = await runExec(this.#context, session);
     streams.stdin.end();
     try {

@@ -3,7 +3,7 @@ import { toAppError } from '../../proto/rpc/error.ts';
 import { timestamp, type Context } from './context.ts';
 import { afterProbe, nextProbeMs, probePlan, startingHealth } from './health-plan.ts';
 import type { Execs } from './execs.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 const outputBytesMax = 4096;
 
@@ -11,26 +11,26 @@ const outputBytesMax = 4096;
 export async function monitorHealth(
   { clock, events }: Context,
   execs: Execs,
-  unit: Unit,
+  entry: ContainerEntry,
   signal: AbortSignal,
 ): Promise<void> {
-  const plan = probePlan(unit.container.config.healthcheck);
+  const plan = probePlan(entry.container.config.healthcheck);
   if (plan === undefined) return;
   const { command, timeoutMs } = plan;
-  const current = () => unit.container.health ?? startingHealth;
-  const ranMs = (): number => clock.now() - Date.parse(unit.container.startedAt);
+  const current = () => entry.container.health ?? startingHealth;
+  const ranMs = (): number => clock.now() - Date.parse(entry.container.startedAt);
   for (;;) {
     await sleep(clock, nextProbeMs(current(), plan, ranMs()), signal).catch(() => undefined);
     if (signal.aborted) return;
-    if (unit.container.status !== 'running') continue;
+    if (entry.container.status !== 'running') continue;
     const start = timestamp(clock);
     const result = await execs
-      .collect(unit, { command }, { timeoutMs, maxBytes: outputBytesMax })
+      .collect(entry, { command }, { timeoutMs, maxBytes: outputBytesMax })
       .catch((error: unknown) => ({ exitCode: -1, output: toAppError(error).message }));
     if (signal.aborted) return;
     const before = current();
     const health = afterProbe(before, { start, end: timestamp(clock), ...result }, plan, ranMs());
-    unit.change({ health });
-    if (health.status !== before.status) events.emit(unit.container, `health_status: ${health.status}`);
+    entry.change({ health });
+    if (health.status !== before.status) events.emit(entry.container, `health_status: ${health.status}`);
   }
 }

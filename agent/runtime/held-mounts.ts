@@ -12,22 +12,22 @@ function directoryOf(context: Context, id: string): string {
  * symlink before the OCI runtime mounts it.
  */
 export function holdMount(context: Context, id: string, name: string, descriptor: number): string {
-  const place = join(directoryOf(context, id), name);
+  const mountPath = join(directoryOf(context, id), name);
   mkdirSync(directoryOf(context, id), { recursive: true });
-  if (fstatSync(descriptor).isDirectory()) mkdirSync(place);
-  else writeFileSync(place, '', { flag: 'wx' });
-  mount(`/proc/self/fd/${descriptor}`, place, '', mountFlags.bind | mountFlags.recursive);
-  return place;
+  if (fstatSync(descriptor).isDirectory()) mkdirSync(mountPath);
+  else writeFileSync(mountPath, '', { flag: 'wx' });
+  mount(`/proc/self/fd/${descriptor}`, mountPath, '', mountFlags.bind | mountFlags.recursive);
+  return mountPath;
 }
 
 /** Never deletes recursively: if an unmount failed, that would delete a volume's data. */
 export async function dropMounts(context: Context, id: string): Promise<void> {
-  const folder = directoryOf(context, id);
-  if (statSync(folder, { throwIfNoEntry: false }) === undefined) return;
-  for (const name of readdirSync(folder)) {
-    const place = join(folder, name);
-    unmount(place, { lazy: true, missingOk: true });
-    if (statSync(place).isDirectory()) rmdirSync(place);
-    else unlinkSync(place);
+  const directory = directoryOf(context, id);
+  if (statSync(directory, { throwIfNoEntry: false }) === undefined) return;
+  for (const name of readdirSync(directory)) {
+    const mountPath = join(directory, name);
+    unmount(mountPath, { lazy: true, missingOk: true });
+    if (statSync(mountPath).isDirectory()) rmdirSync(mountPath);
+    else unlinkSync(mountPath);
   }
 }

@@ -1,18 +1,22 @@
 import { AppError } from '../../proto/rpc/error.ts';
 import type { ContainerConfig } from './config.ts';
 import type { Context } from './context.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 const prefix = 'container:';
 
 /** The container that `container:NAME` refers to. It must be running, because a namespace ends with its last process. */
-export function namedContainer(context: Context, request: string | undefined, what: string): Unit | undefined {
+export function namedContainer(
+  context: Context,
+  request: string | undefined,
+  what: string,
+): ContainerEntry | undefined {
   if (request?.startsWith(prefix) !== true) return undefined;
-  const unit = context.units.get(request.slice(prefix.length));
-  if (!unit.alive) {
-    throw new AppError('failedPrecondition', `cannot join ${what} of a non running container: ${unit.id}`);
+  const entry = context.containers.get(request.slice(prefix.length));
+  if (!entry.alive) {
+    throw new AppError('failedPrecondition', `cannot join ${what} of a non running container: ${entry.id}`);
   }
-  return unit;
+  return entry;
 }
 
 /** Paths of the namespaces of other containers that this one asked to share. */

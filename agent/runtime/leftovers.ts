@@ -2,7 +2,7 @@ import { readFile, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
 import { pollUntil, signalProcess } from '../host/index.ts';
-import { removeGroups } from './groups.ts';
+import { removeCgroups } from './cgroups.ts';
 import { clearRun } from './start.ts';
 import type { Context } from './context.ts';
 
@@ -21,7 +21,7 @@ export async function clearUnfinishedRun(context: Context, id: string): Promise<
   });
   if (!haveExited) throw new AppError('timeout', `container processes ${pids.join(', ')} did not exit`);
   await clearRun(context, id);
-  await removeGroups(join(context.cgroupParent, id));
+  await removeCgroups(join(context.cgroupParent, id));
 }
 
 /** conmon, crun, and a main process before its exec all have the bundle on their command line. */

@@ -1,23 +1,23 @@
 import { constants } from 'node:os';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Context } from './context.ts';
-import { forget } from './create.ts';
-import { endUnit } from './end.ts';
+import { deleteContainerFiles } from './create.ts';
+import { handleExit } from './handle-exit.ts';
 import { thaw } from './freeze.ts';
 import type { Execs } from './execs.ts';
 import { monitorHealth } from './health.ts';
 import { monitorEnd } from './liveness.ts';
 import { probePlan, startingHealth } from './health-plan.ts';
 import { saveState, saveDesiredState } from './records.ts';
-import { startUnit } from './start.ts';
-import { sendSignal, stopSignalOf, stopUnit } from './stop.ts';
+import { startContainer } from './start.ts';
+import { sendSignal, stopSignalOf, stopContainer } from './stop.ts';
 import type { StopOptions } from './stop.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 /** Runs a change under the container's lock. Throws `notFound` if the container was removed meanwhile. */
-export function withContainerLock<T>(context: Context, unit: Unit, change: () => Promise<T>): Promise<T> {
-  return context.locks.run(unit.id, async () => {
-    context.units.get(unit.id);
+export function withContainerLock<T>(context: Context, entry: ContainerEntry, change: () => Promise<T>): Promise<T> {
+  return context.locks.run(entry.id, async () => {
+    context.containers.get(entry.id);
     return await change();
   });
 }
@@ -37,166 +37,166 @@ export class Lifecycle {
   }
 
   /** A manual start, which resets the restart count and backoff. */
-  async start(unit: Unit): Promise<void> {
-    await withContainerLock(this.#context, unit, async () => {
-      const { status } = unit.container;
+  async start(entry: ContainerEntry): Promise<void> {
+    await withContainerLock(this.#context, entry, async () => {
+      const { status } = entry.container;
       if (status === 'paused') throw new AppError('conflict', 'cannot start a paused container, try unpause instead');
       if (status === 'removing') {
         throw new AppError('conflict', 'container is marked for removal and cannot be started');
       }
-      if (unit.alive) return;
-      unit.restartBackoff.reset();
-      unit.change({ restartCount: 0 });
+      if (entry.alive) return;
+      entry.restartBackoff.reset();
+      entry.change({ restartCount: 0 });
       try {
-        await this.#startNow(unit);
+        await this.#startNow(entry);
       } catch (error) {
-        if (unit.container.config.autoRemove === true) await this.#removeNow(unit, true);
+        if (entry.container.config.autoRemove === true) await this.#removeNow(entry, true);
         throw error;
       }
     });
   }
 
-  async #startNow(unit: Unit): Promise<void> {
-    unit.cancelRestart?.();
-    if (probePlan(unit.container.config.healthcheck) !== undefined) unit.change({ health: startingHealth });
-    await startUnit(this.#context, unit);
-    this.watch(unit);
+  async #startNow(entry: ContainerEntry): Promise<void> {
+    entry.cancelRestart?.();
+    if (probePlan(entry.container.config.healthcheck) !== undefined) entry.change({ health: startingHealth });
+    await startContainer(this.#context, entry);
+    this.watch(entry);
   }
 
   /** Starts the health checks, and watches conmon. */
-  watch(unit: Unit): void {
-    unit.healthChecks?.abort();
-    unit.healthChecks = new AbortController();
-    void monitorHealth(this.#context, this.#execs, unit, unit.healthChecks.signal);
-    this.followMonitor(unit);
+  watch(entry: ContainerEntry): void {
+    entry.healthChecks?.abort();
+    entry.healthChecks = new AbortController();
+    void monitorHealth(this.#context, this.#execs, entry, entry.healthChecks.signal);
+    this.followMonitor(entry);
   }
 
   /**
    * Kills a container whose conmon was killed, so that its restart policy or service replaces it, as in Docker. Otherwise its next
    * write could end it, and the exit would never be reported.
    */
-  followMonitor(unit: Unit): void {
-    const { pid } = unit.container;
-    monitorEnd(this.#context, unit.id)
-      .then(() => (this.#isClosed ? undefined : this.ended(unit, pid)))
-      .catch((error: unknown) => this.#logExitError(unit, error));
+  followMonitor(entry: ContainerEntry): void {
+    const { pid } = entry.container;
+    monitorEnd(this.#context, entry.id)
+      .then(() => (this.#isClosed ? undefined : this.ended(entry, pid)))
+      .catch((error: unknown) => this.#logExitError(entry, error));
   }
 
   /** Like `ended`, in the background. */
-  onExit(unit: Unit): void {
-    this.ended(unit).catch((error: unknown) => this.#logExitError(unit, error));
+  onExit(entry: ContainerEntry): void {
+    this.ended(entry).catch((error: unknown) => this.#logExitError(entry, error));
   }
 
-  #logExitError({ id }: Unit, error: unknown): void {
+  #logExitError({ id }: ContainerEntry, error: unknown): void {
     this.#context.log.error({ id, error }, 'failed to handle a container exit');
   }
 
   /** Handles the exit of the run with this PID. A process that is still alive is killed. */
-  async ended(unit: Unit, pid = unit.container.pid): Promise<void> {
-    await this.#locked(unit, async () => {
-      if (!unit.alive || unit.container.pid !== pid) return;
-      const delayMs = await endUnit(this.#context, unit);
-      if (delayMs !== undefined) this.#restartLater(unit, delayMs);
-      else if (unit.container.config.autoRemove === true && !unit.comesBack) await this.#removeNow(unit, true);
+  async ended(entry: ContainerEntry, pid = entry.container.pid): Promise<void> {
+    await this.#locked(entry, async () => {
+      if (!entry.alive || entry.container.pid !== pid) return;
+      const delayMs = await handleExit(this.#context, entry);
+      if (delayMs !== undefined) this.#restartLater(entry, delayMs);
+      else if (entry.container.config.autoRemove === true && !entry.isRestarting) await this.#removeNow(entry, true);
     });
   }
 
   /** A manual restart. `autoRemove` does not apply to the stop. */
-  async restart(unit: Unit, options: StopOptions): Promise<void> {
-    unit.comesBack = true;
+  async restart(entry: ContainerEntry, options: StopOptions): Promise<void> {
+    entry.isRestarting = true;
     try {
-      await this.stop(unit, options);
-      await this.start(unit);
+      await this.stop(entry, options);
+      await this.start(entry);
     } finally {
-      unit.comesBack = false;
+      entry.isRestarting = false;
     }
   }
 
-  #restartLater(unit: Unit, delayMs: number): void {
-    unit.cancelRestart = this.#context.clock.after(
+  #restartLater(entry: ContainerEntry, delayMs: number): void {
+    entry.cancelRestart = this.#context.clock.after(
       delayMs,
-      () => void this.#locked(unit, () => this.#restartNow(unit)),
+      () => void this.#locked(entry, () => this.#restartNow(entry)),
     );
   }
 
-  async #restartNow(unit: Unit): Promise<void> {
-    if (unit.container.status !== 'restarting') return;
-    unit.change({ restartCount: unit.container.restartCount + 1 });
+  async #restartNow(entry: ContainerEntry): Promise<void> {
+    if (entry.container.status !== 'restarting') return;
+    entry.change({ restartCount: entry.container.restartCount + 1 });
     try {
-      await this.#startNow(unit);
+      await this.#startNow(entry);
     } catch (error) {
       // Docker gives up on a container that cannot be started at all: its image or configuration must change first.
-      this.#context.log.warn({ id: unit.id, error }, 'failed to restart a container');
+      this.#context.log.warn({ id: entry.id, error }, 'failed to restart a container');
     }
   }
 
   /** Restarts a container that the agent found stopped, as its policy requires. */
-  revive(unit: Unit): void {
-    unit.change({ status: 'restarting' });
-    this.#restartLater(unit, 0);
+  restartByPolicy(entry: ContainerEntry): void {
+    entry.change({ status: 'restarting' });
+    this.#restartLater(entry, 0);
   }
 
-  async stop(unit: Unit, options: StopOptions = {}): Promise<void> {
-    if (!(await this.#keepDown(unit))) return;
-    await stopUnit(this.#context, unit, options);
-    this.#context.events.emit(unit.container, 'stop');
+  async stop(entry: ContainerEntry, options: StopOptions = {}): Promise<void> {
+    if (!(await this.#markStopped(entry))) return;
+    await stopContainer(this.#context, entry, options);
+    this.#context.events.emit(entry.container, 'stop');
   }
 
   /** SIGKILL and the stop signal count as a manual stop. SIGKILL also waits for the exit. */
-  async kill(unit: Unit, signal: number): Promise<void> {
+  async kill(entry: ContainerEntry, signal: number): Promise<void> {
     const isLast = signal === constants.signals.SIGKILL;
-    const ends = isLast || signal === stopSignalOf(unit);
-    if (ends) await this.#keepDown(unit);
-    if (!unit.alive) return;
-    const gone = unit.gone();
-    await sendSignal(this.#context, unit, signal);
-    if (ends) await thaw(this.#context, unit);
+    const ends = isLast || signal === stopSignalOf(entry);
+    if (ends) await this.#markStopped(entry);
+    if (!entry.alive) return;
+    const gone = entry.gone();
+    await sendSignal(this.#context, entry, signal);
+    if (ends) await thaw(this.#context, entry);
     if (isLast) await gone;
   }
 
   /** Records a manual stop, which disables the restart policy. False if the container is not running. */
-  #keepDown(unit: Unit): Promise<boolean> {
-    return this.#locked(unit, async () => {
-      if (unit.container.status === 'removing') return false;
-      unit.cancelRestart?.();
-      unit.change(unit.container.status === 'restarting' ? { status: 'exited' } : {}, { stoppedByHand: true });
+  #markStopped(entry: ContainerEntry): Promise<boolean> {
+    return this.#locked(entry, async () => {
+      if (entry.container.status === 'removing') return false;
+      entry.cancelRestart?.();
+      entry.change(entry.container.status === 'restarting' ? { status: 'exited' } : {}, { stoppedByHand: true });
       // Saved before the signal, so that the policy does not restart the container after an agent crash.
-      await saveDesiredState(this.#context, unit);
-      return unit.alive;
+      await saveDesiredState(this.#context, entry);
+      return entry.alive;
     });
   }
 
-  async remove(unit: Unit, options: { force?: boolean; volumes?: boolean } = {}): Promise<void> {
-    if (options.force === true) await this.stop(unit, { signal: 'SIGKILL', timeoutMs: -1 });
-    await this.#locked(unit, async () => {
-      if (this.#context.units.find(unit.id) !== unit) return;
-      const { status, name } = unit.container;
-      if (unit.alive || status === 'restarting') {
+  async remove(entry: ContainerEntry, options: { force?: boolean; volumes?: boolean } = {}): Promise<void> {
+    if (options.force === true) await this.stop(entry, { signal: 'SIGKILL', timeoutMs: -1 });
+    await this.#locked(entry, async () => {
+      if (this.#context.containers.find(entry.id) !== entry) return;
+      const { status, name } = entry.container;
+      if (entry.alive || status === 'restarting') {
         const hint = status === 'paused' ? 'unpause and then stop the container' : 'stop the container';
         throw new AppError(
           'conflict',
           `cannot remove container "/${name}": container is ${status}: ${hint} before removing or force remove`,
         );
       }
-      await this.#removeNow(unit, options.volumes === true);
+      await this.#removeNow(entry, options.volumes === true);
     });
   }
 
   /** The status is saved first, so that the next agent finishes an interrupted removal. */
-  async #removeNow(unit: Unit, volumes: boolean): Promise<void> {
-    const { units, events } = this.#context;
+  async #removeNow(entry: ContainerEntry, volumes: boolean): Promise<void> {
+    const { containers, events } = this.#context;
     // The record must say which volumes to remove.
-    unit.change({ status: 'removing' }, volumes ? {} : { anonymousVolumes: [] });
-    await saveState(this.#context, unit);
-    await this.#removeVolumes(unit);
-    await forget(this.#context, unit.id);
-    units.delete(unit);
-    events.emit(unit.container, 'destroy');
-    unit.removed.resolve();
+    entry.change({ status: 'removing' }, volumes ? {} : { anonymousVolumes: [] });
+    await saveState(this.#context, entry);
+    await this.#removeVolumes(entry);
+    await deleteContainerFiles(this.#context, entry.id);
+    containers.delete(entry);
+    events.emit(entry.container, 'destroy');
+    entry.removed.resolve();
   }
 
-  async #removeVolumes(unit: Unit): Promise<void> {
-    for (const name of unit.hidden.anonymousVolumes) {
+  async #removeVolumes(entry: ContainerEntry): Promise<void> {
+    for (const name of entry.internal.anonymousVolumes) {
       await this.#context.volumes.remove(name).catch((error: unknown) => {
         // As in Docker, it stays if another container now uses it by name.
         this.#context.log.info({ volume: name, error }, 'failed to remove an anonymous volume');
@@ -207,13 +207,13 @@ export class Lifecycle {
   /** Stops supervising. The containers keep running. */
   close(): void {
     this.#isClosed = true;
-    for (const unit of this.#context.units.all()) {
-      unit.healthChecks?.abort();
-      unit.cancelRestart?.();
+    for (const entry of this.#context.containers.all()) {
+      entry.healthChecks?.abort();
+      entry.cancelRestart?.();
     }
   }
 
-  #locked<T>(unit: Unit, task: () => Promise<T>): Promise<T> {
-    return this.#context.locks.run(unit.id, task);
+  #locked<T>(entry: ContainerEntry, task: () => Promise<T>): Promise<T> {
+    return this.#context.locks.run(entry.id, task);
   }
 }

@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { processEnd } from '../host/index.ts';
 import type { Context } from './context.ts';
 import { startTicks } from './start.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 /** Whether the main process is still running, and its PID has not been reused. */
-export async function isProcessAlive(unit: Unit): Promise<boolean> {
-  const { pidTicks } = unit.hidden;
-  return pidTicks !== '' && (await startTicks(unit.container.pid)) === pidTicks;
+export async function isProcessAlive(entry: ContainerEntry): Promise<boolean> {
+  const { pidTicks } = entry.internal;
+  return pidTicks !== '' && (await startTicks(entry.container.pid)) === pidTicks;
 }
 
 /** Whether the container's conmon is still running to record the exit. */

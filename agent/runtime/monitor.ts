@@ -31,12 +31,12 @@ export interface Launch {
  * the PID.
  */
 export async function launchContainer(tools: Tools, launch: Launch): Promise<number> {
-  const notes = ['--exit-dir', tools.exitDirectory, '--persist-dir', launch.bundle, '--log-path', launch.log];
-  const args = [...commonArgs(tools, launch), ...notes];
+  const stateArgs = ['--exit-dir', tools.exitDirectory, '--persist-dir', launch.bundle, '--log-path', launch.log];
+  const args = [...commonArgs(tools, launch), ...stateArgs];
   // conmon 2.0.25 fails if the previous run's pipes or socket still exist.
   for (const name of ['ctl', 'winsz', 'attach']) rmSync(join(launch.bundle, name), { force: true });
   const pipe = createPipe();
-  const answer = firstLine(pipe.read);
+  const reply = firstLine(pipe.read);
   try {
     const { exited } = spawnProcess(tools.conmon, args, {
       newSession: true,
@@ -49,7 +49,7 @@ export async function launchContainer(tools: Tools, launch: Launch): Promise<num
   } finally {
     closeSync(pipe.write);
   }
-  return pidOf(await answer, launch.id);
+  return pidOf(await reply, launch.id);
 }
 
 /** conmon writes log timestamps in local time, so it runs in UTC. */

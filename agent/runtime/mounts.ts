@@ -8,7 +8,7 @@ import type { MountPoint } from './container.ts';
 import type { Context } from './context.ts';
 import { holdMount } from './held-mounts.ts';
 import type { OciMount } from './oci/spec.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 import { idMapOf } from './user-namespace.ts';
 
 /** Resolves a container's mounts: creates volumes, checks bind sources, and populates empty volumes from the image. */
@@ -29,7 +29,7 @@ export async function resolveMounts(
       const point = await volumePoint(context, mount, mount.source || (names.shift() ?? ''));
       points.push(point);
       if (mount.noCopy !== true) await copyUp(context, id, point, rootPath);
-      await handOver(context, id, point, idMapOf(config));
+      await chownToContainerRoot(context, id, point, idMapOf(config));
     }
   }
   return points;
@@ -46,9 +46,9 @@ function checkTarget({ type, target, source = '' }: MountSpec & { readonly sourc
     throw new AppError('invalid', `invalid mount config: invalid specification: destination can't be '/'`);
   }
   // The OCI runtime writes to /proc during the start, so it must be the real procfs (CVE-2019-19921, CVE-2025-52881).
-  const place = `${normalize(target)}/`;
-  const isKernels = type === 'bind' && normalize(source) === '/proc' && place === '/proc/';
-  if (place.startsWith('/proc/') && !isKernels && !replaceable.test(normalize(target))) {
+  const mountPath = `${normalize(target)}/`;
+  const isProcfs = type === 'bind' && normalize(source) === '/proc' && mountPath === '/proc/';
+  if (mountPath.startsWith('/proc/') && !isProcfs && !replaceable.test(normalize(target))) {
     throw new AppError('invalid', `invalid mount config: "${target}" cannot be mounted because it is inside /proc`);
   }
 }
@@ -134,7 +134,12 @@ async function copyUp(context: Context, id: string, point: MountPoint, rootPath:
 }
 
 /** In a user namespace, a new volume must belong to the container's root. */
-async function handOver(context: Context, id: string, point: MountPoint, idMap: IdMap | undefined): Promise<void> {
+async function chownToContainerRoot(
+  context: Context,
+  id: string,
+  point: MountPoint,
+  idMap: IdMap | undefined,
+): Promise<void> {
   if (idMap === undefined) return;
   const path = await context.volumes.mount(point.name, id);
   const owner = statSync(path);
@@ -146,16 +151,16 @@ async function handOver(context: Context, id: string, point: MountPoint, idMap: 
 }
 
 /** Mounts the container's volumes on the host, and returns the user's mounts for the OCI spec. */
-export async function openMounts(context: Context, unit: Unit): Promise<OciMount[]> {
-  const { config, mounts } = unit.container;
+export async function openMounts(context: Context, entry: ContainerEntry): Promise<OciMount[]> {
+  const { config, mounts } = entry.container;
   return Promise.all(
     (config.mounts ?? []).map(async (mount, index) => {
       const point = mounts[index];
       if (point === undefined) throw new AppError('internal', `no mount point for ${mount.target}`);
       if (mount.type === 'tmpfs') return tmpfsMount(mount, point.destination);
       if (mount.type === 'bind') return bindMount(mount, point, hostPathOf(context, config, mount));
-      const path = await sourceOf(context, unit.id, index, point);
-      const source = mount.subpath === undefined ? path : holdSubpath(context, unit.id, index, path, mount.subpath);
+      const path = await sourceOf(context, entry.id, index, point);
+      const source = mount.subpath === undefined ? path : holdSubpath(context, entry.id, index, path, mount.subpath);
       return bindMount(mount, point, source);
     }),
   );

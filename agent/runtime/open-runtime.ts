@@ -26,7 +26,7 @@ import { ContainerRuntime } from './runtime.ts';
 import { versionWarningFor } from './safe-versions.ts';
 import { SeccompCache } from './seccomp-cache.ts';
 import { SeccompProfiles } from './seccomp-profiles.ts';
-import { Units } from './units.ts';
+import { ContainerTable } from './container-table.ts';
 
 export interface RuntimeOptions {
   /** The persistent directory, e.g. `/var/lib/tallship/containers`. */
@@ -86,7 +86,7 @@ async function makeContext(options: RuntimeOptions): Promise<Context> {
     paths,
     tools: findTools(options, paths),
     seccompCache: new SeccompCache(paths.runtimeState),
-    units: new Units(),
+    containers: new ContainerTable(),
     events: new Events(clock),
     locks: new KeyedLock(),
     facts,
@@ -116,8 +116,14 @@ export function findTools(options: Pick<RuntimeOptions, 'runtimePath'>, paths: P
 
 /** conmon needs the OCI runtime's absolute path. */
 function programPath(name: string): string {
-  const folders = [...(process.env['PATH'] ?? '').split(':').filter(Boolean), '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
-  const candidates = name.includes('/') ? [resolve(name)] : folders.map((folder) => join(folder, name));
+  const directories = [
+    ...(process.env['PATH'] ?? '').split(':').filter(Boolean),
+    '/usr/sbin',
+    '/usr/bin',
+    '/sbin',
+    '/bin',
+  ];
+  const candidates = name.includes('/') ? [resolve(name)] : directories.map((directory) => join(directory, name));
   const path = candidates.find((candidate) => existsSync(candidate));
   if (path === undefined)
     throw new AppError('notFound', `${name} is not installed on this host: install the ${name} package`);

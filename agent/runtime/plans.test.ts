@@ -13,7 +13,7 @@ import { restartBackoff, restartDelay } from './restart-policy.ts';
 import type { EndedRun } from './restart-policy.ts';
 import { hasRecursiveReadOnly, versionWarningFor } from './safe-versions.ts';
 import { signalNumber } from './stop.ts';
-import { Units } from './units.ts';
+import { ContainerTable } from './container-table.ts';
 
 const config: ContainerConfig = { name: 'x', image: 'y' };
 
@@ -166,11 +166,11 @@ test('runtimes with published holes are complained about', () => {
 });
 
 test('a name counts as taken from the claim on, so that two containers made at once never get the same', () => {
-  const units = new Units();
-  units.claimName('sober_cog', 'a');
-  assert.ok(units.isClaimed('sober_cog'));
-  units.freeName('sober_cog', 'a');
-  assert.ok(!units.isClaimed('sober_cog'));
+  const containers = new ContainerTable();
+  containers.claimName('sober_cog', 'a');
+  assert.ok(containers.isClaimed('sober_cog'));
+  containers.freeName('sober_cog', 'a');
+  assert.ok(!containers.isClaimed('sober_cog'));
 });
 
 test('recursive read-only mounts need crun 1.4 or runc 1.1, and Linux 5.12', () => {

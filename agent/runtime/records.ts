@@ -4,8 +4,8 @@ import { hasErrorCode, writeFileAtomic } from '../host/index.ts';
 import type { Container } from './container.ts';
 import type { Context } from './context.ts';
 import type { Paths } from './paths.ts';
-import { Unit } from './unit.ts';
-import type { InternalState } from './unit.ts';
+import { ContainerEntry } from './container-entry.ts';
+import type { InternalState } from './container-entry.ts';
 
 interface StoredContainer {
   readonly version: 1;
@@ -19,34 +19,34 @@ type StoredState = Omit<StoredContainer, 'container'> & { readonly container: Om
  * Saves the whole record durably. The state is written first: it overrides the record, and syncing the directory keeps an older
  * state from reappearing.
  */
-export async function saveUnit(paths: Paths, unit: Unit): Promise<void> {
-  await writeState(paths, unit);
-  const stored: StoredContainer = { version: 1, container: unit.container, hidden: unit.hidden };
-  await writeFileAtomic(paths.record(unit.id), JSON.stringify(stored));
+export async function saveRecord(paths: Paths, entry: ContainerEntry): Promise<void> {
+  await writeState(paths, entry);
+  const stored: StoredContainer = { version: 1, container: entry.container, hidden: entry.internal };
+  await writeFileAtomic(paths.record(entry.id), JSON.stringify(stored));
 }
 
 /** Saves the state atomically but without an fsync. It changes with every start and exit, and is obsolete after a power failure. */
-async function writeState(paths: Paths, unit: Unit): Promise<void> {
-  const { config: _, mounts: __, ...container } = unit.container;
-  const stored: StoredState = { version: 1, container, hidden: unit.hidden };
-  const path = paths.state(unit.id);
+async function writeState(paths: Paths, entry: ContainerEntry): Promise<void> {
+  const { config: _, mounts: __, ...container } = entry.container;
+  const stored: StoredState = { version: 1, container, hidden: entry.internal };
+  const path = paths.state(entry.id);
   await writeFile(`${path}.tmp`, JSON.stringify(stored), { mode: 0o600 });
   await rename(`${path}.tmp`, path);
 }
 
 /** Only logs a failure: on a full disk, containers must still be stopped and removed to free space. */
-export async function saveState(context: Context, unit: Unit): Promise<void> {
-  await writeState(context.paths, unit).catch((error: unknown) => complain(context, unit, error));
+export async function saveState(context: Context, entry: ContainerEntry): Promise<void> {
+  await writeState(context.paths, entry).catch((error: unknown) => warnUnsaved(context, entry, error));
 }
 
 /** Saves a manual start or stop. It is synced if the restart policy depends on it after a power failure. */
-export async function saveDesiredState(context: Context, unit: Unit): Promise<void> {
-  const policy = unit.container.config.restart?.name ?? 'no';
-  if (policy !== 'always' && policy !== 'unless-stopped') return await saveState(context, unit);
-  await saveUnit(context.paths, unit).catch((error: unknown) => complain(context, unit, error));
+export async function saveDesiredState(context: Context, entry: ContainerEntry): Promise<void> {
+  const policy = entry.container.config.restart?.name ?? 'no';
+  if (policy !== 'always' && policy !== 'unless-stopped') return await saveState(context, entry);
+  await saveRecord(context.paths, entry).catch((error: unknown) => warnUnsaved(context, entry, error));
 }
 
-function complain({ log }: Context, { id }: Unit, error: unknown): void {
+function warnUnsaved({ log }: Context, { id }: ContainerEntry, error: unknown): void {
   log.warn({ id, error }, 'failed to save container state; it will be out of date if the agent restarts now');
 }
 
@@ -54,17 +54,17 @@ export async function createStateDirectory(paths: Paths, id: string): Promise<vo
   await mkdir(paths.home(id), { recursive: true, mode: 0o710 });
 }
 
-interface LoadedUnits {
-  readonly units: Unit[];
+interface LoadedEntries {
+  readonly containers: ContainerEntry[];
   /** IDs of containers whose creation or removal a crash interrupted. */
-  readonly remains: string[];
+  readonly leftovers: string[];
   /** Why a container's record cannot be used, by ID. Nothing of such a container may be deleted. */
   readonly quarantined: Map<string, string>;
 }
 
-export async function loadUnits(paths: Paths): Promise<LoadedUnits> {
+export async function loadEntries(paths: Paths): Promise<LoadedEntries> {
   await mkdir(paths.root, { recursive: true, mode: 0o710 });
-  const loaded: LoadedUnits = { units: [], remains: [], quarantined: new Map() };
+  const loaded: LoadedEntries = { containers: [], leftovers: [], quarantined: new Map() };
   for (const id of await readdir(paths.root)) {
     const [record, state] = await Promise.all([
       readJson<Partial<StoredContainer> | null>(paths.record(id)).catch(ignoreUnreadable),
@@ -74,22 +74,13 @@ export async function loadUnits(paths: Paths): Promise<LoadedUnits> {
     const hasRun = Boolean(state?.container?.startedAt) && state?.container?.status !== 'removing';
     if (version > 1) loaded.quarantined.set(id, `its record has the newer version ${version}`);
     else if (record?.container?.id === id && record.container.config && record.container.mounts && record.hidden) {
-      const container = withOwner({ ...record.container, ...state?.container });
-      loaded.units.push(new Unit(container, state?.hidden ?? record.hidden));
+      const container = withRecordedOwner({ ...record.container, ...state?.container });
+      loaded.containers.push(new ContainerEntry(container, state?.hidden ?? record.hidden));
     } else if (existsSync(paths.record(id))) loaded.quarantined.set(id, 'its record is unreadable');
     else if (hasRun) loaded.quarantined.set(id, 'its record is missing');
-    else loaded.remains.push(id);
+    else loaded.leftovers.push(id);
   }
   return loaded;
-}
-
-/** Version 0.1.0 recorded no owner. Its tasks' containers have the task's ID in a label, which copies inherit, and also in their name. */
-function withOwner(container: Container): Container {
-  const { config, name } = container;
-  if (config.taskId !== undefined) return container;
-  const label = config.labels?.['com.docker.swarm.task.id'] ?? '';
-  const isTask = name.replace(/\.pre-start$/, '').endsWith(`.${label}`);
-  return { ...container, config: { ...config, taskId: isTask ? label : '' } };
 }
 
 /** Errors of the file itself affect one container. Others, such as EMFILE, must not quarantine a healthy one. */
@@ -112,4 +103,13 @@ export async function readJson<T>(path: string): Promise<T | undefined> {
 export async function removeStateDirectory(paths: Paths, id: string): Promise<void> {
   await rm(paths.record(id), { force: true });
   await rm(paths.home(id), { recursive: true, force: true });
+}
+
+/** Version 0.1.0 recorded no owner. Its tasks' containers have the task's ID in a label, which copies inherit, and also in their name. */
+function withRecordedOwner(container: Container): Container {
+  const { config, name } = container;
+  if (config.taskId !== undefined) return container;
+  const label = config.labels?.['com.docker.swarm.task.id'] ?? '';
+  const isTask = name.replace(/\.pre-start$/, '').endsWith(`.${label}`);
+  return { ...container, config: { ...config, taskId: isTask ? label : '' } };
 }

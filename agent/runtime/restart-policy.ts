@@ -12,12 +12,12 @@ export interface EndedRun {
 
 export const restartBackoff: BackoffOptions = { firstMs: 100, maxMs: 60_000 };
 /** A run of this length resets the backoff. */
-const goodRunMs = 10_000;
+const stableRunMs = 10_000;
 
 /** The delay before the next start, or undefined if the container stays stopped. */
 export function restartDelay(run: EndedRun, backoff: Backoff): number | undefined {
   if (run.stoppedByHand || !wanted(run)) return undefined;
-  if (run.ranMs >= goodRunMs) backoff.reset();
+  if (run.ranMs >= stableRunMs) backoff.reset();
   return backoff.next();
 }
 

@@ -53,7 +53,7 @@ if (inOwnMounts(import.meta.filename)) {
     await runtime.remove(id);
   });
 
-  test('user, groups, environment, folder and host name are as asked', async () => {
+  test('user, groups, environment, directory and host name are as asked', async () => {
     const { output } = await runToEnd(runtime, {
       command: ['sh', '-c', 'id; pwd; hostname; env'],
       user: 'user',
@@ -309,7 +309,7 @@ if (inOwnMounts(import.meta.filename)) {
     );
   });
 
-  test('binds of files and folders are read-only where asked, with all that is mounted below', async () => {
+  test('binds of files and directories are read-only where asked, with all that is mounted below', async () => {
     const source = mkdtempSync(join(host.directory, 'bind-'));
     writeFileSync(join(source, 'f'), 'kept');
     const bind = (target: string, path: string) => ({ type: 'bind', source: path, target, readOnly: true }) as const;

@@ -12,7 +12,7 @@ import type { Context } from './context.ts';
 import { resizeTerminal } from './control.ts';
 import { copyIn } from './copy-in.ts';
 import { copyOut } from './copy-out.ts';
-import { createUnit } from './create.ts';
+import { createContainer } from './create.ts';
 import { Execs, type CollectedOutput, type CollectOptions } from './execs.ts';
 import { watchExits } from './exits.ts';
 import { setFrozen } from './freeze.ts';
@@ -30,7 +30,7 @@ import type {
   Usage,
   WaitCondition,
 } from './port.ts';
-import { saveUnit } from './records.ts';
+import { saveRecord } from './records.ts';
 import { rewriteFiles } from './rewrite-files.ts';
 import { sampleUsage, type UsageSample } from './sample.ts';
 import { cgroupPathOf } from './spec-context.ts';
@@ -39,11 +39,11 @@ import { processIds, readUsage } from './stats.ts';
 import { stepRunner } from './step.ts';
 import { signalNumber } from './stop.ts';
 import type { StopOptions } from './stop.ts';
-import { AwaitedStreams, connectStreams } from './streams.ts';
+import { PendingStreams, connectStreams } from './streams.ts';
 import { listProcesses } from './top.ts';
-import type { Unit } from './unit.ts';
-import { updateUnit } from './update.ts';
-import { waitForUnit } from './wait.ts';
+import type { ContainerEntry } from './container-entry.ts';
+import { updateContainer } from './update.ts';
+import { waitForContainer } from './wait.ts';
 
 /** Looks containers up, checks their state with Docker's error messages, and delegates to the other modules. */
 export class ContainerRuntime implements Runtime {
@@ -63,109 +63,109 @@ export class ContainerRuntime implements Runtime {
   /** Adopts the containers of an earlier agent, and starts watching for exits. */
   async open(): Promise<void> {
     this.#watcher = watchExits(this.#context.paths.exits, (id) => {
-      const unit = this.#context.units.find(id);
-      if (unit !== undefined) this.#lifecycle.onExit(unit);
+      const entry = this.#context.containers.find(id);
+      if (entry !== undefined) this.#lifecycle.onExit(entry);
     });
     await adoptAll(this.#context, this.#lifecycle);
   }
 
-  #unit(ref: string): Unit {
-    return this.#context.units.get(ref);
+  #entry(ref: string): ContainerEntry {
+    return this.#context.containers.get(ref);
   }
 
   /** Throws `conflict` unless the container is running. */
-  #running(ref: string): Unit {
-    const unit = this.#unit(ref);
-    if (!unit.alive) throw new AppError('conflict', `container ${unit.id} is not running`);
-    return unit;
+  #running(ref: string): ContainerEntry {
+    const entry = this.#entry(ref);
+    if (!entry.alive) throw new AppError('conflict', `container ${entry.id} is not running`);
+    return entry;
   }
 
   async create(config: ContainerConfig): Promise<Container> {
-    return (await createUnit(this.#context, config)).container;
+    return (await createContainer(this.#context, config)).container;
   }
 
   async start(ref: string): Promise<Container> {
-    const unit = this.#unit(ref);
-    await this.#lifecycle.start(unit);
-    return unit.container;
+    const entry = this.#entry(ref);
+    await this.#lifecycle.start(entry);
+    return entry.container;
   }
 
   async stop(ref: string, options: StopOptions = {}): Promise<void> {
-    await this.#lifecycle.stop(this.#unit(ref), options);
+    await this.#lifecycle.stop(this.#entry(ref), options);
   }
 
   async kill(ref: string, signal = 'SIGKILL'): Promise<void> {
     const number = signalNumber(signal);
-    const unit = this.#unit(ref);
-    if (!unit.alive && unit.container.status !== 'restarting') {
-      throw new AppError('conflict', `cannot kill container: ${ref}: container ${unit.id} is not running`);
+    const entry = this.#entry(ref);
+    if (!entry.alive && entry.container.status !== 'restarting') {
+      throw new AppError('conflict', `cannot kill container: ${ref}: container ${entry.id} is not running`);
     }
-    await this.#lifecycle.kill(unit, number);
+    await this.#lifecycle.kill(entry, number);
   }
 
   async restart(ref: string, options: StopOptions = {}): Promise<void> {
-    const unit = this.#unit(ref);
-    await this.#lifecycle.restart(unit, options);
-    this.#context.events.emit(unit.container, 'restart');
+    const entry = this.#entry(ref);
+    await this.#lifecycle.restart(entry, options);
+    this.#context.events.emit(entry.container, 'restart');
   }
 
   async pause(ref: string): Promise<void> {
-    const unit = this.#running(ref);
-    await this.#locked(unit, () => setFrozen(this.#context, unit, true));
+    const entry = this.#running(ref);
+    await this.#locked(entry, () => setFrozen(this.#context, entry, true));
   }
 
   async unpause(ref: string): Promise<void> {
-    const unit = this.#unit(ref);
-    await this.#locked(unit, () => setFrozen(this.#context, unit, false));
+    const entry = this.#entry(ref);
+    await this.#locked(entry, () => setFrozen(this.#context, entry, false));
   }
 
   async rename(ref: string, name: string): Promise<void> {
-    const unit = this.#unit(ref);
+    const entry = this.#entry(ref);
     if (name === '') throw new AppError('invalid', 'Neither old nor new names may be empty');
     const wanted = name.replace(/^\//, '');
-    await this.#locked(unit, async () => {
-      const old = unit.container.name;
+    await this.#locked(entry, async () => {
+      const old = entry.container.name;
       if (old === wanted) {
         throw new AppError('invalid', 'Renaming a container with the same name as its current name');
       }
-      this.#context.units.claimName(wanted, unit.id);
-      unit.change({ name: wanted });
-      await saveUnit(this.#context.paths, unit);
-      this.#context.units.freeName(old, unit.id);
-      await this.#context.network.rename(unit.id, wanted);
-      this.#context.events.emit(unit.container, 'rename', { oldName: `/${old}` });
+      this.#context.containers.claimName(wanted, entry.id);
+      entry.change({ name: wanted });
+      await saveRecord(this.#context.paths, entry);
+      this.#context.containers.freeName(old, entry.id);
+      await this.#context.network.rename(entry.id, wanted);
+      this.#context.events.emit(entry.container, 'rename', { oldName: `/${old}` });
     });
   }
 
   async rewriteFiles(ref: string, files: readonly FileSpec[]): Promise<void> {
-    const unit = this.#unit(ref);
-    const bundle = this.#context.paths.bundle(unit.id);
-    await this.#locked(unit, async () => rewriteFiles(bundle, unit.container.config.files ?? [], files));
+    const entry = this.#entry(ref);
+    const bundle = this.#context.paths.bundle(entry.id);
+    await this.#locked(entry, async () => rewriteFiles(bundle, entry.container.config.files ?? [], files));
   }
 
   async update(ref: string, change: ContainerUpdate): Promise<void> {
-    const unit = this.#unit(ref);
-    await this.#locked(unit, () => updateUnit(this.#context, unit, change));
+    const entry = this.#entry(ref);
+    await this.#locked(entry, () => updateContainer(this.#context, entry, change));
   }
 
   wait(ref: string, condition: WaitCondition = 'not-running', signal?: AbortSignal) {
-    return waitForUnit(this.#unit(ref), condition, signal);
+    return waitForContainer(this.#entry(ref), condition, signal);
   }
 
   async remove(ref: string, options: { readonly force?: boolean; readonly volumes?: boolean } = {}): Promise<void> {
-    await this.#lifecycle.remove(this.#unit(ref), options);
+    await this.#lifecycle.remove(this.#entry(ref), options);
   }
 
   get(ref: string): Container {
-    return this.#unit(ref).container;
+    return this.#entry(ref).container;
   }
 
   find(ref: string): Container | undefined {
-    return this.#context.units.find(ref)?.container;
+    return this.#context.containers.find(ref)?.container;
   }
 
   list(): readonly Container[] {
-    return this.#context.units.all().map(({ container }) => container);
+    return this.#context.containers.all().map(({ container }) => container);
   }
 
   async top(ref: string, psArgs = '-ef'): Promise<{ titles: string[]; processes: string[][] }> {
@@ -181,7 +181,7 @@ export class ContainerRuntime implements Runtime {
   }
 
   createExec(ref: string, config: ExecConfig): Exec {
-    return this.#execs.create(this.#unit(ref), config).snapshot;
+    return this.#execs.create(this.#entry(ref), config).snapshot;
   }
 
   startExec(execId: string): Promise<ProcessStreams> {
@@ -205,15 +205,15 @@ export class ContainerRuntime implements Runtime {
   }
 
   execCollect(ref: string, config: ExecConfig, options?: CollectOptions): Promise<CollectedOutput> {
-    return this.#execs.collect(this.#unit(ref), config, options);
+    return this.#execs.collect(this.#entry(ref), config, options);
   }
 
   async attach(ref: string): Promise<ProcessStreams> {
-    const unit = this.#unit(ref);
-    this.#context.events.emit(unit.container, 'attach');
-    if (unit.alive) return connectStreams(`${this.#context.paths.bundle(unit.id)}/attach`);
-    const streams = new AwaitedStreams();
-    unit.awaited.add(streams);
+    const entry = this.#entry(ref);
+    this.#context.events.emit(entry.container, 'attach');
+    if (entry.alive) return connectStreams(`${this.#context.paths.bundle(entry.id)}/attach`);
+    const streams = new PendingStreams();
+    entry.pendingStreams.add(streams);
     return streams;
   }
 
@@ -222,63 +222,63 @@ export class ContainerRuntime implements Runtime {
   }
 
   logs(ref: string, query: LogQuery = {}): AsyncIterable<LogRecord> {
-    return this.#context.logs.read(logTarget(this.#context, this.#unit(ref)), query);
+    return this.#context.logs.read(logTarget(this.#context, this.#entry(ref)), query);
   }
 
   logSource(ref: string): LogSource | undefined {
     if ((this.find(ref)?.status ?? 'created') === 'created') return undefined;
-    return this.#context.logs.source(logTarget(this.#context, this.#unit(ref)));
+    return this.#context.logs.source(logTarget(this.#context, this.#entry(ref)));
   }
 
   copyOut(ref: string, path: string): Promise<{ stat: PathStat; archive: Readable }> {
-    return copyOut(this.#context, this.#unit(ref), path);
+    return copyOut(this.#context, this.#entry(ref), path);
   }
 
   async copyIn(ref: string, path: string, archive: Readable, options: CopyInOptions = {}): Promise<void> {
-    await copyIn(this.#context, this.#unit(ref), path, archive, options);
+    await copyIn(this.#context, this.#entry(ref), path, archive, options);
   }
 
   async statPath(ref: string, path: string): Promise<PathStat> {
-    const unit = this.#unit(ref);
-    await using view = await viewFiles(this.#context, unit);
-    return statResolvedPath(resolveContainerPath(unit, view, path), shownPath(unit, path));
+    const entry = this.#entry(ref);
+    await using view = await viewFiles(this.#context, entry);
+    return statResolvedPath(resolveContainerPath(entry, view, path), shownPath(entry, path));
   }
 
   async connect(ref: string, attachment: AttachmentRequest): Promise<void> {
-    const unit = this.#unit(ref);
-    await this.#locked(unit, async () => {
-      const { name, config } = unit.container;
+    const entry = this.#entry(ref);
+    await this.#locked(entry, async () => {
+      const { name, config } = entry.container;
       if (config.network?.attachments?.some(({ network }) => network === attachment.network) === true) {
         const text = `endpoint with name ${name} already exists in network ${attachment.network}`;
         throw new AppError('forbidden', text);
       }
-      if (unit.alive) {
-        const endpoint = await this.#context.network.connect(unit.id, attachment);
-        unit.change({ endpoints: [...unit.container.endpoints, endpoint] });
+      if (entry.alive) {
+        const endpoint = await this.#context.network.connect(entry.id, attachment);
+        entry.change({ endpoints: [...entry.container.endpoints, endpoint] });
       }
-      await this.#changeAttachments(unit, (all) => [...all, attachment]);
+      await this.#changeAttachments(entry, (all) => [...all, attachment]);
     });
   }
 
   async disconnect(ref: string, network: string): Promise<void> {
-    const unit = this.#unit(ref);
-    await this.#locked(unit, async () => {
-      if (unit.alive) await this.#context.network.disconnect(unit.id, network);
-      const gone = unit.container.endpoints.find((one) => one.networkName === network || one.networkId === network);
-      unit.change({ endpoints: unit.container.endpoints.filter((one) => one !== gone) });
+    const entry = this.#entry(ref);
+    await this.#locked(entry, async () => {
+      if (entry.alive) await this.#context.network.disconnect(entry.id, network);
+      const gone = entry.container.endpoints.find((one) => one.networkName === network || one.networkId === network);
+      entry.change({ endpoints: entry.container.endpoints.filter((one) => one !== gone) });
       const names = new Set([network, gone?.networkName, gone?.networkId]);
-      await this.#changeAttachments(unit, (all) => all.filter((one) => !names.has(one.network)));
+      await this.#changeAttachments(entry, (all) => all.filter((one) => !names.has(one.network)));
     });
   }
 
   async #changeAttachments(
-    unit: Unit,
+    entry: ContainerEntry,
     change: (all: readonly AttachmentRequest[]) => readonly AttachmentRequest[],
   ): Promise<void> {
-    const { config } = unit.container;
+    const { config } = entry.container;
     const request = config.network ?? { mode: 'networks' };
-    unit.change({ config: { ...config, network: { ...request, attachments: change(request.attachments ?? []) } } });
-    await saveUnit(this.#context.paths, unit);
+    entry.change({ config: { ...config, network: { ...request, attachments: change(request.attachments ?? []) } } });
+    await saveRecord(this.#context.paths, entry);
   }
 
   subscribe(listener: (event: RuntimeEvent) => void): () => void {
@@ -291,7 +291,7 @@ export class ContainerRuntime implements Runtime {
     await this.#context.logs.close();
   }
 
-  #locked<T>(unit: Unit, task: () => Promise<T>): Promise<T> {
-    return withContainerLock(this.#context, unit, task);
+  #locked<T>(entry: ContainerEntry, task: () => Promise<T>): Promise<T> {
+    return withContainerLock(this.#context, entry, task);
   }
 }

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { cgroupRoot } from './groups.ts';
+import { cgroupRoot } from './cgroups.ts';
 
 export interface UsageSample {
   readonly cpuTotalNs: number;

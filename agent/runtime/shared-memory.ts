@@ -4,17 +4,17 @@ import { mount, mountFlags, unmount } from '../host/index.ts';
 import type { Context } from './context.ts';
 import { namedContainer } from './joined.ts';
 import type { OciMount } from './oci/spec.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 import { idMapOf } from './user-namespace.ts';
 
 const defaultBytes = 64 * 1024 * 1024;
-const quiet = ['nosuid', 'noexec', 'nodev'];
+const restrictedOptions = ['nosuid', 'noexec', 'nodev'];
 
 /** /dev/shm and the message queues: the container's own, one that others may join, another's, the host's, or none. */
-export function sharedMemoryMounts(context: Context, unit: Unit): OciMount[] {
-  const { namespaces = {}, shmSizeBytes } = unit.container.config;
+export function sharedMemoryMounts(context: Context, entry: ContainerEntry): OciMount[] {
+  const { namespaces = {}, shmSizeBytes } = entry.container.config;
   const size = shmSizeBytes === undefined || shmSizeBytes === 0 ? defaultBytes : shmSizeBytes;
-  const queues = { destination: '/dev/mqueue', type: 'mqueue', source: 'mqueue', options: quiet };
+  const queues = { destination: '/dev/mqueue', type: 'mqueue', source: 'mqueue', options: restrictedOptions };
   const donor = namedContainer(context, namespaces.ipc, 'IPC');
   if (donor !== undefined) return [queues, bindShared(shareablePath(context, donor))];
   switch (namespaces.ipc ?? 'private') {
@@ -23,10 +23,10 @@ export function sharedMemoryMounts(context: Context, unit: Unit): OciMount[] {
     case 'host': {
       // In a user namespace the host's queues can only be seen where the host has mounted them.
       const seen = { ...queues, type: 'bind', source: '/dev/mqueue', options: ['rbind'] };
-      return [idMapOf(unit.container.config) === undefined ? queues : seen, bindShared('/dev/shm')];
+      return [idMapOf(entry.container.config) === undefined ? queues : seen, bindShared('/dev/shm')];
     }
     case 'shareable':
-      return [queues, bindShared(makeShareable(shareablePath(context, unit), size))];
+      return [queues, bindShared(makeShareable(shareablePath(context, entry), size))];
     case 'private':
     default:
       return [
@@ -35,18 +35,18 @@ export function sharedMemoryMounts(context: Context, unit: Unit): OciMount[] {
           destination: '/dev/shm',
           type: 'tmpfs',
           source: 'shm',
-          options: [...quiet, 'mode=1777', `size=${size}`],
+          options: [...restrictedOptions, 'mode=1777', `size=${size}`],
         },
       ];
   }
 }
 
-function shareablePath(context: Context, unit: Unit): string {
-  return unit.container.config.namespaces?.ipc === 'host' ? '/dev/shm' : join(context.paths.bundle(unit.id), 'shm');
+function shareablePath(context: Context, entry: ContainerEntry): string {
+  return entry.container.config.namespaces?.ipc === 'host' ? '/dev/shm' : join(context.paths.bundle(entry.id), 'shm');
 }
 
 function bindShared(source: string): OciMount {
-  return { destination: '/dev/shm', type: 'bind', source, options: ['rbind', ...quiet] };
+  return { destination: '/dev/shm', type: 'bind', source, options: ['rbind', ...restrictedOptions] };
 }
 
 function makeShareable(path: string, size: number): string {

@@ -8,9 +8,9 @@ import { runOciCommand } from './monitor.ts';
 import { findTools } from './open-runtime.ts';
 import type { RuntimeOptions } from './open-runtime.ts';
 import { Paths } from './paths.ts';
-import { loadUnits, saveUnit } from './records.ts';
+import { loadEntries, saveRecord } from './records.ts';
 import { defaultGraceMs, stopSignalOf } from './stop.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 type ShutdownOptions = Pick<RuntimeOptions, 'root' | 'runDirectory' | 'runtimePath' | 'log' | 'clock'>;
 
@@ -25,31 +25,34 @@ export async function stopContainersForShutdown(options: ShutdownOptions): Promi
   const paths = new Paths(options.root, options.runDirectory);
   const { log, clock = systemClock } = options;
   const context = { paths, tools: findTools(options, paths), log, clock };
-  const { units } = await loadUnits(paths);
+  const { containers } = await loadEntries(paths);
   // Waiting for a process does not keep the event loop alive.
   const releaseEventLoop = clock.after(Infinity, () => undefined);
   await Promise.all(
-    units.map((unit) =>
-      stopContainer(context, unit).catch((error: unknown) =>
-        log.error({ id: unit.id, error }, 'failed to stop a container'),
+    containers.map((entry) =>
+      stopContainer(context, entry).catch((error: unknown) =>
+        log.error({ id: entry.id, error }, 'failed to stop a container'),
       ),
     ),
   );
   releaseEventLoop();
 }
 
-async function stopContainer(context: Pick<Context, 'paths' | 'tools' | 'log' | 'clock'>, unit: Unit): Promise<void> {
-  if (!(await isProcessAlive(unit))) return;
+async function stopContainer(
+  context: Pick<Context, 'paths' | 'tools' | 'log' | 'clock'>,
+  entry: ContainerEntry,
+): Promise<void> {
+  if (!(await isProcessAlive(entry))) return;
   const { paths, tools, log, clock } = context;
-  const { pid, name, status, config } = unit.container;
+  const { pid, name, status, config } = entry.container;
   const exited = processEnd(pid);
-  if (status === 'paused') await runOciCommand(tools, 'resume', unit.id);
-  signalProcess(pid, stopSignalOf(unit));
+  if (status === 'paused') await runOciCommand(tools, 'resume', entry.id);
+  signalProcess(pid, stopSignalOf(entry));
   if (!(await settlesWithin(clock, exited, config.stopTimeoutMs ?? defaultGraceMs))) signalProcess(pid, 'SIGKILL');
-  await settlesWithin(clock, monitorEnd(context, unit.id), killTimeoutMs);
-  const exitCode = await readExitCode(paths.exits, unit.id);
+  await settlesWithin(clock, monitorEnd(context, entry.id), killTimeoutMs);
+  const exitCode = await readExitCode(paths.exits, entry.id);
   log.info({ container: name, exitCode }, 'stopped a container for host shutdown');
   if (exitCode === undefined) return;
-  unit.change({}, { shutdownExit: { exitCode, finishedAt: timestamp(clock) } });
-  await saveUnit(paths, unit);
+  entry.change({}, { shutdownExit: { exitCode, finishedAt: timestamp(clock) } });
+  await saveRecord(paths, entry);
 }

@@ -3,7 +3,7 @@ import { hostname, release } from 'node:os';
 import { join } from 'node:path';
 import { hostPlatform, readInside, userNamespaceOf } from '../host/index.ts';
 import type { Sandbox } from '../network/types.ts';
-import { commandOf, initMount, writeOwnFiles, secretMounts } from './bundle.ts';
+import { commandOf, initMount, writeEtcFiles, secretMounts } from './bundle.ts';
 import type { Context } from './context.ts';
 import { deviceAccess, deviceNumbers } from './devices.ts';
 import { joinedNamespaces } from './joined.ts';
@@ -14,7 +14,7 @@ import type { OciMount } from './oci/spec.ts';
 import { resolveUser } from './oci/user.ts';
 import type { ResolvedUser } from './oci/user.ts';
 import { adaptReadOnlyMounts } from './read-only-mounts.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 export interface Prepared {
   readonly rootPath: string;
@@ -24,18 +24,22 @@ export interface Prepared {
 }
 
 /** Collects the host state, and creates the files, that the OCI spec refers to. */
-export async function gatherSpecContext(context: Context, unit: Unit, prepared: Prepared): Promise<SpecContext> {
-  const { config } = unit.container;
-  straighten(prepared.rootPath);
-  const bundle = context.paths.bundle(unit.id);
-  const name = hostnameOf(context, unit);
-  const own = await writeOwnFiles(
+export async function gatherSpecContext(
+  context: Context,
+  entry: ContainerEntry,
+  prepared: Prepared,
+): Promise<SpecContext> {
+  const { config } = entry.container;
+  replaceKernelSymlinks(prepared.rootPath);
+  const bundle = context.paths.bundle(entry.id);
+  const name = hostnameOf(context, entry);
+  const own = await writeEtcFiles(
     bundle,
     { hostname: name, readOnly: config.readonlyRootfs === true },
     prepared.sandbox,
   );
   const secrets = secretMounts(join(bundle, 'files'), config.files);
-  const shared = sharedMemoryMounts(context, unit);
+  const shared = sharedMemoryMounts(context, entry);
   const mounts = await adaptReadOnlyMounts(context, prepared.mounts);
   const access = deviceAccess(config);
   return {
@@ -43,14 +47,14 @@ export async function gatherSpecContext(context: Context, unit: Unit, prepared: 
     args: commandOf(config, context.initPath),
     user: userIn(prepared.rootPath, config.user ?? '', config.groups),
     hostname: name,
-    mounts: layered([...own, ...initMount(config, context.initPath), ...shared, ...mounts, ...secrets]),
+    mounts: sortMounts([...own, ...initMount(config, context.initPath), ...shared, ...mounts, ...secrets]),
     devices: access.devices,
     deviceRules: access.rules,
     deviceNumbers,
     networkNamespace: prepared.sandbox.namespacePath,
     userNamespace: heldUserNamespace(prepared.sandbox.namespacePath),
     joined: joinedNamespaces(context, config),
-    cgroupsPath: cgroupPathOf(context, unit),
+    cgroupsPath: cgroupPathOf(context, entry),
     cgroupVersion: context.facts.cgroupMode === 'v2' ? 2 : 1,
     ...context.seccomp.select(config.security),
     appArmorProfile: await context.appArmor.select(config.security),
@@ -61,7 +65,7 @@ export async function gatherSpecContext(context: Context, unit: Unit, prepared: 
 }
 
 /** As in Docker, symlinks at these paths are replaced. They have led runtimes to the host's files (CVE-2026-41579, CVE-2023-28642). */
-function straighten(rootPath: string): void {
+function replaceKernelSymlinks(rootPath: string): void {
   for (const name of ['dev', 'proc', 'sys']) {
     const path = join(rootPath, name);
     if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink() !== true) continue;
@@ -83,14 +87,14 @@ export function ownCapabilities(): readonly string[] {
   return available;
 }
 
-export function cgroupPathOf(context: Context, unit: Unit): string {
-  return join('/', unit.container.config.cgroupParent ?? context.cgroupParent, unit.id);
+export function cgroupPathOf(context: Context, entry: ContainerEntry): string {
+  return join('/', entry.container.config.cgroupParent ?? context.cgroupParent, entry.id);
 }
 
 /** Containers that share a network namespace share a hostname. */
-export function hostnameOf(context: Context, { id, container: { config } }: Unit): string {
+export function hostnameOf(context: Context, { id, container: { config } }: ContainerEntry): string {
   if (config.hostname !== undefined && config.hostname !== '') return config.hostname;
-  const owner = context.units.find(config.network?.joins ?? '');
+  const owner = context.containers.find(config.network?.joins ?? '');
   if (owner?.alive === true) return hostnameOf(context, owner);
   const shared = config.namespaces?.uts === 'host' || config.network?.mode === 'host';
   return shared ? hostname() : id.slice(0, 12);
@@ -106,8 +110,8 @@ export function userIn(rootPath: string, request: string, groups: readonly strin
 }
 
 /** The last mount at a path wins, and parents are mounted before their children. */
-function layered(mounts: readonly OciMount[]): OciMount[] {
-  const byPlace = new Map(mounts.map((mount) => [mount.destination, mount]));
+function sortMounts(mounts: readonly OciMount[]): OciMount[] {
+  const byDestination = new Map(mounts.map((mount) => [mount.destination, mount]));
   const depth = ({ destination }: OciMount): number => destination.split('/').filter(Boolean).length;
-  return [...byPlace.values()].toSorted((a, b) => depth(a) - depth(b));
+  return [...byDestination.values()].toSorted((a, b) => depth(a) - depth(b));
 }

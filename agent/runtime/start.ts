@@ -4,11 +4,11 @@ import { AppError, toAppError } from '../../proto/rpc/error.ts';
 import { prepareCgroupMove, unmount } from '../host/index.ts';
 import type { LogTarget } from '../logs/types.ts';
 import type { PortBinding, Sandbox, SandboxRequest } from '../network/types.ts';
-import { ownFilesIn, removeSecretFiles, specText } from './bundle.ts';
+import { etcDirectory, removeSecretFiles, specText } from './bundle.ts';
 import { addCdiDevices } from './cdi.ts';
 import type { NetworkConfig } from './config.ts';
 import { timestamp } from './context.ts';
-import { removeGroups } from './groups.ts';
+import { removeCgroups } from './cgroups.ts';
 import { dropMounts } from './held-mounts.ts';
 import type { Context } from './context.ts';
 import { deleteContainer, launchContainer, shellExitCode, startProcess } from './monitor.ts';
@@ -18,17 +18,17 @@ import type { OciSpec } from './oci/spec.ts';
 import { openMounts, rootsOf } from './mounts.ts';
 import { saveState, saveDesiredState } from './records.ts';
 import { cgroupPathOf, gatherSpecContext, hostnameOf } from './spec-context.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 import { idMapOf } from './user-namespace.ts';
 import { startWatchdog } from './watchdog.ts';
 
 /** Sets up a run and starts the main process. The caller holds the container's lock. A failure leaves nothing behind. */
-export async function startUnit(context: Context, unit: Unit): Promise<void> {
+export async function startContainer(context: Context, entry: ContainerEntry): Promise<void> {
   try {
-    const { sandbox, spec, appArmorProfile } = await setUpRun(context, unit);
-    const pid = await launch(context, unit);
-    unit.began();
-    unit.change(
+    const { sandbox, spec, appArmorProfile } = await setUpRun(context, entry);
+    const pid = await launch(context, entry);
+    entry.markRunning();
+    entry.change(
       {
         ...freshRun,
         pid,
@@ -40,74 +40,83 @@ export async function startUnit(context: Context, unit: Unit): Promise<void> {
       },
       { pidTicks: await startTicks(pid), stoppedByHand: false },
     );
-    connectAwaited(context, unit);
-    await context.seccompCache.learn(unit.id, spec);
-    enforceLease(context, unit);
-    await startProcess(context.tools, unit.id, spec.hooks?.poststart !== undefined);
-    await saveDesiredState(context, unit);
-    context.events.emit(unit.container, 'start');
+    connectPending(context, entry);
+    await context.seccompCache.remember(entry.id, spec);
+    enforceLease(context, entry);
+    await startProcess(context.tools, entry.id, spec.hooks?.poststart !== undefined);
+    await saveDesiredState(context, entry);
+    context.events.emit(entry.container, 'start');
   } catch (error) {
-    await failStart(context, unit, error);
+    await failStart(context, entry, error);
     throw error;
   }
 }
 
-function enforceLease(context: Context, { id, container: { config, pid }, hidden: { pidTicks } }: Unit): void {
+function enforceLease(
+  context: Context,
+  { id, container: { config, pid }, internal: { pidTicks } }: ContainerEntry,
+): void {
   if (config.leaseFile === undefined) return;
-  startWatchdog(context.tools, { id, pid, pidTicks, runMark: runMark(context, id), leaseFile: config.leaseFile });
+  startWatchdog(context.tools, {
+    id,
+    pid,
+    pidTicks,
+    inUseMarker: inUseMarker(context, id),
+    leaseFile: config.leaseFile,
+  });
 }
 
 const freshRun = { status: 'running', exitCode: 0, error: '', oomKilled: false } as const;
 
 /** Clients that attached early are connected before the main process starts. */
-function connectAwaited(context: Context, unit: Unit): void {
-  for (const streams of unit.awaited) streams.connect(join(context.paths.bundle(unit.id), 'attach'));
-  unit.awaited.clear();
+function connectPending(context: Context, entry: ContainerEntry): void {
+  for (const streams of entry.pendingStreams) streams.connect(join(context.paths.bundle(entry.id), 'attach'));
+  entry.pendingStreams.clear();
 }
 
 async function setUpRun(
   context: Context,
-  unit: Unit,
+  entry: ContainerEntry,
 ): Promise<{ sandbox: Sandbox; spec: OciSpec; appArmorProfile: string }> {
-  const bundle = context.paths.bundle(unit.id);
+  const bundle = context.paths.bundle(entry.id);
   await mkdir(bundle, { recursive: true, mode: 0o710 });
-  await writeFile(runMark(context, unit.id), '');
+  await writeFile(inUseMarker(context, entry.id), '');
   const [root, sandbox] = await Promise.all([
-    context.images.prepareRoot(unit.id, unit.container.imageId),
-    context.network.setUp(sandboxRequest(context, unit)),
+    context.images.prepareRoot(entry.id, entry.container.imageId),
+    context.network.setUp(sandboxRequest(context, entry)),
   ]);
   prepareCgroupMove();
-  const mounts = await openMounts(context, unit);
-  const environment = await gatherSpecContext(context, unit, { rootPath: root.path, sandbox, mounts });
-  const { config } = unit.container;
+  const mounts = await openMounts(context, entry);
+  const environment = await gatherSpecContext(context, entry, { rootPath: root.path, sandbox, mounts });
+  const { config } = entry.container;
   const spec = context.seccompCache.withFilter(addCdiDevices(buildSpec(config, environment), config.cdiDevices ?? []));
   await writeFile(join(bundle, 'config.json'), specText(spec));
   return { sandbox, spec, appArmorProfile: environment.appArmorProfile };
 }
 
-async function launch(context: Context, unit: Unit): Promise<number> {
-  const { config } = unit.container;
+async function launch(context: Context, entry: ContainerEntry): Promise<number> {
+  const { config } = entry.container;
   return launchContainer(context.tools, {
-    id: unit.id,
-    bundle: context.paths.bundle(unit.id),
+    id: entry.id,
+    bundle: context.paths.bundle(entry.id),
     tty: config.tty === true,
     stdin: config.openStdin === true,
     keepStdinOpen: config.stdinOnce !== true || config.tty === true,
-    log: await context.logs.begin(logTarget(context, unit)),
+    log: await context.logs.begin(logTarget(context, entry)),
   });
 }
 
 const netAdmin = 'CAP_NET_ADMIN';
 
-export function sandboxRequest(context: Context, unit: Unit): SandboxRequest {
-  const { network = { mode: 'networks' }, sysctls = {}, security = {} } = unit.container.config;
+export function sandboxRequest(context: Context, entry: ContainerEntry): SandboxRequest {
+  const { network = { mode: 'networks' }, sysctls = {}, security = {} } = entry.container.config;
   const own = Object.entries(sysctls).filter(([name]) => name.startsWith('net.'));
   return {
-    containerId: unit.id,
-    containerName: unit.container.name,
-    hostname: hostnameOf(context, unit),
+    containerId: entry.id,
+    containerName: entry.container.name,
+    hostname: hostnameOf(context, entry),
     mode: network.mode,
-    ...(network.joins === undefined ? {} : { joins: context.units.get(network.joins).id }),
+    ...(network.joins === undefined ? {} : { joins: context.containers.get(network.joins).id }),
     attachments: network.attachments ?? [],
     ports: [...(network.ports ?? []), ...(network.publishAll === true ? unpublished(network) : [])],
     dns: {
@@ -117,7 +126,7 @@ export function sandboxRequest(context: Context, unit: Unit): SandboxRequest {
     },
     extraHosts: [...(network.extraHosts ?? []), ...(network.linkHosts ?? [])],
     sysctls: Object.fromEntries(own),
-    idMap: idMapOf(unit.container.config),
+    idMap: idMapOf(entry.container.config),
     ...(capabilityNames(security, [netAdmin]).includes(netAdmin) ? { ownMaster: true } : {}),
   };
 }
@@ -133,10 +142,10 @@ function unpublished({ exposedPorts = [], ports = [] }: NetworkConfig): PortBind
   });
 }
 
-export function logTarget(context: Context, unit: Unit): LogTarget {
-  const { config, name, imageId, createdAt, path, args } = unit.container;
+export function logTarget(context: Context, entry: ContainerEntry): LogTarget {
+  const { config, name, imageId, createdAt, path, args } = entry.container;
   return {
-    id: unit.id,
+    id: entry.id,
     name,
     image: config.image,
     imageId,
@@ -146,8 +155,8 @@ export function logTarget(context: Context, unit: Unit): LogTarget {
     env: config.env ?? [],
     driver: config.log?.driver ?? 'local',
     options: config.log?.options ?? {},
-    directory: join(context.paths.home(unit.id), 'logs'),
-    controlPath: join(context.paths.bundle(unit.id), 'ctl'),
+    directory: join(context.paths.home(entry.id), 'logs'),
+    controlPath: join(context.paths.bundle(entry.id), 'ctl'),
   };
 }
 
@@ -162,10 +171,11 @@ export async function clearRun(context: Context, id: string): Promise<void> {
   // A failed step must not block the others. The in-use marker then stays, and the cleanup is repeated later.
   const [ended] = await Promise.allSettled([deleteContainer(context.tools, id)]);
   const bundle = context.paths.bundle(id);
-  for (const folder of [join(bundle, 'shm'), ownFilesIn(bundle)]) unmount(folder, { lazy: true, missingOk: true });
+  for (const directory of [join(bundle, 'shm'), etcDirectory(bundle)])
+    unmount(directory, { lazy: true, missingOk: true });
   const others = await Promise.allSettled([
     dropMounts(context, id),
-    removeStrayGroup(context, id),
+    removeStrayCgroup(context, id),
     context.network.tearDown(id),
     ...rootsOf(context, id).map((root) => context.images.releaseRoot(root)),
     context.logs.end(id),
@@ -173,17 +183,17 @@ export async function clearRun(context: Context, id: string): Promise<void> {
   ]);
   for (const step of [ended, ...others]) if (step.status === 'rejected') throw step.reason;
   await rm(join(context.paths.exits, id), { force: true });
-  await rm(runMark(context, id), { force: true });
+  await rm(inUseMarker(context, id), { force: true });
 }
 
 /** If the v2 hierarchy is not mounted, crun writes its files into the plain directory instead, and leaks them. */
-async function removeStrayGroup(context: Context, id: string): Promise<void> {
+async function removeStrayCgroup(context: Context, id: string): Promise<void> {
   if (context.facts.cgroupMode !== 'v1') return;
   await rm(join('/sys/fs/cgroup/unified', context.cgroupParent, id), { recursive: true, force: true });
 }
 
 /** The in-use marker is created before a run's first host resource, and removed after its last. */
-export function runMark(context: Context, id: string): string {
+export function inUseMarker(context: Context, id: string): string {
   return join(context.paths.bundle(id), 'in-use');
 }
 
@@ -195,17 +205,17 @@ export async function removeBundle(context: Context, id: string): Promise<void> 
   await rm(bundle, { recursive: true, force: true });
 }
 
-async function failStart(context: Context, unit: Unit, error: unknown): Promise<void> {
+async function failStart(context: Context, entry: ContainerEntry, error: unknown): Promise<void> {
   const { message } = toAppError(error);
   const exitCode = (error instanceof AppError ? shellExitCode(message) : undefined) ?? 128;
-  await clearRun(context, unit.id).catch((failure: unknown) => {
-    context.log.warn({ id: unit.id, error: failure }, 'cannot clean up after a failed start');
+  await clearRun(context, entry.id).catch((failure: unknown) => {
+    context.log.warn({ id: entry.id, error: failure }, 'cannot clean up after a failed start');
   });
-  await removeGroups(cgroupPathOf(context, unit));
-  const status = unit.container.startedAt === '' || unit.container.finishedAt === '' ? 'created' : 'exited';
-  unit.change({ status, pid: 0, error: message, exitCode, sandboxPath: '' }, { pidTicks: '' });
-  for (const streams of unit.awaited) streams.close();
-  unit.awaited.clear();
-  unit.ended();
-  await saveState(context, unit);
+  await removeCgroups(cgroupPathOf(context, entry));
+  const status = entry.container.startedAt === '' || entry.container.finishedAt === '' ? 'created' : 'exited';
+  entry.change({ status, pid: 0, error: message, exitCode, sandboxPath: '' }, { pidTicks: '' });
+  for (const streams of entry.pendingStreams) streams.close();
+  entry.pendingStreams.clear();
+  entry.ended();
+  await saveState(context, entry);
 }

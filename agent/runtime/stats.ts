@@ -3,37 +3,37 @@ import { availableParallelism, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { timestamp } from './context.ts';
 import type { Context } from './context.ts';
-import { cgroupRoot } from './groups.ts';
+import { cgroupRoot } from './cgroups.ts';
 import type { NetworkUsage, Usage } from './port.ts';
 import { cgroupPathOf } from './spec-context.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 /** USER_HZ is 100 on every architecture that Node runs on. */
 const nsPerTick = 1e7;
 
 /** A running container's resource usage, from its cgroups and network devices. */
-export async function readUsage(context: Context, unit: Unit): Promise<Usage> {
-  const path = cgroupPathOf(context, unit);
+export async function readUsage(context: Context, entry: ContainerEntry): Promise<Usage> {
+  const path = cgroupPathOf(context, entry);
   const [groups, networks, hostCpuNs] = await Promise.all([
     context.facts.cgroupMode === 'v2' ? unifiedUsage(join(cgroupRoot, path)) : legacyUsage(path),
-    networkUsage(unit.container.pid),
+    networkUsage(entry.container.pid),
     hostCpu(),
   ]);
   return { readAt: timestamp(context.clock), hostCpuNs, onlineCpus: availableParallelism(), networks, ...groups };
 }
 
-type GroupUsage = Omit<Usage, 'readAt' | 'hostCpuNs' | 'onlineCpus' | 'networks'>;
+type CgroupUsage = Omit<Usage, 'readAt' | 'hostCpuNs' | 'onlineCpus' | 'networks'>;
 
-async function unifiedUsage(folder: string): Promise<GroupUsage> {
+async function unifiedUsage(directory: string): Promise<CgroupUsage> {
   const [cpu, memory, current, peak, limit, pids, pidsMax, io] = await Promise.all([
-    readPairs(join(folder, 'cpu.stat')),
-    readPairs(join(folder, 'memory.stat')),
-    readNumber(join(folder, 'memory.current')),
-    readNumber(join(folder, 'memory.peak')),
-    readNumber(join(folder, 'memory.max')),
-    readNumber(join(folder, 'pids.current')),
-    readNumber(join(folder, 'pids.max')),
-    readText(join(folder, 'io.stat')),
+    readPairs(join(directory, 'cpu.stat')),
+    readPairs(join(directory, 'memory.stat')),
+    readNumber(join(directory, 'memory.current')),
+    readNumber(join(directory, 'memory.peak')),
+    readNumber(join(directory, 'memory.max')),
+    readNumber(join(directory, 'pids.current')),
+    readNumber(join(directory, 'pids.max')),
+    readText(join(directory, 'io.stat')),
   ]);
   return {
     cpuTotalNs: (cpu['usage_usec'] ?? 0) * 1000,
@@ -53,7 +53,7 @@ async function unifiedUsage(folder: string): Promise<GroupUsage> {
   };
 }
 
-async function legacyUsage(path: string): Promise<GroupUsage> {
+async function legacyUsage(path: string): Promise<CgroupUsage> {
   const file = (controller: string, name: string): string => join(cgroupRoot, controller, path, name);
   const [total, perCpu, ticks, cpu, memory, current, peak, limit, pids, pidsMax, io] = await Promise.all([
     readNumber(file('cpuacct', 'cpuacct.usage')),
@@ -125,10 +125,10 @@ async function readPairs(path: string): Promise<Record<string, number>> {
 }
 
 /** The host PIDs of all of a container's processes. */
-export async function processIds(context: Context, unit: Unit): Promise<number[]> {
-  const path = cgroupPathOf(context, unit);
-  const folder = context.facts.cgroupMode === 'v2' ? join(cgroupRoot, path) : join(cgroupRoot, 'pids', path);
-  return (await readText(join(folder, 'cgroup.procs'))).split('\n').filter(Boolean).map(Number);
+export async function processIds(context: Context, entry: ContainerEntry): Promise<number[]> {
+  const path = cgroupPathOf(context, entry);
+  const directory = context.facts.cgroupMode === 'v2' ? join(cgroupRoot, path) : join(cgroupRoot, 'pids', path);
+  return (await readText(join(directory, 'cgroup.procs'))).split('\n').filter(Boolean).map(Number);
 }
 
 function sumOf(text: string, pattern: RegExp): number {

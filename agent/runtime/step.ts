@@ -11,9 +11,9 @@ import { blankContainer } from './create.ts';
 import { deleteContainer } from './monitor.ts';
 import { buildSpec } from './oci/build-spec.ts';
 import type { OciMount } from './oci/spec.ts';
-import { clearRun, removeBundle, runMark, sandboxRequest } from './start.ts';
+import { clearRun, removeBundle, inUseMarker, sandboxRequest } from './start.ts';
 import { gatherSpecContext } from './spec-context.ts';
-import { Unit } from './unit.ts';
+import { ContainerEntry } from './container-entry.ts';
 
 /** The default network of build steps. */
 const buildNetwork = 'bridge';
@@ -26,9 +26,18 @@ export function stepRunner(context: Context): StepRunner {
   return async (request) => {
     const id = randomBytes(32).toString('hex');
     const [name, config] = [`build-${request.id}`, configOf(request)];
-    const unit = new Unit({ ...blankContainer, id, name, config, imageId: '', path: '', args: [], createdAt: '' });
+    const entry = new ContainerEntry({
+      ...blankContainer,
+      id,
+      name,
+      config,
+      imageId: '',
+      path: '',
+      args: [],
+      createdAt: '',
+    });
     try {
-      await writeStep(context, unit, request);
+      await writeStep(context, entry, request);
       return await execute(context, id, request);
     } finally {
       await clearRun(context, id);
@@ -61,14 +70,14 @@ function networkOf(name: StepNetwork): NetworkConfig {
   return { mode: 'networks', attachments: name === 'none' ? [] : [{ network, aliases: [] }] };
 }
 
-async function writeStep(context: Context, unit: Unit, request: StepRequest): Promise<void> {
-  const bundle = context.paths.bundle(unit.id);
+async function writeStep(context: Context, entry: ContainerEntry, request: StepRequest): Promise<void> {
+  const bundle = context.paths.bundle(entry.id);
   await mkdir(bundle, { recursive: true, mode: 0o710 });
-  await writeFile(runMark(context, unit.id), '');
-  const sandbox = await context.network.setUp(sandboxRequest(context, unit));
+  await writeFile(inUseMarker(context, entry.id), '');
+  const sandbox = await context.network.setUp(sandboxRequest(context, entry));
   const mounts = request.mounts.map(mountOf);
-  const stepSettings = await gatherSpecContext(context, unit, { rootPath: request.rootDirectory, sandbox, mounts });
-  const spec = context.seccompCache.withFilter(buildSpec(unit.container.config, stepSettings));
+  const stepSettings = await gatherSpecContext(context, entry, { rootPath: request.rootDirectory, sandbox, mounts });
+  const spec = context.seccompCache.withFilter(buildSpec(entry.container.config, stepSettings));
   await writeFile(join(bundle, 'config.json'), specText(spec));
 }
 

@@ -4,7 +4,7 @@ import { settlesWithin, signalProcess } from '../host/index.ts';
 import type { Context } from './context.ts';
 import { thaw } from './freeze.ts';
 import { startTicks } from './start.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 export const defaultGraceMs = 10_000;
 
@@ -27,16 +27,16 @@ function realTimeSignal([, end, sign, offset]: RegExpExecArray): number {
   return (end === 'MIN' ? 34 : 64) + distance;
 }
 
-export function stopSignalOf({ container }: Unit): number {
+export function stopSignalOf({ container }: ContainerEntry): number {
   return signalNumber(container.config.stopSignal || 'SIGTERM');
 }
 
 /** Signals the main process. */
-export async function sendSignal(context: Context, unit: Unit, signal: number): Promise<void> {
-  context.events.emit(unit.container, 'kill', { signal: String(signal) });
-  const { pid } = unit.container;
+export async function sendSignal(context: Context, entry: ContainerEntry, signal: number): Promise<void> {
+  context.events.emit(entry.container, 'kill', { signal: String(signal) });
+  const { pid } = entry.container;
   // The PID may have been reused.
-  if (pid === 0 || (await startTicks(pid)) !== unit.hidden.pidTicks) return;
+  if (pid === 0 || (await startTicks(pid)) !== entry.internal.pidTicks) return;
   signalProcess(pid, signal);
 }
 
@@ -46,15 +46,15 @@ export interface StopOptions {
 }
 
 /** Sends the stop signal, and SIGKILL after the grace period. Resolves when the run has been cleaned up. */
-export async function stopUnit(context: Context, unit: Unit, options: StopOptions): Promise<void> {
-  const { config } = unit.container;
-  const signal = options.signal === undefined ? stopSignalOf(unit) : signalNumber(options.signal);
+export async function stopContainer(context: Context, entry: ContainerEntry, options: StopOptions): Promise<void> {
+  const { config } = entry.container;
+  const signal = options.signal === undefined ? stopSignalOf(entry) : signalNumber(options.signal);
   const graceMs = options.timeoutMs ?? config.stopTimeoutMs ?? defaultGraceMs;
-  const gone = unit.gone();
-  await sendSignal(context, unit, signal);
-  await thaw(context, unit);
+  const gone = entry.gone();
+  await sendSignal(context, entry, signal);
+  await thaw(context, entry);
   if (!(await settlesWithin(context.clock, gone, graceMs))) {
-    await sendSignal(context, unit, constants.signals.SIGKILL);
+    await sendSignal(context, entry, constants.signals.SIGKILL);
     await gone;
   }
 }

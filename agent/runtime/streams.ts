@@ -12,13 +12,13 @@ const queuedBytesMax = 256 * 1024;
 /** Buffers a process's output. A full queue pauses the socket, and eventually blocks the process. */
 class OutputQueue implements AsyncIterable<OutputChunk> {
   readonly #chunks: OutputChunk[] = [];
-  readonly #onRoom: () => void;
+  readonly #onDrain: () => void;
   #bytes = 0;
   #ended = false;
   #wake: (() => void) | undefined;
 
-  constructor(onRoom: () => void) {
-    this.#onRoom = onRoom;
+  constructor(onDrain: () => void) {
+    this.#onDrain = onDrain;
   }
 
   /** False if the queue is full. The caller should then pause until `onDrain` is called. */
@@ -39,7 +39,7 @@ class OutputQueue implements AsyncIterable<OutputChunk> {
       const chunk = this.#chunks.shift();
       if (chunk !== undefined) {
         this.#bytes -= chunk.data.length;
-        if (this.#bytes < queuedBytesMax / 2) this.#onRoom();
+        if (this.#bytes < queuedBytesMax / 2) this.#onDrain();
         yield chunk;
       } else if (this.#ended) return;
       else await new Promise<void>((resolve) => (this.#wake = resolve));
@@ -58,9 +58,9 @@ export function connectStreams(socketPath: string): ProcessStreams {
   const socket = connectPackets(socketPath, packetBytesMax, (packet) => {
     // The socket uses its buffer again for the next packet.
     const data = Buffer.from(packet.subarray(1));
-    const room = queue.push({ stream: packet[0] === 3 ? 'stderr' : 'stdout', data });
-    paused = !room;
-    return room;
+    const hasSpace = queue.push({ stream: packet[0] === 3 ? 'stderr' : 'stdout', data });
+    paused = !hasSpace;
+    return hasSpace;
   });
   const finish = (): void => queue.end();
   socket.on('end', finish).on('close', finish).on('error', finish);
@@ -77,7 +77,7 @@ function inputOf(socket: Socket): Writable {
     });
   return new Writable({
     write(chunk: Buffer, _, done) {
-      void sendPieces(chunk, send).then(() => done());
+      void sendPackets(chunk, send).then(() => done());
     },
     final(done) {
       if (socket.writable) socket.end(() => done());
@@ -86,7 +86,7 @@ function inputOf(socket: Socket): Writable {
   });
 }
 
-async function sendPieces(chunk: Buffer, send: (piece: Buffer) => Promise<void>): Promise<void> {
+async function sendPackets(chunk: Buffer, send: (piece: Buffer) => Promise<void>): Promise<void> {
   for (let start = 0; start < chunk.length; start += inputPacketBytesMax) {
     await send(chunk.subarray(start, start + inputPacketBytesMax));
   }
@@ -96,7 +96,7 @@ async function sendPieces(chunk: Buffer, send: (piece: Buffer) => Promise<void>)
  * The streams of a container that has not started yet. Input is buffered until `connect`. `docker run` attaches first, so that no
  * output is lost.
  */
-export class AwaitedStreams implements ProcessStreams {
+export class PendingStreams implements ProcessStreams {
   readonly #input = new PassThrough();
   readonly #connected = Promise.withResolvers<ProcessStreams | undefined>();
   readonly stdin: Writable = this.#input;

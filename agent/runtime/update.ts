@@ -6,13 +6,13 @@ import type { HostFacts } from '../host/index.ts';
 import type { ContainerConfig, Limits } from './config.ts';
 import type { Context } from './context.ts';
 import { deviceNumbers } from './devices.ts';
-import { cgroupRoot } from './groups.ts';
+import { cgroupRoot } from './cgroups.ts';
 import { runOciCommand } from './monitor.ts';
 import { toResources } from './oci/resources.ts';
 import type { ContainerUpdate } from './port.ts';
-import { saveUnit } from './records.ts';
+import { saveRecord } from './records.ts';
 import { cgroupPathOf } from './spec-context.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 /** Drops the limits that this kernel does not support. As in Docker, a container runs without its block I/O weights. */
 export function possibleLimits(
@@ -26,8 +26,8 @@ export function possibleLimits(
 }
 
 /** Changes limits and the restart policy, at once for a running container. The caller holds its lock. */
-export async function updateUnit(context: Context, unit: Unit, change: ContainerUpdate): Promise<void> {
-  const { config } = unit.container;
+export async function updateContainer(context: Context, entry: ContainerEntry, change: ContainerUpdate): Promise<void> {
+  const { config } = entry.container;
   const limits = change.limits === undefined ? undefined : possibleLimits(change.limits, context.facts);
   const next: ContainerConfig = {
     ...config,
@@ -37,28 +37,28 @@ export async function updateUnit(context: Context, unit: Unit, change: Container
   if (next.autoRemove === true && change.restart !== undefined && change.restart.name !== 'no') {
     throw new AppError('invalid', 'Restart policy cannot be updated because AutoRemove is enabled for the container');
   }
-  if (unit.alive && limits !== undefined) await applyLimits(context, unit, limits);
-  unit.change({ config: next });
-  await saveUnit(context.paths, unit);
-  context.events.emit(unit.container, 'update');
+  if (entry.alive && limits !== undefined) await applyLimits(context, entry, limits);
+  entry.change({ config: next });
+  await saveRecord(context.paths, entry);
+  context.events.emit(entry.container, 'update');
 }
 
-async function applyLimits(context: Context, unit: Unit, limits: Limits): Promise<void> {
-  const file = join(context.paths.bundle(unit.id), 'update.json');
-  const { memoryBytes = 0, memorySwapBytes = 0 } = unit.container.config.limits ?? {};
+async function applyLimits(context: Context, entry: ContainerEntry, limits: Limits): Promise<void> {
+  const file = join(context.paths.bundle(entry.id), 'update.json');
+  const { memoryBytes = 0, memorySwapBytes = 0 } = entry.container.config.limits ?? {};
   // The memory and swap limits must be updated together.
   const isMemory = limits.memoryBytes !== undefined || limits.memorySwapBytes !== undefined;
   const changed = isMemory ? { memoryBytes, memorySwapBytes, ...limits } : limits;
   await writeFile(file, JSON.stringify(toResources(changed, deviceNumbers)));
-  await runOciCommand(context.tools, 'update', '--resources', file, unit.id);
-  await liftLimits(context, unit, limits);
+  await runOciCommand(context.tools, 'update', '--resources', file, entry.id);
+  await liftLimits(context, entry, limits);
 }
 
 /** Removes limits directly, because crun 1.8 writes values for "unlimited" that the kernel rejects. */
-async function liftLimits(context: Context, unit: Unit, { pids, cpuQuotaUs }: Limits): Promise<void> {
+async function liftLimits(context: Context, entry: ContainerEntry, { pids, cpuQuotaUs }: Limits): Promise<void> {
   const isUnified = context.facts.cgroupMode === 'v2';
   const lift = (controller: string, name: string, text: string): Promise<void> =>
-    writeFile(join(cgroupRoot, isUnified ? '' : controller, cgroupPathOf(context, unit), name), text);
+    writeFile(join(cgroupRoot, isUnified ? '' : controller, cgroupPathOf(context, entry), name), text);
   if (pids !== undefined && pids <= 0) await lift('pids', 'pids.max', 'max');
   if (cpuQuotaUs === undefined || cpuQuotaUs >= 0) return;
   await (isUnified ? lift('', 'cpu.max', 'max') : lift('cpu', 'cpu.cfs_quota_us', '-1'));

@@ -1,25 +1,25 @@
 import { untilAborted } from '../../proto/base/abort.ts';
 import type { WaitCondition } from './port.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 /** Waits for the condition, and returns the exit code of the last run. */
-export async function waitForUnit(
-  unit: Unit,
+export async function waitForContainer(
+  entry: ContainerEntry,
   condition: WaitCondition,
   signal?: AbortSignal,
 ): Promise<{ exitCode: number; error: string }> {
-  const end = reached(unit, condition);
+  const end = reached(entry, condition);
   await (signal === undefined ? end : untilAborted(end, signal));
-  return { exitCode: unit.container.exitCode, error: unit.container.error };
+  return { exitCode: entry.container.exitCode, error: entry.container.error };
 }
 
-function reached(unit: Unit, condition: WaitCondition): Promise<void> {
+function reached(entry: ContainerEntry, condition: WaitCondition): Promise<void> {
   switch (condition) {
     case 'not-running':
-      return unit.gone();
+      return entry.gone();
     case 'next-exit':
-      return unit.nextEnd();
+      return entry.nextEnd();
     case 'removed':
-      return unit.removed.promise;
+      return entry.removed.promise;
   }
 }

@@ -39,11 +39,11 @@ while valid; do
 done
 `;
 
-interface Guarded {
+interface WatchedContainer {
   readonly id: string;
   readonly pid: number;
   readonly pidTicks: string;
-  readonly runMark: string;
+  readonly inUseMarker: string;
   readonly leaseFile: string;
 }
 
@@ -51,13 +51,13 @@ interface Guarded {
  * Starts a process that outlives the agent and kills the container when its lease expires. Call it while process 1 exists but has not
  * been started: however long the agent stalls afterwards, the container cannot run without a lease.
  */
-export function startWatchdog(tools: Pick<Tools, 'runtime' | 'runtimeArgs'>, container: Guarded): void {
-  const { id, pid, pidTicks, runMark, leaseFile } = container;
+export function startWatchdog(tools: Pick<Tools, 'runtime' | 'runtimeArgs'>, container: WatchedContainer): void {
+  const { id, pid, pidTicks, inUseMarker, leaseFile } = container;
   const args = [leaseFile, String(pid), pidTicks, id, tools.runtime, ...tools.runtimeArgs];
   spawnProcess('sh', ['-c', script, 'lease-watchdog', ...args], {
     newSession: true,
     cwd: '/',
-    env: environment({ MARK: runMark }),
+    env: environment({ MARK: inUseMarker }),
   });
   if (readDeadline(leaseFile) <= uptimeMs()) {
     throw new AppError('failedPrecondition', 'the container belongs to a fenced task that holds no lease');

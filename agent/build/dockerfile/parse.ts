@@ -66,8 +66,9 @@ function readDirectives(source: Source): string {
       escape = value;
     }
     // Docker's own frontend images parse this same language, whichever registry they come from.
-    const isForeign = name.toLowerCase() === 'syntax' && !/(?:^|\/)dockerfile(?:-upstream)?(?:[:@]|$)/.test(value);
-    if (isForeign) throw fail(`unsupported frontend ${value}: only Dockerfiles are supported`);
+    const isCustomFrontend =
+      name.toLowerCase() === 'syntax' && !/(?:^|\/)dockerfile(?:-upstream)?(?:[:@]|$)/.test(value);
+    if (isCustomFrontend) throw fail(`unsupported frontend ${value}: only Dockerfiles are supported`);
   }
   return escape;
 }

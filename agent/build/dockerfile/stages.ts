@@ -149,7 +149,7 @@ export function neededStages(stages: readonly Stage[], target: Stage, replaced: 
  * BuildKit's progress label for FROM and each instruction that changes files: `builder 2/5`, or `2/5` if the only stage has no
  * name. Undefined for other instructions.
  */
-export function stageReferencesOf(stage: Stage, stageCount: number): (string | undefined)[] {
+export function progressLabelsOf(stage: Stage, stageCount: number): (string | undefined)[] {
   const isPulled = stage.base === undefined && stage.from !== 'scratch';
   const makeFiles = ['ADD', 'COPY', 'RUN', 'WORKDIR', ...(isPulled ? ['FROM'] : [])];
   const all = [stage.instruction, ...stage.instructions].map(({ keyword }) => makeFiles.includes(keyword));

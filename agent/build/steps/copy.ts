@@ -147,7 +147,7 @@ async function localOrigin(
     return { root, paths, ignore: excluded, unpack };
   }
   await context.bring(written);
-  return { root: context.folder, paths, ignore: [...context.ignore, ...excluded], unpack };
+  return { root: context.directory, paths, ignore: [...context.ignore, ...excluded], unpack };
 }
 
 async function remoteOrigin(session: Session, address: string, flags: CopyFlags): Promise<Origin> {

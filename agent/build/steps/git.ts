@@ -32,7 +32,7 @@ function parseSource(text: string, options: CloneOptions): GitSource {
   if (unknown !== undefined) throw new Error(`unexpected query "${unknown}" in a Git URL`);
   const isSet = (key: string, fallback: boolean): boolean =>
     query.has(key) ? !/^(?:false|f|0)$/i.test(query.get(key) ?? '') : fallback;
-  const reference = agreed('ref', [
+  const reference = singleValue('ref', [
     fragment,
     ...query.getAll('ref'),
     ...query.getAll('branch').map((name) => name.replace(/^(?:refs\/heads\/)?/, 'refs/heads/')),
@@ -42,15 +42,15 @@ function parseSource(text: string, options: CloneOptions): GitSource {
   return {
     url,
     reference: reference === '' ? 'HEAD' : reference,
-    directory: agreed('subdir', [directory, ...query.getAll('subdir')]),
-    checksum: agreed('checksum', [options.checksum ?? '', ...query.getAll('checksum'), ...query.getAll('commit')]),
+    directory: singleValue('subdir', [directory, ...query.getAll('subdir')]),
+    checksum: singleValue('checksum', [options.checksum ?? '', ...query.getAll('checksum'), ...query.getAll('commit')]),
     keepGitDirectory: isSet('keep-git-dir', options.keepGitDirectory ?? false),
     submodules: isSet('submodules', true),
   };
 }
 
 /** The value of a setting that can be given in several ways; empty if it is not given. */
-function agreed(name: string, values: readonly string[]): string {
+function singleValue(name: string, values: readonly string[]): string {
   const [first = '', second] = new Set(values.filter((value) => value !== ''));
   if (second !== undefined) throw new Error(`${name} conflicts in a Git URL: "${first}" and "${second}"`);
   return first;
@@ -58,15 +58,15 @@ function agreed(name: string, values: readonly string[]): string {
 
 /** Fetches one commit and its submodules, if possible without history. Returns the directory that the URL names. */
 export async function cloneRepository(
-  place: Pick<Session, 'scratch' | 'signal'>,
+  workspace: Pick<Session, 'scratch' | 'signal'>,
   text: string,
   options: CloneOptions,
 ): Promise<string> {
   const { url, reference, directory, checksum = '', keepGitDirectory, submodules } = parseSource(text, options);
-  const cwd = scratchDirectory(place);
+  const cwd = scratchDirectory(workspace);
   const env = { ...process.env, GIT_TERMINAL_PROMPT: '0', LC_ALL: 'C' };
   const git = (...args: readonly string[]): Promise<unknown> =>
-    runOrThrow('git', args, { cwd, signal: place.signal, env });
+    runOrThrow('git', args, { cwd, signal: workspace.signal, env });
   await git('init', '--quiet');
   // Relative URLs of submodules are resolved against the remote.
   await git('config', 'remote.origin.url', url);

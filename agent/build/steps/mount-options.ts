@@ -9,7 +9,7 @@ const known: Readonly<Record<string, readonly string[]>> = {
   ssh: ['id', 'target', 'required', 'mode', 'uid', 'gid'],
 };
 
-const otherNames: Readonly<Record<string, string>> = {
+const aliases: Readonly<Record<string, string>> = {
   src: 'source',
   dst: 'target',
   destination: 'target',
@@ -28,17 +28,17 @@ export function readMountOptions(
     const name = (equals < 0 ? part : part.slice(0, equals)).trim().toLowerCase();
     const value = equals < 0 ? 'true' : expand(part.slice(equals + 1));
     // An empty value, often from an unset variable, selects the default.
-    if (value !== '') options.set(otherNames[name] ?? name, value);
+    if (value !== '') options.set(aliases[name] ?? name, value);
   }
   const type = options.get('type')?.toLowerCase() ?? 'bind';
   options.delete('type');
   const names = known[type];
   if (names === undefined) throw new Error(`unsupported mount type "${type}"`);
-  if (type === 'bind') turnRound(options, 'ro', 'rw');
-  if (type === 'cache') turnRound(options, 'rw', 'ro');
+  if (type === 'bind') invertFlag(options, 'ro', 'rw');
+  if (type === 'cache') invertFlag(options, 'rw', 'ro');
   if (type !== 'bind' && type !== 'cache') {
     // These types have a fixed access mode, which a Dockerfile may spell out.
-    turnRound(options, 'rw', 'ro');
+    invertFlag(options, 'rw', 'ro');
     if (flagOf(options, 'ro') === (type !== 'tmpfs')) options.delete('ro');
   }
   if (type === 'secret' && options.has('id') && options.has('source'))
@@ -58,7 +58,7 @@ function splitFields(text: string): string[] {
 }
 
 /** Replaces a flag with its opposite: `ro=false` becomes `rw=true`. */
-function turnRound(options: Map<string, string>, from: string, to: string): void {
+function invertFlag(options: Map<string, string>, from: string, to: string): void {
   if (!options.has(from)) return;
   options.set(to, String(!flagOf(options, from)));
   options.delete(from);

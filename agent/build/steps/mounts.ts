@@ -80,7 +80,7 @@ async function bindMount(context: MountContext, options: MountOptions, text: str
   if (image === undefined) await session.context.bring([source]);
   const files =
     image === undefined
-      ? { root: session.context.folder, ignore: session.context.ignore }
+      ? { root: session.context.directory, ignore: session.context.ignore }
       : { root: await session.roots.of(image), ignore: [], owners: true };
   const digest = await session.images.digestFiles({ ...files, paths: [escapeGlob(source)] }, session.signal);
   return {
@@ -125,28 +125,31 @@ function cacheMount(context: MountContext, options: MountOptions, text: string):
   const sharing = options.get('sharing')?.toLowerCase() ?? 'shared';
   if (!['shared', 'private', 'locked'].includes(sharing)) throw new Error(`unsupported sharing value "${sharing}"`);
   const id = options.get('id') ?? target;
-  const folder = join(session.cacheMounts, keyOf(id).slice(0, 32));
+  const directory = join(session.cacheMounts, keyOf(id).slice(0, 32));
   const open = async (idMap: IdMap | undefined): Promise<OpenMount> => {
     // File owners differ in a user namespace, so such steps get a separate cache.
-    const first = idMap === undefined ? folder : `${folder}-mapped`;
-    const own = sharing === 'private' ? takeFree(session, first) : { folder: first };
-    session.cache.useDirectory(own.folder, `cached mount ${target} with id ${JSON.stringify(id)}`);
-    await session.locks.run(`make ${own.folder}`, async () => {
-      if (!existsSync(own.folder)) await makeCacheDirectory(context, options, own.folder, idMap);
+    const first = idMap === undefined ? directory : `${directory}-mapped`;
+    const own = sharing === 'private' ? acquirePrivateCache(session, first) : { directory: first };
+    session.cache.useDirectory(own.directory, `cached mount ${target} with id ${JSON.stringify(id)}`);
+    await session.locks.run(`make ${own.directory}`, async () => {
+      if (!existsSync(own.directory)) await makeCacheDirectory(context, options, own.directory, idMap);
     });
-    return { ...own, mount: { type: 'bind', source: own.folder, target, readOnly: flagOf(options, 'ro') } };
+    return { ...own, mount: { type: 'bind', source: own.directory, target, readOnly: flagOf(options, 'ro') } };
   };
-  return { input: text, open, ...(sharing === 'locked' ? { lock: `mount ${folder}` } : {}) };
+  return { input: text, open, ...(sharing === 'locked' ? { lock: `mount ${directory}` } : {}) };
 }
 
 /** A private cache serves one step at a time. A concurrent step gets the next free one. */
-function takeFree({ usedMounts }: Session, first: string): { folder: string; close: () => Promise<void> } {
-  let folder = first;
-  for (let count = 2; usedMounts.has(folder); count++) folder = `${first}-${count}`;
-  usedMounts.add(folder);
+function acquirePrivateCache(
+  { usedMounts }: Session,
+  first: string,
+): { directory: string; close: () => Promise<void> } {
+  let directory = first;
+  for (let count = 2; usedMounts.has(directory); count++) directory = `${first}-${count}`;
+  usedMounts.add(directory);
   return {
-    folder,
-    close: async () => void usedMounts.delete(folder),
+    directory,
+    close: async () => void usedMounts.delete(directory),
   };
 }
 
@@ -154,7 +157,7 @@ function takeFree({ usedMounts }: Session, first: string): { folder: string; clo
 async function makeCacheDirectory(
   { session, sources, stage }: MountContext,
   options: MountOptions,
-  folder: string,
+  directory: string,
   idMap: IdMap | undefined,
 ): Promise<void> {
   const fresh = scratchDirectory(session);
@@ -165,13 +168,13 @@ async function makeCacheDirectory(
     const { path } = await openRoot(session, { image, source, readOnly: true, idMap });
     await runOrThrow('cp', ['-a', `${realPathInside(path, source)}/.`, fresh]);
   }
-  give(fresh, options, 0o755, idMap);
-  mkdirSync(dirname(folder), { recursive: true });
-  renameSync(fresh, folder);
+  applyOwnerAndMode(fresh, options, 0o755, idMap);
+  mkdirSync(dirname(directory), { recursive: true });
+  renameSync(fresh, directory);
 }
 
 /** Applies the mount's owner and mode options. */
-function give(path: string, options: MountOptions, mode: number, idMap: IdMap | undefined): void {
+function applyOwnerAndMode(path: string, options: MountOptions, mode: number, idMap: IdMap | undefined): void {
   const { uid, gid } = hostOwner({ uid: numberOf(options, 'uid'), gid: numberOf(options, 'gid') }, idMap);
   chownSync(path, uid, gid);
   chmodSync(path, modeOf(options, mode));
@@ -205,7 +208,7 @@ async function openSecret(
   if (variable !== undefined && named === undefined) return { env };
   const source = join(scratchDirectory({ scratch: session.memory }), 'secret');
   writeFileSync(source, secret, { mode: 0o600 });
-  give(source, options, 0o400, idMap);
+  applyOwnerAndMode(source, options, 0o400, idMap);
   const target = joinDirectory(state.settings.config.WorkingDir, named ?? `/run/secrets/${id.split('/').at(-1)}`);
   return { mount: { type: 'bind', source, target, readOnly: true }, env };
 }
@@ -225,7 +228,7 @@ async function openSshAgent(
     if (flagOf(options, 'required')) throw new Error(`unset ssh forward key ${id}`);
     return {};
   }
-  give(source, options, 0o600, idMap);
+  applyOwnerAndMode(source, options, 0o600, idMap);
   const target = options.has('target') ? targetOf(context, options) : `/run/buildkit/ssh_agent.${index}`;
   return {
     mount: { type: 'bind', source, target, readOnly: false },

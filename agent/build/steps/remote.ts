@@ -7,7 +7,7 @@ import { scratchDirectory } from '../session.ts';
 import type { Session } from '../session.ts';
 import { isRepository } from './git.ts';
 
-type Place = Pick<Session, 'scratch' | 'signal'>;
+type Workspace = Pick<Session, 'scratch' | 'signal'>;
 
 export function isUrl(text: string): boolean {
   return /^https?:\/\//i.test(text);
@@ -19,7 +19,7 @@ export function isAddress(text: string): boolean {
 
 /** Downloads a file for ADD, and returns its directory and name. */
 export async function downloadFile(
-  session: Place,
+  session: Workspace,
   url: string,
   checksum: string | undefined,
 ): Promise<{ root: string; name: string }> {

@@ -177,7 +177,7 @@ async function withLocks(session: Session, mounts: readonly PlannedMount[], work
 /** Runs the step, then removes the mount points that the runtime created. */
 async function execute({ runStep }: Session, request: StepRequest): Promise<void> {
   const { rootDirectory, command, mounts, signal } = request;
-  const stubs = missingPlaces(rootDirectory, mounts);
+  const stubs = missingMountPoints(rootDirectory, mounts);
   const code = await runStep(request);
   removeStubs(rootDirectory, stubs);
   signal.throwIfAborted();
@@ -185,16 +185,16 @@ async function execute({ runStep }: Session, request: StepRequest): Promise<void
 }
 
 /** Mount points that the runtime creates in every container. */
-const runtimePlaces = ['/dev', '/proc', '/sys', '/etc/hosts', '/etc/hostname', '/etc/resolv.conf'];
+const runtimeMountPoints = ['/dev', '/proc', '/sys', '/etc/hosts', '/etc/hostname', '/etc/resolv.conf'];
 
 /** The mount points that do not exist yet, with their missing parents, deepest first. */
-function missingPlaces(root: string, mounts: readonly StepMount[]): string[] {
+function missingMountPoints(root: string, mounts: readonly StepMount[]): string[] {
   const missing = new Set<string>();
-  for (const target of [...runtimePlaces, ...mounts.map((mount) => mount.target)]) {
+  for (const target of [...runtimeMountPoints, ...mounts.map((mount) => mount.target)]) {
     const parts = target.split('/').filter(Boolean);
     for (let length = parts.length; length > 0; length--) {
       const path = join('/', ...parts.slice(0, length));
-      if (atPlace(root, path, (held) => lstatSync(held, { throwIfNoEntry: false })) !== undefined) break;
+      if (withParentOpen(root, path, (held) => lstatSync(held, { throwIfNoEntry: false })) !== undefined) break;
       missing.add(path);
     }
   }
@@ -202,9 +202,9 @@ function missingPlaces(root: string, mounts: readonly StepMount[]): string[] {
 }
 
 /** Removes only empty ones, because the command may have written there. */
-function removeStubs(root: string, places: readonly string[]): void {
-  for (const path of places) {
-    atPlace(root, path, (held) => {
+function removeStubs(root: string, paths: readonly string[]): void {
+  for (const path of paths) {
+    withParentOpen(root, path, (held) => {
       const stat = lstatSync(held, { throwIfNoEntry: false });
       if (stat?.isDirectory() === true && readdirSync(held).length === 0) rmdirSync(held);
       else if (stat?.isFile() === true && stat.size === 0) rmSync(held);
@@ -216,14 +216,14 @@ function removeStubs(root: string, places: readonly string[]): void {
  * Calls `use` with a path through the open parent directory, so that symlinks made by the command resolve inside the root. Returns
  * undefined if the parent is missing.
  */
-function atPlace<T>(root: string, path: string, use: (held: string) => T): T | undefined {
-  let folder: number;
+function withParentOpen<T>(root: string, path: string, use: (held: string) => T): T | undefined {
+  let directory: number;
   try {
-    folder = openInside(root, dirname(path), openFlags.path | openFlags.directory);
+    directory = openInside(root, dirname(path), openFlags.path | openFlags.directory);
   } catch (error) {
     if (error instanceof KernelError) return undefined;
     throw error;
   }
-  using parent = new Descriptor(folder);
+  using parent = new Descriptor(directory);
   return use(`${parent.path}/${basename(path)}`);
 }

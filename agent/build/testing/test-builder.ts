@@ -12,7 +12,7 @@ import { runStepWithCrun } from './step-runner.ts';
 
 /* Gives the test file that imports it a builder with the image `base`, and each test an empty context. Needs root. */
 
-export const folder = mkdtempSync(join(tmpdir(), 'build-test-'));
+export const directory = mkdtempSync(join(tmpdir(), 'build-test-'));
 export const defaultPath = '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin';
 export let images: ImageStore;
 export let builder: Builder;
@@ -20,7 +20,7 @@ export let context: string;
 let progress: BuildProgress[] = [];
 
 before(async () => {
-  images = await openImageStore({ root: join(folder, 'images') });
+  images = await openImageStore({ root: join(directory, 'images') });
   await images.import(Readable.from([busyboxLayer()]), {
     reference: 'base',
     config: { Cmd: ['inherited'], Env: ['FROM_BASE=1'] },
@@ -29,13 +29,13 @@ before(async () => {
 });
 
 beforeEach(() => {
-  context = mkdtempSync(join(folder, 'context-'));
+  context = mkdtempSync(join(directory, 'context-'));
   progress = [];
 });
 
 after(async () => {
   await images.close();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 export function write(files: Readonly<Record<string, string>>): void {
@@ -67,5 +67,5 @@ export async function filesOf(image: Image, ...names: string[]): Promise<(string
 }
 
 export async function restartBuilder(): Promise<void> {
-  builder = await openBuilder({ root: join(folder, 'build'), images, runStep: runStepWithCrun });
+  builder = await openBuilder({ root: join(directory, 'build'), images, runStep: runStepWithCrun });
 }

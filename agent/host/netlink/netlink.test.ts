@@ -38,8 +38,8 @@ import type { Message } from './index.ts';
 
 /* Needs root: works in two network namespaces of its own. */
 
-const folder = mkdtempSync(join(tmpdir(), 'ts-netlink-'));
-const [host, inner] = [join(folder, 'host'), join(folder, 'inner')];
+const directory = mkdtempSync(join(tmpdir(), 'ts-netlink-'));
+const [host, inner] = [join(directory, 'host'), join(directory, 'inner')];
 let netlink: Netlink;
 
 before(() => {
@@ -52,7 +52,7 @@ after(() => {
   netlink.close();
   deleteNamespace(host);
   deleteNamespace(inner);
-  rmSync(folder, { recursive: true });
+  rmSync(directory, { recursive: true });
 });
 
 const linkOf = async (socket: Netlink, name: string) => parseLink(await socket.ask(getLink(name)));
@@ -165,7 +165,7 @@ test('reports external changes', async () => {
 });
 
 test('a monitor recovers from an overrun even if the namespace is briefly unavailable', async () => {
-  const path = join(folder, 'closed');
+  const path = join(directory, 'closed');
   createNamespace(path);
   const sockets = Array.from({ length: 12 }, () => Netlink.open(path));
   using inside = Netlink.open(path);

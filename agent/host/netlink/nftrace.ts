@@ -1,5 +1,5 @@
 import { RawReader } from '../raw-socket.ts';
-import { openNoticesSocket } from './socket.ts';
+import { openNotificationSocket } from './socket.ts';
 import { decodeAttributes, decodeMessages, readAddress, readText } from './wire.ts';
 import type { Message } from './wire.ts';
 
@@ -25,7 +25,7 @@ const verdictCode = 1;
 const families: Readonly<Record<number, string>> = { 1: 'inet', 2: 'ip', 5: 'netdev', 7: 'bridge', 10: 'ip6' };
 
 export function listenToTraces(namespace: string | undefined, onEvent: (event: TraceEvent) => void): RawReader {
-  return new RawReader(openNoticesSocket(namespace, 'netfilter', [traceGroup]), (packet) => {
+  return new RawReader(openNotificationSocket(namespace, 'netfilter', [traceGroup]), (packet) => {
     for (const message of decodeMessages(packet)) onEvent(parseEvent(message));
   });
 }

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net';
 import { Descriptor } from '../descriptors.ts';
 import { streamOver } from '../packet-socket.ts';
-import { openNoticesSocket } from './socket.ts';
+import { openNotificationSocket } from './socket.ts';
 import type { NetlinkProtocol } from './socket.ts';
 import { decodeMessages } from './wire.ts';
 import type { Message } from './wire.ts';
@@ -49,7 +49,7 @@ export class NetlinkNotifications implements Disposable {
 
   #listen(): Socket {
     const { namespacePath, protocol = 'route', groups, hear } = this.#request;
-    using socket = new Descriptor(openNoticesSocket(namespacePath, protocol, groups));
+    using socket = new Descriptor(openNotificationSocket(namespacePath, protocol, groups));
     const callback = (bytes: number): boolean => {
       hear(decodeMessages(Buffer.from(buffer.subarray(0, bytes))));
       return true;

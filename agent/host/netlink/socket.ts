@@ -22,7 +22,7 @@ const receive: Asynchronous<[number, Buffer, number, number]> = libc.func(
 
 const netlinkFamily = 16;
 const rawCloseOnExec = 3 | 0o2000000;
-const notWaiting = 0o4000;
+const nonBlocking = 0o4000;
 const socketLevel = 1;
 const netlinkLevel = 270;
 const sendBufferForce = 32;
@@ -92,7 +92,7 @@ export class Netlink implements Disposable {
 
   /** Sends the requests in order, pipelined. The result has one element per request: its error, or undefined. */
   apply(requests: readonly KernelRequest[]): Promise<(KernelError | undefined)[]> {
-    return this.#exclusive(async () => {
+    return this.#enqueue(async () => {
       const results: (KernelError | undefined)[] = [];
       for (let start = 0; start < requests.length; start += batchMessagesMax) {
         results.push(...(await this.#applyBatch(requests.slice(start, start + batchMessagesMax))));
@@ -113,7 +113,7 @@ export class Netlink implements Disposable {
    * asks for an ACK.
    */
   transact(requests: readonly KernelRequest[]): Promise<void> {
-    return this.#exclusive(async () => {
+    return this.#enqueue(async () => {
       const first = this.#sequence;
       this.#sequence += requests.length + 2;
       const lastSequence = first + requests.length;
@@ -133,7 +133,7 @@ export class Netlink implements Disposable {
       for (;;) {
         for (const answer of await this.#receive()) {
           if (answer.type !== messageType.error || answer.sequence < first) continue;
-          const error = refusal(answer, requests[answer.sequence - first - 1]?.action ?? 'change netfilter rules');
+          const error = errorOf(answer, requests[answer.sequence - first - 1]?.action ?? 'change netfilter rules');
           if (error !== undefined) errors.push(error);
           if (answer.sequence !== lastSequence && answer.sequence !== first) continue;
           if (errors[0] !== undefined) throw errors[0];
@@ -145,7 +145,7 @@ export class Netlink implements Disposable {
 
   /** Lists all objects of a kind. Retries if they changed during the dump. */
   dump(type: number, body: Buffer): Promise<Message[]> {
-    return this.#exclusive(async () => {
+    return this.#enqueue(async () => {
       for (let attempt = 0; attempt < 5; attempt++) {
         const sequence = this.#sequence++;
         await this.#send(dumpRequest(type, sequence, body));
@@ -161,7 +161,7 @@ export class Netlink implements Disposable {
    * tolerates concurrent changes.
    */
   dumpInline(type: number, body: Buffer): Promise<Message[]> {
-    return this.#exclusive(async () => {
+    return this.#enqueue(async () => {
       const sequence = this.#sequence++;
       const request = dumpRequest(type, sequence, body);
       checked(send(this.#socket, request, request.length, 0), 'send a netlink message');
@@ -176,14 +176,14 @@ export class Netlink implements Disposable {
 
   /** Sends a request that has a single reply. */
   ask(request: KernelRequest): Promise<Message> {
-    return this.#exclusive(async () => {
+    return this.#enqueue(async () => {
       const sequence = this.#sequence++;
       const flags = request.flags | requestFlag.request;
       await this.#send(encodeMessage({ type: request.type, flags, sequence }, request.body));
       for (;;) {
         const answer = (await this.#receive()).find((message) => message.sequence === sequence);
         if (answer === undefined) continue;
-        const error = answer.type === messageType.error ? refusal(answer, request.action) : undefined;
+        const error = answer.type === messageType.error ? errorOf(answer, request.action) : undefined;
         if (error !== undefined) throw error;
         return answer;
       }
@@ -205,7 +205,7 @@ export class Netlink implements Disposable {
     this.close();
   }
 
-  #exclusive<T>(work: () => Promise<T>): Promise<T> {
+  #enqueue<T>(work: () => Promise<T>): Promise<T> {
     if (this.#closed) return Promise.reject(new AppError('internal', 'the netlink socket is closed'));
     return this.#queue.run(work);
   }
@@ -224,7 +224,7 @@ export class Netlink implements Disposable {
       for (const answer of await this.#receive()) {
         const request = requests[answer.sequence - first];
         if (request === undefined || answer.type !== messageType.error) continue;
-        results[answer.sequence - first] = refusal(answer, request.action);
+        results[answer.sequence - first] = errorOf(answer, request.action);
         open--;
       }
     }
@@ -282,7 +282,7 @@ async function readDump(
       if (message.sequence !== sequence) continue;
       interrupted ||= (message.flags & interruptedFlag) !== 0;
       if (message.type === messageType.done) return { messages, interrupted };
-      const error = message.type === messageType.error ? refusal(message, 'read a netlink dump') : undefined;
+      const error = message.type === messageType.error ? errorOf(message, 'read a netlink dump') : undefined;
       if (error !== undefined) throw error;
       messages.push(message);
     }
@@ -314,12 +314,12 @@ function openNetlinkSocket(namespacePath: string | undefined, protocol: NetlinkP
 }
 
 /** A socket that is subscribed to multicast groups. It must be bound: with port 0, the kernel would take it for itself and skip it. */
-export function openNoticesSocket(
+export function openNotificationSocket(
   namespacePath: string | undefined,
   protocol: NetlinkProtocol,
   groups: readonly number[],
 ): number {
-  const socket = openNetlinkSocket(namespacePath, protocol, notWaiting);
+  const socket = openNetlinkSocket(namespacePath, protocol, nonBlocking);
   const anyPort = Buffer.alloc(12);
   anyPort.writeUInt16LE(netlinkFamily);
   checked(bind(socket, anyPort, anyPort.length), 'bind a netlink socket');
@@ -328,7 +328,7 @@ export function openNoticesSocket(
 }
 
 /** The error in an ACK, with the extended message if there is one, such as "Device already has a master". */
-function refusal(message: Message, action: string): KernelError | undefined {
+function errorOf(message: Message, action: string): KernelError | undefined {
   const errno = -message.body.readInt32LE(0);
   if (errno === 0) return undefined;
   const cappedFlag = 0x100;

@@ -8,27 +8,27 @@ import { receiveArchive } from './incoming.ts';
 
 /** Creates a single-layer image from the archive of a root file system. */
 export async function importImage(
-  parts: StoreContext,
+  store: StoreContext,
   input: NodeJS.ReadableStream,
   options: ImportOptions,
 ): Promise<Image> {
   return await withErrorContext('cannot import an image: the archive', () =>
-    parts.pins.during(async (pin) => {
-      await using incoming = parts.blobs.incoming();
+    store.pins.during(async (pin) => {
+      await using incoming = store.blobs.incoming();
       const { size, digest } = await receiveArchive(input, incoming.path);
       pin(digest);
-      parts.blobs.adopt(incoming.path, digest);
+      store.blobs.adopt(incoming.path, digest);
       const blob = { mediaType: plainLayerType, digest, size };
-      if (!isEmptyLayer(digest)) pin((await addLayer(parts, [], { diffId: digest, blob })).chainId);
-      const created = new Date(parts.clock.now()).toISOString();
+      if (!isEmptyLayer(digest)) pin((await addLayer(store, [], { diffId: digest, blob })).chainId);
+      const created = new Date(store.clock.now()).toISOString();
       const start: ImageConfig = {
         ...(options.platform ?? hostPlatform),
         config: options.config ?? {},
         rootfs: { type: 'layers', diff_ids: [] },
       };
       const config = withStep(start, { created, comment: options.message ?? 'Imported from -' }, digest);
-      const image = await createImage(parts, pin, { config, parent: '', hidden: false });
-      return await withName(parts, image, options.reference);
+      const image = await createImage(store, pin, { config, parent: '', hidden: false });
+      return await withName(store, image, options.reference);
     }),
   );
 }

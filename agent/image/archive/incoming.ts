@@ -5,7 +5,7 @@ import { TarReader } from '../tar/reader.ts';
 import type { ByteString } from '../tar/entry.ts';
 import { cleanPath } from '../tree/paths.ts';
 import { batched } from '../work/compression.ts';
-import { parseArchive } from '../work/faults.ts';
+import { parseArchive } from '../work/errors.ts';
 import { plainArchive } from './plain.ts';
 
 /** Writes an archive to a file, decompressed. `onChunk` sees the content as it passes. */

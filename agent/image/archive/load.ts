@@ -20,7 +20,7 @@ import type { Member } from './incoming.ts';
 const textBytesMax = 8 << 20;
 
 /** An image in the archive, from either Docker's manifest or the OCI index. */
-interface Packed {
+interface ArchivedImage {
   readonly names: readonly string[];
   readonly config: Buffer;
   readonly layers: readonly Member[];
@@ -67,20 +67,20 @@ class OpenArchive {
 
 /** Loads an archive from `docker save`, `skopeo` or a similar tool, and returns the names or IDs of its images. */
 export async function loadImages(
-  parts: StoreContext,
+  store: StoreContext,
   input: NodeJS.ReadableStream,
   platform: Platform | undefined,
 ): Promise<string[]> {
   return await withErrorContext('cannot load images: the archive', async () => {
     const members = new Members();
-    await using incoming = parts.blobs.incoming();
+    await using incoming = store.blobs.incoming();
     await receiveArchive(input, incoming.path, (chunk) => members.write(chunk));
     members.finish();
     const archive = new OpenArchive(incoming.path, members);
     const packed = archive.has('manifest.json') ? dockerImages(archive) : ociImages(archive, platform ?? hostPlatform);
     if (packed.length === 0) throw new AppError('invalid', 'contains no image');
     const names: string[] = [];
-    for (const image of packed) names.push(...(await loadImage(parts, archive, image)));
+    for (const image of packed) names.push(...(await loadImage(store, archive, image)));
     return names;
   });
 }
@@ -89,7 +89,7 @@ const dockerManifest = z.array(
   z.object({ Config: z.string(), RepoTags: z.array(z.string()).nullish(), Layers: z.array(z.string()).nullish() }),
 );
 
-function dockerImages(archive: OpenArchive): Packed[] {
+function dockerImages(archive: OpenArchive): ArchivedImage[] {
   const value = parseJsonIfValid(archive.read('manifest.json'));
   if (value === undefined) throw new AppError('invalid', 'has a manifest.json that is not valid JSON');
   const entries = dockerManifest.safeParse(value);
@@ -103,7 +103,7 @@ function dockerImages(archive: OpenArchive): Packed[] {
 }
 
 /** The index of a layout lists images; an entry may itself be an index of platforms. */
-function ociImages(archive: OpenArchive, platform: Platform): Packed[] {
+function ociImages(archive: OpenArchive, platform: Platform): ArchivedImage[] {
   if (!archive.has('index.json'))
     throw new AppError('invalid', 'is not an image archive: it has neither manifest.json nor index.json');
   const index = parseManifest(archive.read('index.json'), 'index.json');
@@ -138,22 +138,22 @@ function manifestAt(
   return chosen === undefined ? undefined : manifestAt(archive, chosen.digest, platform);
 }
 
-async function loadImage(parts: StoreContext, archive: OpenArchive, image: Packed): Promise<string[]> {
+async function loadImage(store: StoreContext, archive: OpenArchive, image: ArchivedImage): Promise<string[]> {
   const id = digestOf(image.config);
-  await parts.pins.during(async (pin) => {
+  await store.pins.during(async (pin) => {
     pin(id);
-    await loadLayers(parts, archive, image, pin);
-    parts.blobs.write(image.config);
+    await loadLayers(store, archive, image, pin);
+    store.blobs.write(image.config);
     const manifest = image.manifest === undefined ? '' : digestOf(image.manifest);
     pin(manifest);
-    if (image.manifest !== undefined) parts.blobs.write(image.manifest);
-    parts.catalog.add({ id, manifest, parent: '', hidden: false, lastTaggedMs: parts.clock.now() });
-    for (const name of image.names) await nameImage(parts, id, name);
+    if (image.manifest !== undefined) store.blobs.write(image.manifest);
+    store.catalog.add({ id, manifest, parent: '', hidden: false, lastTaggedMs: store.clock.now() });
+    for (const name of image.names) await nameImage(store, id, name);
   });
   return image.names.length === 0 ? [id] : [...image.names];
 }
 
-async function loadLayers(parts: StoreContext, archive: OpenArchive, image: Packed, pin: Pin): Promise<void> {
+async function loadLayers(store: StoreContext, archive: OpenArchive, image: ArchivedImage, pin: Pin): Promise<void> {
   const diffIds = parseConfig(image.config, 'an image configuration').rootfs.diff_ids;
   if (diffIds.length !== image.layers.length) {
     throw new AppError('invalid', `has ${image.layers.length} layers, but its configuration lists ${diffIds.length}`);
@@ -165,7 +165,7 @@ async function loadLayers(parts: StoreContext, archive: OpenArchive, image: Pack
     const source = { kind: 'file', path: archive.path, offset } as const;
     const blob = { mediaType: layerTypeOf(archive.start({ offset, size })), digest: '', size };
     const wanted = { chainId: chain[index] ?? '', diffId: diffIds[index] ?? '', blob, source, below };
-    below = ensureLayer(parts, wanted);
+    below = ensureLayer(store, wanted);
     below.catch(() => undefined);
     return below;
   });

@@ -11,7 +11,7 @@ import type { ArchivePart } from '../tree/pack.ts';
 import type { Image } from '../types.ts';
 import { sendArchive } from './stream.ts';
 
-interface Saved {
+interface SavedImage {
   readonly image: Image;
   readonly exportedImage: ExportedImage;
   readonly tags: readonly string[];
@@ -19,60 +19,60 @@ interface Saved {
 
 /** Writes one archive that is both an OCI layout (`index.json`) and a Docker archive (`manifest.json`). Returns the manifests' digests. */
 export async function saveImages(
-  parts: StoreContext,
+  store: StoreContext,
   references: readonly string[],
   output: NodeJS.WritableStream,
 ): Promise<Digest[]> {
-  const wanted = wantedImages(parts, references);
-  const saved = [...wanted].map(([image, tags]): Saved => ({
+  const wanted = wantedImages(store, references);
+  const saved = [...wanted].map(([image, tags]): SavedImage => ({
     image,
     tags,
-    exportedImage: exportedImageOf(parts, image),
+    exportedImage: exportedImageOf(store, image),
   }));
-  await parts.pins.during(async (pin) => {
+  await store.pins.during(async (pin) => {
     for (const { image, exportedImage } of saved) {
       for (const { digest } of [exportedImage.config, ...exportedImage.layers]) pin(digest);
       for (const { chainId } of image.layers) pin(chainId);
     }
-    await sendArchive(archiveOf(parts, saved), output);
+    await sendArchive(archiveOf(store, saved), output);
   });
   return saved.map(({ exportedImage }) => exportedImage.digest);
 }
 
 /** A name without tag stands for all tags of that repository, as in Docker. */
-function wantedImages(parts: StoreContext, references: readonly string[]): Map<Image, string[]> {
+function wantedImages(store: StoreContext, references: readonly string[]): Map<Image, string[]> {
   const wanted = new Map<Image, string[]>();
   const want = (image: Image, tags: readonly string[]): void => {
     wanted.set(image, [...new Set([...(wanted.get(image) ?? []), ...tags])]);
   };
   if (references.length === 0) throw new AppError('invalid', 'specify at least one image to save');
   for (const text of references) {
-    const repository = repositoryTags(parts, text);
+    const repository = repositoryTags(store, text);
     if (repository.length > 0) {
-      for (const tag of repository) want(requireImage(parts, tag), [tag]);
+      for (const tag of repository) want(requireImage(store, tag), [tag]);
       continue;
     }
-    const image = requireImage(parts, text);
+    const image = requireImage(store, text);
     const isId = image.id.startsWith(text) || hexOf(image.id).startsWith(text);
-    want(image, isId || text.includes('@') ? [] : [taggedName(normalize(parseReference(text), parts.registries))]);
+    want(image, isId || text.includes('@') ? [] : [taggedName(normalize(parseReference(text), store.registries))]);
   }
   return wanted;
 }
 
-function repositoryTags(parts: StoreContext, text: string): string[] {
-  const exact = resolveImage(parts, text);
+function repositoryTags(store: StoreContext, text: string): string[] {
+  const exact = resolveImage(store, text);
   if (exact !== undefined && hexOf(exact.id).startsWith(text)) return [];
   try {
-    const reference = normalize(parseReference(text), parts.registries);
+    const reference = normalize(parseReference(text), store.registries);
     if (reference.tag !== '' || reference.digest !== '') return [];
     const prefix = `${nameOf(reference)}:`;
-    return parts.catalog.all().flatMap(({ repoTags }) => repoTags.filter((tag) => tag.startsWith(prefix)));
+    return store.catalog.all().flatMap(({ repoTags }) => repoTags.filter((tag) => tag.startsWith(prefix)));
   } catch {
     return [];
   }
 }
 
-function* archiveOf(parts: StoreContext, saved: readonly Saved[]): Generator<ArchivePart> {
+function* archiveOf(store: StoreContext, saved: readonly SavedImage[]): Generator<ArchivePart> {
   for (const path of ['blobs/', 'blobs/sha256/'])
     yield entryHeader(makeEntry({ path, type: 'directory', mode: 0o755 }));
   const written = new Set<Digest>();
@@ -81,7 +81,7 @@ function* archiveOf(parts: StoreContext, saved: readonly Saved[]): Generator<Arc
       if (written.has(digest)) continue;
       written.add(digest);
       yield entryHeader(makeEntry({ path: blobName(digest), size }));
-      yield { file: parts.blobs.path(digest), size };
+      yield { file: store.blobs.path(digest), size };
       yield padding(size);
     }
     if (!written.has(exportedImage.digest)) yield fileEntry(blobName(exportedImage.digest), exportedImage.manifest);
@@ -99,7 +99,7 @@ function json(value: unknown): Buffer {
   return Buffer.from(JSON.stringify(value));
 }
 
-function dockerEntry({ tags, exportedImage }: Saved): object {
+function dockerEntry({ tags, exportedImage }: SavedImage): object {
   return {
     Config: blobName(exportedImage.config.digest),
     RepoTags: tags.length === 0 ? null : tags,
@@ -108,7 +108,7 @@ function dockerEntry({ tags, exportedImage }: Saved): object {
 }
 
 /** The uppermost layer by repository and tag, which Docker's API promises. */
-function repositoriesOf(saved: readonly Saved[]): Record<string, Record<string, string>> {
+function repositoriesOf(saved: readonly SavedImage[]): Record<string, Record<string, string>> {
   const repositories: Record<string, Record<string, string>> = {};
   for (const { tags, exportedImage } of saved) {
     const { digest } = exportedImage.layers.at(-1) ?? exportedImage.config;
@@ -121,7 +121,7 @@ function repositoriesOf(saved: readonly Saved[]): Record<string, Record<string, 
 }
 
 /** One entry per name (OCI image layout, `org.opencontainers.image.ref.name`; containerd reads its own annotation first). */
-function indexOf(saved: readonly Saved[]): object {
+function indexOf(saved: readonly SavedImage[]): object {
   const manifests = saved.flatMap(({ tags, exportedImage }) => {
     const entry = {
       mediaType: exportedImage.mediaType,

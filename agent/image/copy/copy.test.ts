@@ -21,13 +21,13 @@ import { tarOf } from '../testing/images.ts';
 import { globToPattern } from './glob.ts';
 import { parseModeChange } from './mode.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'copy-test-'));
-const context = join(folder, 'context');
+const directory = mkdtempSync(join(tmpdir(), 'copy-test-'));
+const context = join(directory, 'context');
 let store: ImageStore;
 let count = 0;
 
 before(async () => {
-  store = await openImageStore({ root: join(folder, 'store') });
+  store = await openImageStore({ root: join(directory, 'store') });
   const files = [
     { path: 'bin', type: 'symlink', linkPath: 'usr/bin' },
     { path: 'usr/bin/sh', content: 'shell' },
@@ -47,7 +47,7 @@ before(async () => {
 
 after(async () => {
   await store.close();
-  rmSync(folder, { recursive: true, force: true });
+  rmSync(directory, { recursive: true, force: true });
 });
 
 /** Copies into a fresh container and gives its files and what they hold. */
@@ -171,7 +171,7 @@ test('a digest of files changes with names, modes and contents, not with times',
 });
 
 test('unpacks a build context', async () => {
-  const target = join(folder, 'unpacked');
+  const target = join(directory, 'unpacked');
   mkdirSync(target);
   await store.unpackArchive(
     Readable.from([

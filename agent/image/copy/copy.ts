@@ -42,16 +42,16 @@ export interface CopyJob extends Selection {
 export async function copyFiles(job: CopyJob, context: JobContext): Promise<void> {
   if (!job.parents) checkWildcardDirectories(job);
   const sources = selectSources(job);
-  const folders = new DirectoryCache(toByteString(job.target), true);
+  const directories = new DirectoryCache(toByteString(job.target), true);
   const to = toByteString(job.to);
-  let isDirectory = folders.isDirectory(to);
+  let isDirectory = directories.isDirectory(to);
   const copier = new Copier(job, context);
   try {
     // As in BuildKit, each source is copied on its own: an earlier one can make the destination a directory.
     for (const source of sources) {
       for (const parent of selectParents(job, source)) {
         const target = joinPath(to, parent.path);
-        if (!folders.isDirectory(target)) copier.copyFile(parent, target);
+        if (!directories.isDirectory(target)) copier.copyFile(parent, target);
       }
       const destination = destinationOf(job, source, to, job.toDirectory || isDirectory);
       const madeDirectory = await copier.copy(source, destination, isDirectory);
@@ -94,7 +94,7 @@ class Copier {
   async copy(source: SelectedSource, destination: ByteString, destinationExists: boolean): Promise<boolean> {
     const [first] = source.files;
     const mayUnpack = this.#job.unpack && first?.stat.isFile() === true;
-    if (mayUnpack && (await unpackIfArchive(first.place, this.#job, this.#writer))) {
+    if (mayUnpack && (await unpackIfArchive(first.hostPath, this.#job, this.#writer))) {
       this.#hasUnpacked = true;
       return true;
     }
@@ -108,14 +108,14 @@ class Copier {
   }
 
   /** Only a directory's content is copied, so the destination gets neither its owner nor its mode. */
-  #createDestination({ place, stat }: SelectedFile, target: ByteString): void {
-    const found = describeFile(target, place, stat);
+  #createDestination({ hostPath, stat }: SelectedFile, target: ByteString): void {
+    const found = describeFile(target, hostPath, stat);
     if (found !== undefined)
       this.#writer.entry({ ...found, uid: 0, gid: 0, ...this.#job.owner, mode: this.#directoryMode });
   }
 
-  copyFile({ place, stat }: SelectedFile, target: ByteString): void {
-    const found = describeFile(target, place, stat);
+  copyFile({ hostPath, stat }: SelectedFile, target: ByteString): void {
+    const found = describeFile(target, hostPath, stat);
     if (found === undefined) return;
     const isLink = found.type === 'symlink';
     const mode = isLink ? found.mode : (this.#changeMode?.(found.mode, found.type === 'directory') ?? found.mode);
@@ -130,7 +130,7 @@ class Copier {
     this.#writer.entry(entry);
     if (entry.type !== 'file') return;
     let position = 0;
-    for (const chunk of readContent({ file: place, size: entry.size }, this.#buffer)) {
+    for (const chunk of readContent({ file: hostPath, size: entry.size }, this.#buffer)) {
       this.#writer.data(chunk, position);
       position += chunk.length;
     }
@@ -142,10 +142,10 @@ class Copier {
     const { owner = { uid: 0, gid: 0 }, idMap, target } = this.#job;
     const { uid, gid } = hostOwner(owner, idMap);
     const root = realpathSync.native(target, 'latin1');
-    for (const folder of this.#writer.implied) {
-      const path = `${root}/${folder}`;
+    for (const directory of this.#writer.implied) {
+      const path = `${root}/${directory}`;
       // A later source may have replaced it or one of its parents with a symlink.
-      if (folder === '' || !isRealDirectory(path)) continue;
+      if (directory === '' || !isRealDirectory(path)) continue;
       lchownSync(fsPath(path), uid, gid);
       if (!this.#hasUnpacked) chmodSync(fsPath(path), this.#directoryMode);
     }

@@ -16,14 +16,14 @@ export async function digestFiles(selection: Selection, { signal }: JobContext):
   const slice = new TimeSlice();
   for (const source of selectSources(selection)) {
     hash.update(JSON.stringify([source.name, source.isDirectory]));
-    for (const { path, place, stat } of selectParents(selection, source).concat(source.files)) {
-      const entry = describeFile(path, place, stat);
+    for (const { path, hostPath, stat } of selectParents(selection, source).concat(source.files)) {
+      const entry = describeFile(path, hostPath, stat);
       if (entry === undefined) continue;
       const { type, mode, linkPath, size, deviceMajor, deviceMinor, attributes, uid, gid } = entry;
       const owner = selection.owners === true ? [uid, gid] : [];
       const extended = [...attributes].map(([name, value]) => [name, value.toString('hex')]);
       hash.update(JSON.stringify([path, type, mode, linkPath, size, deviceMajor, deviceMinor, extended, ...owner]));
-      if (type === 'file') for (const chunk of readContent({ file: place, size }, buffer)) hash.update(chunk);
+      if (type === 'file') for (const chunk of readContent({ file: hostPath, size }, buffer)) hash.update(chunk);
       await slice.yieldIfOver(signal);
     }
   }

@@ -27,7 +27,7 @@ export interface SelectedFile {
   /** Relative to the source; empty for the source itself. */
   readonly path: ByteString;
   /** The path on the host. */
-  readonly place: ByteString;
+  readonly hostPath: ByteString;
   readonly stat: Stats;
 }
 
@@ -70,9 +70,9 @@ export function selectParents({ root, parents }: Selection, { name, kept }: Sele
   if (parents !== true) return [];
   const found: SelectedFile[] = [];
   for (let path = parentOf(kept), full = parentOf(name); path !== ''; path = parentOf(path), full = parentOf(full)) {
-    const place = resolveInside(toByteString(root), full);
-    const stat = place === undefined ? undefined : lstat(place);
-    if (place !== undefined && stat !== undefined) found.unshift({ path, place, stat });
+    const hostPath = resolveInside(toByteString(root), full);
+    const stat = hostPath === undefined ? undefined : lstat(hostPath);
+    if (hostPath !== undefined && stat !== undefined) found.unshift({ path, hostPath, stat });
   }
   return found;
 }
@@ -92,19 +92,19 @@ function ignoreFilter(rules: readonly string[]): Filter {
 function findWildcardDirectory(
   root: ByteString,
   glob: string,
-): { name: ByteString; depth: number; place?: ByteString } {
+): { name: ByteString; depth: number; hostPath?: ByteString } {
   const parts = glob.split('/');
   const depth = parts.findIndex((part) => isGlob(part) || part.includes('\\'));
   const name = toByteString(parts.slice(0, depth).join('/'));
-  const place = resolveInside(root, name);
-  return { name, depth, ...(place !== undefined && lstat(place)?.isDirectory() === true ? { place } : {}) };
+  const hostPath = resolveInside(root, name);
+  return { name, depth, ...(hostPath !== undefined && lstat(hostPath)?.isDirectory() === true ? { hostPath } : {}) };
 }
 
 /** As in BuildKit, the directory of a wildcard must exist: `target/*.jar` fails if nothing was compiled. */
 export function checkWildcardDirectories({ root, paths }: Selection): void {
   for (const glob of paths.map(cleanSource).filter(isGlob)) {
-    const { name, place } = findWildcardDirectory(toByteString(root), glob);
-    if (place === undefined)
+    const { name, hostPath } = findWildcardDirectory(toByteString(root), glob);
+    if (hostPath === undefined)
       throw new AppError('notFound', `"/${toText(name)}": not found: no such directory for "${glob}"`);
   }
 }
@@ -114,42 +114,46 @@ function matching(root: ByteString, glob: string, filter: Filter): ByteString[] 
   const deep = glob.includes('**');
   const depthMax = glob.split('/').length;
   const found: ByteString[] = [];
-  const visit = (folder: ByteString, place: ByteString, depth: number): void => {
-    const names = readdirSync(fsPath(place), { encoding: 'latin1', withFileTypes: true });
+  const visit = (directory: ByteString, hostPath: ByteString, depth: number): void => {
+    const names = readdirSync(fsPath(hostPath), { encoding: 'latin1', withFileTypes: true });
     for (const entry of names.toSorted((left, right) => (left.name < right.name ? -1 : 1))) {
-      const path = joinPath(folder, entry.name);
+      const path = joinPath(directory, entry.name);
       if (pattern.test(toText(path)) && (filter(path) || entry.isDirectory())) found.push(path);
-      else if (entry.isDirectory() && (deep || depth < depthMax)) visit(path, `${place}/${entry.name}`, depth + 1);
+      else if (entry.isDirectory() && (deep || depth < depthMax)) visit(path, `${hostPath}/${entry.name}`, depth + 1);
     }
   };
   const start = findWildcardDirectory(root, glob);
-  if (start.place !== undefined) visit(start.name, start.place, start.depth + 1);
+  if (start.hostPath !== undefined) visit(start.name, start.hostPath, start.depth + 1);
   return found;
 }
 
 /** A source that is a symlink is resolved within the root. Symlinks below it are preserved. */
 function selectSource(root: ByteString, name: ByteString, filter: Filter): Omit<SelectedSource, 'kept'> | undefined {
-  const place = resolveInside(root, name);
-  const stat = place === undefined ? undefined : lstat(place);
-  if (place === undefined || stat === undefined) return undefined;
+  const hostPath = resolveInside(root, name);
+  const stat = hostPath === undefined ? undefined : lstat(hostPath);
+  if (hostPath === undefined || stat === undefined) return undefined;
   if (!stat.isDirectory())
-    return filter(name) ? { name, isDirectory: false, files: [{ path: '', place, stat }] } : undefined;
-  const files = [...directoryFiles({ path: '', place, stat }, name, filter)];
+    return filter(name) ? { name, isDirectory: false, files: [{ path: '', hostPath, stat }] } : undefined;
+  const files = [...directoryFiles({ path: '', hostPath, stat }, name, filter)];
   return files.length === 0 ? undefined : { name, isDirectory: true, files };
 }
 
 /** An excluded directory is still selected if a `!` rule includes something in it. */
-function directoryFiles(folder: SelectedFile, name: ByteString, filter: Filter): SelectedFile[] {
-  const inside = readdirSync(fsPath(folder.place), 'latin1')
+function directoryFiles(directory: SelectedFile, name: ByteString, filter: Filter): SelectedFile[] {
+  const inside = readdirSync(fsPath(directory.hostPath), 'latin1')
     .toSorted()
     .flatMap((child): SelectedFile[] => {
-      const [path, place, full] = [joinPath(folder.path, child), `${folder.place}/${child}`, joinPath(name, child)];
-      const stat = lstat(place);
+      const [path, hostPath, full] = [
+        joinPath(directory.path, child),
+        `${directory.hostPath}/${child}`,
+        joinPath(name, child),
+      ];
+      const stat = lstat(hostPath);
       if (stat === undefined) return [];
-      if (stat.isDirectory()) return directoryFiles({ path, place, stat }, full, filter);
-      return filter(full) ? [{ path, place, stat }] : [];
+      if (stat.isDirectory()) return directoryFiles({ path, hostPath, stat }, full, filter);
+      return filter(full) ? [{ path, hostPath, stat }] : [];
     });
-  return inside.length > 0 || filter(name) ? [folder, ...inside] : [];
+  return inside.length > 0 || filter(name) ? [directory, ...inside] : [];
 }
 
 /** Resolves a path as if chrooted to `root`. */

@@ -9,18 +9,18 @@ import { cleanPath, joinPath } from '../tree/paths.ts';
 import { TreeWriter } from '../tree/writer.ts';
 import type { TreeLimits } from '../tree/writer.ts';
 import { chunkBytes, decompressed, decompressorOf } from '../work/compression.ts';
-import { parseArchive } from '../work/faults.ts';
+import { parseArchive } from '../work/errors.ts';
 
 /**
  * Unpacks a file below `to` if it is a tar archive, compressed or not. ADD copies any other file. A format that Node cannot read is
  * first decompressed into `scratch`, synchronously, because a worker thread gets no SIGCHLD.
  */
 export async function unpackIfArchive(
-  place: ByteString,
+  hostPath: ByteString,
   { to, scratch, owner }: { readonly to: string; readonly scratch: string; readonly owner?: Owner },
   writer: TreeWriter,
 ): Promise<boolean> {
-  using input = new Descriptor(openSync(fsPath(place), 'r'));
+  using input = new Descriptor(openSync(fsPath(hostPath), 'r'));
   const start = Buffer.alloc(8);
   readSync(input.fd, start, 0, start.length, 0);
   const program = decompressorOf(start);
@@ -28,7 +28,7 @@ export async function unpackIfArchive(
     using output = new Descriptor(openSync(scratch, 'w', 0o600));
     spawnSync(program, ['-dc'], { stdio: [input.fd, output.fd, 'ignore'] });
   }
-  const path = program === undefined ? place : scratch;
+  const path = program === undefined ? hostPath : scratch;
   const isArchive = await startsWithHeader(path);
   if (isArchive) await unpackFile(path, toByteString(to), writer, owner);
   return isArchive;
@@ -57,8 +57,8 @@ async function* plainChunks(path: ByteString): AsyncGenerator<Buffer> {
 }
 
 /** Unpacks a local archive below a directory of the tree. */
-async function unpackFile(path: ByteString, folder: ByteString, writer: TreeWriter, owner?: Owner): Promise<void> {
-  const below = (name: ByteString): ByteString => joinPath(folder, cleanPath(name, true));
+async function unpackFile(path: ByteString, directory: ByteString, writer: TreeWriter, owner?: Owner): Promise<void> {
+  const below = (name: ByteString): ByteString => joinPath(directory, cleanPath(name, true));
   const reader = new TarReader({
     entry(entry) {
       const linkPath = entry.type === 'hardlink' ? below(entry.linkPath) : entry.linkPath;
@@ -74,12 +74,12 @@ async function unpackFile(path: ByteString, folder: ByteString, writer: TreeWrit
 export interface UnpackJob {
   readonly path: string;
   /** An existing directory. */
-  readonly folder: string;
+  readonly directory: string;
   readonly limits: TreeLimits;
 }
 
-export async function unpackArchive({ path, folder, limits }: UnpackJob): Promise<void> {
-  const writer = new TreeWriter(toByteString(folder), limits, false);
+export async function unpackArchive({ path, directory, limits }: UnpackJob): Promise<void> {
+  const writer = new TreeWriter(toByteString(directory), limits, false);
   try {
     await unpackFile(toByteString(path), '', writer);
     writer.finish();

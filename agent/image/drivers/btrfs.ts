@@ -10,10 +10,10 @@ import type { RootDriver, RootLocation } from './driver.ts';
  * On btrfs each image gets one subvolume with its merged files, sharing their data with the layers, and each container a
  * snapshot of it. `root` is the store's directory.
  */
-export function btrfsDriver(root: string, helpers: WorkerPool): RootDriver {
+export function btrfsDriver(root: string, workers: WorkerPool): RootDriver {
   const bases = join(root, 'subvolumes');
   const lock = new KeyedLock();
-  const rootPath = ({ folder }: RootLocation): string => join(folder, 'root');
+  const rootPath = ({ directory }: RootLocation): string => join(directory, 'root');
   return {
     rootPath,
     changesPath: () => undefined,
@@ -31,18 +31,18 @@ export function btrfsDriver(root: string, helpers: WorkerPool): RootDriver {
         );
       }
     },
-    prepare: async (place) => {
-      const path = rootPath(place);
-      const base = join(bases, baseNameOf(place));
+    prepare: async (location) => {
+      const path = rootPath(location);
+      const base = join(bases, baseNameOf(location));
       if (!existsSync(path)) {
-        await lock.run(base, () => makeBase(helpers, place, base));
+        await lock.run(base, () => makeBase(workers, location, base));
         await btrfs('snapshot', base, path);
       }
-      if (place.sizeBytes !== undefined) await limitSize(path, place.sizeBytes);
+      if (location.sizeBytes !== undefined) await limitSize(path, location.sizeBytes);
       return { path, mounted: false };
     },
-    remove: async (place) => {
-      if (existsSync(rootPath(place))) await btrfs('delete', rootPath(place));
+    remove: async (location) => {
+      if (existsSync(rootPath(location))) await btrfs('delete', rootPath(location));
     },
     collect: async (layerDirectories) => {
       if (!existsSync(bases)) return;
@@ -64,13 +64,13 @@ function baseNameOf({ lower, idMap }: RootLocation): string {
   return idMap === undefined ? name : `${name}+${digestOf(JSON.stringify(idMap)).slice(7, 19)}`;
 }
 
-async function makeBase(helpers: WorkerPool, { lower, idMap }: RootLocation, base: string): Promise<void> {
+async function makeBase(workers: WorkerPool, { lower, idMap }: RootLocation, base: string): Promise<void> {
   if (existsSync(base)) return;
   const fresh = `${base}.new`;
   mkdirSync(dirname(base), { recursive: true });
   if (existsSync(fresh)) await btrfs('delete', fresh);
   await btrfs('create', fresh);
-  await helpers.run('copyStack', { layers: lower, target: fresh, idMap });
+  await workers.run('copyStack', { layers: lower, target: fresh, idMap });
   renameSync(fresh, base);
 }
 

@@ -3,7 +3,7 @@ import type { IdMap } from '../../host/index.ts';
 /** The directories of one container's root. */
 export interface RootLocation {
   /** The container's directory, whose layout is up to the driver. */
-  readonly folder: string;
+  readonly directory: string;
   /** The image's unpacked layers, topmost first, in overlayfs's format (whiteouts, opaque directories). Never written to. */
   readonly lower: readonly string[];
   /** For containers in a user namespace of their own. */
@@ -19,16 +19,16 @@ export interface RootLocation {
 export interface RootDriver {
   /** Throws an `AppError` with a suggested fix if the driver cannot work in this directory. */
   check(root: string): Promise<void>;
-  prepare(place: RootLocation): Promise<{ readonly path: string; readonly mounted: boolean }>;
+  prepare(location: RootLocation): Promise<{ readonly path: string; readonly mounted: boolean }>;
   /** Remounts the writable layer after a reboot, if the driver needs that. */
-  reveal?(place: RootLocation): Promise<void>;
-  release(place: RootLocation): Promise<void>;
+  remount?(location: RootLocation): Promise<void>;
+  release(location: RootLocation): Promise<void>;
   /** Deletes everything that `prepare` created, even if it was interrupted. */
-  remove(place: RootLocation): Promise<void>;
+  remove(location: RootLocation): Promise<void>;
   /** The path of the prepared root file system. */
-  rootPath(place: RootLocation): string;
+  rootPath(location: RootLocation): string;
   /** The container's changes in overlayfs format. If the driver has no such directory, the trees are compared file by file. */
-  changesPath(place: RootLocation): string | undefined;
+  changesPath(location: RootLocation): string | undefined;
   /** Deletes the driver's data for removed layers, given the directory names of the remaining ones. */
   collect?(layerDirectories: ReadonlySet<string>): Promise<void>;
 }

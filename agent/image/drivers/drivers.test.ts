@@ -26,8 +26,8 @@ import { startScriptedRegistry } from '../testing/scripted-registry.ts';
 
 /** Every driver must give a container the same files: this suite runs for each. */
 
-const folder = mkdtempSync(join(tmpdir(), 'drivers-test-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), 'drivers-test-'));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 const capability = Buffer.from('0100000200040000000000000000000000000000', 'hex');
 const latin = Buffer.from([0x6e, 0xe9, 0x65]);
@@ -135,10 +135,10 @@ async function checkUserNamespace(store: ImageStore, image: string): Promise<voi
   assert.deepEqual(ownerOf(plain.path, 'tmp/new'), [0, 0]);
   assert.deepEqual(ownerOf(plain.path, 'bin/tool'), [12, 34]);
   // As an agent leaves it that dies while it mounts: the layer is everybody's.
-  const place = join(dirname(path), 'mapped/0');
+  const location = join(dirname(path), 'mapped/0');
   const layer = join(dirname(path), '../../l', readdirSync(join(dirname(path), '../../l'))[0] ?? '');
   const files = readdirSync(layer);
-  if (existsSync(place)) mount(layer, place, '', mountFlags.bind);
+  if (existsSync(location)) mount(layer, location, '', mountFlags.bind);
   await store.removeRoot('e');
   assert.deepEqual(readdirSync(layer), files);
   await store.removeRoot('f');
@@ -162,13 +162,13 @@ function ownerOf(root: string, name: string): number[] {
   return [uid, gid];
 }
 
-test('overlay keeps files as the image has them', () => checkDriver('overlay', join(folder, 'overlay')));
+test('overlay keeps files as the image has them', () => checkDriver('overlay', join(directory, 'overlay')));
 
-test('vfs keeps files as the image has them', () => checkDriver('vfs', join(folder, 'vfs')));
+test('vfs keeps files as the image has them', () => checkDriver('vfs', join(directory, 'vfs')));
 
 test('btrfs keeps files as the image has them', async () => {
-  const disk = join(folder, 'disk');
-  const mountPoint = join(folder, 'btrfs');
+  const disk = join(directory, 'disk');
+  const mountPoint = join(directory, 'btrfs');
   writeFileSync(disk, '');
   truncateSync(disk, 256 << 20);
   execFileSync('mkfs.btrfs', ['-q', disk]);
@@ -184,11 +184,11 @@ test('btrfs keeps files as the image has them', async () => {
 
 test('btrfs says what it needs where it cannot work', async () => {
   const error = { code: 'failedPrecondition', message: /the btrfs storage driver needs btrfs/ };
-  await assert.rejects(openImageStore({ root: join(folder, 'none'), driver: 'btrfs' }), error);
+  await assert.rejects(openImageStore({ root: join(directory, 'none'), driver: 'btrfs' }), error);
 });
 
 test('overlay mounts images of very many layers', async () => {
-  const deep = join(folder, 'a-long-name-for-a-folder'.repeat(4));
+  const deep = join(directory, 'a-long-name-for-a-folder'.repeat(4));
   const store = await openImageStore({ root: deep });
   try {
     const layers = Array.from({ length: 120 }, (_, index) => tarOf([{ path: `f${index}`, content: `${index}` }]));

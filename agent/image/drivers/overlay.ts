@@ -35,56 +35,56 @@ const lowerBytesMax = 3500;
  */
 const features = 'index=off,redirect_dir=off,metacopy=off';
 
-export const overlayDriver: RootDriver = { check, prepare, reveal, release, remove, rootPath, changesPath };
+export const overlayDriver: RootDriver = { check, prepare, remount, release, remove, rootPath, changesPath };
 
-function rootPath({ folder }: RootLocation): string {
-  return join(folder, 'root');
+function rootPath({ directory }: RootLocation): string {
+  return join(directory, 'root');
 }
 
-function changesPath(place: RootLocation): string {
-  return join(writableDirectory(place), 'upper');
+function changesPath(location: RootLocation): string {
+  return join(writableDirectory(location), 'upper');
 }
 
 /** A container with a size limit writes to its own loop device, which stays mounted while the container exists. */
-function writableDirectory({ folder, sizeBytes }: RootLocation): string {
-  return sizeBytes === undefined ? folder : join(folder, 'disk');
+function writableDirectory({ directory, sizeBytes }: RootLocation): string {
+  return sizeBytes === undefined ? directory : join(directory, 'disk');
 }
 
-async function reveal(place: RootLocation): Promise<void> {
-  const { folder, sizeBytes } = place;
-  const disk = writableDirectory(place);
+async function remount(location: RootLocation): Promise<void> {
+  const { directory, sizeBytes } = location;
+  const disk = writableDirectory(location);
   if (sizeBytes === undefined || isMountPoint(disk)) return;
-  const file = join(folder, 'disk.img');
+  const file = join(directory, 'disk.img');
   if (!existsSync(file)) await makeDiskFile(file, sizeBytes);
   mkdirSync(disk, { recursive: true });
   await runOrThrow('mount', ['-t', 'ext4', '-o', diskFileOptions.join(','), file, disk]);
 }
 
 async function check(root: string): Promise<void> {
-  const folder = join(root, 'overlay-check');
-  const place = { folder, lower: [join(folder, 'lower')] };
+  const directory = join(root, 'overlay-check');
+  const location = { directory, lower: [join(directory, 'lower')] };
   try {
-    mkdirSync(join(folder, 'lower'), { recursive: true });
-    await prepare(place);
+    mkdirSync(join(directory, 'lower'), { recursive: true });
+    await prepare(location);
   } catch (error) {
     const text = `the overlay storage driver does not work in ${root}: ${toAppError(error).message}; set the driver to vfs or btrfs, or use another file system`;
     throw new AppError('failedPrecondition', text, error);
   } finally {
-    await remove(place);
-    await rm(folder, { recursive: true, force: true });
+    await remove(location);
+    await rm(directory, { recursive: true, force: true });
   }
 }
 
-async function prepare(place: RootLocation): Promise<{ path: string; mounted: boolean }> {
-  const path = rootPath(place);
+async function prepare(location: RootLocation): Promise<{ path: string; mounted: boolean }> {
+  const path = rootPath(location);
   if (isMountPoint(path)) return { path, mounted: false };
-  await reveal(place);
-  const upper = changesPath(place);
-  const work = join(writableDirectory(place), 'work');
-  if (!existsSync(upper)) makeUpper(place, upper);
+  await remount(location);
+  const upper = changesPath(location);
+  const work = join(writableDirectory(location), 'work');
+  if (!existsSync(upper)) makeUpper(location, upper);
   mkdirSync(work, { recursive: true });
   mkdirSync(path, { recursive: true });
-  await mountLayers(place, path, `upperdir=${escaped(upper)},workdir=${escaped(work)},${features}`);
+  await mountLayers(location, path, `upperdir=${escaped(upper)},workdir=${escaped(work)},${features}`);
   return { path, mounted: true };
 }
 
@@ -102,23 +102,23 @@ function makeUpper({ lower, idMap }: RootLocation, upper: string): void {
   renameSync(fresh, upper);
 }
 
-async function mountLayers(place: RootLocation, path: string, options: string): Promise<void> {
-  const { folder, lower, idMap } = place;
-  const empty = join(folder, 'empty');
+async function mountLayers(location: RootLocation, path: string, options: string): Promise<void> {
+  const { directory, lower, idMap } = location;
+  const empty = join(directory, 'empty');
   if (lower.length === 0) mkdirSync(empty, { recursive: true });
   const layers = lower.length === 0 ? [empty] : lower;
-  if (idMap === undefined) return mountUnion(layers, path, options);
+  if (idMap === undefined) return mountOverlay(layers, path, options);
   // Each layer is mounted with the owners that the container's user namespace gives its files.
   using userNamespace = new Descriptor(await openUserNamespace(idMap));
   const mapped: string[] = [];
   try {
     for (const [index, layer] of layers.entries()) {
-      const target = join(folder, 'mapped', String(index));
+      const target = join(directory, 'mapped', String(index));
       mkdirSync(target, { recursive: true });
       mountIdMapped(layer, target, userNamespace.fd);
       mapped.push(target);
     }
-    mountUnion(mapped, path, options);
+    mountOverlay(mapped, path, options);
   } finally {
     // The overlay mount keeps its own references to the layers.
     for (const layer of mapped) unmount(layer, { lazy: true, missingOk: true });
@@ -126,13 +126,13 @@ async function mountLayers(place: RootLocation, path: string, options: string): 
 }
 
 /** An agent that crashed while mounting may have left idmapped layers mounted. Deleting through them would destroy shared layers. */
-function dropMappedLayers(folder: string): void {
-  const mapped = join(folder, 'mapped');
+function dropMappedLayers(directory: string): void {
+  const mapped = join(directory, 'mapped');
   if (!existsSync(mapped)) return;
   for (const { mountPoint } of mountInfo()) if (dirname(mountPoint) === mapped) unmount(mountPoint, { lazy: true });
 }
 
-function mountUnion(layers: readonly string[], path: string, options: string): void {
+function mountOverlay(layers: readonly string[], path: string, options: string): void {
   const whole = layers.map(escaped).join(':');
   if (whole.length <= lowerBytesMax) return mount('overlay', path, 'overlay', 0, `lowerdir=${whole},${options}`);
   // All layers have one parent directory, whose path through a descriptor is shorter.
@@ -151,17 +151,17 @@ function isMountPoint(path: string): boolean {
   return own !== undefined && own.dev !== statSync(dirname(path)).dev;
 }
 
-async function release(place: RootLocation): Promise<void> {
-  const path = rootPath(place);
+async function release(location: RootLocation): Promise<void> {
+  const path = rootPath(location);
   // Lazily, because an exiting process may still use the mount.
   if (isMountPoint(path)) unmount(path, { lazy: true, missingOk: true });
 }
 
-async function remove(place: RootLocation): Promise<void> {
-  await release(place);
-  unmount(join(place.folder, 'disk'), { lazy: true, missingOk: true });
-  dropMappedLayers(place.folder);
+async function remove(location: RootLocation): Promise<void> {
+  await release(location);
+  unmount(join(location.directory, 'disk'), { lazy: true, missingOk: true });
+  dropMappedLayers(location.directory);
   // Overlayfs leaves a directory with mode 0 in `work`, which root can still delete.
   const parts = ['root', 'work', 'upper', 'upper.new', 'empty', 'mapped', 'disk', 'disk.img'];
-  await Promise.all(parts.map((part) => rm(join(place.folder, part), { recursive: true, force: true })));
+  await Promise.all(parts.map((part) => rm(join(location.directory, part), { recursive: true, force: true })));
 }

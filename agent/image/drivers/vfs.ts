@@ -6,34 +6,34 @@ import type { WorkerPool } from '../work/worker-pool.ts';
 import type { RootDriver, RootLocation } from './driver.ts';
 
 /** Every container gets a full copy of its image: slow and large, but works on any file system. */
-export function vfsDriver(helpers: WorkerPool): RootDriver {
-  const rootPath = ({ folder }: RootLocation): string => join(folder, 'root');
+export function vfsDriver(workers: WorkerPool): RootDriver {
+  const rootPath = ({ directory }: RootLocation): string => join(directory, 'root');
   return {
     check: () => Promise.resolve(),
     rootPath,
     changesPath: () => undefined,
     release: () => Promise.resolve(),
-    prepare: async (place) => {
-      if (place.sizeBytes !== undefined) {
+    prepare: async (location) => {
+      if (location.sizeBytes !== undefined) {
         const text = 'the vfs storage driver cannot limit the size of a container: set the driver to overlay or btrfs';
         throw new AppError('unsupported', text);
       }
-      const path = rootPath(place);
-      if (!existsSync(path)) await copyImage(helpers, place, path);
+      const path = rootPath(location);
+      if (!existsSync(path)) await copyImage(workers, location, path);
       return { path, mounted: false };
     },
-    remove: async ({ folder }) => {
-      await rm(join(folder, 'root'), { recursive: true, force: true });
-      await rm(join(folder, 'root.new'), { recursive: true, force: true });
+    remove: async ({ directory }) => {
+      await rm(join(directory, 'root'), { recursive: true, force: true });
+      await rm(join(directory, 'root.new'), { recursive: true, force: true });
     },
   };
 }
 
 /** The copy is renamed into place last, so an existing root is complete. */
-async function copyImage(helpers: WorkerPool, { folder, lower, idMap }: RootLocation, path: string): Promise<void> {
-  const target = join(folder, 'root.new');
+async function copyImage(workers: WorkerPool, { directory, lower, idMap }: RootLocation, path: string): Promise<void> {
+  const target = join(directory, 'root.new');
   await rm(target, { recursive: true, force: true });
   mkdirSync(target, { recursive: true });
-  await helpers.run('copyStack', { layers: lower, target, idMap });
+  await workers.run('copyStack', { layers: lower, target, idMap });
   renameSync(target, path);
 }

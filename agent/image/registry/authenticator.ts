@@ -7,7 +7,7 @@ import { isTransientStatus, TransientError } from './retry.ts';
 import { parseJsonIfValid, readBody } from '../../host/index.ts';
 import type { HttpRequest, Transport } from '../../host/index.ts';
 
-const answerBytesMax = 1 << 20;
+const responseBytesMax = 1 << 20;
 
 /** Answers a registry's challenges: keeps one `Authorization` value per scope. */
 export class Authenticator {
@@ -70,7 +70,7 @@ export class Authenticator {
     const response = await this.#transport.send(
       this.#auth.token === undefined ? this.#simpleRequest(realm, query) : this.#refresh(realm, query),
     );
-    const body = await readBody(response.body, answerBytesMax);
+    const body = await readBody(response.body, responseBytesMax);
     if (isTransientStatus(response.status)) {
       throw new TransientError(
         `token server ${realm.host} returned HTTP ${response.status}`,

@@ -84,7 +84,7 @@ export class RegistryClient implements Disposable {
   async hasBlob(repository: string, digest: string, signal?: AbortSignal): Promise<boolean> {
     const request = { method: 'HEAD', path: `/v2/${repository}/blobs/${digest}`, scope: pushScope(repository) };
     const response = await this.#send(this.#main, request, signal);
-    if (isTransientStatus(response.status)) throw await this.#refusal(response, repository);
+    if (isTransientStatus(response.status)) throw await this.#responseError(response, repository);
     response.body.resume();
     return response.status === 200;
   }
@@ -150,7 +150,7 @@ export class RegistryClient implements Disposable {
       const text = `login attempt to ${this.#registry} failed with status: 401 Unauthorized`;
       throw new AppError('unauthenticated', text);
     }
-    if (response.status !== 200) throw await this.#refusal(response, '');
+    if (response.status !== 200) throw await this.#responseError(response, '');
     response.body.resume();
   }
 
@@ -174,7 +174,7 @@ export class RegistryClient implements Disposable {
     let path: string | undefined = start.path;
     for (let page = 0; page < 100 && path !== undefined; page++) {
       const response = await this.#send(this.#main, { method: 'GET', path, scope }, signal);
-      if (response.status !== 200) throw await this.#refusal(response, repository);
+      if (response.status !== 200) throw await this.#responseError(response, repository);
       const answer: unknown = JSON.parse((await readBody(response.body, manifestBytesMax)).toString('utf8'));
       const names: unknown = Object(answer)[key];
       if (Array.isArray(names)) found.push(...names.filter((name) => typeof name === 'string'));
@@ -200,7 +200,7 @@ export class RegistryClient implements Disposable {
     const readFrom = async (endpoint: Endpoint): Promise<T> => {
       const response = await this.#send(endpoint, request, signal);
       if (response.status === 200 || response.status === 206) return await use(response);
-      throw await this.#refusal(response, repository);
+      throw await this.#responseError(response, repository);
     };
     for (const mirror of this.#mirrors) {
       try {
@@ -214,7 +214,7 @@ export class RegistryClient implements Disposable {
 
   async #write(request: EndpointRequest, repository: string, signal: AbortSignal | undefined): Promise<HttpResponse> {
     const response = await this.#send(this.#main, request, signal);
-    if (response.status < 200 || response.status > 299) throw await this.#refusal(response, repository);
+    if (response.status < 200 || response.status > 299) throw await this.#responseError(response, repository);
     response.body.resume();
     return response;
   }
@@ -224,15 +224,15 @@ export class RegistryClient implements Disposable {
       return await endpoint.send({ ...request, signal });
     } catch (error) {
       signal?.throwIfAborted();
-      const isSilent = error instanceof AppError && error.code === 'timeout';
-      if (!isSilent && (error instanceof AppError || !isTransient(error))) throw error;
+      const isTimeout = error instanceof AppError && error.code === 'timeout';
+      if (!isTimeout && (error instanceof AppError || !isTransient(error))) throw error;
       const text = `cannot reach registry ${this.#registry}: ${toAppError(error).message}`;
-      throw new AppError(isSilent ? 'timeout' : 'unavailable', text, error);
+      throw new AppError(isTimeout ? 'timeout' : 'unavailable', text, error);
     }
   }
 
   /** Combines the registry's error with the phrases that Docker clients match. */
-  async #refusal(response: HttpResponse, repository: string): Promise<AppError> {
+  async #responseError(response: HttpResponse, repository: string): Promise<AppError> {
     const text = errorText(await readBody(response.body, manifestBytesMax).catch(() => Buffer.alloc(0)));
     const name = `${this.#registry}/${repository}`;
     switch (response.status) {

@@ -25,7 +25,7 @@ const helperMsMax = 30_000;
 export async function storedCredentials(path: string, registry: string): Promise<RegistryAuth | undefined> {
   const file = readFile(path);
   const helper = findByRegistry(file.credHelpers, registry) ?? file.credsStore;
-  if (helper !== undefined && helper !== '') return await askHelper(helper, credentialsKey(registry));
+  if (helper !== undefined && helper !== '') return await runCredentialHelper(helper, credentialsKey(registry));
   const entry = findByRegistry(file.auths, registry);
   if (entry === undefined) return undefined;
   const [username = '', ...password] = Buffer.from(entry.auth ?? '', 'base64')
@@ -45,7 +45,7 @@ function readFile(path: string): z.infer<typeof fileSchema> {
 }
 
 /** The protocol of `docker-credential-*` programs: the registry's name on standard input, JSON on standard output. */
-async function askHelper(helper: string, registry: string): Promise<RegistryAuth | undefined> {
+async function runCredentialHelper(helper: string, registry: string): Promise<RegistryAuth | undefined> {
   if (!/^[\w.-]+$/.test(helper)) throw new AppError('invalid', `invalid credential helper name: "${helper}"`);
   const program = `docker-credential-${helper}`;
   const { code, stdout } = await run(program, ['get'], { input: registry, timeoutMs: helperMsMax });

@@ -10,16 +10,16 @@ export type IncomingFile = AsyncDisposable & { readonly path: string };
 
 /** Manifests, configurations and layer archives by digest. A file under its final name is always complete. */
 export class BlobStore {
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #incoming: string;
   readonly #sizes = new Map<Digest, number>();
 
   constructor(root: string) {
-    this.#folder = join(root, 'blobs', 'sha256');
+    this.#directory = join(root, 'blobs', 'sha256');
     this.#incoming = join(root, 'incoming');
-    mkdirSync(this.#folder, { recursive: true });
-    for (const name of readdirSync(this.#folder)) {
-      if (/^[a-f0-9]{64}$/.test(name)) this.#sizes.set(`sha256:${name}`, statSync(join(this.#folder, name)).size);
+    mkdirSync(this.#directory, { recursive: true });
+    for (const name of readdirSync(this.#directory)) {
+      if (/^[a-f0-9]{64}$/.test(name)) this.#sizes.set(`sha256:${name}`, statSync(join(this.#directory, name)).size);
     }
   }
 
@@ -47,7 +47,7 @@ export class BlobStore {
   }
 
   path(digest: Digest): string {
-    return join(this.#folder, hexOf(digest));
+    return join(this.#directory, hexOf(digest));
   }
 
   /** For manifests and configurations, which are small. */

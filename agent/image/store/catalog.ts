@@ -6,7 +6,7 @@ import { chainIds, hexOf } from '../digest.ts';
 import type { Digest } from '../digest.ts';
 import { parseConfig } from '../manifest.ts';
 import { isForCluster } from '../origin.ts';
-import { isFullDisk } from '../work/faults.ts';
+import { isFullDisk } from '../work/errors.ts';
 import type { Image, ImageConfig, ImageLog } from '../types.ts';
 import type { BlobStore } from './blobs.ts';
 import type { LayerStore } from './layers.ts';
@@ -37,7 +37,7 @@ interface Names {
  * untagged image.
  */
 export class Catalog {
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #namesPath: string;
   readonly #blobs: BlobStore;
   readonly #layers: LayerStore;
@@ -51,17 +51,17 @@ export class Catalog {
 
   constructor(root: string, blobs: BlobStore, layers: LayerStore, clock: Clock) {
     this.#clock = clock;
-    this.#folder = join(root, 'images');
+    this.#directory = join(root, 'images');
     this.#namesPath = join(root, 'names.json');
     this.#blobs = blobs;
     this.#layers = layers;
-    mkdirSync(this.#folder, { recursive: true });
+    mkdirSync(this.#directory, { recursive: true });
   }
 
   /** An image with a missing part is dropped with a warning, and must be pulled again. */
   open(log: ImageLog): void {
-    for (const name of readdirSync(this.#folder)) {
-      const path = join(this.#folder, name);
+    for (const name of readdirSync(this.#directory)) {
+      const path = join(this.#directory, name);
       if (!name.endsWith('.json')) {
         // A temporary file from before a crash.
         rmSync(path, { force: true });
@@ -129,7 +129,7 @@ export class Catalog {
 
   /** Stores a record as it is, without changing who owns the image. */
   replace(record: ImageRecord): void {
-    replaceFileSync(join(this.#folder, `${hexOf(record.id)}.json`), JSON.stringify(record));
+    replaceFileSync(join(this.#directory, `${hexOf(record.id)}.json`), JSON.stringify(record));
     this.#remember(record);
   }
 
@@ -139,7 +139,7 @@ export class Catalog {
     if (record?.clusterUsedMs === undefined) return;
     this.#records.set(id, { ...record, clusterUsedMs: nowMs });
     this.#images = undefined;
-    utimesSync(join(this.#folder, `${hexOf(id)}.json`), nowMs / 1000, nowMs / 1000);
+    utimesSync(join(this.#directory, `${hexOf(id)}.json`), nowMs / 1000, nowMs / 1000);
   }
 
   /** Gives names (`name:tag` or `name@sha256:…`) to an image, taking them from any other. */
@@ -163,7 +163,7 @@ export class Catalog {
   }
 
   remove(id: Digest): void {
-    rmSync(join(this.#folder, `${hexOf(id)}.json`), { force: true });
+    rmSync(join(this.#directory, `${hexOf(id)}.json`), { force: true });
     this.#records.delete(id);
     this.#configs.delete(id);
     this.#images = undefined;

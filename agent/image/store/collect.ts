@@ -5,10 +5,10 @@ import type { StoreContext } from './context.ts';
  * Deletes layers and blobs that no image, container or running operation needs. Each is checked and unregistered synchronously, so
  * that nothing can start to use it in between.
  */
-export async function collectGarbage(parts: StoreContext): Promise<{ bytesReclaimed: number }> {
-  const { layers, blobs } = parts;
-  const needed = neededDigests(parts);
-  const unneeded = (digest: Digest): boolean => !needed.has(digest) && !parts.pins.has(digest);
+export async function collectGarbage(store: StoreContext): Promise<{ bytesReclaimed: number }> {
+  const { layers, blobs } = store;
+  const needed = neededDigests(store);
+  const unneeded = (digest: Digest): boolean => !needed.has(digest) && !store.pins.has(digest);
   const removals = [
     ...layers
       .all()
@@ -20,7 +20,7 @@ export async function collectGarbage(parts: StoreContext): Promise<{ bytesReclai
       .map((digest) => blobs.remove(digest)),
   ];
   const bytes = await Promise.all(removals);
-  await parts.roots.driver.collect?.(new Set(layers.all().map(({ folder }) => folder)));
+  await store.roots.driver.collect?.(new Set(layers.all().map(({ folder }) => folder)));
   return { bytesReclaimed: bytes.reduce((sum, value) => sum + value, 0) };
 }
 

@@ -4,7 +4,7 @@ import type { Digest } from '../digest.ts';
 import type { TreeLimits } from '../tree/writer.ts';
 import type { ImageLog, RegistrySettings } from '../types.ts';
 import type { WorkerPool } from '../work/worker-pool.ts';
-import { explainFault } from '../work/faults.ts';
+import { explainError } from '../work/errors.ts';
 import type { BlobStore } from './blobs.ts';
 import type { Catalog } from './catalog.ts';
 import type { Durability } from './durability.ts';
@@ -16,7 +16,7 @@ export interface StoreContext {
   readonly layers: LayerStore;
   readonly catalog: Catalog;
   readonly roots: RootStore;
-  readonly helpers: WorkerPool;
+  readonly workers: WorkerPool;
   readonly durability: Durability;
   readonly pins: Pins;
   readonly registries: RegistrySettings;
@@ -62,7 +62,7 @@ export async function withErrorContext<T>(subject: string, work: () => Promise<T
   } catch (error) {
     if (error instanceof Error && error.name === 'AbortError')
       throw new AppError('cancelled', `${subject}: cancelled`, error);
-    const { code, message } = toAppError(explainFault(error));
+    const { code, message } = toAppError(explainError(error));
     throw new AppError(code, `${subject} ${message}`, error);
   }
 }

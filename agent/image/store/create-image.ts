@@ -20,9 +20,9 @@ export interface NewLayer {
 }
 
 /** Unpacks an uncompressed blob on top of a stack of layers. */
-export async function addLayer(parts: StoreContext, below: readonly Digest[], layer: NewLayer): Promise<LayerRecord> {
+export async function addLayer(store: StoreContext, below: readonly Digest[], layer: NewLayer): Promise<LayerRecord> {
   const chain = chainIds([...below, layer.diffId]);
-  return await unpackBlob(parts, { ...layer, chainId: chain.at(-1) ?? '' }, parts.layers.get(chain.at(-2) ?? ''));
+  return await unpackBlob(store, { ...layer, chainId: chain.at(-1) ?? '' }, store.layers.get(chain.at(-2) ?? ''));
 }
 
 /** The configuration with one more step, and its layer unless that is empty. */
@@ -47,26 +47,26 @@ export interface NewImage {
 }
 
 /** Records an image whose layers are all stored. */
-export async function createImage(parts: StoreContext, pin: Pin, { config, parent, hidden }: NewImage): Promise<Image> {
+export async function createImage(store: StoreContext, pin: Pin, { config, parent, hidden }: NewImage): Promise<Image> {
   const body = Buffer.from(JSON.stringify(config));
   const id = digestOf(body);
   pin(id);
-  parts.blobs.write(body);
-  parts.catalog.add({ id, manifest: '', parent: parent === id ? '' : parent, hidden, lastTaggedMs: 0 });
-  const image = parts.catalog.get(id);
+  store.blobs.write(body);
+  store.catalog.add({ id, manifest: '', parent: parent === id ? '' : parent, hidden, lastTaggedMs: 0 });
+  const image = store.catalog.get(id);
   if (image === undefined) throw new AppError('conflict', `image ${id} was removed while it was being created`);
   return image;
 }
 
 /** Creates an image from another's layers and a new configuration. */
 export async function assembleImage(
-  parts: StoreContext,
+  store: StoreContext,
   { layersOf, config, hidden }: CreateImageRequest,
 ): Promise<Image> {
-  return await parts.pins.during(async (pin) => {
-    const base = layersOf === '' ? undefined : requireImage(parts, layersOf);
+  return await store.pins.during(async (pin) => {
+    const base = layersOf === '' ? undefined : requireImage(store, layersOf);
     for (const { chainId } of base?.layers ?? []) pin(chainId);
     const rootfs = { type: 'layers', diff_ids: base?.config.rootfs.diff_ids ?? [] } as const;
-    return await createImage(parts, pin, { config: { ...config, rootfs }, parent: '', hidden });
+    return await createImage(store, pin, { config: { ...config, rootfs }, parent: '', hidden });
   });
 }

@@ -24,61 +24,61 @@ const unpacking = new Semaphore(4);
 
 /** Makes sure that a layer is unpacked and its blob kept. Two pulls that need the same layer fetch it once. */
 export async function ensureLayer(
-  parts: StoreContext,
+  store: StoreContext,
   wanted: WantedLayer,
   options: RunOptions = {},
 ): Promise<LayerRecord> {
   return await lock.run(
     wanted.chainId,
-    async () => parts.layers.get(wanted.chainId) ?? (await makeLayer(parts, wanted, options)),
+    async () => store.layers.get(wanted.chainId) ?? (await makeLayer(store, wanted, options)),
   );
 }
 
 /** Unpacks a stored blob on top of its parent. */
 export async function unpackBlob(
-  parts: StoreContext,
+  store: StoreContext,
   { chainId, diffId, blob }: Pick<WantedLayer, 'chainId' | 'diffId' | 'blob'>,
   parent: LayerRecord | undefined,
 ): Promise<LayerRecord> {
-  const source = { kind: 'file', path: parts.blobs.path(blob.digest) } as const;
-  return await ensureLayer(parts, { chainId, diffId, blob, source, below: parent });
+  const source = { kind: 'file', path: store.blobs.path(blob.digest) } as const;
+  return await ensureLayer(store, { chainId, diffId, blob, source, below: parent });
 }
 
-async function makeLayer(parts: StoreContext, wanted: WantedLayer, options: RunOptions): Promise<LayerRecord> {
-  const { blobs, layers, helpers, limits } = parts;
+async function makeLayer(store: StoreContext, wanted: WantedLayer, options: RunOptions): Promise<LayerRecord> {
+  const { blobs, layers, workers, limits } = store;
   const { chainId, diffId } = wanted;
   const { digest, size, mediaType } = wanted.blob;
   await using incoming = blobs.has(digest) ? undefined : blobs.incoming();
   const source: LayerSource = incoming === undefined ? { kind: 'file', path: blobs.path(digest) } : wanted.source;
-  const folder = layers.newDirectory();
+  const name = layers.newDirectory();
   const job: LayerJob = {
     source,
     digest,
     size,
     diffId,
     blobPath: incoming?.path ?? '',
-    folder: layers.folder({ folder }),
+    directory: layers.pathOf(name),
     limits,
   };
   try {
     // Unpacking does not need the layer below. If that fails, the directory may be deleted only after the job has ended.
-    const unpacked = unpacking.run(() => helpers.run('unpackLayer', job, options));
+    const unpacked = unpacking.run(() => workers.run('unpackLayer', job, options));
     await Promise.allSettled([unpacked, Promise.resolve(wanted.below)]);
     const [result, below] = [await unpacked, await wanted.below];
     const parent = below?.chainId ?? '';
     if (result.implied.length > 0 && parent !== '')
-      await helpers.run('adoptImplied', {
-        folder: job.folder,
+      await workers.run('adoptImplied', {
+        directory: job.directory,
         implied: result.implied,
         lower: layers.lowerDirectories(parent),
       });
     const blob = { mediaType, digest: result.digest, size: result.size };
-    const record: LayerRecord = { chainId, parent, diffId, folder, bytes: result.bytes, blob };
+    const record: LayerRecord = { chainId, parent, diffId, folder: name, bytes: result.bytes, blob };
     if (incoming !== undefined && !blobs.has(blob.digest)) blobs.adopt(incoming.path, blob.digest);
     layers.add(record);
     return record;
   } catch (error) {
-    await layers.discard(folder);
+    await layers.discard(name);
     throw error;
   }
 }

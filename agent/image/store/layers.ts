@@ -24,26 +24,26 @@ export interface LayerRecord {
 
 export class LayerStore {
   readonly #records: string;
-  readonly #folders: string;
+  readonly #directories: string;
   readonly #layers = new Map<Digest, LayerRecord>();
 
   constructor(root: string) {
     this.#records = join(root, 'layers');
-    this.#folders = join(root, 'l');
+    this.#directories = join(root, 'l');
     mkdirSync(this.#records, { recursive: true });
-    mkdirSync(this.#folders, { recursive: true });
+    mkdirSync(this.#directories, { recursive: true });
   }
 
   /** Loads the records and deletes incomplete layers. `isComplete` can reject a damaged one. */
-  async open(isWhole: (record: LayerRecord) => boolean): Promise<void> {
+  async open(isComplete: (record: LayerRecord) => boolean): Promise<void> {
     for (const name of readdirSync(this.#records)) {
       const record = name.endsWith('.json') ? readJsonIfValid<LayerRecord>(join(this.#records, name)) : undefined;
-      if (record !== undefined && isWhole(record)) this.#layers.set(record.chainId, record);
+      if (record !== undefined && isComplete(record)) this.#layers.set(record.chainId, record);
       else rmSync(join(this.#records, name), { force: true });
     }
     const known = new Set([...this.#layers.values()].map(({ folder }) => folder));
-    const rubbish = readdirSync(this.#folders).filter((name) => !known.has(name));
-    await Promise.all(rubbish.map((name) => rm(join(this.#folders, name), { recursive: true, force: true })));
+    const leftovers = readdirSync(this.#directories).filter((name) => !known.has(name));
+    await Promise.all(leftovers.map((name) => this.discard(name)));
   }
 
   get(chainId: Digest): LayerRecord | undefined {
@@ -55,14 +55,14 @@ export class LayerStore {
   }
 
   /** Milliseconds since 1970 at which the layer was made. */
-  madeMs(layer: LayerRecord): number {
+  createdMs(layer: LayerRecord): number {
     return statSync(this.#recordPath(layer.chainId)).mtimeMs;
   }
 
   /** The directories of a stack, topmost first, as overlayfs takes them. */
   lowerDirectories(top: Digest): string[] {
     return this.stack(top)
-      .map((layer) => this.folder(layer))
+      .map((layer) => this.pathOf(layer.folder))
       .toReversed();
   }
 
@@ -78,14 +78,15 @@ export class LayerStore {
     return stack.toReversed();
   }
 
-  folder(layer: Pick<LayerRecord, 'folder'>): string {
-    return join(this.#folders, layer.folder);
+  /** The path of a layer's directory, given its name. */
+  pathOf(name: string): string {
+    return join(this.#directories, name);
   }
 
   /** A new empty directory to unpack into; it becomes a layer by `add`, or is deleted by `discard`. */
   newDirectory(): string {
     const name = randomBytes(5).toString('base64url');
-    mkdirSync(join(this.#folders, name), { mode: 0o755 });
+    mkdirSync(join(this.#directories, name), { mode: 0o755 });
     return name;
   }
 
@@ -94,8 +95,8 @@ export class LayerStore {
     this.#layers.set(record.chainId, record);
   }
 
-  async discard(folder: string): Promise<void> {
-    await rm(join(this.#folders, folder), { recursive: true, force: true });
+  async discard(name: string): Promise<void> {
+    await rm(this.pathOf(name), { recursive: true, force: true });
   }
 
   async remove(chainId: Digest): Promise<number> {

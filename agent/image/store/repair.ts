@@ -10,32 +10,32 @@ const slackMs = 1_000;
  * After a power failure, recently written files may be empty or torn. Blobs are hashed again, and layers are unpacked again from
  * them. What cannot be repaired is deleted.
  */
-export async function repairAfterPowerCut(parts: StoreContext, sinceMs: number): Promise<void> {
-  const { blobs, layers, log } = parts;
+export async function repairAfterPowerCut(store: StoreContext, sinceMs: number): Promise<void> {
+  const { blobs, layers, log } = store;
   const since = sinceMs - slackMs;
   for (const digest of blobs.digests()) {
-    if (blobs.modifiedMs(digest) < since || (await isWhole(parts, digest))) continue;
+    if (blobs.modifiedMs(digest) < since || (await isComplete(store, digest))) continue;
     log.warn({ digest }, 'deleting a blob that was corrupted by a power failure');
     await blobs.remove(digest);
   }
   for (const layer of lowestFirst(layers.all())) {
     const parent = layers.get(layer.parent);
     const usable = blobs.has(layer.blob.digest) && (layer.parent === '' || parent !== undefined);
-    if (usable && layers.madeMs(layer) < since) continue;
+    if (usable && layers.createdMs(layer) < since) continue;
     await layers.remove(layer.chainId);
-    if (usable) await unpackAgain(parts, layer, parent);
+    if (usable) await unpackAgain(store, layer, parent);
   }
 }
 
-async function isWhole({ blobs, helpers }: StoreContext, digest: Digest): Promise<boolean> {
-  return (await helpers.run('hashFile', { path: blobs.path(digest) })) === digest;
+async function isComplete({ blobs, workers }: StoreContext, digest: Digest): Promise<boolean> {
+  return (await workers.run('hashFile', { path: blobs.path(digest) })) === digest;
 }
 
-async function unpackAgain(parts: StoreContext, layer: LayerRecord, parent: LayerRecord | undefined): Promise<void> {
+async function unpackAgain(store: StoreContext, layer: LayerRecord, parent: LayerRecord | undefined): Promise<void> {
   try {
-    await unpackBlob(parts, layer, parent);
+    await unpackBlob(store, layer, parent);
   } catch (error) {
-    parts.log.warn({ chainId: layer.chainId, error }, 'cannot restore a layer that was corrupted by a power failure');
+    store.log.warn({ chainId: layer.chainId, error }, 'cannot restore a layer that was corrupted by a power failure');
   }
 }
 

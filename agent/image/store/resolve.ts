@@ -5,13 +5,13 @@ import type { Reference } from '../reference.ts';
 import type { Image } from '../types.ts';
 import type { StoreContext } from './context.ts';
 
-const idStartPattern = /^(?:sha256:)?([a-f0-9]{1,64})$/;
+const idPrefixPattern = /^(?:sha256:)?([a-f0-9]{1,64})$/;
 
 /** Finds a local image by name, ID or ID prefix. As in Docker, a name takes precedence over a prefix. */
-export function resolveImage(parts: StoreContext, text: string): Image | undefined {
-  if (digestPattern.test(text)) return parts.catalog.get(text);
-  const whole = /^[a-f0-9]{64}$/.test(text) ? parts.catalog.get(`sha256:${text}`) : undefined;
-  return whole ?? byName(parts, text) ?? byIdStart(parts, text);
+export function resolveImage(store: StoreContext, text: string): Image | undefined {
+  if (digestPattern.test(text)) return store.catalog.get(text);
+  const whole = /^[a-f0-9]{64}$/.test(text) ? store.catalog.get(`sha256:${text}`) : undefined;
+  return whole ?? byName(store, text) ?? byIdPrefix(store, text);
 }
 
 /** The normal form of a reference, unless the catalog kept this spelling for another image (see `Catalog.normalizeNames`). */
@@ -19,16 +19,16 @@ export function localReference({ catalog, registries }: StoreContext, reference:
   return catalog.hasName(storedName(reference)) ? reference : normalize(reference, registries);
 }
 
-function byName(parts: StoreContext, text: string): Image | undefined {
+function byName(store: StoreContext, text: string): Image | undefined {
   const reference = tryParse(text);
   if (reference === undefined) return undefined;
-  const normal = localReference(parts, reference);
-  if (normal.digest === '') return parts.catalog.byName(taggedName(normal));
-  const named = parts.catalog.byName(`${nameOf(normal)}@${normal.digest}`);
+  const normal = localReference(store, reference);
+  if (normal.digest === '') return store.catalog.byName(taggedName(normal));
+  const named = store.catalog.byName(`${nameOf(normal)}@${normal.digest}`);
   // `name@<image id>` is what `docker images --no-trunc` invites people to write.
   return (
     named ??
-    parts.catalog
+    store.catalog
       .all()
       .find(({ id, repoTags }) => id === normal.digest && repoTags.some((tag) => tag.startsWith(`${nameOf(normal)}:`)))
   );
@@ -42,17 +42,17 @@ function tryParse(text: string): Reference | undefined {
   }
 }
 
-function byIdStart(parts: StoreContext, text: string): Image | undefined {
-  const start = idStartPattern.exec(text)?.[1];
+function byIdPrefix(store: StoreContext, text: string): Image | undefined {
+  const start = idPrefixPattern.exec(text)?.[1];
   if (start === undefined) return undefined;
-  const found = parts.catalog.all().filter(({ id }) => id.startsWith(`sha256:${start}`));
+  const found = store.catalog.all().filter(({ id }) => id.startsWith(`sha256:${start}`));
   if (found.length > 1) throw new AppError('invalid', `image id "${text}" is ambiguous: use a longer prefix`);
   return found[0];
 }
 
 /** Throws `notFound` with Docker's text. */
-export function requireImage(parts: StoreContext, text: string): Image {
-  const image = resolveImage(parts, text);
+export function requireImage(store: StoreContext, text: string): Image {
+  const image = resolveImage(store, text);
   if (image !== undefined) return image;
   const reference = tryParse(text);
   throw new AppError(

@@ -32,7 +32,7 @@ const idPattern = /^[a-zA-Z0-9][a-zA-Z0-9_.-]{0,127}$/;
 
 /** The writable roots of containers. The record is written first and deleted last, so that no root is ever forgotten. */
 export class RootStore {
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #layers: LayerStore;
   readonly driver: RootDriver;
   readonly #records = new Map<string, RootRecord>();
@@ -41,23 +41,23 @@ export class RootStore {
   readonly #lock = new KeyedLock();
 
   constructor(root: string, layers: LayerStore, driver: RootDriver) {
-    this.#folder = join(root, 'containers');
+    this.#directory = join(root, 'containers');
     this.#layers = layers;
     this.driver = driver;
-    mkdirSync(this.#folder, { recursive: true });
+    mkdirSync(this.#directory, { recursive: true });
   }
 
   /** Finishes interrupted removals: a directory without a record is garbage. */
   async open(): Promise<void> {
-    for (const name of readdirSync(this.#folder)) {
+    for (const name of readdirSync(this.#directory)) {
       const record = this.#read(name);
       // A damaged record is written again when its container starts, so the writable layer must stay.
-      if (record === undefined && existsSync(join(this.#folder, name, 'root.json'))) continue;
-      if (record === undefined) await this.#erase({ folder: join(this.#folder, name), lower: [] });
+      if (record === undefined && existsSync(join(this.#directory, name, 'root.json'))) continue;
+      if (record === undefined) await this.#erase({ directory: join(this.#directory, name), lower: [] });
       else {
         this.#records.set(name, record);
         // One container's broken disk is reported when it is used, and must not affect the others.
-        await this.driver.reveal?.(this.place(record)).catch(() => undefined);
+        await this.driver.remount?.(this.location(record)).catch(() => undefined);
       }
     }
   }
@@ -87,7 +87,7 @@ export class RootStore {
         );
       }
       if (known === undefined) this.#write(record);
-      const { path } = await this.driver.prepare(this.place(known ?? record));
+      const { path } = await this.driver.prepare(this.location(known ?? record));
       this.#inUse.add(containerId);
       return path;
     });
@@ -98,7 +98,7 @@ export class RootStore {
       const record = this.#records.get(containerId);
       const visit = this.#visits.get(containerId);
       if (visit !== undefined) visit.isLast = true;
-      else if (record !== undefined) await this.driver.release(this.place(record));
+      else if (record !== undefined) await this.driver.release(this.location(record));
       this.#inUse.delete(containerId);
     });
   }
@@ -107,7 +107,7 @@ export class RootStore {
   async visit(record: RootRecord): Promise<VisitedRoot> {
     const { containerId } = record;
     return await this.#lock.run(containerId, async () => {
-      const { path, mounted } = await this.driver.prepare(this.place(record));
+      const { path, mounted } = await this.driver.prepare(this.location(record));
       const visit = this.#visits.get(containerId) ?? { visitors: 0, isLast: mounted };
       visit.visitors++;
       this.#visits.set(containerId, visit);
@@ -121,49 +121,54 @@ export class RootStore {
       if (--visit.visitors > 0) return;
       this.#visits.delete(containerId);
       const isDone = visit.isLast && !this.isInUse(containerId) && this.#records.has(containerId);
-      if (isDone) await this.driver.release(this.place(record));
+      if (isDone) await this.driver.release(this.location(record));
     });
   }
 
   async remove(containerId: string): Promise<void> {
     await this.#lock.run(containerId, async () => {
       const record = this.#records.get(containerId);
-      const folder = join(this.#folder, containerId);
-      if (record !== undefined) await this.#erase(this.place(record));
-      else if (idPattern.test(containerId) && existsSync(folder)) await this.#erase({ folder, lower: [] });
+      const directory = join(this.#directory, containerId);
+      if (record !== undefined) await this.#erase(this.location(record));
+      else if (idPattern.test(containerId) && existsSync(directory)) await this.#erase({ directory, lower: [] });
       this.#records.delete(containerId);
       this.#inUse.delete(containerId);
     });
   }
 
-  place({ containerId, top, idMap, sizeBytes }: RootRecord): RootLocation {
-    return { folder: join(this.#folder, containerId), lower: this.#layers.lowerDirectories(top), idMap, sizeBytes };
+  location({ containerId, top, idMap, sizeBytes }: RootRecord): RootLocation {
+    return {
+      directory: join(this.#directory, containerId),
+      lower: this.#layers.lowerDirectories(top),
+      idMap,
+      sizeBytes,
+    };
   }
 
   /** Where to look for what a container changed. */
   changesJob(record: RootRecord): ChangesJob {
-    const place = this.place(record);
-    const { lower, idMap } = place;
-    const upper = this.driver.changesPath(place);
+    const location = this.location(record);
+    const { lower, idMap } = location;
+    const upper = this.driver.changesPath(location);
     if (upper !== undefined) return { tree: upper, form: 'upper', lower, idMap };
-    return { tree: this.driver.rootPath(place), form: 'whole', lower, idMap };
+    return { tree: this.driver.rootPath(location), form: 'whole', lower, idMap };
   }
 
   #write(record: RootRecord): void {
-    const folder = join(this.#folder, record.containerId);
-    const path = join(folder, 'root.json');
-    mkdirSync(folder, { recursive: true, mode: 0o711 });
+    const directory = join(this.#directory, record.containerId);
+    const path = join(directory, 'root.json');
+    mkdirSync(directory, { recursive: true, mode: 0o711 });
     replaceFileSync(path, JSON.stringify(record));
     // The container need not wait for the disk; it has written nothing yet that could be lost.
     void fsyncPath(path)
-      .then(() => fsyncPath(folder))
+      .then(() => fsyncPath(directory))
       .catch(() => undefined);
     this.#records.set(record.containerId, record);
   }
 
   #read(name: string): RootRecord | undefined {
     try {
-      return JSON.parse(readFileSync(join(this.#folder, name, 'root.json'), 'utf8'));
+      return JSON.parse(readFileSync(join(this.#directory, name, 'root.json'), 'utf8'));
     } catch (error) {
       if (hasErrorCode(error, 'ENOENT') || error instanceof SyntaxError) return undefined;
       // The record may be intact, and treating it as missing would delete the container's files.
@@ -171,8 +176,8 @@ export class RootStore {
     }
   }
 
-  async #erase(place: RootLocation): Promise<void> {
-    await this.driver.remove(place);
-    await rm(place.folder, { recursive: true, force: true });
+  async #erase(location: RootLocation): Promise<void> {
+    await this.driver.remove(location);
+    await rm(location.directory, { recursive: true, force: true });
   }
 }

@@ -178,7 +178,7 @@ export class TarReader {
     else if (this.#sparseText('GNU.sparse.major') === '1') {
       this.#leadingMap = new LeadingMap();
       this.#state = 'leadingMap';
-    } else this.#announce(paxRanges(this.#sparseRecords), undefined);
+    } else this.#emitEntry(paxRanges(this.#sparseRecords), undefined);
   }
 
   #sparseText(keyword: string): string | undefined {
@@ -190,25 +190,25 @@ export class TarReader {
     this.#sparseNumbers = numbers;
     this.#position = numberField(block, 483, 12);
     if (more) this.#state = 'sparseBlocks';
-    else this.#announce(numbers, this.#position);
+    else this.#emitEntry(numbers, this.#position);
   }
 
   #sparseBlock(block: Buffer): void {
     const { numbers, more } = oldGnuRanges(block, true);
     this.#sparseNumbers.push(...numbers);
     if (this.#sparseNumbers.length > 2 * rangesMax) throw new Error('has a sparse file map that is too large');
-    if (!more) this.#announce(this.#sparseNumbers, this.#position);
+    if (!more) this.#emitEntry(this.#sparseNumbers, this.#position);
   }
 
   #mapBlock(block: Buffer): void {
     this.#left -= blockSize;
     if (this.#left < 0) throw new Error('has a corrupt sparse file map');
     this.#leadingMap.add(block);
-    if (this.#leadingMap.numbers !== undefined) this.#announce(this.#leadingMap.numbers, undefined);
+    if (this.#leadingMap.numbers !== undefined) this.#emitEntry(this.#leadingMap.numbers, undefined);
   }
 
   /** Passes an entry to the sink, once all its headers are read. */
-  #announce(sparseNumbers: readonly number[] | undefined, sparseSize: number | undefined): void {
+  #emitEntry(sparseNumbers: readonly number[] | undefined, sparseSize: number | undefined): void {
     const entry = this.#makeEntry(sparseNumbers, sparseSize);
     this.#ranges = entry.ranges;
     const stored = entry.ranges?.reduce((sum, { length }) => sum + length, 0);

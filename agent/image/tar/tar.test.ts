@@ -8,8 +8,8 @@ import type { TarEntry } from './entry.ts';
 import { TarReader } from './reader.ts';
 import { archiveEnd, entryHeader, fileEntry, makeEntry, padding } from './writer.ts';
 
-const folder = mkdtempSync(join(tmpdir(), 'tar-test-'));
-after(() => rmSync(folder, { recursive: true, force: true }));
+const directory = mkdtempSync(join(tmpdir(), 'tar-test-'));
+after(() => rmSync(directory, { recursive: true, force: true }));
 
 interface Read {
   readonly entry: TarEntry;
@@ -59,7 +59,7 @@ test('reads back what the writer wrote, in chunks of any size', () => {
 });
 
 test('reads every format that GNU tar writes, sparse files among them', () => {
-  const source = join(folder, 'source');
+  const source = join(directory, 'source');
   mkdirSync(source);
   const name = `${'n'.repeat(120)}`;
   writeFileSync(join(source, name), 'named at length');
@@ -85,7 +85,7 @@ test('reads every format that GNU tar writes, sparse files among them', () => {
 });
 
 test('GNU tar reads what the writer wrote', () => {
-  const archive = join(folder, 'written.tar');
+  const archive = join(directory, 'written.tar');
   const long = 'x'.repeat(150);
   writeFileSync(
     archive,

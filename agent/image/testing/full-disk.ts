@@ -3,14 +3,18 @@ import { join } from 'node:path';
 import { mount, unmount } from '../../host/index.ts';
 
 /** Makes a directory a disk of its own for the time of the work, and gives what fills it up. */
-export async function onSmallDisk<T>(folder: string, size: string, work: (fill: () => void) => Promise<T>): Promise<T> {
-  mkdirSync(folder, { recursive: true });
-  mount('tmpfs', folder, 'tmpfs', 0, `size=${size}`);
+export async function onSmallDisk<T>(
+  directory: string,
+  size: string,
+  work: (fill: () => void) => Promise<T>,
+): Promise<T> {
+  mkdirSync(directory, { recursive: true });
+  mount('tmpfs', directory, 'tmpfs', 0, `size=${size}`);
   try {
-    return await work(() => fill(join(folder, 'filler')));
+    return await work(() => fill(join(directory, 'filler')));
   } finally {
-    rmSync(join(folder, 'filler'), { force: true });
-    unmount(folder, { lazy: true });
+    rmSync(join(directory, 'filler'), { force: true });
+    unmount(directory, { lazy: true });
   }
 }
 

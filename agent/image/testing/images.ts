@@ -103,9 +103,9 @@ export function busyboxLayer(): Buffer {
     'wget',
     'httpd',
   ];
-  const folders = ['bin', 'etc', 'tmp', 'root', 'dev', 'proc', 'sys', 'var'];
+  const directories = ['bin', 'etc', 'tmp', 'root', 'dev', 'proc', 'sys', 'var'];
   return tarOf([
-    ...folders.map((path): TestFile => ({ path, type: 'directory', mode: path === 'tmp' ? 0o1777 : 0o755 })),
+    ...directories.map((path): TestFile => ({ path, type: 'directory', mode: path === 'tmp' ? 0o1777 : 0o755 })),
     { path: 'bin/busybox', mode: 0o755, content: readFileSync('/bin/busybox') },
     ...applets.map((name): TestFile => ({ path: `bin/${name}`, type: 'symlink', linkPath: 'busybox' })),
     { path: 'etc/passwd', content: 'root:x:0:0:root:/root:/bin/sh\nuser:x:1000:1000::/tmp:/bin/sh\n' },
@@ -114,19 +114,19 @@ export function busyboxLayer(): Buffer {
 }
 
 /** Writes an OCI layout that skopeo reads as `oci:FOLDER:latest`. */
-function writeLayout(folder: string, image: TestImage): void {
-  mkdirSync(join(folder, 'blobs/sha256'), { recursive: true });
+function writeLayout(directory: string, image: TestImage): void {
+  mkdirSync(join(directory, 'blobs/sha256'), { recursive: true });
   for (const data of [image.manifest, ...image.blobs.values()]) {
-    writeFileSync(join(folder, 'blobs/sha256', hexOf(digestOf(data))), data);
+    writeFileSync(join(directory, 'blobs/sha256', hexOf(digestOf(data))), data);
   }
-  writeFileSync(join(folder, 'oci-layout'), '{"imageLayoutVersion":"1.0.0"}');
+  writeFileSync(join(directory, 'oci-layout'), '{"imageLayoutVersion":"1.0.0"}');
   const entry = {
     mediaType: 'application/vnd.oci.image.manifest.v1+json',
     digest: digestOf(image.manifest),
     size: image.manifest.length,
     annotations: { 'org.opencontainers.image.ref.name': 'latest' },
   };
-  writeFileSync(join(folder, 'index.json'), JSON.stringify({ schemaVersion: 2, manifests: [entry] }));
+  writeFileSync(join(directory, 'index.json'), JSON.stringify({ schemaVersion: 2, manifests: [entry] }));
 }
 
 export async function skopeo(...args: readonly string[]): Promise<string> {
@@ -135,8 +135,8 @@ export async function skopeo(...args: readonly string[]): Promise<string> {
 }
 
 /** Puts an image on a plain HTTP registry by way of skopeo; `target` is `host/name:tag`. */
-export async function publish(folder: string, image: TestImage, target: string): Promise<void> {
-  const layout = join(folder, `layout-${hexOf(digestOf(image.manifest)).slice(0, 12)}`);
+export async function publish(directory: string, image: TestImage, target: string): Promise<void> {
+  const layout = join(directory, `layout-${hexOf(digestOf(image.manifest)).slice(0, 12)}`);
   writeLayout(layout, image);
   await skopeo('copy', '--dest-tls-verify=false', '--preserve-digests', `oci:${layout}:latest`, `docker://${target}`);
 }

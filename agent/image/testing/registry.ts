@@ -17,24 +17,24 @@ export interface TestRegistryOptions {
   readonly htpasswd?: string;
 }
 
-export async function startRegistry(folder: string, options: TestRegistryOptions = {}): Promise<TestRegistry> {
-  mkdirSync(join(folder, 'data'), { recursive: true });
-  const config = join(folder, 'config.yml');
-  writeFileSync(config, configText(folder, options));
+export async function startRegistry(directory: string, options: TestRegistryOptions = {}): Promise<TestRegistry> {
+  mkdirSync(join(directory, 'data'), { recursive: true });
+  const config = join(directory, 'config.yml');
+  writeFileSync(config, configText(directory, options));
   const child = spawn('docker-registry', ['serve', config], { stdio: ['ignore', 'ignore', 'pipe'] });
   return { host: await listeningAddress(child), stop: () => stop(child) };
 }
 
-function configText(folder: string, { htpasswd }: TestRegistryOptions): string {
+function configText(directory: string, { htpasswd }: TestRegistryOptions): string {
   const lines = [
     'version: 0.1',
     'log: {level: info, accesslog: {disabled: true}}',
-    `storage: {filesystem: {rootdirectory: ${join(folder, 'data')}}, delete: {enabled: true}}`,
+    `storage: {filesystem: {rootdirectory: ${join(directory, 'data')}}, delete: {enabled: true}}`,
     'http: {addr: "127.0.0.1:0"}',
   ];
   if (htpasswd !== undefined) {
-    writeFileSync(join(folder, 'htpasswd'), htpasswd);
-    lines.push(`auth: {htpasswd: {realm: test, path: ${join(folder, 'htpasswd')}}}`);
+    writeFileSync(join(directory, 'htpasswd'), htpasswd);
+    lines.push(`auth: {htpasswd: {realm: test, path: ${join(directory, 'htpasswd')}}}`);
   }
   return lines.join('\n');
 }

@@ -48,23 +48,23 @@ interface Comparison extends TreeComparison {
   readonly complete: boolean;
 }
 
-function* directoryChanges(outer: Comparison, folder: ByteString, below: Merged | undefined): Generator<TreeChange> {
-  const found = outer.held.names(folder);
-  const place = outer.held.folder(folder);
+function* directoryChanges(outer: Comparison, directory: ByteString, below: Merged | undefined): Generator<TreeChange> {
+  const found = outer.held.names(directory);
+  const hostPath = outer.held.directory(directory);
   // A running container may have deleted the directory.
-  if (found === undefined || place === undefined) return;
+  if (found === undefined || hostPath === undefined) return;
   const names = new Set(found);
   // An opaque directory hides all that lies below it, at any depth.
-  const comparison = outer.complete || !isOpaque(place) ? outer : { ...outer, complete: true };
+  const comparison = outer.complete || !isOpaque(hostPath) ? outer : { ...outer, complete: true };
   if (comparison.complete) for (const name of mergedNames(below)) names.add(name);
   for (const name of [...names].toSorted()) {
-    yield* entryChanges(comparison, joinPath(folder, name), mergedChild(below, name));
+    yield* entryChanges(comparison, joinPath(directory, name), mergedChild(below, name));
   }
 }
 
 function* entryChanges(comparison: Comparison, path: ByteString, below: Merged | undefined): Generator<TreeChange> {
-  const place = comparison.held.place(path);
-  const stat = place === undefined ? undefined : lstat(place);
+  const hostPath = comparison.held.hostPath(path);
+  const stat = hostPath === undefined ? undefined : lstat(hostPath);
   if (stat === undefined || (comparison.form === 'upper' && isWhiteout(stat))) {
     if (below !== undefined) yield { path, kind: 'deleted', bytes: 0 };
     return;
@@ -92,7 +92,8 @@ function isSame({ held, idMap }: Comparison, path: ByteString, stat: Stats, belo
   if (stat.isDirectory()) return true;
   if (stat.isSymbolicLink())
     return (
-      readlinkSync(fsPath(held.place(path) ?? ''), 'latin1') === readlinkSync(fsPath(below.places[0] ?? ''), 'latin1')
+      readlinkSync(fsPath(held.hostPath(path) ?? ''), 'latin1') ===
+      readlinkSync(fsPath(below.hostPaths[0] ?? ''), 'latin1')
     );
   return stat.size === other.size && Math.abs(stat.mtimeMs - other.mtimeMs) < 1;
 }

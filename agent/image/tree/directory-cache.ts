@@ -42,34 +42,34 @@ export class DirectoryCache {
     this.#known.set('', '');
   }
 
-  #find(folder: ByteString, links: number): ByteString {
-    const known = this.#known.get(folder);
+  #find(directory: ByteString, links: number): ByteString {
+    const known = this.#known.get(directory);
     if (known !== undefined) return known;
-    const place = joinPath(this.#find(parentOf(folder), links), baseName(folder));
-    const real = this.#enter(place, links);
-    this.#known.set(folder, real);
+    const realPath = joinPath(this.#find(parentOf(directory), links), baseName(directory));
+    const real = this.#enter(realPath, links);
+    this.#known.set(directory, real);
     return real;
   }
 
-  #enter(place: ByteString, links: number): ByteString {
-    const path = fsPath(`${this.#root}/${place}`);
+  #enter(realPath: ByteString, links: number): ByteString {
+    const path = fsPath(`${this.#root}/${realPath}`);
     const stat = lstatSync(path, { throwIfNoEntry: false });
     if (stat === undefined) {
       mkdirSync(path);
       chmodSync(path, 0o755);
-      this.implied.add(place);
-      return place;
+      this.implied.add(realPath);
+      return realPath;
     }
-    if (stat.isDirectory()) return place;
-    if (!stat.isSymbolicLink()) throw new Error(`has "${shown(place)}" both as a file and as a directory`);
-    if (links >= linksMax) throw new Error(`has a symlink loop at "${shown(place)}"`);
-    return this.#follow(place, readlinkSync(path, 'latin1'), links + 1);
+    if (stat.isDirectory()) return realPath;
+    if (!stat.isSymbolicLink()) throw new Error(`has "${shown(realPath)}" both as a file and as a directory`);
+    if (links >= linksMax) throw new Error(`has a symlink loop at "${shown(realPath)}"`);
+    return this.#follow(realPath, readlinkSync(path, 'latin1'), links + 1);
   }
 
   /** In a layer, the target must exist: a dangling symlink is treated as an attempt to write outside it. */
-  #follow(place: ByteString, target: ByteString, links: number): ByteString {
-    const refusal = (): Error => new Error(`writes through the link "${shown(place)}" that escapes the root`);
-    const parts = target.startsWith('/') ? [] : parentOf(place).split('/').filter(Boolean);
+  #follow(realPath: ByteString, target: ByteString, links: number): ByteString {
+    const refusal = (): Error => new Error(`writes through the link "${shown(realPath)}" that escapes the root`);
+    const parts = target.startsWith('/') ? [] : parentOf(realPath).split('/').filter(Boolean);
     for (const part of target.split('/')) {
       if (part === '' || part === '.') continue;
       if (part === '..') {
@@ -78,8 +78,8 @@ export class DirectoryCache {
       }
       parts.push(part);
       const path = parts.join('/');
-      const isThere = lstatSync(fsPath(`${this.#root}/${path}`), { throwIfNoEntry: false }) !== undefined;
-      if (!isThere && !this.#isWhole) throw refusal();
+      const exists = lstatSync(fsPath(`${this.#root}/${path}`), { throwIfNoEntry: false }) !== undefined;
+      if (!exists && !this.#isWhole) throw refusal();
       parts.splice(0, parts.length, ...this.#enter(path, links).split('/').filter(Boolean));
     }
     return parts.join('/');

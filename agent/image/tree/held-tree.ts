@@ -10,7 +10,7 @@ import { baseName, parentOf } from './paths.ts';
  */
 export class HeldTree {
   readonly #root: ByteString;
-  #folder: ByteString | undefined;
+  #directory: ByteString | undefined;
   #descriptor = -1;
 
   constructor(root: ByteString) {
@@ -18,24 +18,24 @@ export class HeldTree {
   }
 
   /** A host path for a directory, valid until the next call; undefined if it does not exist. */
-  folder(path: ByteString): ByteString | undefined {
-    if (this.#folder !== path) this.#enter(path);
+  directory(path: ByteString): ByteString | undefined {
+    if (this.#directory !== path) this.#enter(path);
     return this.#descriptor === -1 ? undefined : `/proc/self/fd/${this.#descriptor}/.`;
   }
 
   /** A host path for any entry, valid until the next call. Use it only with calls that do not follow a final symlink. */
-  place(path: ByteString): ByteString | undefined {
-    const folder = this.folder(parentOf(path));
-    return folder === undefined || path === '' ? folder : `${folder}/${baseName(path)}`;
+  hostPath(path: ByteString): ByteString | undefined {
+    const directory = this.directory(parentOf(path));
+    return directory === undefined || path === '' ? directory : `${directory}/${baseName(path)}`;
   }
 
   /** Lists a directory; undefined if it does not exist. */
-  names(folder: ByteString): ByteString[] | undefined {
-    const place = this.folder(folder);
+  names(directory: ByteString): ByteString[] | undefined {
+    const hostPath = this.directory(directory);
     try {
-      return place === undefined ? undefined : readdirSync(place, 'latin1');
+      return hostPath === undefined ? undefined : readdirSync(hostPath, 'latin1');
     } catch (error) {
-      if (place !== undefined && lstatSync(place).nlink === 0) return undefined;
+      if (hostPath !== undefined && lstatSync(hostPath).nlink === 0) return undefined;
       throw error;
     }
   }
@@ -43,12 +43,12 @@ export class HeldTree {
   close(): void {
     if (this.#descriptor !== -1) closeSync(this.#descriptor);
     this.#descriptor = -1;
-    this.#folder = undefined;
+    this.#directory = undefined;
   }
 
   #enter(path: ByteString): void {
     this.close();
     this.#descriptor = findInside(fsPath(this.#root), fsPath(path || '.'), openFlags.path | openFlags.directory) ?? -1;
-    this.#folder = path;
+    this.#directory = path;
   }
 }

@@ -9,19 +9,19 @@ const root = mkdtempSync(join(tmpdir(), 'implied-test-'));
 after(() => rmSync(root, { recursive: true, force: true }));
 
 function layer(...files: readonly string[]): string {
-  const folder = mkdtempSync(join(root, 'layer-'));
+  const directory = mkdtempSync(join(root, 'layer-'));
   for (const file of files) {
-    mkdirSync(join(folder, file, '..'), { recursive: true });
-    writeFileSync(join(folder, file), file);
+    mkdirSync(join(directory, file, '..'), { recursive: true });
+    writeFileSync(join(directory, file), file);
   }
-  return folder;
+  return directory;
 }
 
 test('directories that a layer does not describe look as below', () => {
   const lower = layer('tmp/x');
   chmodSync(join(lower, 'tmp'), 0o1777);
   const upper = layer('tmp/y', 'own/z');
-  adoptImplied({ folder: upper, implied: ['', 'tmp', 'own'], lower: [layer(), lower] });
+  adoptImplied({ directory: upper, implied: ['', 'tmp', 'own'], lower: [layer(), lower] });
   assert.equal(lstatSync(join(upper, 'tmp')).mode & 0o7777, 0o1777);
 });
 
@@ -32,7 +32,7 @@ test('files below a link of the lower layers go where that leads', () => {
   symlinkSync('/usr/lib', join(lower, 'lib'));
   const upper = layer('bin/tool', 'bin/sub/deep', 'lib/y', 'usr/bin/sub/other');
   adoptImplied({
-    folder: upper,
+    directory: upper,
     implied: ['', 'bin', 'bin/sub', 'lib', 'usr', 'usr/bin', 'usr/bin/sub'],
     lower: [lower],
   });

@@ -9,7 +9,7 @@ import type { Merged } from './stack.ts';
 const linksMax = 40;
 
 interface ImpliedDirectories {
-  readonly folder: ByteString;
+  readonly directory: ByteString;
   readonly implied: readonly ByteString[];
   readonly lower: readonly ByteString[];
 }
@@ -19,19 +19,19 @@ interface ImpliedDirectories {
  * its sticky bit. If a lower layer has a symlink there (`/bin` to `usr/bin`), the files move to its target so that they do
  * not hide it. `lower` is topmost first.
  */
-export function adoptImplied({ folder, implied, lower }: ImpliedDirectories): void {
+export function adoptImplied({ directory, implied, lower }: ImpliedDirectories): void {
   const below = mergedRoot(lower);
   if (below === undefined) return;
   const waiting = implied.toSorted((left, right) => left.length - right.length);
   for (let path = waiting.shift(); path !== undefined; path = waiting.shift()) {
-    const place = path === '' ? folder : `${folder}/${path}`;
+    const hostPath = path === '' ? directory : `${directory}/${path}`;
     // It may have been moved together with its parent.
-    if (lstat(place)?.isDirectory() !== true) continue;
+    if (lstat(hostPath)?.isDirectory() !== true) continue;
     const found = lookUp(below, path);
-    if (found?.stat.isDirectory() === true) copyMetadata(found, place);
+    if (found?.stat.isDirectory() === true) copyMetadata(found, hostPath);
     if (found?.stat.isSymbolicLink() !== true) continue;
     const target = resolveDirectory(below, path);
-    if (target !== undefined) waiting.push(...moveContent(folder, path, target));
+    if (target !== undefined) waiting.push(...moveContent(directory, path, target));
   }
 }
 
@@ -51,7 +51,7 @@ function resolveDirectory(root: Merged, path: ByteString): ByteString | undefine
     const found = lookUp(root, [...real, name].join('/'));
     if (found?.stat.isSymbolicLink() === true) {
       if (++links > linksMax) return undefined;
-      const target = readlinkSync(fsPath(found.places[0] ?? ''), 'latin1');
+      const target = readlinkSync(fsPath(found.hostPaths[0] ?? ''), 'latin1');
       if (target.startsWith('/')) real.length = 0;
       waiting.unshift(...target.split('/').filter(Boolean));
     } else if (found?.stat.isDirectory() === true) real.push(name);
@@ -61,21 +61,21 @@ function resolveDirectory(root: Merged, path: ByteString): ByteString | undefine
 }
 
 /** Moves a directory's content within the layer, and returns the directories that it created. */
-function moveContent(folder: ByteString, from: ByteString, to: ByteString): ByteString[] {
-  const made = makeParents(folder, to);
-  for (const name of readdirSync(fsPath(`${folder}/${from}`), 'latin1')) {
-    const [source, target] = [`${folder}/${from}/${name}`, `${folder}/${to}/${name}`];
+function moveContent(directory: ByteString, from: ByteString, to: ByteString): ByteString[] {
+  const made = makeParents(directory, to);
+  for (const name of readdirSync(fsPath(`${directory}/${from}`), 'latin1')) {
+    const [source, target] = [`${directory}/${from}/${name}`, `${directory}/${to}/${name}`];
     const both = lstat(source)?.isDirectory() === true && lstat(target)?.isDirectory() === true;
-    if (both) made.push(...moveContent(folder, joinPath(from, name), joinPath(to, name)));
+    if (both) made.push(...moveContent(directory, joinPath(from, name), joinPath(to, name)));
     else renameSync(fsPath(source), fsPath(target));
   }
-  rmdirSync(fsPath(`${folder}/${from}`));
+  rmdirSync(fsPath(`${directory}/${from}`));
   return made;
 }
 
-function makeParents(folder: ByteString, path: ByteString): ByteString[] {
-  if (path === '' || lstat(`${folder}/${path}`) !== undefined) return [];
-  const made = makeParents(folder, parentOf(path));
-  mkdirSync(fsPath(`${folder}/${path}`));
+function makeParents(directory: ByteString, path: ByteString): ByteString[] {
+  if (path === '' || lstat(`${directory}/${path}`) !== undefined) return [];
+  const made = makeParents(directory, parentOf(path));
+  mkdirSync(fsPath(`${directory}/${path}`));
   return [...made, path];
 }

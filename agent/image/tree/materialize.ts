@@ -39,16 +39,16 @@ interface Copy {
   readonly idMap: IdMap | undefined;
 }
 
-function copyDirectoryContent(folder: Merged, target: ByteString, copy: Copy): void {
-  for (const name of mergedNames(folder)) {
-    const child = mergedChild(folder, name);
+function copyDirectoryContent(directory: Merged, target: ByteString, copy: Copy): void {
+  for (const name of mergedNames(directory)) {
+    const child = mergedChild(directory, name);
     if (child !== undefined) copyEntry(child, `${target}/${name}`, copy);
   }
 }
 
 function copyEntry(entry: Merged, target: ByteString, copy: Copy): void {
   const { stat } = entry;
-  const source = entry.places[0] ?? '';
+  const source = entry.hostPaths[0] ?? '';
   const key = `${stat.dev}:${stat.ino}`;
   const linked = stat.nlink > 1 && !stat.isDirectory() ? copy.links.get(key) : undefined;
   if (linked !== undefined) {
@@ -74,10 +74,10 @@ function copyContent(stat: Stats, source: ByteString, target: ByteString): void 
 }
 
 /** Owner first: changing it clears set-uid bits and capabilities. Times last. */
-export function copyMetadata({ stat, places }: Merged, target: ByteString, idMap?: IdMap): void {
+export function copyMetadata({ stat, hostPaths }: Merged, target: ByteString, idMap?: IdMap): void {
   const { uid, gid } = hostOwner(stat, idMap);
   lchownSync(fsPath(target), uid, gid);
   if (!stat.isSymbolicLink()) chmodSync(fsPath(target), stat.mode & 0o7777);
-  writeAttributes(target, readAttributes(places[0] ?? ''));
+  writeAttributes(target, readAttributes(hostPaths[0] ?? ''));
   lutimesSync(fsPath(target), stat.atimeMs / 1000, stat.mtimeMs / 1000);
 }

@@ -39,16 +39,16 @@ class Packer {
 
   /** Skips sockets and files that have vanished. Returns whether the entry is a directory. */
   *entry(path: ByteString): Generator<ArchivePart, boolean> {
-    const place = this.tree.place(path) ?? '';
-    const stat = place === '' ? undefined : lstat(place);
-    const whole = stat === undefined ? undefined : describeIfThere(path, place, stat);
+    const hostPath = this.tree.hostPath(path) ?? '';
+    const stat = hostPath === '' ? undefined : lstat(hostPath);
+    const whole = stat === undefined ? undefined : describeIfPresent(path, hostPath, stat);
     if (stat === undefined || whole === undefined) return false;
     const first = this.#firstLink(path, stat);
     const { mtime, uid, gid } = this.#common(path, stat);
     const entry = first === undefined ? { ...whole, mtime, uid, gid } : this.#hardLink(path, stat, first);
     yield entryHeader(entry);
     if (entry.type === 'file' && entry.size > 0) {
-      yield { file: place, size: entry.size };
+      yield { file: hostPath, size: entry.size };
       yield padding(entry.size);
     }
     return entry.type === 'directory';
@@ -82,26 +82,26 @@ function commonFields(path: ByteString, stat: Stats): TarEntry {
 }
 
 /** The archive entry named `path` for the file at `hostPath`; undefined for unsupported file types. */
-export function describeFile(path: ByteString, place: ByteString, stat: Stats): TarEntry | undefined {
+export function describeFile(path: ByteString, hostPath: ByteString, stat: Stats): TarEntry | undefined {
   const type = typeOf(stat);
   if (type === undefined) return undefined;
   const { major, minor } = splitDevice(stat.rdev);
   return {
     ...commonFields(path, stat),
     type,
-    linkPath: type === 'symlink' ? readlinkSync(fsPath(place), 'latin1') : '',
+    linkPath: type === 'symlink' ? readlinkSync(fsPath(hostPath), 'latin1') : '',
     size: type === 'file' ? stat.size : 0,
     deviceMajor: major,
     deviceMinor: minor,
-    attributes: readAttributes(place),
+    attributes: readAttributes(hostPath),
   };
 }
 
-function describeIfThere(path: ByteString, place: ByteString, stat: Stats): TarEntry | undefined {
+function describeIfPresent(path: ByteString, hostPath: ByteString, stat: Stats): TarEntry | undefined {
   try {
-    return describeFile(path, place, stat);
+    return describeFile(path, hostPath, stat);
   } catch (error) {
-    if (lstat(place) === undefined) return undefined;
+    if (lstat(hostPath) === undefined) return undefined;
     throw error;
   }
 }
@@ -144,9 +144,9 @@ export function* packTree(tree: ByteString, options: PackOptions = {}): Generato
   }
 }
 
-function* packDirectory(packer: Packer, folder: ByteString): Generator<ArchivePart> {
-  for (const name of packer.tree.names(folder)?.toSorted() ?? []) {
-    const path = joinPath(folder, name);
+function* packDirectory(packer: Packer, directory: ByteString): Generator<ArchivePart> {
+  for (const name of packer.tree.names(directory)?.toSorted() ?? []) {
+    const path = joinPath(directory, name);
     const isDirectory = yield* packer.entry(path);
     if (isDirectory) yield* packDirectory(packer, path);
   }

@@ -32,8 +32,8 @@ export function baseName(path: ByteString): ByteString {
   return path.slice(path.lastIndexOf('/') + 1);
 }
 
-export function joinPath(folder: ByteString, name: ByteString): ByteString {
-  return folder === '' ? name : `${folder}/${name}`;
+export function joinPath(directory: ByteString, name: ByteString): ByteString {
+  return directory === '' ? name : `${directory}/${name}`;
 }
 
 /** A truncated path for error messages. */

@@ -8,7 +8,7 @@ import { opaqueAttribute } from './attributes.ts';
 /** One path in a stack of layers. `hostPaths` is topmost first, and has one path for a file and all merged ones for a directory. */
 export interface Merged {
   readonly stat: Stats;
-  readonly places: readonly ByteString[];
+  readonly hostPaths: readonly ByteString[];
 }
 
 export function lstat(path: ByteString): Stats | undefined {
@@ -25,14 +25,14 @@ export function isOpaque(path: ByteString): boolean {
 }
 
 /** Looks up a name in a merged directory; undefined if it is missing or a whiteout. */
-export function mergedChild(folder: Merged | undefined, name: ByteString): Merged | undefined {
-  return folder === undefined ? undefined : mergedRoot(folder.places.map((place) => `${place}/${name}`));
+export function mergedChild(directory: Merged | undefined, name: ByteString): Merged | undefined {
+  return directory === undefined ? undefined : mergedRoot(directory.hostPaths.map((hostPath) => `${hostPath}/${name}`));
 }
 
 /** Merges the same path of several layers, topmost first. */
 export function mergedRoot(candidates: readonly ByteString[]): Merged | undefined {
   let top: Stats | undefined;
-  const places: ByteString[] = [];
+  const hostPaths: ByteString[] = [];
   for (const path of candidates) {
     const stat = lstat(path);
     if (stat === undefined) continue;
@@ -40,16 +40,17 @@ export function mergedRoot(candidates: readonly ByteString[]): Merged | undefine
     // A file below a directory is hidden by it.
     if (top !== undefined && !stat.isDirectory()) break;
     top ??= stat;
-    places.push(path);
+    hostPaths.push(path);
     if (!stat.isDirectory() || isOpaque(path)) break;
   }
-  return top === undefined ? undefined : { stat: top, places };
+  return top === undefined ? undefined : { stat: top, hostPaths };
 }
 
 /** The candidate names in a merged directory. `mergedChild` tells which of them are visible. */
-export function mergedNames(folder: Merged | undefined): Set<ByteString> {
+export function mergedNames(directory: Merged | undefined): Set<ByteString> {
   const names = new Set<ByteString>();
-  if (folder?.stat.isDirectory() !== true) return names;
-  for (const place of folder.places) for (const name of readdirSync(fsPath(place), 'latin1')) names.add(name);
+  if (directory?.stat.isDirectory() !== true) return names;
+  for (const hostPath of directory.hostPaths)
+    for (const name of readdirSync(fsPath(hostPath), 'latin1')) names.add(name);
   return names;
 }

@@ -49,7 +49,7 @@ export class TreeWriter implements TarSink {
   readonly #limits: TreeLimits;
   readonly #asLayer: boolean;
   readonly #idMap: IdMap | undefined;
-  readonly #folders: DirectoryCache;
+  readonly #directories: DirectoryCache;
   /** Set last: writing into a directory changes its time. */
   readonly #directoryTimes = new Map<ByteString, number>();
   #descriptor = -1;
@@ -64,7 +64,7 @@ export class TreeWriter implements TarSink {
     this.#limits = limits;
     this.#asLayer = asLayer;
     this.#idMap = idMap;
-    this.#folders = new DirectoryCache(root, !asLayer);
+    this.#directories = new DirectoryCache(root, !asLayer);
   }
 
   get bytes(): number {
@@ -73,7 +73,7 @@ export class TreeWriter implements TarSink {
 
   /** Parent directories that have no entry in the archive. Their owner and mode come from lower layers. */
   get implied(): readonly ByteString[] {
-    return [...this.#folders.implied];
+    return [...this.#directories.implied];
   }
 
   entry(found: TarEntry): void {
@@ -85,11 +85,11 @@ export class TreeWriter implements TarSink {
       this.#whiteout(name);
       return;
     }
-    const place = name === '' ? '' : joinPath(this.#folders.parent(name), baseName(name));
+    const realPath = name === '' ? '' : joinPath(this.#directories.parent(name), baseName(name));
     if (entry.size > this.#limits.bytesMax) throw new Error(`contains more than ${this.#limits.bytesMax} bytes`);
-    this.#path = place === '' ? this.#root : `${this.#root}/${place}`;
+    this.#path = realPath === '' ? this.#root : `${this.#root}/${realPath}`;
     this.#current = entry;
-    this.#create(entry, place);
+    this.#create(entry, realPath);
   }
 
   data(chunk: Buffer, position: number): void {
@@ -125,9 +125,9 @@ export class TreeWriter implements TarSink {
     this.#descriptor = -1;
   }
 
-  #create(entry: TarEntry, place: ByteString): void {
-    if (entry.type === 'directory') return this.#createDirectory(entry, place);
-    if (place === '') throw new Error('replaces the root with a non-directory');
+  #create(entry: TarEntry, realPath: ByteString): void {
+    if (entry.type === 'directory') return this.#createDirectory(entry, realPath);
+    if (realPath === '') throw new Error('replaces the root with a non-directory');
     if (entry.type === 'file') {
       this.#descriptor = this.#replacing(() => openSync(fsPath(this.#path), createNew, 0o600));
       return;
@@ -141,11 +141,11 @@ export class TreeWriter implements TarSink {
     lutimesSync(fsPath(this.#path), entry.mtime, entry.mtime);
   }
 
-  #createDirectory(entry: TarEntry, place: ByteString): void {
+  #createDirectory(entry: TarEntry, realPath: ByteString): void {
     const path = fsPath(this.#path);
     const existing = lstatSync(path, { throwIfNoEntry: false });
     // Copying `bin/` must not replace a symlink such as `bin -> usr/bin`.
-    if (!this.#asLayer && existing?.isSymbolicLink() === true && this.#folders.isDirectory(place)) return;
+    if (!this.#asLayer && existing?.isSymbolicLink() === true && this.#directories.isDirectory(realPath)) return;
     if (existing?.isDirectory() !== true) {
       // A directory that the layer deletes and recreates must hide the lower layer's content.
       const overWhiteout = existing?.isCharacterDevice() === true && existing.rdev === 0;
@@ -153,7 +153,7 @@ export class TreeWriter implements TarSink {
       mkdirSync(path, 0o700);
       if (overWhiteout && this.#asLayer) this.#makeOpaque(this.#path);
     }
-    this.#folders.implied.delete(place);
+    this.#directories.implied.delete(realPath);
     lchownSync(path, entry.uid, entry.gid);
     chmodSync(path, entry.mode);
     writeAttributes(this.#path, entry.attributes);
@@ -162,7 +162,7 @@ export class TreeWriter implements TarSink {
 
   #createHardLink(entry: TarEntry): void {
     const name = cleanPath(entry.linkPath, this.#limits.allowAbsoluteNames);
-    const target = `${this.#root}/${joinPath(this.#folders.parent(name), baseName(name))}`;
+    const target = `${this.#root}/${joinPath(this.#directories.parent(name), baseName(name))}`;
     const stat = lstatSync(fsPath(target), { throwIfNoEntry: false });
     if (stat === undefined || stat.isDirectory()) {
       throw new Error(
@@ -191,18 +191,18 @@ export class TreeWriter implements TarSink {
 
   #remove(): void {
     rmSync(fsPath(this.#path), { recursive: true, force: true });
-    this.#folders.forget();
+    this.#directories.forget();
   }
 
   #whiteout(name: ByteString): void {
-    const folder = this.#folders.parent(name);
+    const directory = this.#directories.parent(name);
     const marker = baseName(name);
-    if (marker === opaqueMarker) return this.#makeOpaque(folder === '' ? this.#root : `${this.#root}/${folder}`);
+    if (marker === opaqueMarker) return this.#makeOpaque(directory === '' ? this.#root : `${this.#root}/${directory}`);
     // Other names of this kind are leftovers of aufs.
     if (marker.startsWith(whiteoutPrefix + whiteoutPrefix)) return;
     const hidden = marker.slice(whiteoutPrefix.length);
     if (hidden === '' || hidden === '.' || hidden === '..') throw new Error(`has an invalid whiteout "${shown(name)}"`);
-    const path = `${this.#root}/${joinPath(folder, hidden)}`;
+    const path = `${this.#root}/${joinPath(directory, hidden)}`;
     const existing = lstatSync(fsPath(path), { throwIfNoEntry: false });
     // Whiteouts apply only to lower layers, not to this layer's own entries.
     if (existing?.isDirectory() === true) this.#makeOpaque(path);

@@ -13,7 +13,7 @@ export interface DownloadRequest {
 }
 
 /** Attempts in a row without a single new byte. */
-const fruitlessAttemptsMax = 5;
+const stalledAttemptsMax = 5;
 
 /** Downloads a blob, and resumes with a range request after a lost connection. The length is checked here, and the digest by the caller. */
 export async function* download(request: DownloadRequest): AsyncGenerator<Buffer> {
@@ -31,7 +31,7 @@ export async function* download(request: DownloadRequest): AsyncGenerator<Buffer
       if (received < size) throw new AppError('unavailable', `blob ${digest} ended after ${received} of ${size} bytes`);
     } catch (error) {
       if (received > before) attempt = 1;
-      await waitToRetry(error, attempt, { attempts: fruitlessAttemptsMax, signal, clock });
+      await waitToRetry(error, attempt, { attempts: stalledAttemptsMax, signal, clock });
     }
   }
 }

@@ -10,7 +10,7 @@ import type { TreeLimits } from '../tree/writer.ts';
 import { borrowClient } from './clients.ts';
 import { refilled, chunkBytes, decompressed } from './compression.ts';
 import { download } from './download.ts';
-import { explainFault, isArchiveFault, parseArchive } from './faults.ts';
+import { explainError, isArchiveError, parseArchive } from './errors.ts';
 
 /** Where a layer's archive comes from: a registry, or a file of this host. */
 export type LayerSource =
@@ -27,7 +27,7 @@ export interface LayerJob {
   /** File for a copy of the archive as it arrives; empty for none. */
   readonly blobPath: string;
   /** Empty directory to unpack into. */
-  readonly folder: string;
+  readonly directory: string;
   readonly limits: TreeLimits;
 }
 
@@ -52,17 +52,17 @@ export async function unpackLayer(job: LayerJob, context: JobContext): Promise<L
   using source = open(job, context);
   using archive = new ArchiveTap(job.blobPath, context.onProgress);
   const stream = archive.pass(source.chunks);
-  const writer = new TreeWriter(job.folder, job.limits, true);
+  const writer = new TreeWriter(job.directory, job.limits, true);
   try {
     const diffId = await unpack(stream, writer).catch(async (error: unknown) => {
-      await blameDigest(error, job, archive, stream);
+      await checkDigestAfterError(error, job, archive, stream);
       throw error;
     });
     check('digest', job.digest, archive.digest);
     check('uncompressed digest', job.diffId, diffId);
     return { digest: archive.digest, size: archive.size, diffId, bytes: writer.bytes, implied: writer.implied };
   } catch (error) {
-    throw explainFault(error);
+    throw explainError(error);
   } finally {
     writer.abort();
     await stream.return(undefined);
@@ -82,13 +82,13 @@ async function unpack(stream: AsyncGenerator<Buffer>, writer: TreeWriter): Promi
 }
 
 /** Corrupt data fails in many ways. If the whole blob has the wrong digest, that is the more useful error. */
-async function blameDigest(
+async function checkDigestAfterError(
   error: unknown,
   { digest, size }: LayerJob,
   archive: ArchiveTap,
   rest: AsyncGenerator<Buffer>,
 ): Promise<void> {
-  if (digest === '' || !isArchiveFault(error)) return;
+  if (digest === '' || !isArchiveError(error)) return;
   while ((await rest.next()).done !== true);
   if (archive.size === size) check('digest', digest, archive.digest);
 }

@@ -16,7 +16,7 @@ interface Task {
   readonly onProgress: ((bytes: number) => void) | undefined;
 }
 
-interface Helper {
+interface Thread {
   readonly worker: Worker;
   readonly tasks: Map<number, Task>;
   /** The process must not exit while a thread loads: terminating it inside a native call would crash the process. */
@@ -34,7 +34,7 @@ export interface RunOptions {
  * thread runs several jobs at once, because a download mostly waits.
  */
 export class WorkerPool {
-  readonly #helpers: Helper[] = [];
+  readonly #threads: Thread[] = [];
   readonly #clock: Clock;
   #lastId = 0;
 
@@ -50,14 +50,14 @@ export class WorkerPool {
   ): Promise<Jobs[Name]['result']> {
     const { signal, onProgress } = options;
     signal?.throwIfAborted();
-    const helper = this.#pick();
+    const thread = this.#pick();
     const id = ++this.#lastId;
-    const send = (command: Command): void => helper.worker.postMessage(command);
+    const send = (command: Command): void => thread.worker.postMessage(command);
     const abort = (): void => send({ kind: 'abort', id });
     signal?.addEventListener('abort', abort, { once: true });
     try {
       return await new Promise((resolve, reject) => {
-        helper.tasks.set(id, { resolve: resolve as Task['resolve'], reject, onProgress });
+        thread.tasks.set(id, { resolve: resolve as Task['resolve'], reject, onProgress });
         send({ kind: 'start', id, name, input });
       });
     } catch (error) {
@@ -65,78 +65,78 @@ export class WorkerPool {
       throw error;
     } finally {
       signal?.removeEventListener('abort', abort);
-      helper.tasks.delete(id);
-      this.#rest(helper);
+      thread.tasks.delete(id);
+      this.#markIdle(thread);
     }
   }
 
   /** Starts threads before the first job, while the caller still waits for something else. */
   warmUp(): void {
-    while (this.#helpers.length < threadsMax) this.#start();
+    while (this.#threads.length < threadsMax) this.#start();
   }
 
   /** Stops running jobs and resolves when all threads have ended. */
   async close(): Promise<void> {
-    const helpers = this.#helpers.splice(0);
-    for (const { worker, tasks } of helpers) {
+    const threads = this.#threads.splice(0);
+    for (const { worker, tasks } of threads) {
       worker.ref();
       for (const id of tasks.keys()) worker.postMessage({ kind: 'abort', id } satisfies Command);
     }
-    await Promise.all(helpers.map((helper) => end(helper)));
+    await Promise.all(threads.map((thread) => end(thread)));
   }
 
-  #pick(): Helper {
-    const idle = this.#helpers.find(({ tasks }) => tasks.size === 0);
-    const helper = idle ?? (this.#helpers.length < threadsMax ? this.#start() : this.#leastBusy());
-    helper.cancelIdleTimer?.();
-    helper.worker.ref();
-    return helper;
+  #pick(): Thread {
+    const idle = this.#threads.find(({ tasks }) => tasks.size === 0);
+    const thread = idle ?? (this.#threads.length < threadsMax ? this.#start() : this.#leastBusy());
+    thread.cancelIdleTimer?.();
+    thread.worker.ref();
+    return thread;
   }
 
-  #leastBusy(): Helper {
-    return this.#helpers.reduce((best, helper) => (helper.tasks.size < best.tasks.size ? helper : best));
+  #leastBusy(): Thread {
+    return this.#threads.reduce((best, thread) => (thread.tasks.size < best.tasks.size ? thread : best));
   }
 
-  #start(): Helper {
+  #start(): Thread {
     const entry = import.meta.url.endsWith('.ts') ? './thread.ts' : './image-thread.js';
     // Node would warn about descriptors that our own system calls opened.
     const worker = new Worker(new URL(entry, import.meta.url), { trackUnmanagedFds: false });
-    const helper: Helper = { worker, tasks: new Map(), ready: false };
+    const thread: Thread = { worker, tasks: new Map(), ready: false };
     worker.on('message', (report: Report) => {
-      if (report.kind !== 'ready') return receive(helper, report);
-      helper.ready = true;
-      this.#rest(helper);
+      if (report.kind !== 'ready') return receive(thread, report);
+      thread.ready = true;
+      this.#markIdle(thread);
     });
-    worker.on('error', (error) => this.#lose(helper, error));
-    worker.on('exit', () => this.#lose(helper, new AppError('internal', 'a worker thread exited unexpectedly')));
-    this.#helpers.push(helper);
-    return helper;
+    worker.on('error', (error) => this.#fail(thread, error));
+    worker.on('exit', () => this.#fail(thread, new AppError('internal', 'a worker thread exited unexpectedly')));
+    this.#threads.push(thread);
+    return thread;
   }
 
-  #rest(helper: Helper): void {
-    if (helper.tasks.size > 0 || !helper.ready || !this.#helpers.includes(helper)) return;
-    helper.worker.unref();
-    helper.cancelIdleTimer?.();
-    helper.cancelIdleTimer = this.#clock.after(idleMsMax, () => {
-      this.#forget(helper);
-      void end(helper);
+  #markIdle(thread: Thread): void {
+    if (thread.tasks.size > 0 || !thread.ready || !this.#threads.includes(thread)) return;
+    thread.worker.unref();
+    thread.cancelIdleTimer?.();
+    thread.cancelIdleTimer = this.#clock.after(idleMsMax, () => {
+      this.#forget(thread);
+      void end(thread);
     });
   }
 
-  #lose(helper: Helper, error: unknown): void {
-    this.#forget(helper);
-    helper.cancelIdleTimer?.();
-    for (const task of helper.tasks.values()) task.reject(error);
+  #fail(thread: Thread, error: unknown): void {
+    this.#forget(thread);
+    thread.cancelIdleTimer?.();
+    for (const task of thread.tasks.values()) task.reject(error);
   }
 
-  #forget(helper: Helper): void {
-    const index = this.#helpers.indexOf(helper);
-    if (index >= 0) this.#helpers.splice(index, 1);
+  #forget(thread: Thread): void {
+    const index = this.#threads.indexOf(thread);
+    if (index >= 0) this.#threads.splice(index, 1);
   }
 }
 
 /** Asks a thread to exit and waits for it. `terminate` is quicker, but crashes the process if the thread is inside a native call. */
-async function end({ worker, cancelIdleTimer }: Helper): Promise<void> {
+async function end({ worker, cancelIdleTimer }: Thread): Promise<void> {
   cancelIdleTimer?.();
   const exited = new Promise((resolve) => worker.once('exit', resolve));
   worker.postMessage({ kind: 'end' } satisfies Command);
@@ -144,8 +144,8 @@ async function end({ worker, cancelIdleTimer }: Helper): Promise<void> {
   returnFreeMemory();
 }
 
-function receive(helper: Helper, report: Exclude<Report, { kind: 'ready' }>): void {
-  const task = helper.tasks.get(report.id);
+function receive(thread: Thread, report: Exclude<Report, { kind: 'ready' }>): void {
+  const task = thread.tasks.get(report.id);
   if (report.kind === 'progress') task?.onProgress?.(report.bytes);
   else if (report.kind === 'done') task?.resolve(report.result);
   else task?.reject(fromFailure(report.failure));

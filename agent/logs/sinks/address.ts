@@ -29,7 +29,7 @@ export function parseAddress(text: string, allowed: readonly Address['protocol']
 }
 
 /** Sends messages. Connects on first use, and reconnects after a failure. */
-export interface Wire {
+export interface Connection {
   write(message: Buffer): Promise<void>;
   close(): void;
 }
@@ -39,25 +39,25 @@ export interface TlsOptions {
   readonly skipVerify?: boolean;
 }
 
-export function openWire(address: Address, tls: TlsOptions = {}): Wire {
+export function openConnection(address: Address, tls: TlsOptions = {}): Connection {
   switch (address.protocol) {
     case 'udp':
-      return datagramWire(address);
+      return datagramConnection(address);
     case 'unixgram':
-      return streamWire(() => Promise.resolve(connectDatagrams(address.path)));
+      return streamConnection(() => Promise.resolve(connectDatagrams(address.path)));
     case 'unix':
-      return streamWire(() => connected(connectStream(address.path), 'connect'));
+      return streamConnection(() => connected(connectStream(address.path), 'connect'));
     case 'tcp':
-      return streamWire(() => connected(connectStream(address.port, address.host), 'connect'));
+      return streamConnection(() => connected(connectStream(address.port, address.host), 'connect'));
     case 'tcp+tls': {
       const ca = tls.caFile === undefined ? {} : { ca: readFileSync(tls.caFile) };
       const options = { host: address.host, port: address.port, rejectUnauthorized: tls.skipVerify !== true, ...ca };
-      return streamWire(() => connected(connectTls(options), 'secureConnect'));
+      return streamConnection(() => connected(connectTls(options), 'secureConnect'));
     }
   }
 }
 
-function datagramWire({ host, port }: Address): Wire {
+function datagramConnection({ host, port }: Address): Connection {
   const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4').unref();
   return {
     write: (message) =>
@@ -74,7 +74,7 @@ function connected(socket: Socket, event: string): Promise<Socket> {
   });
 }
 
-function streamWire(connect: () => Promise<Socket>): Wire {
+function streamConnection(connect: () => Promise<Socket>): Connection {
   let socket: Socket | undefined;
   const open = async (): Promise<Socket> => {
     const fresh = await connect();

@@ -3,8 +3,8 @@ import { hostname } from 'node:os';
 import { deflateSync, gzipSync } from 'node:zlib';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { LogTarget } from '../types.ts';
-import { openWire, parseAddress } from './address.ts';
-import type { Wire } from './address.ts';
+import { openConnection, parseAddress } from './address.ts';
+import type { Connection } from './address.ts';
 import { extraFields, renderTag } from './sink.ts';
 import type { LogLine, LogSink } from './sink.ts';
 
@@ -17,20 +17,20 @@ export function gelfSink(target: LogTarget): LogSink {
   const text = options['gelf-address'];
   if (text === undefined) throw new AppError('invalid', 'gelf-address is a required parameter');
   const address = parseAddress(text, ['udp', 'tcp'], 12201);
-  const pack = packer(options['gelf-compression-type'] ?? 'gzip', Number(options['gelf-compression-level'] ?? 1));
-  const wire = openWire(address);
+  const pack = compressor(options['gelf-compression-type'] ?? 'gzip', Number(options['gelf-compression-level'] ?? 1));
+  const connection = openConnection(address);
   const fixed = fixedFields(target);
   return {
     async send(line) {
       const message = Buffer.from(JSON.stringify({ ...fixed, ...lineFields(line) }));
-      if (address.protocol === 'tcp') await wire.write(Buffer.concat([message, Buffer.of(0)]));
-      else await sendChunks(wire, pack(message));
+      if (address.protocol === 'tcp') await connection.write(Buffer.concat([message, Buffer.of(0)]));
+      else await sendChunks(connection, pack(message));
     },
-    close: async () => wire.close(),
+    close: async () => connection.close(),
   };
 }
 
-function packer(type: string, level: number): (data: Buffer) => Buffer {
+function compressor(type: string, level: number): (data: Buffer) => Buffer {
   if (type === 'none') return (data) => data;
   if (type === 'gzip') return (data) => gzipSync(data, { level });
   if (type === 'zlib') return (data) => deflateSync(data, { level });
@@ -61,13 +61,13 @@ function lineFields({ stream, time, data }: LogLine): object {
   };
 }
 
-async function sendChunks(wire: Wire, message: Buffer): Promise<void> {
+async function sendChunks(connection: Connection, message: Buffer): Promise<void> {
   const count = Math.ceil(message.length / chunkBytes);
-  if (count === 1) return wire.write(message);
+  if (count === 1) return connection.write(message);
   if (count > chunksMax) return;
   const id = randomBytes(8);
   for (let index = 0; index < count; index += 1) {
     const piece = message.subarray(index * chunkBytes, (index + 1) * chunkBytes);
-    await wire.write(Buffer.concat([Buffer.of(0x1e, 0x0f), id, Buffer.of(index, count), piece]));
+    await connection.write(Buffer.concat([Buffer.of(0x1e, 0x0f), id, Buffer.of(index, count), piece]));
   }
 }

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { LogTarget } from '../types.ts';
-import { openWire } from './address.ts';
+import { openConnection } from './address.ts';
 import { extraFields, renderTag } from './sink.ts';
 import type { LogSink } from './sink.ts';
 
@@ -12,7 +12,7 @@ export function journaldSink(target: LogTarget): LogSink {
   if (!existsSync(socketPath)) {
     throw new AppError('unsupported', 'journald is not running on this host: choose another log driver');
   }
-  const wire = openWire({ protocol: 'unixgram', host: '', port: 0, path: socketPath });
+  const connection = openConnection({ protocol: 'unixgram', host: '', port: 0, path: socketPath });
   const tag = renderTag(target);
   const own = {
     CONTAINER_ID: target.id.slice(0, 12),
@@ -29,9 +29,9 @@ export function journaldSink(target: LogTarget): LogSink {
       const priority = field('PRIORITY', Buffer.from(stream === 'stderr' ? '3' : '6'));
       const micros = String(BigInt(Date.parse(time)) * 1000n);
       const stamp = field('SYSLOG_TIMESTAMP', Buffer.from(micros));
-      await wire.write(Buffer.concat([...head, priority, stamp, field('MESSAGE', data)]));
+      await connection.write(Buffer.concat([...head, priority, stamp, field('MESSAGE', data)]));
     },
-    close: async () => wire.close(),
+    close: async () => connection.close(),
   };
 }
 

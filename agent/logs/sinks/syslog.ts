@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { LogTarget } from '../types.ts';
-import { openWire, parseAddress } from './address.ts';
+import { openConnection, parseAddress } from './address.ts';
 import { renderTag } from './sink.ts';
 import type { LogLine, LogSink } from './sink.ts';
 
@@ -28,16 +28,18 @@ export function syslogSink(target: LogTarget): LogSink {
   const tag = renderTag(target);
   const framed = address.protocol === 'tcp' || address.protocol === 'tcp+tls' || address.protocol === 'unix';
   const caFile = options['syslog-tls-ca-cert'];
-  const wire = openWire(address, {
+  const connection = openConnection(address, {
     ...(caFile === undefined ? {} : { caFile }),
     skipVerify: options['syslog-tls-skip-verify'] === 'true',
   });
   return {
     async send(line) {
-      const head = format.startsWith('rfc5424') ? modernHead(line, facility, tag) : classicHead(line, facility, tag);
-      await wire.write(Buffer.concat([Buffer.from(head), line.data, Buffer.from(framed ? '\n' : '')]));
+      const head = format.startsWith('rfc5424')
+        ? rfc5424Header(line, facility, tag)
+        : rfc3164Header(line, facility, tag);
+      await connection.write(Buffer.concat([Buffer.from(head), line.data, Buffer.from(framed ? '\n' : '')]));
     },
-    close: async () => wire.close(),
+    close: async () => connection.close(),
   };
 }
 
@@ -50,14 +52,14 @@ function facilityOf(text: string): number {
 const months = 'Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec'.split(' ');
 
 /** RFC 3164 as the host's own daemon expects it. */
-function classicHead(line: LogLine, facility: number, tag: string): string {
+function rfc3164Header(line: LogLine, facility: number, tag: string): string {
   const time = new Date(line.time);
   const clock = [time.getHours(), time.getMinutes(), time.getSeconds()].map((part) => String(part).padStart(2, '0'));
   const date = `${months[time.getMonth()]} ${String(time.getDate()).padStart(2, ' ')}`;
   return `<${facility * 8 + severities[line.stream]}>${date} ${clock.join(':')} ${tag}[${process.pid}]: `;
 }
 
-function modernHead(line: LogLine, facility: number, tag: string): string {
+function rfc5424Header(line: LogLine, facility: number, tag: string): string {
   const priority = facility * 8 + severities[line.stream];
   const micro = `${line.time.slice(0, 26)}Z`;
   return `<${priority}>1 ${micro} ${hostname()} ${tag} ${process.pid} ${tag} - `;

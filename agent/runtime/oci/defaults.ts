@@ -38,13 +38,13 @@ export const deviceRules: readonly OciDeviceRule[] = [
 
 export const anyDevice: readonly OciDeviceRule[] = [{ allow: true, access: 'rwm' }];
 
-const quiet = ['nosuid', 'noexec', 'nodev'];
+const restrictedOptions = ['nosuid', 'noexec', 'nodev'];
 
 /** The default mounts of every container. */
 export function kernelMounts(options: { readonly privileged: boolean }): OciMount[] {
   const access = options.privileged ? 'rw' : 'ro';
   return [
-    { destination: '/proc', type: 'proc', source: 'proc', options: quiet },
+    { destination: '/proc', type: 'proc', source: 'proc', options: restrictedOptions },
     {
       destination: '/dev',
       type: 'tmpfs',
@@ -57,12 +57,12 @@ export function kernelMounts(options: { readonly privileged: boolean }): OciMoun
       source: 'devpts',
       options: ['nosuid', 'noexec', 'newinstance', 'ptmxmode=0666', 'mode=0620', 'gid=5'],
     },
-    { destination: '/sys', type: 'sysfs', source: 'sysfs', options: [...quiet, access] },
+    { destination: '/sys', type: 'sysfs', source: 'sysfs', options: [...restrictedOptions, access] },
     {
       destination: '/sys/fs/cgroup',
       type: 'cgroup',
       source: 'cgroup',
-      options: [...quiet, 'relatime', access],
+      options: [...restrictedOptions, 'relatime', access],
     },
   ];
 }

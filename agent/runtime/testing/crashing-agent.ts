@@ -1,7 +1,7 @@
 import { loadTestHost } from './test-host.ts';
 
 /*
- * An agent that dies in the middle of its work: starts the containers it finds in the host's folder and a new one, then kills
+ * An agent that dies in the middle of its work: starts the containers it finds in the host's directory and a new one, then kills
  * itself at the moment named on the command line.
  */
 const [directory = '', moment = ''] = process.argv.slice(2);

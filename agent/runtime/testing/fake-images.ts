@@ -18,7 +18,7 @@ export function busyboxStore(directory: string, defaults: ContainerDefaults = {}
   const prepare = async (id: string): Promise<{ path: string }> => {
     const [upper, work, merged] = ['upper', 'work', 'merged'].map((name) => join(home(id), name));
     const path = merged ?? '';
-    for (const folder of [upper, work, merged]) mkdirSync(folder ?? '', { recursive: true });
+    for (const directory of [upper, work, merged]) mkdirSync(directory ?? '', { recursive: true });
     if (mountInfo().some(({ mountPoint }) => mountPoint === path)) return { path };
     mount('overlay', path, 'overlay', 0, `lowerdir=${lower},upperdir=${upper},workdir=${work}`);
     return { path };
@@ -57,8 +57,8 @@ const busybox: Image = {
 
 function makeBusybox(root: string): string {
   if (existsSync(root)) return root;
-  for (const folder of ['bin', 'etc', 'tmp', 'root', 'proc', 'dev', 'sys', 'var']) {
-    mkdirSync(join(root, folder), { recursive: true });
+  for (const directory of ['bin', 'etc', 'tmp', 'root', 'proc', 'dev', 'sys', 'var']) {
+    mkdirSync(join(root, directory), { recursive: true });
   }
   copyFileSync('/usr/bin/busybox', join(root, 'bin/busybox'));
   for (const applet of applets) symlinkSync('busybox', join(root, 'bin', applet));

@@ -31,7 +31,7 @@ export function loadTestHost(directory: string, defaults: ContainerDefaults = {}
   const cgroupParent = `/${basename(directory)}`;
   const images = busyboxStore(directory, defaults);
   const complaints: string[] = [];
-  const complain = (details: object, message: string): void => {
+  const warnUnsaved = (details: object, message: string): void => {
     complaints.push(`${message}: ${inspect(details)}`);
   };
   return {
@@ -44,9 +44,9 @@ export function loadTestHost(directory: string, defaults: ContainerDefaults = {}
         images,
         volumes: await openVolumeStore({ root: join(directory, 'volumes') }),
         network: loopbackNetwork(join(directory, 'net')),
-        logs: openLogs({ log: { warn: complain } }),
+        logs: openLogs({ log: { warn: warnUnsaved } }),
         readArchive: (sink) => new TarReader(sink),
-        log: { info: () => {}, warn: complain, error: complain },
+        log: { info: () => {}, warn: warnUnsaved, error: warnUnsaved },
         cgroupParent,
       }),
     async destroy(runtime) {

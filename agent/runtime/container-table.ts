@@ -1,23 +1,23 @@
 import { AppError } from '../../proto/rpc/error.ts';
-import type { Unit } from './unit.ts';
+import type { ContainerEntry } from './container-entry.ts';
 
 const nameRule = /^[a-zA-Z0-9][a-zA-Z0-9_.-]+$/;
 
 /** All containers of the host by id and name. */
-export class Units {
-  readonly #byId = new Map<string, Unit>();
+export class ContainerTable {
+  readonly #byId = new Map<string, ContainerEntry>();
   readonly #idOfName = new Map<string, string>();
 
-  add(unit: Unit): void {
-    this.#byId.set(unit.id, unit);
+  add(entry: ContainerEntry): void {
+    this.#byId.set(entry.id, entry);
   }
 
-  delete(unit: Unit): void {
-    this.#byId.delete(unit.id);
-    for (const [name, id] of this.#idOfName) if (id === unit.id) this.#idOfName.delete(name);
+  delete(entry: ContainerEntry): void {
+    this.#byId.delete(entry.id);
+    for (const [name, id] of this.#idOfName) if (id === entry.id) this.#idOfName.delete(name);
   }
 
-  all(): Unit[] {
+  all(): ContainerEntry[] {
     return [...this.#byId.values()];
   }
 
@@ -46,7 +46,7 @@ export class Units {
   }
 
   /** By ID, name or unique ID prefix. */
-  find(ref: string): Unit | undefined {
+  find(ref: string): ContainerEntry | undefined {
     const name = ref.startsWith('/') ? ref.slice(1) : ref;
     const exact = this.#byId.get(ref) ?? this.#byId.get(this.#idOfName.get(name) ?? '') ?? this.#byComposeName(name);
     if (exact !== undefined || !/^[0-9a-f]+$/.test(ref)) return exact;
@@ -58,16 +58,16 @@ export class Units {
   }
 
   /** A task's container can also be found by its `container_name`: the running one, or else the newest. */
-  #byComposeName(name: string): Unit | undefined {
+  #byComposeName(name: string): ContainerEntry | undefined {
     const named = this.all()
       .filter(({ container }) => container.config.labels?.['tallship.container-name'] === name)
       .toSorted((a, b) => b.container.createdAt.localeCompare(a.container.createdAt));
     return named.find(({ container }) => container.status === 'running') ?? named[0];
   }
 
-  get(ref: string): Unit {
-    const unit = this.find(ref);
-    if (unit === undefined) throw new AppError('notFound', `No such container: ${ref}`);
-    return unit;
+  get(ref: string): ContainerEntry {
+    const entry = this.find(ref);
+    if (entry === undefined) throw new AppError('notFound', `No such container: ${ref}`);
+    return entry;
   }
 }

@@ -1,7 +1,7 @@
 import { Backoff } from '../../proto/base/index.ts';
 import type { Container } from './container.ts';
 import { restartBackoff } from './restart-policy.ts';
-import type { AwaitedStreams } from './streams.ts';
+import type { PendingStreams } from './streams.ts';
 
 /** A container's stored state that the API does not show. */
 export interface InternalState {
@@ -15,10 +15,10 @@ export interface InternalState {
 }
 
 /** A container's in-memory state: its current snapshot, timers and waiters. */
-export class Unit {
+export class ContainerEntry {
   readonly id: string;
   #container: Container;
-  #private: InternalState;
+  #internal: InternalState;
   /** Set while the main process runs. Resolves when its exit has been handled. */
   #running: PromiseWithResolvers<void> | undefined;
   #nextEnd = Promise.withResolvers<void>();
@@ -27,32 +27,32 @@ export class Unit {
   cancelRestart: (() => void) | undefined;
   readonly restartBackoff = new Backoff(restartBackoff);
   /** Set during a manual restart, which suspends `autoRemove`. */
-  comesBack = false;
+  isRestarting = false;
   /** Clients that attached before the start. */
-  readonly awaited = new Set<AwaitedStreams>();
+  readonly pendingStreams = new Set<PendingStreams>();
   /** Ends the health checks of the current run. */
   healthChecks: AbortController | undefined;
 
   constructor(
     container: Container,
-    hidden: InternalState = { stoppedByHand: false, pidTicks: '', anonymousVolumes: [] },
+    internal: InternalState = { stoppedByHand: false, pidTicks: '', anonymousVolumes: [] },
   ) {
     this.id = container.id;
     this.#container = container;
-    this.#private = hidden;
+    this.#internal = internal;
   }
 
   get container(): Container {
     return this.#container;
   }
 
-  get hidden(): InternalState {
-    return this.#private;
+  get internal(): InternalState {
+    return this.#internal;
   }
 
-  change(change: Partial<Container>, hidden: Partial<InternalState> = {}): void {
+  change(change: Partial<Container>, internal: Partial<InternalState> = {}): void {
     this.#container = Object.freeze({ ...this.#container, ...change });
-    this.#private = { ...this.#private, ...hidden };
+    this.#internal = { ...this.#internal, ...internal };
   }
 
   get alive(): boolean {
@@ -60,7 +60,7 @@ export class Unit {
   }
 
   /** Call it when the main process has been created. */
-  began(): void {
+  markRunning(): void {
     this.#running ??= Promise.withResolvers<void>();
   }
 

@@ -13,13 +13,13 @@ export function parseArchive(work: () => void): void {
   }
 }
 
-function isCompressionFault(error: unknown): boolean {
+function isCompressionError(error: unknown): boolean {
   return /^(Z_|ZSTD_|ERR_ZLIB)/.test(errorCodeOf(error));
 }
 
 /** Whether the archive is corrupt, as opposed to a local or network failure. */
-export function isArchiveFault(error: unknown): boolean {
-  return isCompressionFault(error) || (error instanceof AppError && error.code === 'invalid');
+export function isArchiveError(error: unknown): boolean {
+  return isCompressionError(error) || (error instanceof AppError && error.code === 'invalid');
 }
 
 export function isFullDisk(error: unknown): boolean {
@@ -27,10 +27,10 @@ export function isFullDisk(error: unknown): boolean {
 }
 
 /** Gives a full disk and corrupt compressed data a clear message. Other errors are returned unchanged. */
-export function explainFault(error: unknown): unknown {
+export function explainError(error: unknown): unknown {
   if (isFullDisk(error)) {
     return new AppError('exhausted', 'does not fit: no space left on device', error);
   }
-  if (isCompressionFault(error)) return new AppError('invalid', 'has damaged compressed data', error);
+  if (isCompressionError(error)) return new AppError('invalid', 'has damaged compressed data', error);
   return error;
 }
