@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 import { Notifier, type Clock, type Log } from '../proto/base/index.ts';
 import { connect } from '../proto/rpc/index.ts';
 import { openBuilder, type Builder } from './build/index.ts';
-import { ClusterNode } from './cluster-node.ts';
+import { ClusterNode, type ClusterNodeOptions } from './cluster-node.ts';
 import type { AgentConfig } from './config.ts';
 import { Content } from './content/index.ts';
 import { createNameServers, LookupCounter } from './dns/index.ts';
@@ -14,7 +14,7 @@ import { openImageStore, TarReader, type ImageStore, type RegistrySettings } fro
 import { subordinateIds } from './host/index.ts';
 import { watchHostFacts } from './host-facts.ts';
 import { openLogs } from './logs/index.ts';
-import { Membership, type Member } from './membership/index.ts';
+import { Membership } from './membership/index.ts';
 import type { MetricsSources } from './metrics/index.ts';
 import { openNetwork, type HostNetwork } from './network/index.ts';
 import { probeCapabilities } from './node-description.ts';
@@ -25,8 +25,8 @@ import { taskDirectories } from './worker/disk/index.ts';
 import { StorageState } from './worker/storage/state.ts';
 import { discardAssignments } from './worker/index.ts';
 
-/** The components that the API serves. */
-export interface AgentParts {
+/** The components of a running agent. */
+export interface Agent {
   readonly images: ImageStore;
   readonly volumes: VolumeStore;
   readonly network: HostNetwork;
@@ -38,9 +38,6 @@ export interface AgentParts {
   readonly encryption: StateEncryption;
   readonly membership: Membership;
   readonly clock: Clock;
-}
-
-export interface Agent extends AgentParts {
   /** Resumes the cluster membership, if any. The API must be listening by then. */
   resume(): Promise<void>;
   /** Containers and their networks keep running. */
@@ -99,27 +96,19 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
 
   const containerGid = userNamespace.userNamespace?.gids[0]?.hostId;
   const content = await Content.open({ stateDirectory, images, containerGid, ...context });
-  const { node, ...place } = await openMembership(
-    config,
-    socket,
-    { builder, clock, content, images, lookups, network, runtime, volumes },
-    log,
-  );
-  const metrics = await openMetrics(config, { ...place, node, runtime, network, lookups, ...context });
+  const parts = { ...context, builder, content, images, lookups, network, runtime, volumes };
+  const { labels, flows, genericResources, disk } = config;
+  const settings = { stateDirectory, runDirectory, socket, labels, flows, genericResources, disk };
+  const cluster = await openMembership({ ...settings, ...parts });
+  const metrics = await openMetrics(config, { ...parts, ...cluster });
   return {
-    images,
-    volumes,
-    network,
-    runtime,
-    builder,
-    content,
-    clock,
+    ...parts,
+    ...cluster,
     hasDefaultRegistry: config.defaultRegistry !== undefined,
-    ...place,
-    resume: () => place.encryption.resume(),
+    resume: () => cluster.encryption.resume(),
     async stop() {
       metrics?.close();
-      await place.stop();
+      await cluster.stop();
       content.close();
       await runtime.close();
       network.stop();
@@ -130,61 +119,43 @@ export async function openAgent(config: AgentConfig, socket: string, clock: Cloc
 
 /** Runs a `ClusterNode` while the host is a member of a cluster. */
 async function openMembership(
-  { stateDirectory, runDirectory, labels, flows, genericResources, disk }: AgentConfig,
-  socket: string,
-  parts: Pick<AgentParts, 'builder' | 'clock' | 'content' | 'images' | 'network' | 'runtime' | 'volumes'> & {
-    lookups: LookupCounter;
-  },
-  log: Log,
+  options: Omit<ClusterNodeOptions, 'membership' | 'capabilities' | 'inputs'>,
 ): Promise<Pick<Agent, 'membership' | 'keyring' | 'encryption' | 'stop'> & Pick<MetricsSources, 'node'>> {
+  const directory = join(options.stateDirectory, 'agent');
   let node: ClusterNode | undefined;
   const capabilities = await probeCapabilities();
-  const hostFacts = watchHostFacts(parts.clock);
+  const hostFacts = watchHostFacts(options.clock);
   const addresses = new Notifier();
-  parts.network.onUplinksChange(() => addresses.notify());
-  const follow = async (member: Member | undefined): Promise<void> => {
-    const before = node;
-    node = undefined;
-    // The same node at another address: its containers keep running.
-    await (member?.nodeId === before?.nodeId ? before?.stop() : before?.leave());
-    if (member === undefined) return;
-    const options = { ...parts, membership, stateDirectory, socket, labels, capabilities, log };
-    node = new ClusterNode(member, {
-      ...options,
-      flows,
-      genericResources,
-      disk,
-      runDirectory,
-      inputs: [hostFacts, addresses, membership.renewals],
-    });
-    await node.start();
-  };
-  const keyring = new Keyring({ stateDirectory, runDirectory });
-  const membership = new Membership({
+  options.network.onUplinksChange(() => addresses.notify());
+  const keyring = new Keyring(options);
+  const membership: Membership = new Membership({
+    ...options,
     keyring,
-    stateDirectory,
-    runDirectory,
     managerCommand: [managerProgram()],
     addresses,
-    clock: parts.clock,
-    log,
-    onChange: follow,
+    async onChange(member) {
+      const before = node;
+      node = undefined;
+      // The same node at another address: its containers keep running.
+      await (member?.nodeId === before?.nodeId ? before?.stop() : before?.leave());
+      if (member === undefined) return;
+      const inputs = [hostFacts, addresses, membership.renewals];
+      node = new ClusterNode(member, { ...options, membership, capabilities, inputs });
+      await node.start();
+    },
     onCopyLeaves() {
-      const state = new StorageState(join(stateDirectory, 'agent/storage.json'), log);
+      const state = new StorageState(join(directory, 'storage.json'), options.log);
       state.nodeIds.clear();
       return state.save();
     },
   });
   await membership.finishDemotion();
   const encryption = await StateEncryption.open({
-    stateDirectory,
-    runDirectory,
+    ...options,
     keyring,
     membership,
-    onDiscard: () => discardAssignments({ ...parts, directory: join(stateDirectory, 'agent'), log }),
+    onDiscard: () => discardAssignments({ ...options, directory }),
     connect: () => connect('StateEncryption', { address: `unix:${membership.managerSocket}` }),
-    clock: parts.clock,
-    log,
   });
   return {
     membership,
@@ -237,13 +208,13 @@ export function openHostNetwork(
   log: Log,
   lookups?: LookupCounter,
 ): Promise<HostNetwork> {
-  const context = { clock, log };
   return openNetwork({
     stateDirectory: join(config.stateDirectory, 'agent/network'),
     runDirectory: join(config.runDirectory, 'network'),
-    nameServers: createNameServers(lookups),
+    nameServers: createNameServers(lookups, clock),
     addressPools: config.addressPools,
     dns: { servers: config.dns, search: config.dnsSearch, options: config.dnsOptions },
-    ...context,
+    clock,
+    log,
   });
 }

@@ -161,7 +161,7 @@ export const schema = z.strictObject({
 
 export type AgentConfig = z.infer<typeof schema>;
 
-/** Reads and checks the file; a missing one means all defaults. A bad one ends the process with a plain message. */
+/** Reads and checks the file; a missing one means all defaults. A bad one ends the process with an error message. */
 export function loadConfig(path: string): AgentConfig {
   try {
     return parseConfig(statSync(path, { throwIfNoEntry: false }) === undefined ? '' : decode(readFileSync(path)), path);

@@ -1,7 +1,7 @@
 import { Reconciler, type Log } from '../proto/base/index.ts';
 import { connect } from '../proto/rpc/index.ts';
 import { trustDigest } from '../proto/rpc/trust.ts';
-import type { AgentParts } from './agent.ts';
+import type { Agent } from './agent.ts';
 import type { AgentConfig } from './config.ts';
 import { SnapshotDirectory } from './encryption/index.ts';
 
@@ -12,7 +12,7 @@ const snapshotTimeoutMs = 300_000;
 /** Backs up the cluster state while this node is a manager. The files survive a manager's `cluster leave`, which a restore on this host needs first. */
 export function scheduleSnapshots(
   { stateDirectory, snapshots }: AgentConfig,
-  { membership, keyring, clock }: AgentParts,
+  { membership, keyring, clock }: Agent,
   log: Log,
 ): void {
   const check = async (): Promise<void> => {

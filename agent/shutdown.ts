@@ -18,12 +18,12 @@ export async function stopContainers(config: AgentConfig, clock: Clock, log: Log
   const network = openHostNetwork(config, clock, log).catch((error: unknown) =>
     log.warn({ err: error }, 'DNS is unavailable while containers stop'),
   );
-  const context = { clock, log };
   await stopContainersForShutdown({
     root: join(config.stateDirectory, 'containers'),
     runDirectory: join(config.runDirectory, 'runtime'),
     runtimePath: config.runtime,
-    ...context,
+    clock,
+    log,
   });
   (await network)?.stop();
 }

@@ -1,4 +1,4 @@
-import { closeSync, existsSync, fstatSync, lstatSync, realpathSync, rmdirSync, writeFileSync } from 'node:fs';
+import { closeSync, existsSync, fstatSync, realpathSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { Log } from '../proto/base/index.ts';
 import { isDockerSocket } from '../proto/model/docker-socket.ts';
@@ -6,6 +6,7 @@ import type { AgentConfig } from './config.ts';
 import { findInside, makeNode, openFlags } from './host/index.ts';
 import { replaceMount } from './host/replace-mount.ts';
 import type { ImageStore } from './image/index.ts';
+import { replaceSocketDirectory } from './legacy/socket-directory.ts';
 import type { Container, Runtime } from './runtime/index.ts';
 
 /*
@@ -54,7 +55,10 @@ export async function repairSocketMounts(config: SocketConfig, { runtime, images
       try {
         const socket = type === 'bind' ? socketOf(config, source, Boolean(container.config.taskId)) : undefined;
         if (socket === undefined) continue;
-        if (isAdopted) await replaceDirectory(images, container.id, target);
+        if (isAdopted) {
+          const { path, leave } = await images.visitRoot(container.id);
+          await Promise.try(replaceSocketDirectory, path, target).finally(leave);
+        }
         if (container.pid !== 0 && isStale(container.pid, target))
           replaceMount(container.pid, { source: socket, target, readOnly });
       } catch (error) {
@@ -82,25 +86,5 @@ function isStale(pid: number, target: string): boolean {
     return stats.isSocket() ? stats.nlink === 0 : stats.isFile() && stats.size === 0;
   } finally {
     closeSync(descriptor);
-  }
-}
-
-/**
- * Earlier versions mounted an empty directory where the socket was missing, and a socket cannot be mounted on that mount point.
- * Removing it from the host's side also detaches the mount in a running container.
- */
-async function replaceDirectory(images: Parts['images'], containerId: string, target: string): Promise<void> {
-  const { path, leave } = await images.visitRoot(containerId);
-  let parent: number | undefined;
-  try {
-    parent = findInside(path, dirname(target), openFlags.directory);
-    if (parent === undefined) return;
-    const mountPoint = `/proc/self/fd/${parent}/${basename(target)}`;
-    if (lstatSync(mountPoint, { throwIfNoEntry: false })?.isDirectory() !== true) return;
-    rmdirSync(mountPoint);
-    writeFileSync(mountPoint, '', { flag: 'wx' });
-  } finally {
-    if (parent !== undefined) closeSync(parent);
-    await leave();
   }
 }

@@ -7,7 +7,7 @@ import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import type { KeySettings } from '../../proto/gen/tallship/v1/KeySettings.ts';
 import { lockedMessage } from '../../proto/model/autolock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { fsyncDirectory, writeFileAtomic } from '../host/index.ts';
+import { fsyncPath, writeFileAtomic } from '../host/index.ts';
 
 const schema = z.object({
   generation: z.number(),
@@ -103,7 +103,7 @@ export class Keyring {
       this.#keys = undefined;
       if (!existsSync(this.#path)) return;
       for (const path of [this.#path, ...Object.values(this.#inMemory)]) await rm(path, { force: true });
-      await fsyncDirectory(dirname(this.#path));
+      await fsyncPath(dirname(this.#path));
     });
   }
 
@@ -128,7 +128,7 @@ export class Keyring {
     await rm(`${path}.tmp`, { force: true });
     await symlink(this.#inMemory.tlsKey, `${path}.tmp`);
     await rename(`${path}.tmp`, path);
-    await fsyncDirectory(dirname(path));
+    await fsyncPath(dirname(path));
   }
 
   async #save(keys: Keys): Promise<void> {

@@ -5,7 +5,7 @@ import { createKey } from '../../proto/base/cipher.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { decryptFile, encryptBackup, snapshotKeyName } from '../../proto/rpc/encrypted-backup.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { fsyncDirectory, writeFileAtomic } from '../host/index.ts';
+import { fsyncPath, writeFileAtomic } from '../host/index.ts';
 import type { Keyring } from './keyring.ts';
 
 const hourMs = 3_600_000;
@@ -66,7 +66,7 @@ export class SnapshotDirectory {
         });
       }
       if (keys.unlockKey !== '') await rm(this.#keyFile, { force: true });
-      await fsyncDirectory(this.path);
+      await fsyncPath(this.path);
       return unreadable;
     });
   }
@@ -97,6 +97,6 @@ export class SnapshotDirectory {
     } finally {
       await rm(partial, { force: true });
     }
-    await fsyncDirectory(this.path);
+    await fsyncPath(this.path);
   }
 }

@@ -27,8 +27,7 @@ export function formatHostPort({ host, port }: HostPort): string {
 }
 
 /**
- * The address by which others reach this node: an address, the name of a device, or empty for the host's only one.
- * Throws when the choice is not clear, and names the candidates.
+ * Resolves an IP address, an interface name, or empty for the host's only address. If that is ambiguous, the error lists the candidates.
  */
 export function chooseAdvertiseAddress(request: string, port = defaultPort, devices = networkInterfaces()): HostPort {
   const usable = Object.entries(devices).flatMap(([device, addresses = []]) =>
@@ -62,7 +61,7 @@ function isUsable({ internal, family, address }: NetworkInterfaceInfo): boolean 
 }
 
 function onlyOne(usable: readonly (NetworkInterfaceInfo & { device: string })[]): string {
-  // Bridges and tunnels of our own are no way to this host.
+  // Other hosts cannot reach this one through container bridges.
   const candidates = usable.filter(({ device }) => !/^(ts|docker|br-|veth|cni|virbr)/.test(device));
   const first = candidates.filter(({ family }) => family === 'IPv4');
   const [choice, ...others] = first.length > 0 ? first : candidates;

@@ -1,9 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { newId, Notifier, SerialQueue } from '../../proto/base/index.ts';
+import { Notifier, SerialQueue } from '../../proto/base/index.ts';
 import { connect, NotLeaderError, toAppError } from '../../proto/rpc/index.ts';
 import { writeFileAtomic } from '../host/index.ts';
+import { readOrCreateId } from './identity-store.ts';
 import type { LocalNode } from './local-node.ts';
 import type { ManagerRoleOptions } from './manager-role.ts';
 import { otherManagers, ownAddress } from './record.ts';
@@ -48,9 +49,7 @@ export class HostClaim {
   /** Ignores the claim of a node that this host was before. */
   async load(nodeId: string): Promise<void> {
     // The kernel's boot ID is the same in all containers of a machine, and the agent may run in one.
-    const bootFile = join(this.#options.runDirectory, 'boot-id');
-    this.#bootId = (await readFile(bootFile, 'utf8').catch(() => '')) || newId();
-    await writeFileAtomic(bootFile, this.#bootId);
+    this.#bootId = await readOrCreateId(join(this.#options.runDirectory, 'boot-id'));
     const stored = await readFile(this.#path, 'utf8')
       .then((text) => schema.parse(JSON.parse(text)))
       .catch(() => undefined);

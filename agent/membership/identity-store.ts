@@ -1,7 +1,7 @@
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { X509Certificate } from 'node:crypto';
-import { SerialQueue } from '../../proto/base/index.ts';
+import { newId, SerialQueue } from '../../proto/base/index.ts';
 import { identityOf, type Credentials, type Identity } from '../../proto/rpc/index.ts';
 import type { Keyring } from '../encryption/keyring.ts';
 import { writeFileAtomic } from '../host/index.ts';
@@ -103,6 +103,14 @@ export class IdentityStore {
     await writeFileAtomic(this.path('certificate'), credentials.certificate, 0o644);
     await writeFileAtomic(this.path('root'), credentials.root, 0o644);
   }
+}
+
+export async function readOrCreateId(path: string): Promise<string> {
+  const known = await readOptional(path);
+  if (known) return known;
+  const id = newId();
+  await writeFileAtomic(path, id);
+  return id;
 }
 
 function describe(credentials: Credentials): StoredIdentity {

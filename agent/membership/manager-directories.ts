@@ -2,7 +2,7 @@ import { chown, mkdir, open, readdir, rename, stat } from 'node:fs/promises';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { AppError } from '../../proto/rpc/error.ts';
-import { fsyncDirectory, openFlags, runOrThrow } from '../host/index.ts';
+import { fsyncPath, openFlags, runOrThrow } from '../host/index.ts';
 import type { User } from './manager-user.ts';
 
 /*
@@ -61,6 +61,6 @@ export async function removeDirectoryAtomically(directory: string): Promise<void
   await removeDirectory(removed);
   if (!existsSync(directory)) return;
   await rename(directory, removed);
-  await fsyncDirectory(dirname(directory));
+  await fsyncPath(dirname(directory));
   await removeDirectory(removed);
 }

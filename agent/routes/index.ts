@@ -16,7 +16,7 @@ export function clusterRoutes(parts: Parts): (own: OwnApi) => Route<Handler>[] {
     ...contentRoutes(parts),
     controlRoute(clusterOptions(parts)),
     ...backupRoutes(parts),
-    ...networkRoutes(parts.network),
+    ...networkRoutes(parts.network, parts.clock),
     ...openSwarmApi(clusterOptions(parts), own, parts.encryption),
   ];
 }

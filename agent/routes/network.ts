@@ -1,5 +1,6 @@
 import { isIP } from 'node:net';
 import * as z from 'zod';
+import type { Clock } from '../../proto/base/index.ts';
 import type { HostAudit } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
 import { lookUp, testUpstream } from '../dns/index.ts';
@@ -27,7 +28,7 @@ const tracersRequest = z.object({ nodeId: z.string(), encrypted: z.boolean(), to
 /** `name` is what the upstream DNS servers are asked for. Without it, they are not tested. */
 const auditRequest = z.object({ container: z.string().default(''), name: z.string().max(254).optional() });
 
-export function networkRoutes(network: HostNetwork): AgentRoute[] {
+export function networkRoutes(network: HostNetwork, clock: Clock): AgentRoute[] {
   return [
     route('read-only', 'GET', '/tallship/network', async (exchange) => exchange.send(200, await network.observe())),
     route('admin', 'POST', '/tallship/network/watch', (exchange) => watch(network, exchange)),
@@ -46,10 +47,13 @@ export function networkRoutes(network: HostNetwork): AgentRoute[] {
       exchange.send(200, {});
     }),
     route('admin', 'POST', '/tallship/network/audit', async (exchange) =>
-      exchange.send(200, await audit(network, await exchange.json(auditRequest))),
+      exchange.send(200, await audit(network, await exchange.json(auditRequest), clock)),
     ),
     route('admin', 'GET', '/tallship/network/names/{name}', async (exchange) =>
-      exchange.send(200, await lookUp(namespaceOf(network, exchange.text('container')), exchange.parameter('name'))),
+      exchange.send(
+        200,
+        await lookUp(namespaceOf(network, exchange.text('container')), exchange.parameter('name'), clock),
+      ),
     ),
     route('admin', 'GET', '/tallship/network/listeners/{id}', (exchange) =>
       exchange.send(200, listenersIn(namespaceOf(network, exchange.parameter('id')))),
@@ -63,7 +67,11 @@ function namespaceOf(network: HostNetwork, containerId: string): string {
   throw new AppError('notFound', `container ${containerId} has no network namespace of its own on this host`);
 }
 
-async function audit(network: HostNetwork, { container, name }: z.infer<typeof auditRequest>): Promise<HostAudit> {
+async function audit(
+  network: HostNetwork,
+  { container, name }: z.infer<typeof auditRequest>,
+  clock: Clock,
+): Promise<HostAudit> {
   const diagnostics = await network.diagnostics();
   const tests =
     name === undefined
@@ -71,7 +79,7 @@ async function audit(network: HostNetwork, { container, name }: z.infer<typeof a
       : diagnostics.upstreams(container).map(async ({ container, namespace, servers }) => ({
           container,
           explicit: servers.some(({ inside }) => inside),
-          servers: await Promise.all(servers.map((server) => testUpstream(namespace, server, name))),
+          servers: await Promise.all(servers.map((server) => testUpstream(namespace, server, name, clock))),
         }));
   const [resolvers, problems] = await Promise.all([Promise.all(tests), diagnostics.audit(container)]);
   return { resolvers, problems };

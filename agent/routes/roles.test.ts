@@ -15,7 +15,7 @@ import { networkRoutes } from './network.ts';
 test('a read-only client reaches only the routes that declare that role, and an admin reaches all', async (t) => {
   const parts = {} as never;
   const routes = [membershipRoutes, contentRoutes, controlRoute, backupRoutes, networkRoutes].flatMap((create) =>
-    create(parts),
+    create(parts, parts),
   );
   const handler: Handler = (exchange) => exchange.send(204);
   const server = makeServer(new Router(routes.map((route) => ({ ...route, handler }))), { warn: () => undefined }, '1');

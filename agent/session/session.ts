@@ -1,4 +1,4 @@
-import { sleep, type Clock, type Log, type Random } from '../../proto/base/index.ts';
+import { Reconciler, sleep, type Clock, type Log, type Random } from '../../proto/base/index.ts';
 import type { AgentMessageInput } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { HelloInput } from '../../proto/gen/tallship/v1/Hello.ts';
 import type { ManagerMessage } from '../../proto/gen/tallship/v1/ManagerMessage.ts';
@@ -50,11 +50,11 @@ const transientDelayMs = 50;
 export class Session {
   readonly #ports: SessionPorts;
   readonly #reconnectPolicy: ReconnectPolicy;
+  readonly #flusher: Reconciler;
   readonly #stopped = new AbortController();
   /** Latest status per task that the leader has not been sent yet. */
   readonly #reports = new Map<string, TaskStatusInput>();
   #stream: ClientDuplex<AgentMessageInput, ManagerMessage> | undefined;
-  #flushing = false;
   #cancelDelayedFlush: (() => void) | undefined;
   #isDescriptionStale = false;
   #done: Promise<void> | undefined;
@@ -62,6 +62,7 @@ export class Session {
   constructor(ports: SessionPorts) {
     this.#ports = ports;
     this.#reconnectPolicy = new ReconnectPolicy(ports.random);
+    this.#flusher = new Reconciler({ reconcile: () => this.#flush(), onError: () => undefined, clock: ports.clock });
   }
 
   get connected(): boolean {
@@ -80,13 +81,14 @@ export class Session {
   async stop(): Promise<void> {
     this.#stopped.abort();
     await this.#done;
+    await this.#flusher.stop();
   }
 
   /** Sends the status with the next batch. While there is no leader it is kept: the newest per task. */
   report(taskId: string, status: TaskStatusInput): void {
     this.#reports.set(taskId, status);
-    if (!transientStates.has(status.state)) void this.#flush();
-    else this.#cancelDelayedFlush ??= this.#ports.clock.after(transientDelayMs, () => void this.#flush());
+    if (!transientStates.has(status.state)) this.#flusher.markDirty();
+    else this.#cancelDelayedFlush ??= this.#ports.clock.after(transientDelayMs, () => this.#flusher.markDirty());
   }
 
   /** Sends a message if connected. For state that `onConnected` reports in full. */
@@ -102,7 +104,7 @@ export class Session {
   /** Sends the node's description again, ahead of every task status reported after this call. */
   reportDescription(): void {
     this.#isDescriptionStale = true;
-    void this.#flush();
+    this.#flusher.markDirty();
   }
 
   async #run(): Promise<void> {
@@ -158,7 +160,7 @@ export class Session {
           this.#stream = stream;
           this.#reconnectPolicy.connected();
           this.#ports.onConnected(client);
-          void this.#flush();
+          this.#flusher.markDirty();
         }
         if (message.assignments !== undefined) {
           if (!message.assignments.complete && message.assignments.sequence !== sequence + 1) {
@@ -188,30 +190,19 @@ export class Session {
     await stream.write({ heartbeat: { networks: [...this.#ports.acknowledged()] } }).catch(() => undefined);
   }
 
-  /** One batch at a time: what changes while it is written goes with the next. */
+  /** A failed write ends the session, and the next one starts with all statuses. */
   async #flush(): Promise<void> {
     this.#cancelDelayedFlush?.();
     this.#cancelDelayedFlush = undefined;
     const stream = this.#stream;
-    if (this.#flushing || stream === undefined) return;
-    this.#flushing = true;
-    try {
-      // Batches the statuses of one burst.
-      await Promise.resolve();
-      while ((this.#isDescriptionStale || this.#reports.size > 0) && this.#stream === stream) {
-        if (this.#isDescriptionStale) {
-          this.#isDescriptionStale = false;
-          await stream.write({ description: this.#ports.hello().description ?? {} });
-          continue;
-        }
-        const batch = [...this.#reports];
-        this.#reports.clear();
-        await stream.write({ reports: batch.map(([taskId, status]) => ({ taskId, status })) });
-      }
-    } catch {
-      // The session is over; the next one begins with all statuses.
-    } finally {
-      this.#flushing = false;
+    if (stream === undefined) return;
+    while (this.#isDescriptionStale) {
+      this.#isDescriptionStale = false;
+      await stream.write({ description: this.#ports.hello().description ?? {} });
     }
+    if (this.#stream !== stream) return;
+    const reports = [...this.#reports].map(([taskId, status]) => ({ taskId, status }));
+    this.#reports.clear();
+    if (reports.length > 0) await stream.write({ reports });
   }
 }

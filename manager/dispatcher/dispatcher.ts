@@ -1,4 +1,4 @@
-import { follow, newId, untilAborted, type Clock, type Log, type Running } from '../../proto/base/index.ts';
+import { follow, newId, Reconciler, untilAborted, type Clock, type Log, type Running } from '../../proto/base/index.ts';
 import { runInSlices } from '../../proto/base/steps.ts';
 import type { AgentMessage } from '../../proto/gen/tallship/v1/AgentMessage.ts';
 import type { Hello } from '../../proto/gen/tallship/v1/Hello.ts';
@@ -92,7 +92,7 @@ export class Dispatcher implements Running {
   #events: ChangeEvent[] = [];
   readonly #drains: Drains;
   readonly #heartbeatMonitor: HeartbeatMonitor;
-  #cancelReview: () => void = () => undefined;
+  readonly #drainReconciler: Reconciler;
   #isStopped = false;
 
   constructor(options: DispatcherOptions) {
@@ -119,16 +119,18 @@ export class Dispatcher implements Running {
       hasSession: (id) => this.#sessions.has(id),
       send: (id, content) => this.#sessions.get(id)?.send({ content }),
     });
+    const onError = (error: unknown): void => log.error({ err: error }, 'failed to send changes to the agents');
     this.#running = follow({
       source: watcher,
       clock,
-      onError: (error) => log.error({ err: error }, 'failed to send changes to the agents'),
+      onError,
       follower: { observe: (batch: Batch) => this.#collect(batch), work: async () => this.#publishChanges() },
     });
     this.#drains = new Drains(
       () => clock.now(),
-      () => this.#reviewDrains(),
+      () => this.#drainReconciler.markDirty(),
     );
+    this.#drainReconciler = new Reconciler({ reconcile: () => this.#reviewDrains(), onError, clock });
     const hosts = { isHostAlive: options.isHostAlive ?? isHostAlive };
     this.#claims = new HostClaims({ ...options, ...hosts, sessionOf: (id) => this.#sessions.get(id) });
     this.#heartbeatMonitor = new HeartbeatMonitor({
@@ -162,10 +164,9 @@ export class Dispatcher implements Running {
     this.#broadcaster.stop();
     this.#leases.stop();
     this.#content.stop();
-    this.#cancelReview();
     for (const session of this.#sessions.values())
       session.end(new NotLeaderError('this manager is no longer the leader'));
-    await Promise.all([this.#running.stop(), this.#statusWriter.stop()]);
+    await Promise.all([this.#running.stop(), this.#statusWriter.stop(), this.#drainReconciler.stop()]);
   }
 
   #collect(batch: Batch): void {
@@ -347,18 +348,12 @@ export class Dispatcher implements Running {
   }
 
   /** Releases delayed stops until none is left; see Drains. */
-  #reviewDrains(): void {
-    this.#cancelReview();
-    if (this.#isStopped) return;
-    this.#cancelReview = this.#options.clock.after(drainReviewMs, () => {
-      const mesh = { version: this.#ingress.published.version, upTo: this.#version };
-      const nodeIds = this.#drains.review(this.#options.store.view(), (id) => this.acknowledgedVersion(id), mesh);
-      this.#broadcaster.add(
-        [],
-        [...nodeIds].flatMap((id) => this.#sessions.get(id) ?? []),
-      );
-      if (!this.#drains.isEmpty) this.#reviewDrains();
-    });
+  #reviewDrains(): number | undefined {
+    const mesh = { version: this.#ingress.published.version, upTo: this.#version };
+    const nodeIds = this.#drains.review(this.#options.store.view(), (id) => this.acknowledgedVersion(id), mesh);
+    const sessions = [...nodeIds].flatMap((id) => this.#sessions.get(id) ?? []);
+    if (sessions.length > 0) this.#broadcaster.add([], sessions);
+    return this.#drains.isEmpty ? undefined : drainReviewMs;
   }
 }
 

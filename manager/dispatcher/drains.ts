@@ -1,7 +1,7 @@
 import { compareTaskStates, isFinal, isGlobal, meshNetworkId, type Task } from '../../proto/model/index.ts';
 import type { View } from '../store/index.ts';
 
-/** A host that is silent counts as down long before this; it only covers one that goes on answering without getting anywhere. */
+/** A silent host is marked down long before this. It covers a host that sends heartbeats but never acknowledges. */
 const holdMsMax = 15_000;
 
 export interface MeshVersion {
@@ -12,30 +12,30 @@ export interface MeshVersion {
 interface Drain {
   readonly nodeId: string;
   readonly untilMs: number;
-  /** The store's version when the task had been told to stop. */
+  /** The store's version at which the task's stop was requested. */
   readonly version: number;
   readonly networkIds: readonly string[];
-  /** Version of the published ports that leads nobody to the task any more; undefined until there is one. */
+  /** The first version of the published ports without the task; undefined until there is one. */
   meshVersion: number | undefined;
   isOver: boolean;
 }
 
 /**
- * Keeps a serving task alive until no host sends it new connections any more. The network's state says at once that the task is not ready;
- * its own agent hears of the stop only when the others have acknowledged that, so that no request meets a closed port.
+ * Keeps a serving task alive until no host sends it new connections. The network state marks the task as not ready at once;
+ * its own agent is sent the stop only when the others have acknowledged that, so that no request hits a closed port.
  */
 export class Drains {
   readonly #drains = new Map<string, Drain>();
   readonly #now: () => number;
   readonly #onFirst: () => void;
 
-  /** `onFirst`: somebody has to call `review` from now on, until nothing is left. */
+  /** After `onFirst`, the owner must call `review` until no drain is left. */
   constructor(now: () => number, onFirst: () => void) {
     this.#now = now;
     this.#onFirst = onFirst;
   }
 
-  /** Whether the task's agent must not hear of the stop yet. */
+  /** Whether the task's agent must not be sent the stop yet. */
   isHeld(task: Task, view: View): boolean {
     if (!isStoppedWhileServing(task) || !hasSuccessors(task, view)) return false;
     const known = this.#drains.get(task.id);
@@ -53,12 +53,12 @@ export class Drains {
   }
 
   /**
-   * Ends what has been acknowledged or took too long, and gives the nodes that can be told now. `mesh` is the newest
-   * version of the published ports, and up to which version of the store it holds.
+   * Ends the drains that are acknowledged or have timed out, and returns their nodes. `mesh` is the newest version of the
+   * published ports, and the store version up to which it is current.
    */
   review(view: View, acknowledgedVersion: (networkId: string) => number, mesh: MeshVersion): Set<string> {
     const versions = new Map<string, number>();
-    const isKnown = (networkId: string, version: number): boolean => {
+    const isAcknowledgedAt = (networkId: string, version: number): boolean => {
       const acknowledged = versions.get(networkId) ?? acknowledgedVersion(networkId);
       versions.set(networkId, acknowledged);
       return acknowledged >= version;
@@ -74,8 +74,8 @@ export class Drains {
       if (mesh.upTo >= drain.version) drain.meshVersion ??= mesh.version;
       const isAcknowledged =
         drain.meshVersion !== undefined &&
-        isKnown(meshNetworkId, drain.meshVersion) &&
-        drain.networkIds.every((id) => isKnown(id, drain.version));
+        isAcknowledgedAt(meshNetworkId, drain.meshVersion) &&
+        drain.networkIds.every((id) => isAcknowledgedAt(id, drain.version));
       if (!isAcknowledged && drain.untilMs > this.#now()) continue;
       drain.isOver = true;
       nodeIds.add(drain.nodeId);
@@ -88,7 +88,7 @@ function isStoppedWhileServing({ status, desiredState }: Task): boolean {
   return status.state === 'RUNNING' && status.healthy && compareTaskStates(desiredState, 'RUNNING') > 0;
 }
 
-/** When a service goes away as a whole, nobody can take over its connections. */
+/** When a whole service stops, no task can take over its connections. */
 function hasSuccessors(task: Task, view: View): boolean {
   const service = view.get('SERVICE', task.serviceId);
   if (service === undefined || service.removing) return false;

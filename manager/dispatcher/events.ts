@@ -56,11 +56,11 @@ export class AffectedObjects {
 
   /** Updates the feeds, and returns those that changed. */
   update(view: View, cache: NetworkStateCache, ingress: IngressState): Feed[] {
-    for (const id of this.endpoints) cache.lookAtEndpoint(id, view);
-    for (const id of this.services) cache.lookAtService(id, view);
+    for (const id of this.endpoints) cache.updateEndpoint(id, view);
+    for (const id of this.services) cache.updateService(id, view);
     const changed = cache.takeChanged();
-    if (ingress.lookAtNodes(this.nodeAddresses, view)) changed.push(ingress.nodes);
-    if (ingress.lookAtPublished(this.services, this.tasks, view)) changed.push(ingress.published);
+    if (ingress.updateNodes(this.nodeAddresses, view)) changed.push(ingress.nodes);
+    if (ingress.updatePublished(this.services, this.tasks, view)) changed.push(ingress.published);
     return changed;
   }
 

@@ -8,40 +8,40 @@ import { Feed } from './feed.ts';
 import { nodeEncryption } from './node-encryption.ts';
 import { isServing } from './readiness.ts';
 
-interface Place {
+interface Placement {
   readonly serviceId: string;
   readonly nodeId: string;
 }
 
-/** What every node receives: which services answer on published ports and where, and how nodes reach each other. */
+/** What every node receives: the services with published ports and their nodes, and all nodes' addresses. */
 export class IngressState {
   readonly published = new Feed(meshNetworkId, 0);
   readonly nodes = new Feed(nodesFeed, 0);
   /** Serving tasks, and how many of them each node has per service: one task more or less costs the same however many there are. */
-  readonly #serving = new Map<string, Place>();
+  readonly #serving = new Map<string, Placement>();
   readonly #counts = new Map<string, Map<string, number>>();
 
   static *build(view: View): Steps<IngressState> {
-    const common = new IngressState();
+    const state = new IngressState();
     const idsOf = (kind: 'SERVICE' | 'NODE'): string[] => view.list(kind).map((object) => object.id);
     for (const task of view.list('TASK')) {
-      common.#lookAtTask(task.id, task, view);
+      state.#updateTask(task.id, task, view);
       yield;
     }
-    common.lookAtPublished(idsOf('SERVICE'), [], view);
-    common.lookAtNodes(idsOf('NODE'), view);
-    for (const feed of [common.published, common.nodes]) {
+    state.updatePublished(idsOf('SERVICE'), [], view);
+    state.updateNodes(idsOf('NODE'), view);
+    for (const feed of [state.published, state.nodes]) {
       feed.version = view.version;
       feed.seal();
     }
-    return common;
+    return state;
   }
 
   /** Returns whether the feed changed. */
-  lookAtPublished(serviceIds: Iterable<string>, taskIds: Iterable<string>, view: View): boolean {
+  updatePublished(serviceIds: Iterable<string>, taskIds: Iterable<string>, view: View): boolean {
     const changed = new Set(serviceIds);
     for (const id of taskIds) {
-      const serviceId = this.#lookAtTask(id, view.get('TASK', id), view);
+      const serviceId = this.#updateTask(id, view.get('TASK', id), view);
       if (serviceId !== undefined) changed.add(serviceId);
     }
     return (
@@ -50,23 +50,23 @@ export class IngressState {
   }
 
   /** Returns whether the feed changed. */
-  lookAtNodes(ids: Iterable<string>, view: View): boolean {
+  updateNodes(ids: Iterable<string>, view: View): boolean {
     return [...ids].filter((id) => this.nodes.set('nodes', id, describeNode(view.get('NODE', id), view))).length > 0;
   }
 
   /** Returns the task's service if its set of serving nodes has changed. */
-  #lookAtTask(id: string, task: Task | undefined, view: View): string | undefined {
+  #updateTask(id: string, task: Task | undefined, view: View): string | undefined {
     const before = this.#serving.get(id);
     const isNow = task !== undefined && isServing(task, view.get('NODE', task.nodeId));
     if (isNow === (before !== undefined)) return undefined;
-    const place = before ?? { serviceId: task?.serviceId ?? '', nodeId: task?.nodeId ?? '' };
-    if (isNow) this.#serving.set(id, place);
+    const placement = before ?? { serviceId: task?.serviceId ?? '', nodeId: task?.nodeId ?? '' };
+    if (isNow) this.#serving.set(id, placement);
     else this.#serving.delete(id);
-    return this.#count(place, isNow ? 1 : -1) ? place.serviceId : undefined;
+    return this.#count(placement, isNow ? 1 : -1) ? placement.serviceId : undefined;
   }
 
-  /** Whether the node began or ceased to serve. */
-  #count({ serviceId, nodeId }: Place, by: 1 | -1): boolean {
+  /** Returns whether the node started or stopped serving. */
+  #count({ serviceId, nodeId }: Placement, by: 1 | -1): boolean {
     const counts = this.#counts.get(serviceId) ?? new Map<string, number>();
     const count = (counts.get(nodeId) ?? 0) + by;
     if (count === 0) counts.delete(nodeId);

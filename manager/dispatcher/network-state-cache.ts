@@ -22,8 +22,8 @@ export class NetworkStateCache {
   static *build(view: View): Steps<NetworkStateCache> {
     const cache = new NetworkStateCache();
     for (const network of view.list('NETWORK')) cache.addNetwork(network.id, view.version);
-    for (const service of view.list('SERVICE')) cache.lookAtService(service.id, view);
-    for (const endpoint of view.list('ENDPOINT')) yield cache.lookAtEndpoint(endpoint.id, view);
+    for (const service of view.list('SERVICE')) cache.updateService(service.id, view);
+    for (const endpoint of view.list('ENDPOINT')) yield cache.updateEndpoint(endpoint.id, view);
     cache.#changed.clear();
     for (const feed of cache.#networks.values()) yield feed.seal();
     return cache;
@@ -33,7 +33,7 @@ export class NetworkStateCache {
     return this.#networks.get(networkId);
   }
 
-  lookAtEndpoint(id: string, view: View): void {
+  updateEndpoint(id: string, view: View): void {
     const endpoint = view.get('ENDPOINT', id);
     if (endpoint === undefined) return;
     const described = endpoint.released || endpoint.nodeId === '' ? undefined : describeEndpoint(endpoint, view);
@@ -46,7 +46,7 @@ export class NetworkStateCache {
     this.#touch(networkId);
   }
 
-  lookAtService(id: string, view: View): void {
+  updateService(id: string, view: View): void {
     const service = view.get('SERVICE', id);
     const attached = service?.removing === false ? service.spec.task.networks.map(({ network }) => network) : [];
     for (const networkId of new Set([...(this.#serviceNetworks.get(id) ?? []), ...attached])) {
@@ -82,7 +82,7 @@ function describeEndpoint(endpoint: Endpoint, view: View): NetworkEndpoint {
   const task = view.get('TASK', endpoint.taskId);
   const { id, ipv4, ipv6, mac, nodeId, serviceId, aliases } = endpoint;
   const names = task === undefined ? [endpoint.containerName].filter((name) => name !== '') : namesOf(task);
-  // A container outside of services is there for as long as its endpoint is.
+  // A standalone container is ready as long as its endpoint exists.
   const ready = endpoint.taskId === '' || isServing(task, view.get('NODE', nodeId));
   const starting = isStarting(task, view.get('NODE', nodeId));
   return { id, ipv4, ipv6, mac, nodeId, serviceId, names, ready, aliases, ...(starting ? { starting } : {}) };

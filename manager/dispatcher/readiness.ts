@@ -1,6 +1,6 @@
 import { compareTaskStates, type Node, type Task } from '../../proto/model/index.ts';
 
-/** The task gets traffic: it runs, is healthy, is not to stop, and its node answers. */
+/** The task gets traffic: it runs, is healthy, is meant to keep running, and its node is not down. */
 export function isServing(task: Task | undefined, node: Node | undefined): boolean {
   return (
     task?.status.state === 'RUNNING' &&

@@ -1,23 +1,22 @@
 import type { Clock } from '../../proto/base/index.ts';
-import type { TunnelFrame } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
-import type { TunnelFrameInput } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
+import type { TunnelFrame, TunnelFrameInput } from '../../proto/gen/tallship/v1/TunnelFrame.ts';
 import { AppError, type Duplex } from '../../proto/rpc/index.ts';
 
-/** A byte stream to one node. Frames of the other side come by iteration; `close` ends both directions. */
+/** A byte stream to one node. Iteration yields the node's frames; `close` ends both directions. */
 export interface Tunnel extends Duplex<TunnelFrame, TunnelFrameInput> {
   close(): void;
 }
 
-interface Expected {
+interface PendingTunnel {
   readonly nodeId: string;
   readonly opened: (tunnel: Tunnel) => void;
 }
 
 const openTimeoutMs = 10_000;
 
-/** Managers never dial agents: a tunnel is asked for on the node's session, and the agent opens it. */
+/** Managers never dial agents: a tunnel is requested on the node's session, and the agent opens it. */
 export class Tunnels {
-  readonly #expected = new Map<string, Expected>();
+  readonly #pending = new Map<string, PendingTunnel>();
   readonly #clock: Clock;
   readonly #newId: () => string;
 
@@ -26,36 +25,36 @@ export class Tunnels {
     this.#newId = newId;
   }
 
-  /** `request` sends the tunnel's id to the agent. Rejects with `timeout` when the agent does not come. */
+  /** `request` sends the tunnel's id to the agent. Rejects with `timeout` when the agent does not open it. */
   async open(nodeId: string, request: (tunnelId: string) => Promise<void>): Promise<Tunnel> {
     const tunnelId = this.#newId();
     const { promise, resolve, reject } = Promise.withResolvers<Tunnel>();
     const cancel = this.#clock.after(openTimeoutMs, () =>
       reject(new AppError('timeout', `node ${nodeId} did not open the tunnel; check its agent's log`)),
     );
-    this.#expected.set(tunnelId, { nodeId, opened: resolve });
+    this.#pending.set(tunnelId, { nodeId, opened: resolve });
     try {
       const [tunnel] = await Promise.all([promise, request(tunnelId)]);
       return tunnel;
     } finally {
       cancel();
-      this.#expected.delete(tunnelId);
+      this.#pending.delete(tunnelId);
     }
   }
 
-  /** Serves the agent's end until either side has had enough. */
+  /** Serves the agent's end until either side closes it. */
   async accept(
     tunnelId: string,
     nodeId: string,
     stream: Duplex<TunnelFrame, TunnelFrameInput>,
     signal: AbortSignal,
   ): Promise<void> {
-    const expected = this.#expected.get(tunnelId);
-    if (expected?.nodeId !== nodeId) throw new AppError('notFound', 'unknown or expired tunnel');
+    const pending = this.#pending.get(tunnelId);
+    if (pending?.nodeId !== nodeId) throw new AppError('notFound', 'unknown or expired tunnel');
     const closed = Promise.withResolvers<void>();
     signal.addEventListener('abort', () => closed.resolve(), { once: true });
     if (signal.aborted) closed.resolve();
-    expected.opened({
+    pending.opened({
       write: (frame) => stream.write(frame),
       close: () => closed.resolve(),
       [Symbol.asyncIterator]: () => stream[Symbol.asyncIterator](),
