@@ -57,7 +57,11 @@ export async function repairSocketMounts(config: SocketConfig, { runtime, images
         if (socket === undefined) continue;
         if (isAdopted) {
           const { path, leave } = await images.visitRoot(container.id);
-          await Promise.try(replaceSocketDirectory, path, target).finally(leave);
+          try {
+            replaceSocketDirectory(path, target);
+          } finally {
+            await leave();
+          }
         }
         if (container.pid !== 0 && isStale(container.pid, target))
           replaceMount(container.pid, { source: socket, target, readOnly });

@@ -1,9 +1,8 @@
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { Notifier, SerialQueue } from '../../proto/base/index.ts';
 import { connect, NotLeaderError, toAppError } from '../../proto/rpc/index.ts';
-import { writeFileAtomic } from '../host/index.ts';
+import { readJsonIfValid, writeFileAtomic } from '../host/index.ts';
 import { readOrCreateId } from './identity-store.ts';
 import type { LocalNode } from './local-node.ts';
 import type { ManagerRoleOptions } from './manager-role.ts';
@@ -50,9 +49,7 @@ export class HostClaim {
   async load(nodeId: string): Promise<void> {
     // The kernel's boot ID is the same in all containers of a machine, and the agent may run in one.
     this.#bootId = await readOrCreateId(join(this.#options.runDirectory, 'boot-id'));
-    const stored = await readFile(this.#path, 'utf8')
-      .then((text) => schema.parse(JSON.parse(text)))
-      .catch(() => undefined);
+    const stored = schema.safeParse(readJsonIfValid(this.#path)).data;
     this.#stored = stored?.nodeId === nodeId ? stored : { nodeId, generation: 0, bootId: '', address: '' };
     this.#loadedAtMs = this.#options.clock.now();
     this.setRefusal(this.#stored.refusal);

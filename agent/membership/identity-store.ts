@@ -4,7 +4,7 @@ import { X509Certificate } from 'node:crypto';
 import { newId, SerialQueue } from '../../proto/base/index.ts';
 import { identityOf, type Credentials, type Identity } from '../../proto/rpc/index.ts';
 import type { Keyring } from '../encryption/keyring.ts';
-import { writeFileAtomic } from '../host/index.ts';
+import { hasErrorCode, writeFileAtomic } from '../host/index.ts';
 
 export type AddressUse = 'advertise' | 'dataPath' | 'listen';
 
@@ -123,7 +123,7 @@ async function readOptional(path: string): Promise<string | undefined> {
   try {
     return await readFile(path, 'utf8');
   } catch (error) {
-    if (error instanceof Error && 'code' in error && error.code === 'ENOENT') return undefined;
+    if (hasErrorCode(error, 'ENOENT')) return undefined;
     throw error;
   }
 }

@@ -4,7 +4,15 @@ import { closeSync } from 'node:fs';
 import * as z from 'zod';
 import { Backoff, sleep, type Clock, type Log } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/index.ts';
-import { createPipe, readInside, spawnProcess, streamOf, writeFileAtomic, type Child } from '../host/index.ts';
+import {
+  createPipe,
+  pollUntil,
+  readInside,
+  spawnProcess,
+  streamOf,
+  writeFileAtomic,
+  type Child,
+} from '../host/index.ts';
 import { removeDirectory, removeDirectoryAtomically } from './manager-directories.ts';
 import { ManagerSandbox } from './manager-sandbox.ts';
 import { findManagerUser } from './manager-user.ts';
@@ -214,9 +222,7 @@ async function endOrphan({ configFile, clock, log }: ManagerProcessOptions): Pro
   if (!(await isOurs())) return;
   log.info({ pid }, 'stopping the tsmanager left by the previous agent');
   process.kill(pid, 'SIGTERM');
-  for (let waitedMs = 0; await isOurs(); waitedMs += orphanPollMs) {
-    if (waitedMs >= stopGraceMs) process.kill(pid, 'SIGKILL');
-    // The process is not our child, so poll for its exit.
-    await sleep(clock, orphanPollMs);
-  }
+  // The process is not our child, so poll for its exit.
+  const timing = { periodMs: orphanPollMs, timeoutMs: stopGraceMs };
+  while (!(await pollUntil(clock, timing, async () => !(await isOurs())))) process.kill(pid, 'SIGKILL');
 }

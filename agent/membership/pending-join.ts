@@ -1,10 +1,10 @@
 import { createHash } from 'node:crypto';
-import { readFile, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { createSigningRequest } from '../../proto/rpc/certificates.ts';
-import { writeFileAtomic } from '../host/index.ts';
+import { readJsonIfValid, writeFileAtomic } from '../host/index.ts';
 
 export interface JoinRequest {
   readonly key: string;
@@ -24,14 +24,12 @@ export class PendingJoin {
     const digest = createHash('sha256')
       .update(JSON.stringify([hostname(), ...settings]))
       .digest('hex');
-    try {
-      const schema = z.object({ digest: z.literal(digest), key: z.string(), signingRequest: z.string() });
-      return schema.parse(JSON.parse(await readFile(this.#path, 'utf8')));
-    } catch {
-      const request = await createSigningRequest();
-      await writeFileAtomic(this.#path, JSON.stringify({ digest, ...request }), 0o600);
-      return request;
-    }
+    const schema = z.object({ digest: z.literal(digest), key: z.string(), signingRequest: z.string() });
+    const saved = schema.safeParse(readJsonIfValid(this.#path)).data;
+    if (saved !== undefined) return saved;
+    const request = await createSigningRequest();
+    await writeFileAtomic(this.#path, JSON.stringify({ digest, ...request }), 0o600);
+    return request;
   }
 
   /** Call before the identity is first used: a node that has lost its state must not return under the same id. */
