@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { systemClock } from '../../proto/base/index.ts';
+import { systemClock, VirtualClock } from '../../proto/base/index.ts';
 import { digestOf } from '../host/index.ts';
 import { ContentFetcher } from './fetcher.ts';
 import { parseManifest } from './manifest.ts';
@@ -66,5 +67,27 @@ describe('the content store', () => {
     await Promise.all([fetcher.fetch(digest), fetcher.fetch(digest)]);
     assert.deepEqual(requests, [[digest], ['new', 'damaged', ''].map(digestOf), ['damaged', ''].map(digestOf)]);
     assert.equal(readFileSync(store.blobPath(digestOf('damaged')), 'utf8'), 'damaged');
+  });
+
+  it('gives up a stalled transfer, and retries for longer than an election takes', async () => {
+    const clock = new VirtualClock(0);
+    const startedMs: number[] = [];
+    const fetcher = new ContentFetcher({
+      store: await open('stalled'),
+      findLocal: () => undefined,
+      clock,
+      signal: new AbortController().signal,
+      async *request({ attempt }, signal) {
+        startedMs.push(clock.now());
+        yield { data: Buffer.from('{') };
+        if (attempt === 0) await once(signal, 'abort');
+        throw new Error('no leader');
+      },
+    });
+    const failed = assert.rejects(fetcher.fetch(digestOf('anything')), /no leader/);
+    await clock.advance(60_000);
+    await failed;
+    assert.deepEqual(startedMs.slice(0, 3), [0, 20_060, 20_180]);
+    assert.ok((startedMs.at(-1) ?? 0) > 30_000);
   });
 });

@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
+import { systemClock } from '../../proto/base/index.ts';
 import { findProgram, skipUnless } from '../../proto/testing/requirements.ts';
 import { openImageStore } from '../image/index.ts';
 import { tarOf } from '../image/testing/images.ts';
@@ -94,8 +95,8 @@ else if (inOwnMounts(import.meta.filename)) {
       setProxy('me:secret@127.0.0.1:3128', exceptions);
       clients.clear();
       const reference = `${server}:5000/from-${client}`;
-      const source = await openImageStore({ root: join(cwd, `source-${client}`), registries });
-      const target = await openImageStore({ root: join(cwd, `target-${client}`), registries });
+      const source = await openImageStore({ clock: systemClock, root: join(cwd, `source-${client}`), registries });
+      const target = await openImageStore({ clock: systemClock, root: join(cwd, `target-${client}`), registries });
       const image = await source.import(Readable.from([tarOf([{ path: 'file', content: client }])]), { reference });
       await source.push(reference);
       assert.equal((await target.pull(reference)).id, image.id);

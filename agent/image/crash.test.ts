@@ -6,6 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as delay } from 'node:timers/promises';
+import { systemClock } from '../../proto/base/index.ts';
 import { mountInfo } from '../host/index.ts';
 import { openImageStore } from './index.ts';
 import type { Image, ImageStore } from './index.ts';
@@ -57,7 +58,7 @@ async function checkImage(store: ImageStore, image: Image): Promise<void> {
 test('a kill at any moment leaves whole images and no rubbish', async () => {
   for (let round = 0; round < kills; round++) {
     await killAtWork();
-    const store = await openImageStore({ root });
+    const store = await openImageStore({ clock: systemClock, root });
     for (const image of store.list({ all: true })) await checkImage(store, image);
     for (const { containerId } of (await store.diskUsage()).roots) await store.removeRoot(containerId);
     await store.prune({ all: true });

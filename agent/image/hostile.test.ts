@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { systemClock } from '../../proto/base/index.ts';
 import { digestOf, mount, unmount } from '../host/index.ts';
 import { openImageStore } from './index.ts';
 import type { ImageStore } from './index.ts';
@@ -20,7 +21,7 @@ let script: Script = () => false;
 
 before(async () => {
   registry = await startScriptedRegistry((request, response) => script(request, response));
-  store = await openImageStore({ root, limits: { layerEntriesMax: 1000, layerBytesMax: 1 << 20 } });
+  store = await openImageStore({ clock: systemClock, root, limits: { layerEntriesMax: 1000, layerBytesMax: 1 << 20 } });
 });
 
 after(async () => {
@@ -264,7 +265,7 @@ test('a full disk fails with a clear error, leaves nothing, and the next pull wo
   const small = join(directory, 'small');
   mkdirSync(small);
   mount('tmpfs', small, 'tmpfs', 0, 'size=2m');
-  const own = await openImageStore({ root: join(small, 'store') });
+  const own = await openImageStore({ clock: systemClock, root: join(small, 'store') });
   try {
     const noise = Buffer.from(Array.from({ length: 3 << 20 }, (_, index) => (index * index * 31) >> 7));
     registry.add('large', imageOf([good, tarOf([{ path: 'f', content: noise }])]));
@@ -282,6 +283,7 @@ test('a full disk fails with a clear error, leaves nothing, and the next pull wo
 
 test('refuses device nodes where they are forbidden', async () => {
   const own = await openImageStore({
+    clock: systemClock,
     root: join(directory, 'strict'),
     limits: { allowDevices: false, allowAbsoluteNames: true },
   });

@@ -3,6 +3,7 @@ import { lstatSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
+import { systemClock } from '../../proto/base/index.ts';
 import { openImageStore } from './index.ts';
 import type { ImageStore } from './index.ts';
 import { busyboxLayer, imageOf, publish, tarOf } from './testing/images.ts';
@@ -15,7 +16,7 @@ let store: ImageStore;
 
 before(async () => {
   registry = await startRegistry(join(directory, 'registry'));
-  store = await openImageStore({ root: join(directory, 'store') });
+  store = await openImageStore({ clock: systemClock, root: join(directory, 'store') });
 });
 
 after(async () => {

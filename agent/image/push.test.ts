@@ -6,6 +6,7 @@ import { PassThrough, Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { after, before, test } from 'node:test';
 import { zstdCompressSync } from 'node:zlib';
+import { systemClock } from '../../proto/base/index.ts';
 import { openImageStore } from './index.ts';
 import type { ImageStore, Progress } from './index.ts';
 import { busyboxLayer, imageOf, publish, skopeo, tarOf } from './testing/images.ts';
@@ -20,8 +21,8 @@ let other: ImageStore;
 
 before(async () => {
   registry = await startRegistry(join(directory, 'registry'));
-  store = await openImageStore({ root: join(directory, 'store') });
-  other = await openImageStore({ root: join(directory, 'other') });
+  store = await openImageStore({ clock: systemClock, root: join(directory, 'store') });
+  other = await openImageStore({ clock: systemClock, root: join(directory, 'other') });
 });
 
 after(async () => {
@@ -112,7 +113,11 @@ async function checkStoredCredentials(host: string): Promise<void> {
   const credentialsFile = join(directory, 'config.json');
   const auth = Buffer.from('user:secret').toString('base64');
   writeFileSync(credentialsFile, JSON.stringify({ auths: { [`https://${host}/v1/`]: { auth } } }));
-  const own = await openImageStore({ root: join(directory, 'credentials'), registries: { credentialsFile } });
+  const own = await openImageStore({
+    clock: systemClock,
+    root: join(directory, 'credentials'),
+    registries: { credentialsFile },
+  });
   const path = process.env['PATH'];
   try {
     await own.pull(`${host}/web:1`);
@@ -168,7 +173,7 @@ test('tries mirrors first and falls back to the registry', async () => {
     defaultRegistry: registry.host,
     registries: { [registry.host]: { mirrors: [`http://${mirror.host}`] } },
   };
-  const own = await openImageStore({ root: join(directory, 'mirrored'), registries: settings });
+  const own = await openImageStore({ clock: systemClock, root: join(directory, 'mirrored'), registries: settings });
   try {
     assert.equal((await own.pull('only/there:2')).size, 8);
     assert.deepEqual(own.list()[0]?.repoTags, ['only/there:2']);

@@ -16,6 +16,7 @@ import { PassThrough, Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { systemClock } from '../../proto/base/index.ts';
 import { openImageStore } from './index.ts';
 import type { Image, ImageStore } from './index.ts';
 import { onSmallDisk } from './testing/full-disk.ts';
@@ -27,7 +28,7 @@ const root = join(directory, 'store');
 let store: ImageStore;
 
 before(async () => {
-  store = await openImageStore({ root });
+  store = await openImageStore({ clock: systemClock, root });
 });
 
 after(async () => {
@@ -206,7 +207,7 @@ test('rejects archives that are not images, and cleans up', async () => {
 
 test('a full disk is emptied by removing images', async () => {
   await onSmallDisk(join(directory, 'small'), '8m', async (fill) => {
-    const options = { root: join(directory, 'small/store'), driver: 'vfs' } as const;
+    const options = { clock: systemClock, root: join(directory, 'small/store'), driver: 'vfs' } as const;
     const small = await openImageStore(options);
     await small.import(Readable.from([tarOf([{ path: 'f', content: 'x' }])]), { reference: 'a:1' });
     fill();
@@ -220,16 +221,16 @@ test('a full disk is emptied by removing images', async () => {
 
 test('the store is locked to one process and keeps its content when reopened', async () => {
   const image = await importFiles('kept:1', [{ path: 'a', content: '1' }]);
-  await assert.rejects(openImageStore({ root }), /in use by another process/);
+  await assert.rejects(openImageStore({ clock: systemClock, root }), /in use by another process/);
   await store.close();
   writeFileSync(join(root, 'incoming/rubbish'), 'x');
-  store = await openImageStore({ root });
+  store = await openImageStore({ clock: systemClock, root });
   assert.deepEqual(store.inspect('kept:1'), { ...image });
   await assert.rejects(
-    store.close().then(() => openImageStore({ root, driver: 'vfs' })),
+    store.close().then(() => openImageStore({ clock: systemClock, root, driver: 'vfs' })),
     /created with the overlay driver/,
   );
-  store = await openImageStore({ root });
+  store = await openImageStore({ clock: systemClock, root });
   await store.prune({ all: true });
   assert.deepEqual(leftovers(), []);
 });
@@ -244,7 +245,7 @@ test('after a power cut, torn layers are unpacked again and torn images dropped'
   writeFileSync(join(root, 'blobs/sha256', bad.layers[0]?.diffId.slice(7) ?? ''), '');
   writeFileSync(join(root, 'unsynced'), 'the id of another boot');
   utimesSync(join(root, 'unsynced'), 1, 1);
-  store = await openImageStore({ root });
+  store = await openImageStore({ clock: systemClock, root });
   assert.equal(store.resolve('bad'), undefined);
   await store.prepareRoot('c7', good.id);
   assert.equal(readFileSync(join(path, 'a'), 'utf8'), 'whole');

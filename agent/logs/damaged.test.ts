@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { systemClock } from '../../proto/base/index.ts';
 import { bounded, checkDamaged, collect, damage, edits } from '../../proto/testing/damage.ts';
 import { LineSplitter } from './format.ts';
 import { readLines } from './lines.ts';
@@ -29,7 +30,7 @@ test('a damaged segment yields only valid times, and hides no later line', async
   await checkDamaged(edits([' ', '9', 'P']), async (list) => {
     writeFileSync(join(directory, segmentName(1)), damage(sample, list));
     const start = { position: '', atMs: 0, stdout: '', stderr: '' };
-    const batches = await collect(readLines(directory, undefined, start, new AbortController().signal));
+    const batches = await collect(readLines(directory, undefined, start, new AbortController().signal, systemClock));
     const lines = batches.flatMap(({ records }) => records);
     assert.ok(lines.every(({ atMs }) => Number.isFinite(atMs)));
     assert.ok(lines.some(({ line }) => String(line).endsWith('last')));

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { systemClock } from '../../proto/base/index.ts';
 import { lineBytesMax, readLines } from './lines.ts';
 import { compressSegment, deleteSegment, reserveNumber, segmentName } from './segments.ts';
 import type { LineBatch } from './types.ts';
@@ -23,7 +24,8 @@ function writeLog(...files: string[][]): string {
 
 async function read(directory: string, cursor = beginning): Promise<LineBatch[]> {
   const batches: LineBatch[] = [];
-  for await (const batch of readLines(directory, undefined, cursor, new AbortController().signal)) batches.push(batch);
+  for await (const batch of readLines(directory, undefined, cursor, new AbortController().signal, systemClock))
+    batches.push(batch);
   return batches;
 }
 

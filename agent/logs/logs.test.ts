@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
+import { systemClock } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { openLogs } from './index.ts';
 import type { LogQuery, LogTarget } from './index.ts';
@@ -14,7 +15,7 @@ import { compressSegment, segmentName } from './segments.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'ts-logs-'));
 const complaints: string[] = [];
-const logs = openLogs({ log: { warn: (_, message) => complaints.push(message) } });
+const logs = openLogs({ clock: systemClock, log: { warn: (_, message) => complaints.push(message) } });
 after(async () => {
   await logs.close();
   rmSync(root, { recursive: true });

@@ -9,8 +9,8 @@ const outputBytesMax = 4096;
 
 /** Probes a running container until the signal aborts. An adopted container keeps the health that it had. */
 export async function monitorHealth(
-  { clock, events }: Context,
-  execs: Execs,
+  { clock, events }: Pick<Context, 'clock' | 'events'>,
+  execs: Pick<Execs, 'collect'>,
   entry: ContainerEntry,
   signal: AbortSignal,
 ): Promise<void> {

@@ -3,6 +3,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { systemClock } from '../../proto/base/index.ts';
 import { stopContainersForShutdown } from './index.ts';
 import type { ContainerConfig } from './index.ts';
 import { inOwnMounts } from './testing/own-mounts.ts';
@@ -33,7 +34,12 @@ if (inOwnMounts(import.meta.filename)) {
 
     const runDirectory = join(host.directory, 'run');
     const log = { info: () => {}, warn: console.error, error: console.error };
-    await stopContainersForShutdown({ root: join(host.directory, 'containers'), runDirectory, log });
+    await stopContainersForShutdown({
+      clock: systemClock,
+      root: join(host.directory, 'containers'),
+      runDirectory,
+      log,
+    });
     // A reboot empties /run.
     for (const id of ids) rmSync(join(runDirectory, 'exits', id));
     runtime = await host.open();

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { after, before, beforeEach } from 'node:test';
+import { systemClock } from '../../../proto/base/index.ts';
 import { openImageStore } from '../../image/index.ts';
 import type { Image, ImageStore } from '../../image/index.ts';
 import { busyboxLayer } from '../../image/testing/images.ts';
@@ -20,7 +21,7 @@ export let context: string;
 let progress: BuildProgress[] = [];
 
 before(async () => {
-  images = await openImageStore({ root: join(directory, 'images') });
+  images = await openImageStore({ clock: systemClock, root: join(directory, 'images') });
   await images.import(Readable.from([busyboxLayer()]), {
     reference: 'base',
     config: { Cmd: ['inherited'], Env: ['FROM_BASE=1'] },
@@ -67,5 +68,5 @@ export async function filesOf(image: Image, ...names: string[]): Promise<(string
 }
 
 export async function restartBuilder(): Promise<void> {
-  builder = await openBuilder({ root: join(directory, 'build'), images, runStep: runStepWithCrun });
+  builder = await openBuilder({ clock: systemClock, root: join(directory, 'build'), images, runStep: runStepWithCrun });
 }

@@ -15,6 +15,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 import { after, before, test } from 'node:test';
+import { systemClock } from '../../../proto/base/index.ts';
 import { openImageStore } from '../index.ts';
 import type { CopyFilesRequest, ImageStore } from '../index.ts';
 import { tarOf } from '../testing/images.ts';
@@ -27,7 +28,7 @@ let store: ImageStore;
 let count = 0;
 
 before(async () => {
-  store = await openImageStore({ root: join(directory, 'store') });
+  store = await openImageStore({ clock: systemClock, root: join(directory, 'store') });
   const files = [
     { path: 'bin', type: 'symlink', linkPath: 'usr/bin' },
     { path: 'usr/bin/sh', content: 'shell' },

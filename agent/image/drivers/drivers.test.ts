@@ -18,6 +18,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, test } from 'node:test';
+import { systemClock } from '../../../proto/base/index.ts';
 import { getAttribute, mount, mountFlags, unmount } from '../../host/index.ts';
 import { openImageStore } from '../index.ts';
 import type { Image, ImageStore, StorageDriverName } from '../index.ts';
@@ -65,7 +66,7 @@ async function pullTestImage(store: ImageStore, layers: readonly Buffer[]): Prom
 }
 
 async function checkDriver(driver: StorageDriverName, root: string): Promise<void> {
-  const store = await openImageStore({ root, driver });
+  const store = await openImageStore({ clock: systemClock, root, driver });
   try {
     const image = await pullTestImage(store, [lower, upper]);
     const { path } = await store.prepareRoot('c', image.id);
@@ -184,12 +185,12 @@ test('btrfs keeps files as the image has them', async () => {
 
 test('btrfs says what it needs where it cannot work', async () => {
   const error = { code: 'failedPrecondition', message: /the btrfs storage driver needs btrfs/ };
-  await assert.rejects(openImageStore({ root: join(directory, 'none'), driver: 'btrfs' }), error);
+  await assert.rejects(openImageStore({ clock: systemClock, root: join(directory, 'none'), driver: 'btrfs' }), error);
 });
 
 test('overlay mounts images of very many layers', async () => {
   const deep = join(directory, 'a-long-name-for-a-folder'.repeat(4));
-  const store = await openImageStore({ root: deep });
+  const store = await openImageStore({ clock: systemClock, root: deep });
   try {
     const layers = Array.from({ length: 120 }, (_, index) => tarOf([{ path: `f${index}`, content: `${index}` }]));
     const image = await pullTestImage(store, layers);

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { after, test, type TestContext } from 'node:test';
-import { VirtualClock } from '../../../proto/base/index.ts';
+import { systemClock, VirtualClock } from '../../../proto/base/index.ts';
 import { dockerHub, familiarName } from '../../../proto/model/registry.ts';
 import { openImageStore, type ImageStore, type RegistrySettings } from '../index.ts';
 import { imageOf, tarOf } from '../testing/images.ts';
@@ -29,7 +29,7 @@ async function openStore(
   registries: RegistrySettings = {},
   root = mkdtempSync(join(directory, 'store-')),
 ): Promise<ImageStore> {
-  const store = await openImageStore({ root, registries });
+  const store = await openImageStore({ clock: systemClock, root, registries });
   t.after(() => store.close());
   return store;
 }
@@ -57,7 +57,7 @@ test('only Docker Hub prefixes are removed from the names that clients send', ()
 test('names stored before Docker Hub was the default still resolve to their images', async (t) => {
   const registry = await serve(t);
   const root = join(directory, 'upgraded');
-  const old = await openImageStore({ root });
+  const old = await openImageStore({ clock: systemClock, root });
   const [one, two] = [(await old.pull(`${registry.host}/a:1`)).id, (await old.pull(`${registry.host}/a:2`)).id];
   await old.close();
   const tags = { 'web:1': one, 'docker.io/library/web:1': two, 'docker.io/library/db:1': two, 'library/app:1': one };

@@ -1,5 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { systemClock } from '../../../proto/base/index.ts';
 import { openImageStore } from '../index.ts';
 
 /**
@@ -7,7 +8,7 @@ import { openImageStore } from '../index.ts';
  * at any moment leaves.
  */
 const [root = '', ...names] = process.argv.slice(2);
-const store = await openImageStore({ root });
+const store = await openImageStore({ clock: systemClock, root });
 process.stdout.write('open\n');
 for (let round = 0; ; round++) {
   const images = await Promise.all(names.map((name) => store.pull(name)));

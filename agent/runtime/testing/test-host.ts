@@ -2,6 +2,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, rmdirSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { inspect } from 'node:util';
+import { systemClock } from '../../../proto/base/index.ts';
 import { TarReader } from '../../image/tar/reader.ts';
 import type { ContainerDefaults } from '../../image/types.ts';
 import { openLogs } from '../../logs/index.ts';
@@ -31,7 +32,7 @@ export function loadTestHost(directory: string, defaults: ContainerDefaults = {}
   const cgroupParent = `/${basename(directory)}`;
   const images = busyboxStore(directory, defaults);
   const complaints: string[] = [];
-  const warnUnsaved = (details: object, message: string): void => {
+  const record = (details: object, message: string): void => {
     complaints.push(`${message}: ${inspect(details)}`);
   };
   return {
@@ -39,14 +40,15 @@ export function loadTestHost(directory: string, defaults: ContainerDefaults = {}
     complaints,
     open: async () =>
       openRuntime({
+        clock: systemClock,
         root: join(directory, 'containers'),
         runDirectory: join(directory, 'run'),
         images,
-        volumes: await openVolumeStore({ root: join(directory, 'volumes') }),
+        volumes: await openVolumeStore({ clock: systemClock, root: join(directory, 'volumes') }),
         network: loopbackNetwork(join(directory, 'net')),
-        logs: openLogs({ log: { warn: warnUnsaved } }),
+        logs: openLogs({ clock: systemClock, log: { warn: record } }),
         readArchive: (sink) => new TarReader(sink),
-        log: { info: () => {}, warn: warnUnsaved, error: warnUnsaved },
+        log: { info: () => {}, warn: record, error: record },
         cgroupParent,
       }),
     async destroy(runtime) {
