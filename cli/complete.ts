@@ -1,7 +1,7 @@
 import type { Command, Option } from 'commander';
+import { stackLabel } from '../proto/model/stack.ts';
 import { ContextStore, defaultContext } from './client/context-store.ts';
 import { commandOf, findVerb, commandTable } from './commands/command-table.ts';
-import { stackLabel } from './compose/project.ts';
 import type { Context } from './context.ts';
 import { splitGlobalOptions } from './global-options.ts';
 import { print } from './base/io.ts';

@@ -1,7 +1,7 @@
 import { Command, Option } from 'commander';
 import { buildName } from '../../proto/base/version.ts';
 import type { NodeSpec } from '../../proto/gen/tallship/v1/NodeSpec.ts';
-import { isEqual, type Node } from '../../proto/model/index.ts';
+import type { Node } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { pairsOf } from '../values/pairs.ts';
 import type { Context } from '../context.ts';
@@ -16,7 +16,7 @@ import { showList, withShowFlags, type ShowFlags } from './shared/show-list.ts';
 import { nodeStatsCommand } from './stats/index.ts';
 import { hasLabel } from '../output/match.ts';
 import { renderOutline } from '../output/outline.ts';
-import { findNode, localNodeId } from './shared/find-node.ts';
+import { editNode, findNode, localNodeId, nodeStates } from './shared/nodes.ts';
 import { moveVolumesOff, reportVolumesOn } from './volume/move.ts';
 
 const nodeListing: Listing<Node> = {
@@ -57,7 +57,7 @@ function platformOf({ description: { platform } }: Node): string {
 
 function statusOf({ status, description }: Node): string {
   if (status.state === 'READY' && description.diskPressure !== undefined) return 'Ready (disk pressure)';
-  return capitalized(status.state.replace(/^NODE_/, ''));
+  return nodeStates[status.state];
 }
 
 function managerStatus({ manager, spec }: Node): string {
@@ -76,7 +76,7 @@ function prettyNode(node: Node): string {
     Hostname: description.hostname,
     'Joined at': timestamp(node.createdAtMs),
     Status: {
-      State: capitalized(status.state.replace(/^NODE_/, '')),
+      State: nodeStates[status.state],
       Message: status.message,
       Availability: capitalized(spec.availability),
       Address: status.address,
@@ -152,13 +152,14 @@ function updateCommand(context: Context): Command {
     .addOption(repeated('--label-add <key=value>', 'add or change a node label'))
     .addOption(repeated('--label-rm <key>', 'remove a node label'))
     .action(async (reference: string, flags: UpdateFlags) => {
-      const drained = flags.availability === 'drain' ? await findNode(context, reference) : undefined;
-      if (flags.moveVolumes) {
-        if (drained === undefined) throw new AppError('invalid', '--move-volumes requires --availability drain');
-        await moveVolumesOff(context, drained);
-      }
-      if (drained !== undefined) await reportVolumesOn(context, drained);
-      print(context.io, await editNode(context, reference, (spec) => edited(spec, flags)));
+      const isDrained = flags.availability === 'drain';
+      if (flags.moveVolumes && !isDrained)
+        throw new AppError('invalid', '--move-volumes requires --availability drain');
+      const node = await findNode(context, reference);
+      if (flags.moveVolumes) await moveVolumesOff(context, node);
+      if (isDrained) await reportVolumesOn(context, node);
+      await editNode(await context.control(), node.id, (spec) => edited(spec, flags));
+      print(context.io, node.description.hostname);
     });
 }
 
@@ -174,28 +175,6 @@ function edited(spec: NodeSpec, { availability, role, labelAdd = [], labelRm = [
   };
 }
 
-/**
- * Edits are absolute (set, take away), so they can be made again on whatever is there now. `force` is news also where
- * the spec is the same: the node may have been demoted without it and still wait. Gives the hostname.
- */
-async function editNode(
-  context: Context,
-  reference: string,
-  edit: (spec: NodeSpec) => NodeSpec,
-  force = false,
-): Promise<string> {
-  const control = await context.control();
-  const { id, description } = await findNode(context, reference);
-  await control.change(async () => {
-    const node = await control.get('NODE', id);
-    const spec = edit(node.spec);
-    if (!force && isEqual(spec, node.spec)) return [];
-    return [{ action: 'UPDATE', object: { node: { id, version: node.version, spec } }, force }];
-  });
-  // Not read afterwards: a manager that has demoted itself may not ask any more.
-  return description.hostname;
-}
-
 function roleCommand(context: Context, name: string, role: 'MANAGER' | 'WORKER'): Command {
   const command = new Command(name).argument('<node...>');
   // Only fewer managers can cost the majority.
@@ -204,8 +183,9 @@ function roleCommand(context: Context, name: string, role: 'MANAGER' | 'WORKER')
     command.description('Demote managers to workers').option('-f, --force', 'demote even at the risk of losing quorum');
   return command.action(async (references: string[], { force = false }: { force?: boolean }) => {
     for (const reference of references) {
-      const hostname = await editNode(context, reference, (spec) => ({ ...spec, role }), force);
-      print(context.io, `${hostname} will become a ${role.toLowerCase()}`);
+      const { id, description } = await findNode(context, reference);
+      await editNode(await context.control(), id, (spec) => ({ ...spec, role }), force);
+      print(context.io, `${description.hostname} will become a ${role.toLowerCase()}`);
     }
   });
 }

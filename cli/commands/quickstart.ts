@@ -1,5 +1,3 @@
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -8,6 +6,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
 import { installRoot, isCheckout } from '../distribution/location.ts';
 import { print, type Io } from '../base/io.ts';
+import { tryProgram } from '../machine/program.ts';
 
 const labName = process.env['TALLSHIP_QUICKSTART_LAB'] ?? 'lab';
 /** The sample cluster runs its own copy of the programs, so npm can upgrade or remove tsctl meanwhile. */
@@ -89,7 +88,6 @@ async function lab(io: Io, words: readonly string[]): Promise<number> {
   return run(io, join(programs, 'bin/node'), ['--', join(programs, 'bin/lab.js'), ...args]);
 }
 
-async function run({ env, signal }: Io, program: string, args: readonly string[]): Promise<number> {
-  const [code] = (await once(spawn(program, args, { env, signal, stdio: 'inherit' }), 'close')) as [number | null];
-  return code ?? 1;
+async function run(io: Io, program: string, args: readonly string[]): Promise<number> {
+  return (await tryProgram(io, [program, ...args], 'inherit')).code;
 }

@@ -12,7 +12,7 @@ import { withExecFlags, execIn, type ExecFlags } from './container/start.ts';
 import { take } from './shared/flags.ts';
 import { dockerObject, inspectObjectCommand } from './shared/inspect-object.ts';
 import { showTasks, withTaskFlags, type TaskFlags } from './service/show.ts';
-import { findNode } from './shared/find-node.ts';
+import { findNode } from './shared/nodes.ts';
 
 export function taskCommand(context: Context): Command {
   const inspect = inspectObjectCommand(context, {

@@ -6,8 +6,6 @@ import type { Variables } from './interpolate.ts';
 import type { SourcePosition, Report } from './tree.ts';
 import type { Parsed } from '../values/parsed.ts';
 
-export { stackLabel } from '../../proto/model/stack.ts';
-
 /** Compose's label for the id of a container's image, where its name has no digest: so a service sees that the image is another one. */
 export const imageLabel = 'com.docker.compose.image';
 

@@ -1,6 +1,6 @@
 import { isFinal, isGlobal, isJob, isUpToDate, type Service, type Task } from '../../proto/model/index.ts';
+import { stackLabel } from '../../proto/model/stack.ts';
 import { hasFailed, isActive, isUnplaced, slotOf } from '../base/tasks.ts';
-import { stackLabel } from '../compose/project.ts';
 
 /** How far a service has come on its way to what its spec says. */
 export interface Progress {

@@ -1,9 +1,9 @@
 import { systemClock } from '../../proto/base/clock.ts';
 import { isJob, type Service, type Task } from '../../proto/model/index.ts';
+import { stackLabel } from '../../proto/model/stack.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Control } from '../client/control.ts';
 import { watchLive, type Live } from '../client/live.ts';
-import { stackLabel } from '../compose/project.ts';
 import { note, type Io } from '../base/io.ts';
 import { LiveLines } from '../output/live-lines.ts';
 import { judge, restartingAfterSuccess, type Goal, type Progress } from './judge.ts';

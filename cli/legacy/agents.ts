@@ -1,6 +1,7 @@
 import { isOlderThan } from '../../proto/model/format.ts';
 import type { Node } from '../../proto/model/index.ts';
-import { AppError, toAppError } from '../../proto/rpc/error.ts';
+import { AppError } from '../../proto/rpc/error.ts';
+import { ifFound } from '../base/if-found.ts';
 
 /** The part of `Engine` that is needed here. */
 interface Agent {
@@ -15,14 +16,7 @@ export function isVersion1(node: Node | undefined): boolean {
  * Undefined if the agent lacks the route. For requests that come before the node and its version are known, to routes that name no
  * object, so that `notFound` can mean nothing else.
  */
-export async function ifRouteExists<Response>(request: Promise<Response>): Promise<Response | undefined> {
-  try {
-    return await request;
-  } catch (error) {
-    if (toAppError(error).code === 'notFound') return undefined;
-    throw error;
-  }
-}
+export const ifRouteExists = ifFound;
 
 /** Call after `notFound` from `volume backup` or `restore`. Without a `node` there is no version, so this tries another version 2 route. */
 export async function requireVolumeData(agent: Agent, node: Node | undefined, action: string): Promise<void> {

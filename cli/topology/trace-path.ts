@@ -3,6 +3,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import {
   attachedNetworks,
   dataPathPortOf,
+  hostNamed,
   isEncrypted,
   observationOf,
   shortName,
@@ -111,9 +112,7 @@ export function sharedAddresses(topology: Topology, from: TraceEndpoint, to: Tra
 export function pathTo(topology: Topology, from: TraceEndpoint, address: string): TracePath {
   const places = placesOf(topology);
   const own = places.filter(({ containerId }) => containerId === from.containerId);
-  const networks = topology.hosts.flatMap((host) =>
-    host.name === from.host ? (observationOf(host)?.networks ?? []) : [],
-  );
+  const networks = hostNamed(topology, from.host)?.networks ?? [];
   const network = networks.find(
     ({ id, subnets }) =>
       own.some(({ networkId }) => networkId === id) && subnets.some((cidr) => contains(cidr, address)),

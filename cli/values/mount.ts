@@ -54,59 +54,37 @@ export function splitFields(text: string): string[] {
 
 const mountTypes = { volume: 'VOLUME', bind: 'BIND', tmpfs: 'TMPFS', image: 'IMAGE' } as const;
 
+const textFields = new Map(
+  Object.entries({
+    source: 'source',
+    src: 'source',
+    target: 'target',
+    dst: 'target',
+    destination: 'target',
+    'bind-propagation': 'propagation',
+    'volume-subpath': 'subpath',
+    'image-subpath': 'subpath',
+    'volume-driver': 'volumeDriver',
+  } as const),
+);
+
+/** Returns the reason if the field is invalid. */
 function setField(mount: MountInput, key: string, value: string): string | undefined {
-  switch (key) {
-    case 'type': {
-      const type = Object.entries(mountTypes).find(([name]) => name === value)?.[1];
-      if (type === undefined) return `invalid type ${value}: use volume, bind, tmpfs or image`;
-      mount.type = type;
-      return undefined;
-    }
-    case 'source':
-    case 'src':
-      mount.source = value;
-      return undefined;
-    case 'target':
-    case 'dst':
-    case 'destination':
-      mount.target = value;
-      return undefined;
-    case 'readonly':
-    case 'ro':
-      mount.readOnly = value !== 'false' && value !== '0';
-      return undefined;
-    case 'bind-propagation':
-      mount.propagation = value;
-      return undefined;
-    case 'volume-nocopy':
-      mount.noCopy = value !== 'false' && value !== '0';
-      return undefined;
-    case 'volume-subpath':
-    case 'image-subpath':
-      mount.subpath = value;
-      return undefined;
-    case 'volume-driver':
-      mount.volumeDriver = value;
-      return undefined;
-    case 'volume-opt':
-      mount.volumeOptions = { ...mount.volumeOptions, ...pairOf(value) };
-      return undefined;
-    case 'volume-label':
-      mount.volumeLabels = { ...mount.volumeLabels, ...pairOf(value) };
-      return undefined;
-    case 'tmpfs-size': {
-      const size = parseSize(value);
-      if (!size.ok) return size.reason;
-      mount.tmpfsSizeBytes = size.value;
-      return undefined;
-    }
-    case 'tmpfs-mode': {
-      const mode = parseMode(value);
-      if (!mode.ok) return mode.reason;
-      mount.tmpfsMode = mode.value;
-      return undefined;
-    }
-    default:
-      return `unknown field ${key}`;
-  }
+  const textField = textFields.get(key);
+  const isOn = value !== 'false' && value !== '0';
+  if (textField !== undefined) mount[textField] = value;
+  else if (key === 'readonly' || key === 'ro') mount.readOnly = isOn;
+  else if (key === 'volume-nocopy') mount.noCopy = isOn;
+  else if (key === 'volume-opt') mount.volumeOptions = { ...mount.volumeOptions, ...pairOf(value) };
+  else if (key === 'volume-label') mount.volumeLabels = { ...mount.volumeLabels, ...pairOf(value) };
+  else if (key === 'type') {
+    const type = Object.entries(mountTypes).find(([name]) => name === value)?.[1];
+    if (type === undefined) return `invalid type ${value}: use volume, bind, tmpfs or image`;
+    mount.type = type;
+  } else if (key === 'tmpfs-size' || key === 'tmpfs-mode') {
+    const parsed = (key === 'tmpfs-size' ? parseSize : parseMode)(value);
+    if (!parsed.ok) return parsed.reason;
+    mount[key === 'tmpfs-size' ? 'tmpfsSizeBytes' : 'tmpfsMode'] = parsed.value;
+  } else return `unknown field ${key}`;
+  return undefined;
 }

@@ -49,18 +49,8 @@ export function parseMode(text: string): Parsed<number> {
 }
 
 export function parseFlag(text: string): Parsed<boolean> {
-  const known: Readonly<Record<string, boolean>> = {
-    true: true,
-    false: false,
-    yes: true,
-    no: false,
-    on: true,
-    off: false,
-    1: true,
-    0: false,
-  };
-  const value = known[text.toLowerCase()];
-  return value === undefined ? bad(`'${text}' is neither true nor false`) : good(value);
+  if (/^(true|yes|on|1)$/i.test(text)) return good(true);
+  return /^(false|no|off|0)$/i.test(text) ? good(false) : bad(`'${text}' is neither true nor false`);
 }
 
 /** A share from 0 to 1. */

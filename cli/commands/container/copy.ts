@@ -3,6 +3,7 @@ import { basename, dirname, isAbsolute, resolve } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { Command } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
+import { ifFound } from '../../base/if-found.ts';
 import type { Engine } from '../../client/engine.ts';
 import { packFiles, unpackFiles } from '../../client/tar.ts';
 import type { Context } from '../../context.ts';
@@ -78,8 +79,7 @@ async function copyOut({ io }: Context, engine: Engine, { container, path }: Con
   if (isDirectory(stat) && existsSync(target) && !intoDirectory) {
     throw new AppError('invalid', `cannot overwrite file ${to} with a directory`);
   }
-  if (path.endsWith('/.')) await unpackFiles(answer, dirname(target), basename(target));
-  else if (intoDirectory) await unpackFiles(answer, target);
+  if (intoDirectory && !path.endsWith('/.')) await unpackFiles(answer, target);
   else await unpackFiles(answer, dirname(target), basename(target));
 }
 
@@ -116,15 +116,11 @@ async function copyIn(
 }
 
 async function statInContainer(engine: Engine, { container, path }: ContainerPath): Promise<PathStat | undefined> {
-  try {
-    const { headers } = await engine.stream('HEAD', `/containers/${container}/archive`, { query: { path } });
-    return parseStat(headers['x-docker-container-path-stat']);
-  } catch (error) {
-    if (!(error instanceof AppError) || error.code !== 'notFound') throw error;
-    // Without a body nobody says whether the path is missing or the container: this tells the latter.
-    await engine.json('GET', `/containers/${container}/json`);
-    return undefined;
-  }
+  const response = await ifFound(engine.stream('HEAD', `/containers/${container}/archive`, { query: { path } }));
+  if (response !== undefined) return parseStat(response.headers['x-docker-container-path-stat']);
+  // A HEAD response does not say whether the path or the container is missing. This throws for the latter.
+  await engine.json('GET', `/containers/${container}/json`);
+  return undefined;
 }
 
 export function exportCommand(context: Context): Command {

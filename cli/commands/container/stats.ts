@@ -3,7 +3,7 @@ import type { Engine } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { columnsOf, isTerminal } from '../../base/io.ts';
 import { listLines, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
-import { Screen } from '../../output/screen.ts';
+import { showScreen } from '../../output/screen.ts';
 import { binarySize, decimalSize, shortId } from '../../output/units.ts';
 
 interface Stats {
@@ -106,7 +106,6 @@ export function statsCommand(context: Context): Command {
   return withListFlags(command).action(
     async (containers: string[], flags: ListFlags & { all?: boolean; stream: boolean }) => {
       const engine = await context.engine();
-      const screen = new Screen(context.io);
       const goesOn = flags.stream && isTerminal(context.io.stdout);
       do {
         const ids = containers.length > 0 ? containers : await idsOf(engine, flags.all ?? false);
@@ -117,7 +116,7 @@ export function statsCommand(context: Context): Command {
             reference: containers[index],
           })),
         );
-        screen.show(await listLines(listing, rows, flags, columnsOf(context.io.stdout)), goesOn);
+        showScreen(context.io, await listLines(listing, rows, flags, columnsOf(context.io.stdout)), goesOn);
       } while (goesOn && !context.io.signal.aborted);
     },
   );

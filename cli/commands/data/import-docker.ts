@@ -89,7 +89,7 @@ export function convertDaemon(settings: Daemon): { readonly agent: object; reado
     dnsOptions: settings['dns-opts'],
   };
   return {
-    agent: Object.fromEntries(Object.entries(agent).filter(([, value]) => value !== undefined)),
+    agent: withoutUnset(agent) ?? {},
     left: [
       ...unknown.map((name) => `${name}: ${elsewhere[name] ?? 'no equivalent setting'}`),
       ...ranges.map((range) => `insecure-registries: ${range}: list each registry by name`),
@@ -98,6 +98,12 @@ export function convertDaemon(settings: Daemon): { readonly agent: object; reado
         .map((host) => `hosts: ${host}: add unix:///run/docker.sock after removing Docker from this host`),
     ],
   };
+}
+
+/** The fields that are set; undefined if there are none. */
+function withoutUnset(fields: object): object | undefined {
+  const entries = Object.entries(fields).filter(([, value]) => value !== undefined);
+  return entries.length === 0 ? undefined : Object.fromEntries(entries);
 }
 
 function isRange(registry: string): boolean {
@@ -124,19 +130,14 @@ function containersOf({ init, 'default-shm-size': size, 'default-ulimits': limit
   const shmSizeBytes = size === undefined ? undefined : parseSize(String(size));
   if (size !== undefined && !shmSizeBytes) throw new AppError('invalid', `default-shm-size: invalid size "${size}"`);
   const ulimits = Object.entries(limits ?? {}).map(([name, { Soft: soft, Hard: hard }]) => [name, { soft, hard }]);
-  const all = {
-    ...(init === undefined ? {} : { init }),
-    ...(shmSizeBytes === undefined ? {} : { shmSizeBytes }),
-    ...(ulimits.length === 0 ? {} : { ulimits: Object.fromEntries(ulimits) }),
-  };
-  return Object.keys(all).length === 0 ? undefined : all;
+  return withoutUnset({ init, shmSizeBytes, ulimits: withoutUnset(Object.fromEntries(ulimits)) });
 }
 
 function logOf(settings: Daemon): object | undefined {
   const [driver, options] = [settings['log-driver'], settings['log-opts']];
   if (driver === undefined && options === undefined) return undefined;
   // Docker's options are for its own default.
-  return { driver: driver ?? 'json-file', ...(options === undefined ? {} : { options }) };
+  return withoutUnset({ driver: driver ?? 'json-file', options });
 }
 
 /** Mirrors stand in for Docker's default registry: the first becomes the default one here, which has none of its own. */

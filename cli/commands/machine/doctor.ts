@@ -11,7 +11,7 @@ import type { Login } from '../../machine/host.ts';
 import { checkKernelTables, kernelTablesScript } from '../../machine/kernel-tables.ts';
 import { LoginStore, noLoginFor } from '../../machine/logins.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
-import { localNodeId } from '../shared/find-node.ts';
+import { localNodeId } from '../shared/nodes.ts';
 import { identityOption } from './options.ts';
 
 interface Row extends Finding {

@@ -8,12 +8,12 @@ import { LoginStore } from '../../machine/logins.ts';
 import { vmAddress } from '../../machine/vm-config.ts';
 import { listVms } from '../../machine/vm.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
+import { nodeStates } from '../shared/nodes.ts';
 
 const fields = ['name', 'status', 'role', 'address', 'version', 'ssh', 'vm'] as const;
 type Row = Record<(typeof fields)[number] | 'id', string>;
 
 const blank: Row = { id: '', name: '', status: '', role: '', address: '', version: '', ssh: '', vm: '' };
-const states = { READY: 'Ready', DOWN: 'Down', NODE_UNKNOWN: 'Unknown' };
 const listing: Listing<Row> = {
   id: ({ name }) => name,
   columns: [
@@ -69,7 +69,7 @@ function rowOf({ id, description, status, spec }: Node, logins: LoginStore): Row
   return {
     id,
     name: description.hostname,
-    status: states[status.state],
+    status: nodeStates[status.state],
     role: spec.role.toLowerCase(),
     address: status.address,
     version: description.version,

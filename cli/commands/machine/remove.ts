@@ -15,7 +15,7 @@ import { Fleet, waitUntilClear, withProgress } from '../../machine/fleet.ts';
 import { nodeProblem } from '../../machine/health.ts';
 import { destinationOf, type Host } from '../../machine/host.ts';
 import { LoginStore, noLoginFor } from '../../machine/logins.ts';
-import { localNodeId } from '../shared/find-node.ts';
+import { editNode, localNodeId } from '../shared/nodes.ts';
 import { requireCluster } from './add.ts';
 import { durationOption } from './options.ts';
 
@@ -64,7 +64,7 @@ async function remove(context: Context, reference: string, flags: RemoveFlags): 
   await withProgress(io, [{ name }], async (_item, report) => {
     if (node.status.state === 'READY') {
       report('draining');
-      await updateNode(control, node, { availability: 'DRAIN' });
+      await editNode(control, node.id, (spec) => ({ ...spec, availability: 'DRAIN' }));
       await wait(() => runningTask(control, node));
       report('copying built images and project files');
       await wait(() => uncopiedContent(remaining, node));
@@ -73,7 +73,7 @@ async function remove(context: Context, reference: string, flags: RemoveFlags): 
     }
     if (node.spec.role === 'MANAGER' || node.manager !== undefined) {
       report('demoting');
-      await updateNode(control, node, { role: 'WORKER' });
+      await editNode(control, node.id, (spec) => ({ ...spec, role: 'WORKER' }));
       await wait(async () => (await control.get('NODE', node.id)).manager && 'it is still a manager');
     }
     report('leaving');
@@ -155,13 +155,6 @@ async function handOver(context: Context, node: Node, successors: readonly Node[
     return;
   const problem = `this client reaches the cluster only through ${node.description.hostname}`;
   throw new AppError('failedPrecondition', `${problem}; run the command against another manager`);
-}
-
-async function updateNode(control: Control, { id }: Node, change: Partial<Node['spec']>): Promise<void> {
-  await control.change(async () => {
-    const { version, spec } = await control.get('NODE', id);
-    return [{ action: 'UPDATE', object: { node: { id, version, spec: { ...spec, ...change } } } }];
-  });
 }
 
 async function uncopiedContent(context: Context, node: Node): Promise<string | undefined> {

@@ -19,7 +19,7 @@ import { upgradeInTurn, type UpgradeCluster, type UpgradeTarget } from '../../ma
 import { backupSecret, withKeyFlags, type KeyFlags } from '../shared/backup-key.ts';
 import { fetchSnapshot, saveSnapshot } from '../cluster/backup.ts';
 import { fetchUnlockKey } from '../cluster/lock.ts';
-import { localNodeId } from '../shared/find-node.ts';
+import { localNodeId } from '../shared/nodes.ts';
 import { requireCluster } from './add.ts';
 import { archiveOption, durationOption, identityOption } from './options.ts';
 

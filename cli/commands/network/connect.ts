@@ -1,7 +1,6 @@
 import { Command } from 'commander';
 import type { Context } from '../../context.ts';
 import { pairsOf } from '../../values/pairs.ts';
-import type { EndpointBody } from '../container/body.ts';
 import { repeated } from '../shared/repeated.ts';
 import { parseCount } from '../../values/quantity.ts';
 import { take } from '../shared/flags.ts';
@@ -30,16 +29,12 @@ export function connectCommand(context: Context): Command {
     .addOption(repeated('--driver-opt <key=value>', 'set a driver option'))
     .action(
       async (network: string, container: string, { alias, ip, ip6, driverOpt, link, gwPriority }: ConnectFlags) => {
-        const settings: EndpointBody = {
-          ...(alias === undefined ? {} : { Aliases: alias.flatMap((names) => names.split(',')) }),
-          ...(link === undefined ? {} : { Links: link }),
-          ...(gwPriority === undefined
-            ? {}
-            : { GwPriority: take('--gw-priority', parseCount(gwPriority, { min: -(2 ** 31) })) }),
-          IPAMConfig: {
-            ...(ip === undefined ? {} : { IPv4Address: ip }),
-            ...(ip6 === undefined ? {} : { IPv6Address: ip6 }),
-          },
+        const settings = {
+          Aliases: alias?.flatMap((names) => names.split(',')),
+          Links: link,
+          GwPriority:
+            gwPriority === undefined ? undefined : take('--gw-priority', parseCount(gwPriority, { min: -(2 ** 31) })),
+          IPAMConfig: { IPv4Address: ip, IPv6Address: ip6 },
           DriverOpts: pairsOf(driverOpt),
         };
         const body = { Container: container, EndpointConfig: settings };

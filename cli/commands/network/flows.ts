@@ -3,7 +3,7 @@ import { AppError } from '../../../proto/rpc/error.ts';
 import type { Context } from '../../context.ts';
 import { note, print, type Io } from '../../base/io.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
-import { findNode } from '../shared/find-node.ts';
+import { findNode } from '../shared/nodes.ts';
 import { repeated } from '../shared/repeated.ts';
 import { FlowGaps } from './flow-gaps.ts';
 import { flowListing, flowMatcher, FlowSummary, rowsOf, type FlowRow } from './flow-rows.ts';

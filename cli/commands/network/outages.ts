@@ -3,7 +3,7 @@ import { historyMs, type NetworkOutage } from '../../../proto/model/telemetry.ts
 import type { Context } from '../../context.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import type { Column } from '../../output/table.ts';
-import { findNode } from '../shared/find-node.ts';
+import { findNode } from '../shared/nodes.ts';
 import { localTime, parseHistoryRange } from './history-time.ts';
 
 export function outagesCommand(context: Context): Command {

@@ -3,6 +3,7 @@ import type { Task } from '../../../proto/model/index.ts';
 import type { LogRecord } from '../../../proto/gen/tallship/v1/LogRecord.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { resumeLogs } from '../../../proto/rpc/resume-logs.ts';
+import { ifFound } from '../../base/if-found.ts';
 import type { Control } from '../../client/control.ts';
 import { parseTimestamp } from '../shared/timestamp.ts';
 import { parseCount } from '../../values/quantity.ts';
@@ -66,14 +67,10 @@ function rangeOf({ follow = false, tail, since, until }: LogsFlags): object {
 }
 
 async function narrow(control: Control, reference: string): Promise<{ serviceIds: string[] } | { taskIds: string[] }> {
-  for (const kind of ['SERVICE', 'TASK'] as const) {
-    try {
-      const { id } = await control.get(kind, reference);
-      return kind === 'SERVICE' ? { serviceIds: [id] } : { taskIds: [id] };
-    } catch (error) {
-      if (!(error instanceof AppError) || error.code !== 'notFound') throw error;
-    }
-  }
+  const service = await ifFound(control.get('SERVICE', reference));
+  if (service !== undefined) return { serviceIds: [service.id] };
+  const task = await ifFound(control.get('TASK', reference));
+  if (task !== undefined) return { taskIds: [task.id] };
   throw new AppError('notFound', `no such service or task: ${reference}`);
 }
 

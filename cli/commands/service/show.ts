@@ -19,7 +19,7 @@ import type { Listing } from '../../output/list.ts';
 import { withoutDigest } from '../image/names.ts';
 import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts';
 import { ago, shortId, shorten } from '../../output/units.ts';
-import { findNode } from '../shared/find-node.ts';
+import { findNode } from '../shared/nodes.ts';
 
 /** Tables of services and of their tasks. */
 

@@ -5,7 +5,7 @@ import type { Context } from '../../context.ts';
 import { columnsOf, isTerminal } from '../../base/io.ts';
 import { listLines, printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { matcherOf } from '../../output/match.ts';
-import { Screen } from '../../output/screen.ts';
+import { showScreen } from '../../output/screen.ts';
 import { withFilters, type FilterFlags } from './filters.ts';
 
 export interface View<Row> {
@@ -32,7 +32,6 @@ export async function showList<Row>(context: Context, view: View<Row>, flags: Sh
     await printList(io, view.listing, await load(), flags);
     return;
   }
-  const screen = new Screen(io);
   const failure = Promise.withResolvers<never>();
   let before = '';
   const reconciler = new Reconciler({
@@ -41,7 +40,7 @@ export async function showList<Row>(context: Context, view: View<Row>, flags: Sh
     reconcile: async (signal) => {
       const lines = await listLines(view.listing, await load(), flags, columnsOf(io.stdout));
       // Most events do not change what is shown.
-      if (lines.join('\n') !== before) screen.show(lines, isTerminal(io.stdout));
+      if (lines.join('\n') !== before) showScreen(io, lines, isTerminal(io.stdout));
       before = lines.join('\n');
       await sleep(systemClock, refreshMsMin, signal).catch(() => undefined);
     },

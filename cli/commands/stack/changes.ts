@@ -3,8 +3,8 @@ import type { Service } from '../../../proto/model/index.ts';
 import type { Control } from '../../client/control.ts';
 import { withDefaults } from '../../client/defaults.ts';
 import type { StackPlan, StackSpecs, Step, StoredStack } from '../../compose/diff.ts';
-import { stackLabel, type Project } from '../../compose/project.ts';
-import { withNames } from '../../../proto/model/stack.ts';
+import type { Project } from '../../compose/project.ts';
+import { stackLabel, withNames } from '../../../proto/model/stack.ts';
 
 /** Specs with every default in place, as the managers store them. */
 export function specsOf({ services, networks, secrets, configs }: Project): StackSpecs {

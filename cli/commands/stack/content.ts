@@ -1,8 +1,8 @@
 import type { ServiceSpec } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { compareTaskStates, type Service } from '../../../proto/model/index.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
 import type { Control } from '../../client/control.ts';
 import type { LoadedCompose } from '../../compose/load.ts';
-import { stackLabel } from '../../compose/project.ts';
 import { ContentClient } from '../../content/client.ts';
 import { FilePlanner } from '../../content/file-planner.ts';
 import type { History } from '../../content/history.ts';

@@ -1,8 +1,8 @@
 import { basename } from 'node:path';
+import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import type { LoadedCompose } from '../../compose/load.ts';
-import { stackLabel } from '../../compose/project.ts';
 import { normalizeName } from '../../compose/resolve.ts';
 
 /**

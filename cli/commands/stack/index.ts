@@ -1,5 +1,5 @@
 import { Command } from 'commander';
-import { stackLabel } from '../../compose/project.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
 import type { Context } from '../../context.ts';
 import type { Listing } from '../../output/list.ts';
 import {

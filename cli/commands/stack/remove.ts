@@ -1,10 +1,10 @@
 import { Command } from 'commander';
 import type { KnownKind } from '../../../proto/model/index.ts';
 import { fieldOfKind } from '../../../proto/model/index.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
 import { AppError } from '../../../proto/rpc/index.ts';
 import type { Control } from '../../client/control.ts';
 import { watchLive } from '../../client/live.ts';
-import { stackLabel } from '../../compose/project.ts';
 import type { Context } from '../../context.ts';
 import { print } from '../../base/io.ts';
 import { loadStack } from './changes.ts';

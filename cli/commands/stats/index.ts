@@ -6,8 +6,8 @@ import { readReports } from '../../client/telemetry.ts';
 import type { Context } from '../../context.ts';
 import { columnsOf, isTerminal, note, printable } from '../../base/io.ts';
 import { listLines, printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
-import { Screen } from '../../output/screen.ts';
-import { findNode } from '../shared/find-node.ts';
+import { showScreen } from '../../output/screen.ts';
+import { findNode } from '../shared/nodes.ts';
 import { nodeListing, serviceListing, taskListing } from './listings.ts';
 import { nodeRows, serviceRows, taskRows, usageOf, warningsOf, type NodeUsage, type UsageRow } from './rows.ts';
 
@@ -77,7 +77,7 @@ async function show<Row extends UsageRow>(context: Context, flags: StatsFlags, v
   const isLive = flags.stream && isTerminal(io.stdout) && flags.output !== 'json' && flags.output !== 'yaml';
   const weight = orders[flags.sort];
   const names = new Intl.Collator('en', { numeric: true });
-  for (const screen = new Screen(io); ; await sleep(systemClock, reportPeriodMs, io.signal)) {
+  for (; ; await sleep(systemClock, reportPeriodMs, io.signal)) {
     const [nodes, reports] = await Promise.all([control.list('NODE'), readReports(control, 'stat')]);
     const usage = usageOf(select(nodes, view.nodes), reports);
     const rows = (await view.rows(usage)).toSorted((a, b) => weight(b) - weight(a) || names.compare(a.name, b.name));
@@ -89,6 +89,6 @@ async function show<Row extends UsageRow>(context: Context, flags: StatsFlags, v
     // Above the table, which may be longer than the screen.
     const more = warnings.length > 1 ? [`… and ${warnings.length - 1} more; --no-stream lists all warnings`] : [];
     const table = await listLines(view.listing, rows, flags, columnsOf(io.stdout));
-    screen.show([...warnings.slice(0, 1).map(printable), ...more, ...table], true);
+    showScreen(io, [...warnings.slice(0, 1).map(printable), ...more, ...table], true);
   }
 }

@@ -1,6 +1,7 @@
 import type { Node, Service } from '../../../proto/model/index.ts';
 import type { ContainerStats, NodeReport } from '../../../proto/model/telemetry.ts';
 import { ago } from '../../output/units.ts';
+import { nodeStates } from '../shared/nodes.ts';
 
 /** Null where the value is unknown, or where there is no limit. */
 export interface UsageRow {
@@ -33,7 +34,6 @@ export interface NodeUsage {
 
 /** Several report periods, even in a large cluster. */
 const staleMs = 60_000;
-const statuses = { READY: 'Ready', DOWN: 'Down', NODE_UNKNOWN: 'Unknown' } as const;
 
 /** Ignores the last report of a node that is down, whose tasks would be counted beside their replacements. */
 export function usageOf(nodes: readonly Node[], reports: readonly NodeReport[]): NodeUsage[] {
@@ -56,7 +56,7 @@ export function nodeRows(usage: readonly NodeUsage[]): NodeRow[] {
   return usage.map(({ node, report }) => ({
     id: node.id,
     name: node.description.hostname,
-    status: statuses[node.status.state],
+    status: nodeStates[node.status.state],
     containers: report?.containers.length ?? null,
     cpuCores: report?.stats?.cpuCores ?? null,
     cpuCount: report?.stats?.cpuCount ?? null,

@@ -15,7 +15,7 @@ import type { Context } from '../../context.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
 import { requireVolumeData } from '../../legacy/agents.ts';
 import { backupSecret, refuseOverwritingKey, withKeyFlags, type KeyFlags } from '../shared/backup-key.ts';
-import { findNode } from '../shared/find-node.ts';
+import { findNode } from '../shared/nodes.ts';
 import { listVolumeCopies } from './cluster.ts';
 
 const sourceHelp = 'volume name, or absolute path of a bind directory';

@@ -1,8 +1,9 @@
 import type { DataSpecInput } from '../../../proto/gen/tallship/v1/DataSpec.ts';
 import type { FileReferenceInput } from '../../../proto/gen/tallship/v1/FileReference.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
 import { Fields } from '../fields.ts';
 import { resolvePath } from '../paths.ts';
-import { stackLabel, type Conversion } from '../project.ts';
+import type { Conversion } from '../project.ts';
 import type { Entry, Problem, Table } from '../tree.ts';
 import { defaultTarget } from '../../values/file-reference.ts';
 import { parseCount, parseMode } from '../../values/quantity.ts';
@@ -26,11 +27,7 @@ export type DataDefinitions = ReadonlyMap<string, DataDefinition>;
  * as a rolling update, and their rollback finds the old data.
  */
 export function convertData(section: Table | undefined, kind: Kind, conversion: Conversion): DataDefinitions {
-  const definitions = new Map<string, DataDefinition>();
-  for (const [key, entry] of section?.entries ?? []) {
-    definitions.set(key, convertOne(key, entry, kind, conversion));
-  }
-  return definitions;
+  return new Map([...(section?.entries ?? [])].map(([key, entry]) => [key, convertOne(key, entry, kind, conversion)]));
 }
 
 function convertOne(key: string, { at, value }: Entry, kind: Kind, conversion: Conversion): DataDefinition {
@@ -58,13 +55,8 @@ function convertOne(key: string, { at, value }: Entry, kind: Kind, conversion: C
   const name = fitName(`${ownName ?? `${conversion.stack}_${key}`}-${digest}`, conversion);
   return {
     name,
-    spec: { name, labels: { ...labels, [stackLabel]: conversion.stack }, data: toBuffer(data), templateDriver },
+    spec: { name, labels: { ...labels, [stackLabel]: conversion.stack }, data, templateDriver },
   };
-}
-
-/** The generated types want what gRPC makes of bytes; any byte array does. */
-function toBuffer(data: Uint8Array): NonNullable<DataSpecInput['data']> {
-  return data as NonNullable<DataSpecInput['data']>;
 }
 
 function dataOf(

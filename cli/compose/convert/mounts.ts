@@ -1,8 +1,9 @@
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
 import { isWithin } from '../../../proto/model/content.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
 import { Fields } from '../fields.ts';
 import { normalizePath, resolvePath } from '../paths.ts';
-import { stackLabel, type Conversion } from '../project.ts';
+import type { Conversion } from '../project.ts';
 import { childOf, tableOf, type SourcePosition, type Scalar, type Table, type Tree } from '../tree.ts';
 import { bad, good, type Parsed } from '../../values/parsed.ts';
 import { parseVolume } from '../../values/mount.ts';

@@ -1,8 +1,9 @@
 import type { NetworkSpecInput } from '../../../proto/gen/tallship/v1/NetworkSpec.ts';
 import type { SubnetInput } from '../../../proto/gen/tallship/v1/Subnet.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
 import { Fields } from '../fields.ts';
 import { problemsOfEncryptedOption } from '../../../proto/model/encryption.ts';
-import { stackLabel, type Conversion } from '../project.ts';
+import type { Conversion } from '../project.ts';
 import { tableOf, type Entry, type Table } from '../tree.ts';
 import { freeRange } from '../../values/free-range.ts';
 import { parseFlag } from '../../values/quantity.ts';
@@ -25,14 +26,12 @@ export const bridgeModeNetwork = 'default-bridge';
 
 /** The section `networks`, with the default network that Compose adds. */
 export function convertNetworks(section: Table | undefined, conversion: Conversion): NetworkDefinitions {
-  const definitions = new Map<string, NetworkDefinition>();
   const entries = new Map<string, Entry>(section?.entries);
   const at = section?.at ?? { file: '', line: 1, column: 1 };
   for (const key of [defaultNetwork, bridgeModeNetwork]) {
     if (!entries.has(key)) entries.set(key, { at, value: tableOf([], at) });
   }
-  for (const [key, entry] of entries) definitions.set(key, convertOne(key, entry, conversion));
-  return definitions;
+  return new Map([...entries].map(([key, entry]) => [key, convertOne(key, entry, conversion)]));
 }
 
 function convertOne(key: string, { at, value }: Entry, conversion: Conversion): NetworkDefinition {
@@ -69,7 +68,7 @@ function convertOne(key: string, { at, value }: Entry, conversion: Conversion): 
     internal: fields.parsed('internal', parseFlag) ?? false,
     attachable: attachable ?? isBridge,
     ipv6: fields.parsed('enable_ipv6', parseFlag) ?? false,
-    subnets: subnetsOf(fields.table('ipam')),
+    subnets: fields.section('ipam', subnetsOf) ?? [],
   };
   for (const problem of problemsOfEncryptedOption(spec)) fields.refuse('driver_opts', problem);
   if (fields.parsed('enable_ipv4', parseFlag) === false)
@@ -78,8 +77,7 @@ function convertOne(key: string, { at, value }: Entry, conversion: Conversion): 
   return { name, spec };
 }
 
-function subnetsOf(ipam: Fields | undefined): SubnetInput[] {
-  if (ipam === undefined) return [];
+function subnetsOf(ipam: Fields): SubnetInput[] {
   const driver = ipam.text('driver') ?? 'default';
   if (driver !== 'default') ipam.refuse('driver', 'IPAM plugins are not supported; use the default driver');
   const subnets = ipam.tables('config', (fields): SubnetInput[] => {
@@ -92,6 +90,5 @@ function subnetsOf(ipam: Fields | undefined): SubnetInput[] {
     if (cidr === '' && gateway + given !== '') fields.refuse('subnet', 'a subnet such as 10.1.0.0/24 is required');
     return cidr === '' ? [] : [{ cidr, gateway, range: range ?? '' }];
   });
-  ipam.finish();
   return subnets.flat();
 }

@@ -1,6 +1,7 @@
 import { isGlobal } from '../../../proto/model/index.ts';
+import { stackLabel } from '../../../proto/model/stack.ts';
 import { Fields } from '../fields.ts';
-import { stackLabel, type Conversion, type ProjectService } from '../project.ts';
+import type { Conversion, ProjectService } from '../project.ts';
 import type { SourcePosition, Table } from '../tree.ts';
 import { convertAttachments } from './attachments.ts';
 import { convertBuild } from './build.ts';
