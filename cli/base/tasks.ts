@@ -13,9 +13,9 @@ export function hasFailed({ status }: Task): boolean {
   return status.state === 'FAILED' || status.state === 'REJECTED';
 }
 
-/** Whether the task waits for an address or a node. The leader provides both at once unless something prevents it. */
+/** Whether the task waits for an address, or for a node that the scheduler could not find. Older managers do not report the latter. */
 export function isUnplaced({ status }: Task): boolean {
-  return compareTaskStates(status.state, 'PENDING') <= 0;
+  return status.state === 'NEW' || (status.state === 'PENDING' && status.blocked !== false);
 }
 
 /** Replicas move between nodes; for global services the node is the slot. */

@@ -12,7 +12,7 @@ export interface Progress {
   readonly detail: string;
   /** The task whose end tells most about a failure. */
   readonly failedTask?: Task;
-  /** The task that `detail` describes has no address or no node yet. */
+  /** The task that `detail` describes waits for an address or a node. */
   readonly isUnplaced?: boolean;
 }
 

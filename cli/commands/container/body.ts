@@ -1,49 +1,26 @@
+import type { ContainerCreateOptions, EndpointSettings, HostConfig } from 'dockerode';
 import type { Mount as MountSpec } from '../../../proto/gen/tallship/v1/Mount.ts';
 import type { MountInput } from '../../../proto/gen/tallship/v1/Mount.ts';
 import { FieldFlags, type Flag } from '../shared/flags.ts';
 
-/** The body of `POST /containers/create`, as far as flags fill it (Docker Engine API 1.50). Durations are nanoseconds. */
-export interface CreateBody {
+/** The body of `POST /containers/create`, with the fields that `emptyBody` always sets. Durations are nanoseconds. */
+export interface CreateBody extends Omit<ContainerCreateOptions, 'HostConfig'> {
   Image: string;
-  Cmd?: string[];
-  Entrypoint?: string[];
   Env: string[];
   Labels: Record<string, string>;
   ExposedPorts: Record<string, object>;
   Volumes: Record<string, object>;
-  Hostname?: string;
-  Domainname?: string;
-  User?: string;
-  WorkingDir?: string;
-  MacAddress?: string;
-  StopSignal?: string;
-  StopTimeout?: number;
   Tty: boolean;
   OpenStdin: boolean;
   StdinOnce: boolean;
   AttachStdin: boolean;
   AttachStdout: boolean;
   AttachStderr: boolean;
-  Healthcheck?: HealthBody;
   HostConfig: HostBody;
   NetworkingConfig: { EndpointsConfig: Record<string, EndpointBody> };
 }
 
-export interface HealthBody {
-  Test?: string[];
-  Interval?: number;
-  Timeout?: number;
-  Retries?: number;
-  StartPeriod?: number;
-  StartInterval?: number;
-}
-
-export interface EndpointBody {
-  Aliases?: string[];
-  Links?: string[];
-  IPAMConfig?: { IPv4Address?: string; IPv6Address?: string };
-  MacAddress?: string;
-  DriverOpts?: Record<string, string>;
+export interface EndpointBody extends EndpointSettings {
   GwPriority?: number;
 }
 
@@ -52,62 +29,29 @@ interface PortBinding {
   HostPort: string;
 }
 
-export interface HostBody {
+export interface HostBody extends Omit<HostConfig, 'Mounts'> {
   Binds: string[];
   Mounts: object[];
   PortBindings: Record<string, PortBinding[]>;
-  PublishAllPorts?: boolean;
-  NetworkMode?: string;
-  AutoRemove?: boolean;
-  RestartPolicy?: { Name: string; MaximumRetryCount: number };
   CapAdd: string[];
   CapDrop: string[];
-  CgroupParent?: string;
-  CgroupnsMode?: string;
   Dns: string[];
   DnsOptions: string[];
   DnsSearch: string[];
   ExtraHosts: string[];
   GroupAdd: string[];
   Links: string[];
-  IpcMode?: string;
-  PidMode?: string;
-  UTSMode?: string;
-  UsernsMode?: string;
-  Privileged?: boolean;
-  ReadonlyRootfs?: boolean;
-  Init?: boolean;
-  Runtime?: string;
   SecurityOpt: string[];
   StorageOpt: Record<string, string>;
   Sysctls: Record<string, string>;
   Tmpfs: Record<string, string>;
-  ShmSize?: number;
   VolumesFrom: string[];
-  VolumeDriver?: string;
-  OomScoreAdj?: number;
-  OomKillDisable?: boolean;
   LogConfig: { Type: string; Config: Record<string, string> };
   Annotations: Record<string, string>;
-  ConsoleSize?: [height: number, width: number];
   Devices: { PathOnHost: string; PathInContainer: string; CgroupPermissions: string }[];
   DeviceCgroupRules: string[];
   DeviceRequests: { Driver: string; Count: number; DeviceIDs: string[]; Capabilities: string[][] }[];
   Ulimits: { Name: string; Soft: number; Hard: number }[];
-  CpuShares?: number;
-  CpuPeriod?: number;
-  CpuQuota?: number;
-  CpuRealtimePeriod?: number;
-  CpuRealtimeRuntime?: number;
-  CpusetCpus?: string;
-  CpusetMems?: string;
-  NanoCpus?: number;
-  Memory?: number;
-  MemoryReservation?: number;
-  MemorySwap?: number;
-  MemorySwappiness?: number;
-  PidsLimit?: number;
-  BlkioWeight?: number;
   BlkioWeightDevice: { Path: string; Weight: number }[];
   BlkioDeviceReadBps: DeviceRate[];
   BlkioDeviceWriteBps: DeviceRate[];

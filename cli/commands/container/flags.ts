@@ -9,7 +9,7 @@ import { parseCount, parseNanoseconds, parseSize } from '../../values/quantity.t
 import { parseUlimit } from '../../values/ulimit.ts';
 import { readNamed } from '../../base/read-file.ts';
 import { FieldFlags, take } from '../shared/flags.ts';
-import { configFields, hostFields, mountBody, type ContainerFlag, type CreateBody, type HealthBody } from './body.ts';
+import { configFields, hostFields, mountBody, type ContainerFlag, type CreateBody } from './body.ts';
 import { networkFlags } from './network-flags.ts';
 import { resourceFlags } from './resource-flags.ts';
 
@@ -17,7 +17,7 @@ function many(flags: string, description: string, apply: (body: CreateBody, valu
   return { flags, description, many: true, apply };
 }
 
-const healthFields = new FieldFlags((body: CreateBody): HealthBody => (body.Healthcheck ??= {}));
+const healthFields = new FieldFlags((body: CreateBody) => (body.Healthcheck ??= {}));
 const logFields = new FieldFlags((body: CreateBody) => body.HostConfig.LogConfig);
 
 const healthFlags: readonly ContainerFlag[] = [

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import type { ContainerInfo } from 'dockerode';
 import type { Context } from '../../context.ts';
 import type { Listing } from '../../output/list.ts';
 import { ago, decimalSize, labelText, shortId, shorten, timestamp } from '../../output/units.ts';
@@ -6,18 +7,8 @@ import { withoutDigest } from '../image/names.ts';
 import { filtersOf } from '../shared/filters.ts';
 import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts';
 
-interface ContainerRow {
-  readonly Id: string;
-  readonly Names: readonly string[];
-  readonly Image: string;
-  readonly ImageID: string;
-  readonly Command: string;
-  /** Seconds since 1970. */
-  readonly Created: number;
-  readonly State: string;
-  readonly Status: string;
+interface ContainerRow extends Omit<ContainerInfo, 'Ports' | 'Mounts' | 'NetworkSettings'> {
   readonly Ports: readonly PortRow[];
-  readonly Labels: Readonly<Record<string, string>>;
   readonly SizeRw?: number;
   readonly SizeRootFs?: number;
   readonly Mounts?: readonly { readonly Name?: string; readonly Source: string; readonly Driver?: string }[];

@@ -7,7 +7,7 @@ import { pipeline } from 'node:stream/promises';
 import { createGunzip, createGzip } from 'node:zlib';
 import { Command } from 'commander';
 import type { VolumeCopy } from '../../../proto/gen/tallship/v1/VolumeCopy.ts';
-import { normalizeSource } from '../../../proto/model/data-mounts.ts';
+import { normalizeSource } from '../../../proto/model/index.ts';
 import { decryptBackup, encryptBackup } from '../../../proto/rpc/encrypted-backup.ts';
 import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import type { EngineRequest } from '../../client/engine.ts';

@@ -16,7 +16,7 @@ export interface StoredObjects {
   readonly endpoints: readonly Endpoint[];
 }
 
-/** A task that has no address or node after this long is blocked. */
+/** An unplaced task counts as blocked after this long, even if the leader does not say so. */
 const placementMsMax = 5000;
 
 /** Selects the fields that the page shows, and rates each object's health. */
@@ -104,8 +104,9 @@ function taskStatus(
   if (status.state === 'RUNNING' && status.healthy) return { state, health: 'ok', message: '' };
   if (previous && hasFailed(previous))
     return { state: 'restarting', health: 'failed', message: previous.status.error || previous.status.message };
+  const isOverdue = isUnplaced(task) && nowMs - task.createdAtMs > placementMsMax;
   // With `stopFirst`, it waits only for its predecessor to stop.
-  const isBlocked = isUnplaced(task) && !task.storage?.stopFirst && nowMs - task.createdAtMs > placementMsMax;
+  const isBlocked = (status.blocked === true || isOverdue) && !task.storage?.stopFirst;
   return { state, health: isBlocked ? 'degraded' : 'unknown', message: status.error || status.message };
 }
 

@@ -50,6 +50,8 @@ test('a starting service is no fault, but a crashing or unschedulable one is', (
   assert.equal(rate(running, { ...failed, slot: 3 }), '2/2 running ok');
   assert.equal(rate({ createdAtMs: 59_000, status: { state: 'PENDING' } }), '1/2 running unknown');
   assert.equal(rate({ status: { state: 'PENDING', message: 'no suitable node' } }), '1/2 running degraded');
+  assert.equal(rate({ status: { state: 'PENDING', blocked: false } }), '1/2 running unknown');
+  assert.equal(rate({ createdAtMs: 59_000, status: { state: 'PENDING', blocked: true } }), '1/2 running degraded');
   assert.equal(rate({ status: { state: 'PENDING' }, storage: { stopFirst: true } }), '1/2 running unknown');
   assert.equal(rate(failed, { status: { state: 'STARTING' } }), '1/2 running degraded');
   assert.equal(rate(failed), '1/2 running degraded');
