@@ -1,7 +1,7 @@
 import type { Command, Option } from 'commander';
 import { stackLabel } from '../proto/model/stack.ts';
 import { ContextStore, defaultContext } from './client/context-store.ts';
-import { commandOf, findVerb, commandTable } from './commands/command-table.ts';
+import { commandOf, findCommand, commandTable } from './commands/command-table.ts';
 import type { Context } from './context.ts';
 import { splitGlobalOptions } from './global-options.ts';
 import { print } from './base/io.ts';
@@ -27,9 +27,9 @@ async function candidates(before: readonly string[], last: string, context: Cont
   if (before.at(-1) === '--node') return namesFor('node', context);
   const [name, ...rest] = global.rest;
   if (name === undefined) return Object.entries(commandTable).map(([text, { summary }]) => ({ text, note: summary }));
-  const verb = findVerb(name);
-  if (verb === undefined) return [];
-  const { command, args, open } = follow(await commandOf(verb, context), rest);
+  const entry = findCommand(name);
+  if (entry === undefined) return [];
+  const { command, args, open } = follow(await commandOf(entry, context), rest);
   if (open?.argChoices !== undefined) return open.argChoices.map(word);
   if (open !== undefined) return namesFor(placeholderOf(open.flags), context);
   if (last.startsWith('-')) return flagsOf(command);
@@ -105,9 +105,8 @@ function word(text: string): Word {
 
 async function containers(context: Context): Promise<Word[]> {
   const query = { all: true };
-  const found = await (
-    await context.engine()
-  ).json<{ Names: string[]; Status: string }[]>('GET', '/containers/json', { query });
+  const engine = await context.engine();
+  const found = await engine.json<{ Names: string[]; Status: string }[]>('GET', '/containers/json', { query });
   return found.flatMap(({ Names: names, Status: note }) =>
     names.map((name) => ({ text: name.replace(/^\//, ''), note })),
   );

@@ -59,7 +59,7 @@ it("a damaged archive gives tar's error", async () => {
   const out = join(directory, 'out');
   mkdirSync(out);
   writeFileSync(join(directory, 'file'), 'text'.repeat(200));
-  const sample = (await buffer(packFiles({ folder: directory, names: ['file'] }))).subarray(0, 1536);
+  const sample = (await buffer(packFiles({ directory, names: ['file'] }))).subarray(0, 1536);
   await checkDamaged(edits(), (list) => unpackFiles(Readable.from([damage(sample, list)]), out), /^tar failed: ./);
   // tar gives up on this one while most of it is still unwritten.
   const compressed = Buffer.alloc(4 << 20, '\x1f\x8b', 'latin1');

@@ -8,8 +8,8 @@ import type { Io } from './base/io.ts';
 setProcessName('tsctl');
 
 const interrupted = new AbortController();
-const giveUp = (): void => interrupted.abort();
-let onSignal: (signal: NodeJS.Signals) => void = giveUp;
+const interrupt = (): void => interrupted.abort();
+let onSignal: (signal: NodeJS.Signals) => void = interrupt;
 let isListening = false;
 
 /** Until a command asks for signals, they end the process directly. A listener could not run while modules are loading. */
@@ -19,7 +19,7 @@ function listen(): void {
   for (const signal of terminationSignals) process.on(signal, () => onSignal(signal));
 }
 
-// A reader that has seen enough (`| head`) is no error.
+// A closed pipe, as with `| head`, is not an error.
 process.stdout.on('error', () => process.exit(0));
 
 const io: Io = {
@@ -43,7 +43,7 @@ const io: Io = {
     listen();
     onSignal = handler;
     return () => {
-      onSignal = giveUp;
+      onSignal = interrupt;
     };
   },
 };
@@ -57,7 +57,9 @@ if (args.length === 1 && args[0] === 'version' && selectedContext(io, {}) === 'd
   const code = await run(args, io);
   // Flush buffered output before exiting. Ctrl-C still ends the wait for a reader that has stalled.
   onSignal = () => process.exit(130);
-  await Promise.all([process.stdout, process.stderr].map((stream) => new Promise((taken) => stream.write('', taken))));
+  await Promise.all(
+    [process.stdout, process.stderr].map((stream) => new Promise((resolve) => stream.write('', resolve))),
+  );
   // Exit explicitly: a leaked connection must not keep the user waiting.
   process.exit(code);
 }

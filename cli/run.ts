@@ -3,7 +3,7 @@ import { buildName, commit, version } from '../proto/base/version.ts';
 import { AppError, toAppError } from '../proto/rpc/error.ts';
 import type { TargetFlags } from './client/target.ts';
 import { repeated } from './commands/shared/repeated.ts';
-import { commandOf, findVerb, dockerAliases, commandTable } from './commands/command-table.ts';
+import { commandOf, findCommand, dockerAliases, commandTable } from './commands/command-table.ts';
 import { Context } from './context.ts';
 import { exitCodeOf, exitCodes } from './base/exit-codes.ts';
 import { isTerminal, note, type Io } from './base/io.ts';
@@ -55,25 +55,27 @@ async function programFor(args: readonly string[], context: Context): Promise<Co
     .commandsGroup('Other commands:')
     .helpCommand(true)
     .showSuggestionAfterError();
-  const wanted = verbOf(args);
-  const here = dockerAliases[wanted ?? ''];
-  if (here !== undefined)
-    throw new AppError('invalid', `unknown command '${wanted}'; see \`tsctl ${here} --help\` for the equivalent`);
-  for (const [name, verb] of Object.entries(commandTable)) {
+  const wanted = commandNameOf(args);
+  const equivalent = dockerAliases[wanted ?? ''];
+  if (equivalent !== undefined)
+    throw new AppError('invalid', `unknown command '${wanted}'; see \`tsctl ${equivalent} --help\` for the equivalent`);
+  for (const [name, entry] of Object.entries(commandTable)) {
     const command =
-      verb === findVerb(wanted ?? '') ? await commandOf(verb, context) : new Command(name).description(verb.summary);
-    program.addCommand(command.helpGroup(verb.group));
+      entry === findCommand(wanted ?? '')
+        ? await commandOf(entry, context)
+        : new Command(name).description(entry.summary);
+    program.addCommand(command.helpGroup(entry.group));
   }
   program.hook('preAction', (_program, action) => {
     context.node = action.optsWithGlobals<{ node?: string }>().node;
     context.targetFlags = program.opts<TargetFlags>();
     return context.prepare(pathOf(action).join(' '));
   });
-  prepare(program, context.io);
+  redirectOutput(program, context.io);
   return program;
 }
 
-function verbOf(args: readonly string[]): string | undefined {
+function commandNameOf(args: readonly string[]): string | undefined {
   return splitGlobalOptions(args).rest.find((arg) => !arg.startsWith('-'));
 }
 
@@ -82,7 +84,7 @@ function pathOf(command: Command): string[] {
 }
 
 /** Sends errors and help to the caller's streams, and keeps them from exiting the process. */
-function prepare(command: Command, io: Io): void {
+function redirectOutput(command: Command, io: Io): void {
   command.exitOverride().configureOutput({
     writeOut: (text) => io.stdout.write(text),
     writeErr: (text) => io.stderr.write(text),
@@ -91,5 +93,5 @@ function prepare(command: Command, io: Io): void {
       write(`${text.replace(/^error: /, 'tsctl: ')}usage: ${usage}; see --help\n`);
     },
   });
-  for (const child of command.commands) prepare(child, io);
+  for (const child of command.commands) redirectOutput(child, io);
 }

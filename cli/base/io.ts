@@ -1,13 +1,13 @@
-/** Where a command reads and writes: the process's own streams, or those of a test. */
+/** A command's streams and environment: the process's own, or a test's. */
 export interface Io {
   readonly stdin: NodeJS.ReadStream | NodeJS.ReadableStream;
   readonly stdout: NodeJS.WriteStream | NodeJS.WritableStream;
   readonly stderr: NodeJS.WriteStream | NodeJS.WritableStream;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly cwd: string;
-  /** Aborted by Ctrl-C and SIGTERM: whoever waits gives up then. */
+  /** Aborted by Ctrl-C and SIGTERM. */
   readonly signal: AbortSignal;
-  /** Hands signals to a command that passes them on to its container; the result gives them back. */
+  /** Redirects signals to a command that forwards them to its container. Returns the function that undoes this. */
   readonly takeSignals: (handler: (signal: NodeJS.Signals) => void) => () => void;
 }
 

@@ -8,7 +8,7 @@ const reasons: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
 };
 
-/** A file's content, or in words why it cannot be read. */
+/** A file's content, or the reason why it cannot be read. */
 export function readBytes(path: string): Parsed<Buffer> {
   try {
     return good(readFileSync(path));

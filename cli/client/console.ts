@@ -6,7 +6,7 @@ import { isTerminal, type Io } from '../base/io.ts';
 import type { HijackedStream } from './engine.ts';
 
 export interface ConsoleOptions {
-  /** The process has a terminal: bytes pass as they are, and ours is set so that every key reaches it. */
+  /** The process has a terminal: output is not multiplexed, and the local terminal is in raw mode. */
   readonly tty: boolean;
   /** Our standard input goes to the process. */
   readonly interactive: boolean;
@@ -15,14 +15,14 @@ export interface ConsoleOptions {
   readonly resize: (size: { rows: number; columns: number }) => Promise<unknown>;
 }
 
-/** Joins our terminal or pipes with a process until it ends, or until the user types the keys that leave it alone. */
-export async function joinConsole(
+/** Connects the local terminal or pipes to a process until it exits, or the user types the detach keys. */
+export async function attachConsole(
   io: Io,
   { socket, multiplexed }: HijackedStream,
   options: ConsoleOptions,
 ): Promise<'ended' | 'detached'> {
   const restore = options.tty ? followTerminal(io, options) : () => undefined;
-  const left = options.interactive ? feed(io, socket, options) : new Promise<'detached'>(() => undefined);
+  const left = options.interactive ? forwardInput(io, socket, options) : new Promise<'detached'>(() => undefined);
   const shown = show(socket, io, multiplexed).then(() => 'ended' as const);
   const interrupted = once(io.signal, 'abort').then(() => {
     throw new AppError('cancelled', 'interrupted', io.signal.reason);
@@ -45,23 +45,23 @@ function release({ stdin }: Io): void {
 
 function followTerminal(io: Io, { interactive, resize }: ConsoleOptions): () => void {
   const { stdin, stdout } = io;
-  const tell = (): void => {
+  const sendSize = (): void => {
     if ('rows' in stdout && isTerminal(stdout)) {
-      // The process may have ended already; then its size matters to nobody.
+      // The process may have exited already.
       resize({ rows: stdout.rows, columns: stdout.columns }).catch(() => undefined);
     }
   };
   const raw = interactive && 'setRawMode' in stdin && isTerminal(stdin) ? stdin : undefined;
   raw?.setRawMode(true);
-  stdout.on('resize', tell);
-  tell();
+  stdout.on('resize', sendSize);
+  sendSize();
   return () => {
     raw?.setRawMode(false);
-    stdout.removeListener('resize', tell);
+    stdout.removeListener('resize', sendSize);
   };
 }
 
-function feed(io: Io, socket: Duplex, { tty, detachKeys = '' }: ConsoleOptions): Promise<'detached'> {
+function forwardInput(io: Io, socket: Duplex, { tty, detachKeys = '' }: ConsoleOptions): Promise<'detached'> {
   const { promise, resolve } = Promise.withResolvers<'detached'>();
   const keys = parseDetachKeys(detachKeys);
   if (keys === undefined)
@@ -79,7 +79,7 @@ function feed(io: Io, socket: Duplex, { tty, detachKeys = '' }: ConsoleOptions):
     }
     if (detached) resolve('detached');
   });
-  // Only our half ends: what the process still has to say must come.
+  // Half-close, so that the remaining output still arrives.
   io.stdin.on('end', () => socket.end());
   return promise;
 }

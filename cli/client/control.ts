@@ -31,7 +31,7 @@ export interface NodeObserver {
   onNodes(nodes: readonly Node[]): void;
 }
 
-/** The cluster as commands see it: typed objects, and calls that outlive a change of leader. */
+/** The Control API with typed objects, and with retries across a change of leader. */
 export class Control {
   readonly api: Client<'Control'>;
   readonly #io: Io;
@@ -83,14 +83,14 @@ export class Control {
     return objects.map((stored) => objectOfKind(kind, stored));
   }
 
-  /** By id, unambiguous start of an id, or name. Throws `notFound`. */
+  /** By ID, unique ID prefix or name. Throws `notFound`. */
   async get<K extends KnownKind>(kind: K, reference: string): Promise<ObjectOfKind[K]> {
     return objectOfKind(kind, await this.call((api, options) => api.get({ kind, reference }, options)));
   }
 
   /**
-   * Sends what `plan` says as one transaction. When the answer is lost or the state has moved on, nobody knows whether it was
-   * stored: `plan` then looks again (`again` is true) and says what is still to be done.
+   * Sends the changes from `plan` as one transaction. After a lost response or a conflict it is unknown whether they were stored, so
+   * `plan` is called again with `again` set, and returns what remains to be done.
    */
   async change(plan: (again: boolean) => Promise<ChangeInput[]> | ChangeInput[]): Promise<StoredObject[]> {
     return this.#withRetries(async (attempt) => {
@@ -103,7 +103,7 @@ export class Control {
     });
   }
 
-  /** `force`: also a node that is up. When the answer to an earlier attempt was lost, there may be nothing left to remove. */
+  /** `force` removes even a running node. After a lost response, the object may be gone already. */
   async remove(kind: KnownKind, id: string, force = false): Promise<void> {
     await this.change(async (again) => {
       if (again && (await this.list(kind, { ids: [id] })).length === 0) return [];
@@ -172,12 +172,12 @@ function destinationOf(settings: Settings): ConnectOptions {
   return { address: `unix:${settings.managerSocket}` };
 }
 
-function readCredentials(folder: string): Credentials {
+function readCredentials(directory: string): Credentials {
   const read = (name: string): string => {
     try {
-      return readFileSync(join(folder, name), 'utf8');
+      return readFileSync(join(directory, name), 'utf8');
     } catch (error) {
-      throw new AppError('failedPrecondition', `cannot read the certificate ${join(folder, name)}`, error);
+      throw new AppError('failedPrecondition', `cannot read the certificate ${join(directory, name)}`, error);
     }
   };
   return { certificate: read('node.crt'), key: read('node.key'), root: read('root.crt') };

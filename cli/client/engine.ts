@@ -12,7 +12,7 @@ export type Query = Readonly<Record<string, string | number | boolean | readonly
 
 export interface EngineRequest {
   readonly query?: Query;
-  /** Sent as JSON; streams go as they are. */
+  /** Sent as JSON, unlike `stream`. */
   readonly body?: unknown;
   readonly stream?: Readable;
   readonly headers?: Readonly<Record<string, string>>;
@@ -30,7 +30,7 @@ export interface Dialer {
 
 const apiVersion = 'v1.50';
 
-/** A host's Engine API: this host's by its socket, another one's through the cluster. */
+/** A host's Engine API: the local socket, or a tunnel through the cluster. */
 export class Engine {
   readonly #dialer: Dialer;
   readonly #signal: AbortSignal;
@@ -43,21 +43,21 @@ export class Engine {
   }
 
   /**
-   * The parsed answer, undefined where the API answers without a body. The caller names the shape that the API's document promises.
-   * Throws the API's own message as an `AppError`.
+   * The parsed response, or undefined if it has no body. The caller states the type that the API documents. Throws the API's error as
+   * an `AppError`.
    */
-  async json<Answer = unknown>(method: string, path: string, request: EngineRequest = {}): Promise<Answer> {
+  async json<Result = unknown>(method: string, path: string, request: EngineRequest = {}): Promise<Result> {
     const text = await textOf(await this.stream(method, path, request));
-    return (text.trim() === '' ? undefined : JSON.parse(text)) as Answer;
+    return (text.trim() === '' ? undefined : JSON.parse(text)) as Result;
   }
 
-  /** One value per line, as events, progress and stats come. */
+  /** One JSON value per line, as for events, progress and stats. */
   async *lines<Line = unknown>(method: string, path: string, request: EngineRequest = {}): AsyncGenerator<Line> {
     const lines = createInterface({ input: await this.stream(method, path, request) });
     for await (const line of lines) if (line.trim() !== '') yield JSON.parse(line) as Line;
   }
 
-  /** The answer's body as it comes. */
+  /** The response, with its body as a stream. */
   async stream(method: string, path: string, request: EngineRequest = {}): Promise<IncomingMessage> {
     const { response } = await this.#send(method, path, request, {});
     return response;
@@ -70,16 +70,16 @@ export class Engine {
     return { socket, multiplexed: response.headers['content-type'] === 'application/vnd.docker.multiplexed-stream' };
   }
 
-  async #send(method: string, path: string, request: EngineRequest, extra: Record<string, string>): Promise<Answer> {
-    const send = (): Promise<Answer> => this.#sendOnce(method, path, request, extra);
+  async #send(method: string, path: string, request: EngineRequest, extra: Record<string, string>): Promise<Result> {
+    const send = (): Promise<Result> => this.#sendOnce(method, path, request, extra);
     const { retry } = this.#dialer;
     // A stream cannot be sent twice.
-    const answer = await (retry === undefined || request.stream !== undefined ? send() : retry(send, method));
-    if ((answer.response.statusCode ?? 500) >= 400) throw await errorOf(answer.response);
-    return answer;
+    const reply = await (retry === undefined || request.stream !== undefined ? send() : retry(send, method));
+    if ((reply.response.statusCode ?? 500) >= 400) throw await errorOf(reply.response);
+    return reply;
   }
 
-  #sendOnce(method: string, path: string, request: EngineRequest, extra: Record<string, string>): Promise<Answer> {
+  #sendOnce(method: string, path: string, request: EngineRequest, extra: Record<string, string>): Promise<Result> {
     const body = request.body === undefined ? undefined : JSON.stringify(request.body);
     const headers = {
       host: 'tallship',
@@ -89,13 +89,13 @@ export class Engine {
       ...request.headers,
       ...extra,
     };
-    const { promise, resolve, reject } = Promise.withResolvers<Answer>();
+    const { promise, resolve, reject } = Promise.withResolvers<Result>();
     const sent = httpRequest({
       method,
       path: `/${apiVersion}${path}${queryOf(request.query)}`,
       headers,
       signal: this.#signal,
-      // One connection per request: Node takes this function only where no agent is named.
+      // One connection per request. Node uses this function only if no `agent` is given.
       createConnection: (_options, connected) => {
         const connection = this.#dialer.dial();
         if (!(connection instanceof Promise)) return connection;
@@ -111,7 +111,7 @@ export class Engine {
     sent.on('error', (error) => reject(this.#unreachable(error)));
     if (request.stream === undefined) sent.end(body);
     else {
-      // The answer may begin before the stream has anything to say.
+      // The response may begin before the stream has any data.
       sent.flushHeaders();
       request.stream.on('error', (error) => sent.destroy(unreadable(error))).pipe(sent);
     }
@@ -131,16 +131,15 @@ export class Engine {
 
 export interface HijackedStream {
   readonly socket: Duplex;
-  /** Standard output and error come in frames; raw bytes of a terminal otherwise. */
+  /** Standard output and error are framed; otherwise the stream is a terminal's raw bytes. */
   readonly multiplexed: boolean;
 }
 
-interface Answer {
+interface Result {
   readonly response: IncomingMessage;
   readonly socket?: Duplex;
 }
 
-/** The API of this host. */
 export function localDialer(io: Io): Dialer {
   const { agentSocket } = settingsOf(io);
   requireAccess(agentSocket);

@@ -5,7 +5,7 @@ import { fieldOfKind, unwrap, type KnownKind, type ObjectOfKind } from '../../pr
 import type { Control } from './control.ts';
 import { isTransient } from './retry.ts';
 
-/** Objects of the cluster as they are at this moment, by id. */
+/** The cluster's current objects by ID. */
 export type Live = { readonly [K in KnownKind]: ReadonlyMap<string, ObjectOfKind[K]> };
 type Tables = { [K in KnownKind]: Map<string, ObjectOfKind[K]> };
 
@@ -16,8 +16,8 @@ const throttle = { objectsMin: 200, objectsPerMs: 20, delayMsMax: 1000 };
 const waitLimitMs = 60_000;
 
 /**
- * Yields when all objects are known and after changes from then on. A lost stream is opened again, on whichever manager
- * answers, so a change of leader is no more than a pause. The yielded tables are the same ones each time, brought up to date.
+ * Yields once all objects are known, and after each change. A lost stream is reopened on any manager, so a change of leader is only a
+ * pause. The same tables are yielded each time, updated in place.
  */
 export async function* watchLive(
   control: Control,

@@ -4,7 +4,7 @@ import { lockedFileName } from '../../proto/model/autolock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Io } from '../base/io.ts';
 
-/** Where the programs of this host answer. The environment may name other places, for tests and for several hosts on one machine. */
+/** The sockets of the local agent and manager. The environment overrides them for tests, and for several hosts on one machine. */
 export interface Settings {
   readonly agentSocket: string;
   readonly managerSocket: string;
@@ -25,8 +25,8 @@ export function settingsOf({ env }: Pick<Io, 'env'>): Settings {
 }
 
 /**
- * Whether a manager can be asked from here. While tsmanager is started anew its socket is away for a moment; the settings that the agent
- * gave it, and its state, show that there is one to wait for.
+ * Whether a manager is configured here. Its socket is missing while tsmanager restarts, but its configuration and state directory
+ * remain.
  */
 export function hasManager({ manager, managerSocket }: Settings): boolean {
   if (manager !== undefined || existsSync(managerSocket)) return true;

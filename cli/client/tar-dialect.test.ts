@@ -15,10 +15,10 @@ for (const [name, program] of Object.entries({ 'GNU tar': findProgram('tar'), bs
       t.after(() => rmSync(root, { recursive: true }));
       symlinkSync(program ?? '', join(root, 'tar'));
       t.mock.property(process, 'env', { PATH: root });
-      const folder = join(root, 'in');
-      mkdirSync(join(folder, 'dir'), { recursive: true });
-      for (const file of ['dir/file', '-C', '@scope', '../Dockerfile']) writeFileSync(join(folder, file), file);
-      symlinkSync('file', join(folder, 'dir/link'));
+      const directory = join(root, 'in');
+      mkdirSync(join(directory, 'dir'), { recursive: true });
+      for (const file of ['dir/file', '-C', '@scope', '../Dockerfile']) writeFileSync(join(directory, file), file);
+      symlinkSync('file', join(directory, 'dir/link'));
       const copy = async (pack: Pack, renameTo?: string): Promise<string> => {
         const out = mkdtempSync(join(root, 'out-'));
         await unpackFiles(packFiles(pack), out, renameTo);
@@ -26,10 +26,10 @@ for (const [name, program] of Object.entries({ 'GNU tar': findProgram('tar'), bs
       };
 
       const exact = await copy({
-        folder,
+        directory,
         names: ['-C', '@scope', 'dir'],
         exact: true,
-        extra: { folder: root, name: 'Dockerfile' },
+        extra: { directory: root, name: 'Dockerfile' },
       });
       assert.deepEqual(readdirSync(exact, { recursive: true, encoding: 'utf8' }).sort(), [
         '-C',
@@ -39,8 +39,8 @@ for (const [name, program] of Object.entries({ 'GNU tar': findProgram('tar'), bs
       ]);
       const renameTo = 'a,b&c~d\\1';
       for (const out of [
-        await copy({ folder, names: ['dir'], renameTo }),
-        await copy({ folder, names: ['dir'] }, renameTo),
+        await copy({ directory, names: ['dir'], renameTo }),
+        await copy({ directory, names: ['dir'] }, renameTo),
       ]) {
         assert.equal(readlinkSync(join(out, renameTo, 'link')), 'file');
       }

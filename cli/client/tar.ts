@@ -5,29 +5,29 @@ import { pipeline } from 'node:stream/promises';
 import { AppError } from '../../proto/rpc/error.ts';
 import { tarDialect } from './tar-dialect.ts';
 
-/** The system's tar packs and unpacks for us: it knows every kind of file, and refuses names that lead out of the directory. */
+/** Archives go through the system's tar, which handles every file type and refuses names that escape the directory. */
 
 export interface Pack {
-  readonly folder: string;
+  readonly directory: string;
   /** Names below the directory. */
   readonly names: readonly string[];
-  /** Take exactly these names, not what is below directories among them. */
+  /** Do not recurse into directories. */
   readonly exact?: boolean;
   /** The first part of each name becomes this. */
   readonly renameTo?: string;
   readonly followLinks?: boolean;
   /** One more file from another directory. */
-  readonly extra?: { readonly folder: string; readonly name: string };
+  readonly extra?: { readonly directory: string; readonly name: string };
 }
 
 /** An archive as a stream. It fails when tar does. */
-export function packFiles({ folder, names, exact = false, renameTo, followLinks = false, extra }: Pack): Readable {
+export function packFiles({ directory, names, exact = false, renameTo, followLinks = false, extra }: Pack): Readable {
   const dialect = tarDialect();
   const rename = renameTo === undefined ? [] : dialect.rename(renameTo);
   const options = [...(exact ? ['--no-recursion'] : []), ...(followLinks ? ['--dereference'] : []), ...rename];
   const args = ['--create', '--file=-', '--null', ...dialect.create, '--files-from=-'];
-  const more = extra === undefined ? [] : dialect.add(extra.folder, extra.name);
-  const tar = spawn('tar', [`--directory=${folder}`, ...options, ...args, ...more], {
+  const more = extra === undefined ? [] : dialect.add(extra.directory, extra.name);
+  const tar = spawn('tar', [`--directory=${directory}`, ...options, ...args, ...more], {
     stdio: ['pipe', 'pipe', 'pipe'],
   });
   tar.stdin.on('error', () => undefined);
@@ -37,10 +37,10 @@ export function packFiles({ folder, names, exact = false, renameTo, followLinks 
 }
 
 /** Unpacks below a directory. `renameTo` replaces the first part of each name. */
-export async function unpackFiles(archive: Readable, folder: string, renameTo?: string): Promise<void> {
+export async function unpackFiles(archive: Readable, directory: string, renameTo?: string): Promise<void> {
   const rename = renameTo === undefined ? [] : tarDialect().rename(renameTo);
   // Without --ignore-zeros, tar may exit at the end marker while the stream is still open, which fails the pipeline.
-  const args = [`--directory=${folder}`, '--extract', '--ignore-zeros', '--file=-', ...rename];
+  const args = [`--directory=${directory}`, '--extract', '--ignore-zeros', '--file=-', ...rename];
   const tar = spawn('tar', args, { stdio: ['pipe', 'ignore', 'pipe'] });
   const ended = endOf(tar);
   const written = pipeline(archive, tar.stdin).catch(async (error: NodeJS.ErrnoException) => {
@@ -52,9 +52,9 @@ export async function unpackFiles(archive: Readable, folder: string, renameTo?: 
 }
 
 async function endOf(tar: ChildProcess): Promise<void> {
-  let words = '';
-  tar.stderr?.on('data', (chunk: Buffer) => (words = (words + chunk.toString()).slice(0, 4096)));
+  let output = '';
+  tar.stderr?.on('data', (chunk: Buffer) => (output = (output + chunk.toString()).slice(0, 4096)));
   const [code] = (await once(tar, 'close')) as [number | null];
   if (code !== 0)
-    throw new AppError('failedPrecondition', `tar failed: ${words.trim().split('\n')[0] || `exit code ${code}`}`);
+    throw new AppError('failedPrecondition', `tar failed: ${output.trim().split('\n')[0] || `exit code ${code}`}`);
 }

@@ -13,7 +13,7 @@ test('stack deploy warns of v1-only limits if a node has cgroup v2', async (t) =
   const warnings = async (): Promise<string[]> => {
     const { code, err } = await runTsctl('stack deploy --dry-run -c - shop', {
       env: manager.env,
-      cwd: manager.folder,
+      cwd: manager.directory,
       stdin,
     });
     assert.equal(code, 0, err);

@@ -5,9 +5,9 @@ import { addExamples } from './examples.ts';
 export interface CommandEntry {
   readonly summary: string;
   readonly group: string;
-  /** Loads the code of this verb alone: that is what keeps the start fast. */
+  /** Loads only this command's code, which keeps startup fast. */
   readonly load: () => Promise<(context: Context) => Command>;
-  /** Speaks to one host: takes `--node`. */
+  /** Acts on one host, and takes `--node`. */
   readonly onHost?: true;
 }
 
@@ -17,7 +17,7 @@ function inCluster(summary: string, load: Load): CommandEntry {
   return { summary, group: 'Cluster:', load };
 }
 
-/** Verbs that speak to one host: this one, or another with `--node`. */
+/** Commands that act on one host: the local one, or another with `--node`. */
 function onHost(group: string): (summary: string, load: Load) => CommandEntry {
   return (summary, load) => ({ summary, group, load, onHost: true });
 }
@@ -150,18 +150,18 @@ export const commandTable: Readonly<Record<string, CommandEntry>> = {
 };
 
 /** Finds a top-level command by name or alias. */
-export function findVerb(name: string): CommandEntry | undefined {
+export function findCommand(name: string): CommandEntry | undefined {
   return commandTable[name === 'swarm' ? 'cluster' : name];
 }
 
-/** What Docker has under another name: a user of its is led there. */
+/** Docker's commands whose equivalent has another name. */
 export const dockerAliases: Readonly<Record<string, string>> = {
   compose: 'stack',
   buildx: 'build',
   builder: 'system',
 };
 
-/** The command of a verb, with the flag of all that speak to one host. */
+/** Loads a command, and adds its examples and `--node`. */
 export async function commandOf({ load, onHost }: CommandEntry, context: Context): Promise<Command> {
   const command = (await load())(context);
   if (onHost) addNodeOption(command);

@@ -3,7 +3,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import type { Context } from '../context.ts';
 import { print } from '../base/io.ts';
 
-/** All shells ask us for words at the time when they need them, so completion knows the services and nodes of this moment. */
+/** The scripts call `tsctl complete`, so they offer the current services and nodes. */
 const scripts: Readonly<Record<string, string>> = {
   bash: `_tsctl() {
   local IFS=$'\\n'

@@ -22,10 +22,10 @@ beforeEach(
 afterEach(() => engine.stop());
 
 function tsctl(line: string, env: Record<string, string> = {}, stdin = ''): Promise<Outcome> {
-  return runTsctl(line, { env: { HOME: engine.folder, ...env }, stdin });
+  return runTsctl(line, { env: { HOME: engine.directory, ...env }, stdin });
 }
 
-const fileOf = (name: string): string => join(engine.folder, `.config/tallship/contexts/${name}.json`);
+const fileOf = (name: string): string => join(engine.directory, `.config/tallship/contexts/${name}.json`);
 
 test('creates, selects, updates and removes a context', async () => {
   await tsctl('context create prod --docker host=ssh://admin@vm1');
@@ -44,7 +44,7 @@ test('flags override variables, which override the current context', async () =>
   await tsctl('context create prod ssh://vm1');
   await tsctl('context use prod');
   const selected = (env: Io['env'], context?: string): string | undefined =>
-    selectedContext({ cwd: '/', env: { HOME: engine.folder, ...env } }, { context });
+    selectedContext({ cwd: '/', env: { HOME: engine.directory, ...env } }, { context });
   assert.equal(selected({}), 'prod');
   assert.equal(selected({ TALLSHIP_MANAGER: 'vm9:2377' }), 'default');
   assert.equal(selected({ TALLSHIP_CONTEXT: 'test' }), 'test');
@@ -86,7 +86,7 @@ test('keeps a credential private, also when its file is damaged', async () => {
 });
 
 test('commands that change one host never fail over', async () => {
-  const hosts = `-H unix://${engine.folder}/down -H unix://${engine.socket}`;
+  const hosts = `-H unix://${engine.directory}/down -H unix://${engine.socket}`;
   assert.match((await tsctl(`${hosts} version`)).out, /tsagent far/);
   for (const line of ['rm web', 'system prune -f', 'cluster leave --force']) {
     assert.match((await tsctl(`${hosts} ${line}`)).err, /does not fail over/);

@@ -19,7 +19,7 @@ const hostTypes: readonly Type[] = ['container', 'image', 'network', 'volume'];
 
 type Type = keyof typeof paths;
 
-/** `tsctl inspect`: whatever a host has by that name; the first kind in the order above that knows it. */
+/** `tsctl inspect` shows the first type, in the order above, that has an object of that name. */
 export function inspectAnyCommand(context: Context): Command {
   const command = new Command('inspect')
     .description("Show details of any object in Docker's JSON format")

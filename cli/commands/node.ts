@@ -177,7 +177,7 @@ function edited(spec: NodeSpec, { availability, role, labelAdd = [], labelRm = [
 
 function roleCommand(context: Context, name: string, role: 'MANAGER' | 'WORKER'): Command {
   const command = new Command(name).argument('<node...>');
-  // Only fewer managers can cost the majority.
+  // Only a demotion can lose the quorum.
   if (role === 'MANAGER') command.description('Promote nodes to managers');
   else
     command.description('Demote managers to workers').option('-f, --force', 'demote even at the risk of losing quorum');

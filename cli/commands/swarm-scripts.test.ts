@@ -38,7 +38,7 @@ afterEach(() => Promise.all([engine.stop(), manager.stop()]));
 function attempt(line: string, stdin = '', env = {}): Promise<Outcome> {
   return runTsctl(line, {
     stdin,
-    cwd: engine.folder,
+    cwd: engine.directory,
     env: { ...engine.env, TALLSHIP_MANAGER_SOCKET: manager.socket, ...env },
   });
 }
@@ -98,7 +98,7 @@ test("filters follow Docker's rules", async () => {
 });
 
 test('--env-file is literal, and --env overrides it', async () => {
-  const file = join(engine.folder, 'env');
+  const file = join(engine.directory, 'env');
   writeFileSync(file, '\uFEFFA=1\r\n # comment\n\nB="$x" #y \nTALLSHIP_NOT_SET\nC=');
   await tsctl(`service create -d -e A=2 --env-file ${file} box:1`);
   assert.deepEqual(spec().task.container.env, ['B="$x" #y ', 'C=', 'A=2']);

@@ -37,7 +37,7 @@ interface DiskUsage {
 interface DiskRow {
   readonly type: string;
   readonly items: readonly { readonly name: string; readonly size: number; readonly used: boolean }[];
-  /** Images share layers: their sum is not what lies on the disk. */
+  /** Images share layers, so their disk usage is not the sum of their sizes. */
   readonly size?: number;
 }
 

@@ -42,7 +42,7 @@ function listCommand(context: Context): Command {
     });
 }
 
-/** A running task by what people know of it: `shop_web.1`, or `shop_web` for any one; its id and full name work too. */
+/** A running task by `shop_web.1`, by `shop_web` for any replica, or by its ID or full name. */
 async function findRunning(control: Control, reference: string): Promise<Task> {
   const [, service = reference, slot] = /^(.+)\.(\d+)$/.exec(reference) ?? [];
   const [found] = await control.list('SERVICE', { names: [service] });

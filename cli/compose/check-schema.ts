@@ -39,8 +39,8 @@ function reportErrors(file: Table, errors: readonly SchemaError[], report: Repor
 }
 
 /**
- * Where a value may have several forms, the validator complains in the name of each. A complaint about the type counts only when no
- * other one lies at or below the same value: that one comes from the form that was meant.
+ * For a value with several allowed forms, the validator reports an error for each. A type error counts only if there is no other error
+ * at or below that value, which would come from the intended form.
  */
 function groupsOf(errors: readonly SchemaError[]): SchemaError[][] {
   const isBelow = (inner: string, outer: string): boolean => inner.startsWith(`${outer}/`);
@@ -114,7 +114,7 @@ function unknownKeyMessage(key: string, path: readonly string[]): string {
   return `unknown key '${key}'`;
 }
 
-/** Keys that the schema knows at this place; names that users choose stand there as `*`. */
+/** The schema's keys at this path, where `*` stands for user-chosen names. */
 function siblingsOf(path: readonly string[]): string[] {
   const pattern = path.map((part, index) => (index === 1 ? '*' : part)).filter((part) => !/^\d+$/.test(part));
   const front = pattern.length === 0 ? '' : `${pattern.join('.')}.`;
@@ -124,7 +124,7 @@ function siblingsOf(path: readonly string[]): string[] {
     .filter((key) => key !== '*');
 }
 
-/** Where the last part of a path stands that the file has; of a key, the key itself. */
+/** The position of the last part of a path that exists in the file. */
 function positionOf(file: Tree, path: readonly string[]): SourcePosition {
   let tree = file;
   let at = file.at;

@@ -44,7 +44,7 @@ export class LoadContext {
       if (!(error instanceof FatalProblem)) throw error;
       fatal.push({ at: error.at, message: error.message });
     }
-    return { ok: false, problems: [...[...this.#problems.values()].toSorted(byPlace), ...fatal] };
+    return { ok: false, problems: [...[...this.#problems.values()].toSorted(byPosition), ...fatal] };
   }
 
   /** A file's text; empty when it is optional and missing. `from` is where another file refers to it. */
@@ -81,6 +81,6 @@ export class LoadContext {
   }
 }
 
-function byPlace({ at: a }: Problem, { at: b }: Problem): number {
+function byPosition({ at: a }: Problem, { at: b }: Problem): number {
   return a.file === b.file ? a.line - b.line || a.column - b.column : a.file < b.file ? -1 : 1;
 }

@@ -21,7 +21,7 @@ interface Stored<Spec> {
   readonly rotation?: object | undefined;
 }
 
-/** What the cluster has of the stack now; references in specs are names. */
+/** The stack's stored objects. Their specs refer to other objects by name. */
 export interface StoredStack {
   readonly services: readonly Stored<ServiceSpec>[];
   readonly networks: readonly Stored<NetworkSpec>[];
@@ -29,7 +29,7 @@ export interface StoredStack {
   readonly configs: readonly Stored<DataSpec>[];
 }
 
-/** What is to happen with one object. `extra`: it is not in the file (any more). */
+/** The action for one object. `extra`: it is stored, but not in the file. */
 export type Step<Spec> =
   | { readonly action: 'create'; readonly name: string; readonly spec: Spec }
   | {
@@ -48,14 +48,14 @@ export interface StackPlan {
   readonly services: readonly Step<ServiceSpec>[];
 }
 
-/** The way from what is stored to what the file says. Planned again after it was carried out it changes nothing. */
+/** The steps from the stored objects to the file's specs. Planning again after they are applied yields no change. */
 export function planStack(wanted: StackSpecs, stored: StoredStack): StackPlan {
   return {
     networks: stepsOf(wanted.networks, stored.networks, (spec) => spec),
-    // The name of data holds its digest: the same name means that its source is unchanged.
+    // These names contain a digest, so the same name means an unchanged source.
     secrets: stepsOf(wanted.secrets, stored.secrets, keepData),
     configs: stepsOf(wanted.configs, stored.configs, keepData),
-    services: stepsOf(wanted.services, stored.services, keepWhatFilesDoNotSay, (before, after) =>
+    services: stepsOf(wanted.services, stored.services, preserveDeployedFields, (before, after) =>
       differencesOf(readable(before), readable(after), ''),
     ),
   };
@@ -66,7 +66,7 @@ function keepData(wanted: DataSpec, stored: DataSpec): DataSpec {
 }
 
 /** `service update --force` raises `forceUpdate`, and a deploy must not lower it again. */
-function keepWhatFilesDoNotSay(wanted: ServiceSpec, { task: before }: ServiceSpec): ServiceSpec {
+function preserveDeployedFields(wanted: ServiceSpec, { task: before }: ServiceSpec): ServiceSpec {
   const forceUpdate = Math.max(wanted.task.forceUpdate, before.forceUpdate);
   return { ...wanted, task: { ...keepExactImage(wanted.task, before), forceUpdate } };
 }
@@ -141,7 +141,7 @@ function isTable(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null && !Array.isArray(value) && !(value instanceof Uint8Array);
 }
 
-/** Values as people write them; what is empty in an item says nothing. */
+/** A value for display, without its empty fields. */
 function textOf(value: unknown): string {
   if (value === undefined || value === '') return '(none)';
   if (!isTable(value)) return Array.isArray(value) ? JSON.stringify(value) : String(value as string | number | boolean);

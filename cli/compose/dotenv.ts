@@ -1,7 +1,7 @@
 import type { LoadContext } from './context.ts';
 import { interpolate, type Lookup } from './interpolate.ts';
 import { FatalProblem, textScalar, type SourcePosition, type Scalar } from './tree.ts';
-import { placesIn } from './yaml-syntax.ts';
+import { positionsIn } from './yaml-syntax.ts';
 
 export interface EnvFile {
   readonly path: string;
@@ -28,12 +28,12 @@ export function readEnvFiles(files: readonly EnvFile[], outer: Lookup, context: 
   const lookup: Lookup = (name) => outer(name) ?? found.get(name)?.text;
   for (const { path, from, required, raw } of files) {
     const text = context.text(path, from, required);
-    const placeAt = placesIn(text, path, '');
-    context.budget.spend(from ?? placeAt(0), 0, text.length);
+    const positionAt = positionsIn(text, path, '');
+    context.budget.spend(from ?? positionAt(0), 0, text.length);
     // Messages never quote the line: it may hold a password.
-    const fail: Fail = (offset, message) => new FatalProblem(placeAt(offset), message);
+    const fail: Fail = (offset, message) => new FatalProblem(positionAt(offset), message);
     for (const { name, offset, value, isLiteral } of (raw ? rawAssignments : assignments)(text, fail)) {
-      const at = placeAt(offset);
+      const at = positionAt(offset);
       context.budget.spend(at, 1, 0);
       const source = value ?? outer(name);
       if (name === '') context.warning(at, 'a value without a variable name is ignored');

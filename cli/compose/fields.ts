@@ -2,10 +2,7 @@ import type { Variables } from './interpolate.ts';
 import type { Entry, SourcePosition, Report, Table, Tree } from './tree.ts';
 import type { Parsed } from '../values/parsed.ts';
 
-/**
- * Reads a table key by key and remembers which were read: `finish` refuses the rest. So no key is ever ignored, also not one that the
- * schema learns tomorrow.
- */
+/** Reads a mapping key by key. `finish` refuses the keys that were not read, so none is silently ignored, even after the schema grows. */
 export class Fields {
   readonly at: SourcePosition;
   /** For messages: `services.web`. */
@@ -14,7 +11,7 @@ export class Fields {
   readonly #report: Report;
   readonly #taken = new Set<string>();
 
-  /** `at`: the key under which the table stands, for what is missing in it. */
+  /** `at` is the position of the mapping's own key, for errors about missing keys. */
   constructor(table: Table, path: string, report: Report, at: SourcePosition = table.at) {
     this.at = at;
     this.path = path;
@@ -22,7 +19,7 @@ export class Fields {
     this.#report = report;
   }
 
-  /** Where a key stands; the table's own place when it is absent. */
+  /** The position of a key, or of the mapping if the key is absent. */
   positionOf(key: string): SourcePosition {
     return this.#entries.get(key)?.at ?? this.at;
   }
@@ -61,7 +58,7 @@ export class Fields {
     return this.text(key) === '' ? undefined : this.parsed(key, parse);
   }
 
-  /** One of a few words, as the constant that stands for it. */
+  /** Maps a keyword to its value in `choices`. */
   choice<T>(key: string, choices: Readonly<Record<string, T>>): T | undefined {
     const word = this.text(key);
     if (word === undefined) return undefined;
@@ -80,7 +77,7 @@ export class Fields {
     return this.list(key).flatMap((item) => (item.kind === 'scalar' ? [item.text] : []));
   }
 
-  /** Each item of a list parsed; those that are wrong are reported where they stand. */
+  /** Parses each item of a list, and reports invalid ones at their own position. */
   each<T>(key: string, parse: (text: string) => Parsed<T>): T[] {
     return this.list(key).flatMap((item) => {
       if (item.kind !== 'scalar') return [];
@@ -91,7 +88,7 @@ export class Fields {
     });
   }
 
-  /** `{ a: 1 }` as texts; a key without a value is empty. */
+  /** A mapping with string values; null becomes the empty string. */
   pairs(key: string): Record<string, string> {
     const value = this.take(key);
     if (value?.kind !== 'table') return {};
@@ -100,7 +97,7 @@ export class Fields {
     );
   }
 
-  /** As `pairs`, but a name without a value has that of the variable, if there is one. */
+  /** Like `pairs`, but a name without a value inherits the variable, if it is set. */
   pairsOrVariables(key: string, variables: Variables): Record<string, string | undefined> {
     return Object.fromEntries(
       this.entries(key).map(([name, { value }]) => [

@@ -2,7 +2,7 @@ import type { Ulimit } from '../../proto/gen/tallship/v1/Ulimit.ts';
 
 export interface ImageBuild {
   /** The build context: a directory, or the URL of a Git repository or an archive. */
-  readonly folder: string;
+  readonly directory: string;
   /** Its path or its text; `Dockerfile` in the context when absent. */
   readonly dockerfile?: string | Uint8Array;
   readonly tags: readonly string[];

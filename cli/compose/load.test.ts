@@ -10,7 +10,7 @@ function load(files: Readonly<Record<string, string>> | string, more: Partial<Co
   const all = typeof files === 'string' ? { 'c.yaml': files } : files;
   return loadCompose({
     paths: [Object.keys(all)[0] ?? ''],
-    folder: '/project',
+    directory: '/project',
     stack: 's',
     profiles: [],
     variables: {},

@@ -33,12 +33,12 @@ export function loadCompose(request: ComposeRequest): ComposeResult {
       ...request,
       stack,
       variables,
-      projectDirectory: request.folder,
+      projectDirectory: request.directory,
       report: context.problem,
       warn: context.warning,
-      directoryOf: ({ directory }) => directory ?? request.folder,
+      directoryOf: ({ directory }) => directory ?? request.directory,
     });
     const inactive = inactiveServices.map((key) => serviceName(key, { ...request, stack }));
-    return { project, directory: request.folder, file, inactiveServices: inactive };
+    return { project, directory: request.directory, file, inactiveServices: inactive };
   });
 }

@@ -12,17 +12,17 @@ import {
   type Table,
   type Tree,
 } from './tree.ts';
-import { placesIn, yamlDocuments, type PlaceAt } from './yaml-syntax.ts';
+import { positionsIn, yamlDocuments, type PositionAt } from './yaml-syntax.ts';
 
 /** The non-empty documents of a Compose file, with aliases and merge keys resolved. Paths in it are relative to `directory`. */
 export function parseFile(file: string, directory: string, context: LoadContext, from?: SourcePosition): Table[] {
   const text = context.text(file, from).replace(/\r\n?/g, '\n');
-  const placeAt = placesIn(text, file, directory);
-  context.budget.spend(from ?? placeAt(0), 0, text.length);
-  const reader = new Reader(text, placeAt, context);
+  const positionAt = positionsIn(text, file, directory);
+  context.budget.spend(from ?? positionAt(0), 0, text.length);
+  const reader = new Reader(text, positionAt, context);
   const documents: Table[] = [];
-  for (const root of yamlDocuments(text, placeAt)) {
-    const tree = reader.read(root, placeAt(0), 0);
+  for (const root of yamlDocuments(text, positionAt)) {
+    const tree = reader.read(root, positionAt(0), 0);
     context.budget.document(from ?? tree.at);
     if (tree.kind === 'table') documents.push(tree);
     else if (!isNull(tree)) throw new FatalProblem(tree.at, 'the top level of a Compose file must be a mapping');
@@ -33,19 +33,19 @@ export function parseFile(file: string, directory: string, context: LoadContext,
 /** Visits each node once. An alias shares the tree of its anchor, so errors point at the anchor, where the value can be fixed. */
 class Reader {
   readonly #text: string;
-  readonly #placeAt: PlaceAt;
+  readonly #positionAt: PositionAt;
   readonly #context: LoadContext;
   readonly #anchors = new Map<string, Tree | 'open'>();
 
-  constructor(text: string, placeAt: PlaceAt, context: LoadContext) {
+  constructor(text: string, positionAt: PositionAt, context: LoadContext) {
     this.#text = text;
-    this.#placeAt = placeAt;
+    this.#positionAt = positionAt;
     this.#context = context;
   }
 
   read(node: ParsedNode | null, parent: SourcePosition, depth: number): Tree {
     if (node === null) return nullScalar(parent);
-    const at = node.range ? this.#placeAt(node.range[0]) : parent;
+    const at = node.range ? this.#positionAt(node.range[0]) : parent;
     if (isAlias(node)) return this.#alias(node.source, at, depth);
     checkDepth(depth, at, 'YAML');
     this.#context.budget.spend(at, 1, 0);

@@ -1,4 +1,4 @@
-/** Paths as text, without a file system. */
+/** Path operations that need no file system. */
 import { FatalProblem, textOf, type Tree } from './tree.ts';
 
 /** `a/./b/../c` -> `a/c`; absolute paths never leave the root. */
@@ -15,9 +15,9 @@ export function normalizePath(path: string): string {
 }
 
 /** Resolves a path against a directory, and `~` against the home directory. */
-export function resolvePath(folder: string, path: string, home: string): string {
+export function resolvePath(directory: string, path: string, home: string): string {
   if (path === '~' || path.startsWith('~/')) return normalizePath(`${home}/${path.slice(1)}`);
-  return normalizePath(path.startsWith('/') ? path : `${folder}/${path}`);
+  return normalizePath(path.startsWith('/') ? path : `${directory}/${path}`);
 }
 
 export function directoryOfPath(path: string): string {

@@ -6,10 +6,10 @@ import type { Variables } from './interpolate.ts';
 import type { SourcePosition, Report } from './tree.ts';
 import type { Parsed } from '../values/parsed.ts';
 
-/** Compose's label for the id of a container's image, where its name has no digest: so a service sees that the image is another one. */
+/** Compose's label for the image ID. It makes a rebuilt image change the spec even though its name has no digest. */
 export const imageLabel = 'com.docker.compose.image';
 
-/** What a Compose file asks of the cluster: specs with their final names. */
+/** A Compose project as specs with their final names. */
 export interface Project {
   readonly name: string;
   readonly services: readonly ProjectService[];
@@ -20,9 +20,8 @@ export interface Project {
 
 export interface ProjectService {
   readonly spec: ServiceSpecInput;
-  /** How to make its image, where the file says so. */
   readonly build?: ImageBuild;
-  /** Full names of services that must have come so far before this one starts. */
+  /** The services, by full name, that must meet a condition before this one starts. */
   readonly dependsOn: readonly Dependency[];
 }
 
@@ -35,13 +34,13 @@ export interface Dependency {
   readonly optional?: boolean;
 }
 
-/** The world outside of the files, handed in so that the same input always gives the same specs. */
+/** Everything outside the files, injected so that the same input always gives the same specs. */
 export interface ProjectEnvironment {
   /** Variables of the caller and of `.env`, for `${NAME}` and for names without a value. */
   readonly variables: Variables;
-  /** A file's bytes, or why they cannot be had. Paths are absolute. */
+  /** A file's content, or the reason why it cannot be read. Paths are absolute. */
   readonly read: (path: string) => Parsed<Uint8Array>;
-  /** Short text that changes with the data. Secrets get a digest that is slow to guess from. */
+  /** A short digest. That of a secret is slow to compute, against brute-force guessing. */
   readonly digest: (data: Uint8Array, kind: 'secret' | 'config') => string;
   /** The user's home directory, for `~`. */
   readonly home: string;
@@ -55,6 +54,6 @@ export interface Conversion extends ProjectEnvironment {
   readonly projectDirectory: string;
   readonly report: Report;
   readonly warn: Report;
-  /** Directory to which paths written at this place are relative. */
+  /** The directory that a path at this position is relative to. */
   readonly directoryOf: (at: SourcePosition) => string;
 }

@@ -12,7 +12,7 @@ export interface ProjectSettings {
   /** Absolute, or as the user wrote them. Later files override earlier ones. */
   readonly paths: readonly string[];
   /** The project directory, which paths in the files are relative to. */
-  readonly folder: string;
+  readonly directory: string;
   /** Takes precedence over the files' `name` and the name of the project directory. */
   readonly stack?: string;
   readonly profiles: readonly string[];
@@ -46,8 +46,8 @@ export function mergeProject(
   context: LoadContext,
   interpolates: boolean,
 ): Omit<ResolvedProject, 'inactiveServices'> {
-  const { paths, folder, home } = settings;
-  const documents = paths.flatMap((path) => parseFile(path, folder, context));
+  const { paths, directory, home } = settings;
+  const documents = paths.flatMap((path) => parseFile(path, directory, context));
   const [first] = documents;
   if (first === undefined)
     throw new FatalProblem({ file: paths[0] ?? '', line: 1, column: 1 }, 'the Compose file is empty');
@@ -59,9 +59,9 @@ export function mergeProject(
   return { stack, file, variables: { ...Object.fromEntries(includedVariables), ...variables } };
 }
 
-function nameOf(documents: readonly Table[], { folder, variables }: ProjectSettings, context: LoadContext): string {
+function nameOf(documents: readonly Table[], { directory, variables }: ProjectSettings, context: LoadContext): string {
   const name = documents.map((document) => childOf(document, 'name')).findLast((value) => textOf(value));
-  if (name?.kind !== 'scalar') return normalizeName(folder.split('/').at(-1) ?? '') || 'stack';
+  if (name?.kind !== 'scalar') return normalizeName(directory.split('/').at(-1) ?? '') || 'stack';
   const normalized = normalizeName(interpolate(name, lookupIn(variables), context).text);
   if (normalized === '') context.problem(name.at, 'name: the project name must contain a letter or a digit');
   return normalized;

@@ -35,8 +35,8 @@ export function findProject(invocation: Invocation, context: LoadContext): Proje
   const initial = withEnvFiles({ PWD: cwd, ...invocation.env }, start, invocation, context);
   const named = files.length > 0 ? files : split(initial['COMPOSE_FILE'], initial['COMPOSE_PATH_SEPARATOR'] || ':');
   const paths = named.length > 0 ? named : discoverFiles(start, invocation, context);
-  const folder = directoryOf(paths, invocation);
-  const variables = folder === start ? initial : withEnvFiles(initial, folder, invocation, context);
+  const directory = directoryOf(paths, invocation);
+  const variables = directory === start ? initial : withEnvFiles(initial, directory, invocation, context);
   const profiles =
     invocation.profiles.length > 0
       ? invocation.profiles
@@ -45,7 +45,7 @@ export function findProject(invocation: Invocation, context: LoadContext): Proje
   if (/^(?:1|t|true|y)$/i.test(variables['COMPOSE_REMOVE_ORPHANS'] ?? '')) {
     context.warning(whole('COMPOSE_REMOVE_ORPHANS'), 'this setting has no effect; use stack deploy --prune');
   }
-  return { paths, folder, profiles, variables, home, ...(stack === undefined ? {} : { stack }) };
+  return { paths, directory, profiles, variables, home, ...(stack === undefined ? {} : { stack }) };
 }
 
 function directoryOf(paths: readonly string[], { projectDirectory, cwd, home }: Invocation): string {

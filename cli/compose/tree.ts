@@ -15,7 +15,7 @@ export interface Scalar {
   readonly value: string | number | boolean | null;
   /** The value as a string. Numbers inside lists keep their spelling, so a file mode stays `0440`. */
   readonly text: string;
-  /** Written in quotes: the text begins one column later. */
+  /** A quoted scalar's text begins one column later. */
   readonly quoted?: boolean;
   /** Before interpolation it started with `$PWD`, so as a path it is relative in effect. */
   readonly startsWithPwd?: boolean;
@@ -29,7 +29,7 @@ interface List {
 }
 
 export interface Entry {
-  /** Where the key stands. */
+  /** The position of the key. */
   readonly at: SourcePosition;
   readonly value: Tree;
 }

@@ -2,9 +2,9 @@ import { Composer, CST, Lexer, LineCounter, Parser, type ParsedNode, type ErrorC
 import { checkDepth, limits } from './limits.ts';
 import { FatalProblem, type SourcePosition } from './tree.ts';
 
-export type PlaceAt = (offset: number) => SourcePosition;
+export type PositionAt = (offset: number) => SourcePosition;
 
-export function placesIn(text: string, file: string, directory: string): PlaceAt {
+export function positionsIn(text: string, file: string, directory: string): PositionAt {
   const lines = new LineCounter();
   lines.addNewLine(0);
   for (let end = text.indexOf('\n'); end >= 0; end = text.indexOf('\n', end + 1)) lines.addNewLine(end + 1);
@@ -21,13 +21,13 @@ export function placesIn(text: string, file: string, directory: string): PlaceAt
 }
 
 /** The root node of each document, with untyped scalars and unresolved aliases. Throws at the first syntax error. */
-export function* yamlDocuments(text: string, placeAt: PlaceAt): Generator<ParsedNode | null> {
+export function* yamlDocuments(text: string, positionAt: PositionAt): Generator<ParsedNode | null> {
   // The library's check for duplicate keys is quadratic, so the caller does its own.
   const composer = new Composer({ schema: 'failsafe', uniqueKeys: false, strict: false, resolveKnownTags: false });
-  stopAtFirstError(composer, placeAt);
-  for (const { errors, contents } of composer.compose(syntaxTrees(tokenize(text, placeAt), placeAt))) {
+  stopAtFirstError(composer, positionAt);
+  for (const { errors, contents } of composer.compose(syntaxTrees(tokenize(text, positionAt), positionAt))) {
     const [error] = errors;
-    if (error !== undefined) throw syntaxError(placeAt(error.pos[0]), error.message);
+    if (error !== undefined) throw syntaxError(positionAt(error.pos[0]), error.message);
     yield contents;
   }
 }
@@ -35,13 +35,13 @@ export function* yamlDocuments(text: string, placeAt: PlaceAt): Generator<Parsed
 type ErrorSource = number | [number, number] | { readonly offset: number };
 
 /** Replaces the composer's private handler, which would collect millions of errors from a large file that is not YAML. */
-function stopAtFirstError(composer: Composer, placeAt: PlaceAt): void {
+function stopAtFirstError(composer: Composer, positionAt: PositionAt): void {
   let first: FatalProblem | undefined;
   Reflect.set(composer, 'onError', (source: ErrorSource, _code: ErrorCode, message: string, isWarning?: boolean) => {
     if (isWarning || message.startsWith('Comments must be separated')) return;
     const start = Array.isArray(source) ? source[0] : source;
     // The library catches the exception and reports it again at each level.
-    first ??= syntaxError(placeAt(typeof start === 'number' ? start : start.offset), message);
+    first ??= syntaxError(positionAt(typeof start === 'number' ? start : start.offset), message);
     throw first;
   });
 }
@@ -51,15 +51,15 @@ function syntaxError(at: SourcePosition, message: string): FatalProblem {
   return new FatalProblem(at, `invalid YAML: ${reason.charAt(0).toLowerCase()}${reason.slice(1, 200)}`);
 }
 
-function* syntaxTrees(tokens: readonly string[], placeAt: PlaceAt): Generator<CST.Token> {
+function* syntaxTrees(tokens: readonly string[], positionAt: PositionAt): Generator<CST.Token> {
   const parser = new Parser();
   for (const token of tokens) {
     for (const tree of parser.next(token)) {
-      if (tree.type === 'error') throw syntaxError(placeAt(tree.offset), tree.message);
+      if (tree.type === 'error') throw syntaxError(positionAt(tree.offset), tree.message);
       yield tree;
     }
     // The stack also holds the document and the current scalar.
-    if (parser.stack.length > limits.depth) checkDepth(parser.stack.length - 2, placeAt(parser.offset), 'YAML');
+    if (parser.stack.length > limits.depth) checkDepth(parser.stack.length - 2, positionAt(parser.offset), 'YAML');
   }
   yield* parser.end();
 }
@@ -69,7 +69,7 @@ const markers = new Set<string>([CST.DOCUMENT, CST.FLOW_END, CST.SCALAR]);
 const entryIndicators = new Set([':', '-', '?', ',']);
 
 /** Lexing is much cheaper than parsing, so an oversized file is refused here. */
-function tokenize(text: string, placeAt: PlaceAt): string[] {
+function tokenize(text: string, positionAt: PositionAt): string[] {
   const tokens: string[] = [];
   let entries = 0;
   let sinceEntry = 0;
@@ -79,7 +79,7 @@ function tokenize(text: string, placeAt: PlaceAt): string[] {
     if (!entryIndicators.has(token) && token !== '---') {
       // Only brackets can repeat between two entries. Far more than the nesting limit is an error that the parser will locate.
       if (/^[^\s#]/.test(token)) sinceEntry += 1;
-      if (sinceEntry > limits.depth * 100) refuseRun(tokens, placeAt, offset);
+      if (sinceEntry > limits.depth * 100) refuseRun(tokens, positionAt, offset);
       return;
     }
     sinceEntry = 0;
@@ -87,7 +87,7 @@ function tokenize(text: string, placeAt: PlaceAt): string[] {
     previous = token;
     if (entries > limits.fileEntries) {
       throw new FatalProblem(
-        placeAt(offset),
+        positionAt(offset),
         `the file exceeds the limit of ${limits.fileEntries} keys and list items`,
       );
     }
@@ -95,9 +95,9 @@ function tokenize(text: string, placeAt: PlaceAt): string[] {
   return tokens;
 }
 
-function refuseRun(tokens: readonly string[], placeAt: PlaceAt, offset: number): never {
-  Array.from(syntaxTrees(tokens, placeAt));
-  throw syntaxError(placeAt(offset), 'values must be separated by commas, or written as keys or list items');
+function refuseRun(tokens: readonly string[], positionAt: PositionAt, offset: number): never {
+  Array.from(syntaxTrees(tokens, positionAt));
+  throw syntaxError(positionAt(offset), 'values must be separated by commas, or written as keys or list items');
 }
 
 /**

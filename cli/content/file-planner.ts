@@ -310,7 +310,7 @@ export class FilePlanner {
     snapshot: Snapshot,
   ): Promise<Map<string, SyncPreview>> {
     const { preview, warn } = this.#options;
-    const ask = async (nodeId: string): Promise<[string, SyncPreview][]> => {
+    const previewOn = async (nodeId: string): Promise<[string, SyncPreview][]> => {
       try {
         return [[nodeId, await preview(nodeId, path, snapshot)]];
       } catch (error) {
@@ -320,7 +320,7 @@ export class FilePlanner {
         return [];
       }
     };
-    return new Map((await Promise.all(nodeIds.map(ask))).flat());
+    return new Map((await Promise.all(nodeIds.map(previewOn))).flat());
   }
 
   #reportConflicts({ name }: Source, root: string, previews: ReadonlyMap<string, SyncPreview>): void {

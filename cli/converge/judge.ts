@@ -2,30 +2,30 @@ import { isFinal, isGlobal, isJob, isUpToDate, type Service, type Task } from '.
 import { stackLabel } from '../../proto/model/stack.ts';
 import { hasFailed, isActive, isUnplaced, slotOf } from '../base/tasks.ts';
 
-/** How far a service has come on its way to what its spec says. */
+/** How far a service has converged. */
 export interface Progress {
-  /** `done`: all that is wanted runs and is well. `failed`: it will not get there by itself. */
+  /** `done`: all desired tasks are running and healthy. `failed`: it will not converge by itself. */
   readonly state: 'working' | 'done' | 'failed';
   readonly running: number;
   readonly wanted: number;
-  /** Why it waits or failed, in the words of the task concerned. */
+  /** The status of the task that is waiting or has failed. */
   readonly detail: string;
-  /** The task whose end tells most about a failure. */
+  /** The task that failed last. */
   readonly failedTask?: Task;
   /** The task that `detail` describes waits for an address or a node. */
   readonly isUnplaced?: boolean;
 }
 
-/** `started`: the tasks run; `healthy`: and their health checks pass; `completed`: they have ended well. */
+/** `started`: the tasks are running. `healthy`: their health checks pass too. `completed`: they have exited with code 0. */
 export type Goal = 'started' | 'healthy' | 'completed';
 
-/** So many tasks of one slot that ended badly, or that an agent could not even start, are no accident. */
+/** A slot has failed after this many failed or rejected tasks. */
 const failuresMax = 3;
 const rejectionsMax = 2;
 
 /**
- * Judges one service as it is now. `before` is the service as our own change left it: what failed earlier does not count, and when its
- * spec is not there any more, the cluster has gone back to the old one. Pure: the same objects give the same answer.
+ * Pure. `before` is the service as this command stored it: earlier failures do not count, and a different spec version means a
+ * rollback.
  */
 export function judge(service: Service, tasks: readonly Task[], before: Service, until: Goal = 'healthy'): Progress {
   const { mode, replicas } = service.spec;
@@ -89,10 +89,10 @@ export function hasStoppedByFailure(own: readonly Task[]): boolean {
   return !own.some(isActive) && lastFinished(own).some(hasFailed);
 }
 
-/** Tasks that have done their work, in services whose tasks are meant to end. */
+/** The completed tasks of a service whose tasks are meant to exit. */
 export function completedTasks(service: Service, own: readonly Task[]): readonly Task[] {
   const ended = own.filter((task) => task.status.state === 'COMPLETE');
-  // Each spec runs a job once more, whatever it says.
+  // Each spec version runs a job again, even if its task spec is unchanged.
   if (isJob(service.spec.mode)) return ended.filter((task) => task.specVersion === service.specVersion);
   if (service.spec.task.restart.condition === 'RESTART_ANY') return [];
   return ended.filter((task) => isUpToDate(task, service));
@@ -110,9 +110,9 @@ function taskFailure(service: Service, failures: readonly Task[], latest: Task |
   if (latest === undefined) return undefined;
   const inSlot = failures.filter((task) => slotOf(task) === slotOf(latest)).length;
   const { condition, maxAttempts } = service.spec.task.restart;
-  const timeouts = latest.status.state === 'REJECTED' ? rejectionsMax : failuresMax;
-  const attempts = condition === 'RESTART_NONE' ? 1 : maxAttempts === 0 ? timeouts : maxAttempts + 1;
-  return inSlot >= Math.min(timeouts, attempts) ? reasonOf(latest) : undefined;
+  const failuresAllowed = latest.status.state === 'REJECTED' ? rejectionsMax : failuresMax;
+  const attempts = condition === 'RESTART_NONE' ? 1 : maxAttempts === 0 ? failuresAllowed : maxAttempts + 1;
+  return inSlot >= Math.min(failuresAllowed, attempts) ? reasonOf(latest) : undefined;
 }
 
 /** `task shop_web.1 (abc) failed: exited with code 1`. */
@@ -127,7 +127,7 @@ function reasonOf({ id, serviceName, slot, status }: Task): string {
 function waitingFor(waiting: Task): string {
   const { state, message, error } = waiting.status;
   if (state === 'RUNNING' && isReloading(waiting)) return 'reloading';
-  const words = state === 'RUNNING' ? 'waiting until healthy' : state.toLowerCase().replace('task_', '');
+  const label = state === 'RUNNING' ? 'waiting until healthy' : state.toLowerCase().replace('task_', '');
   const why = error === '' ? message : error;
-  return why === '' || why === words ? words : `${words}: ${why}`;
+  return why === '' || why === label ? label : `${label}: ${why}`;
 }

@@ -22,7 +22,7 @@ interface FakeCluster {
 let ours: FakeCluster;
 let theirs: FakeCluster;
 let env: Record<string, string>;
-const file = (name: string): string => join(ours.manager.folder, name);
+const file = (name: string): string => join(ours.manager.directory, name);
 
 /** The agents of `theirs` are too old for `/tallship/cluster`. */
 async function startCluster(identity: Record<string, object>): Promise<FakeCluster> {

@@ -115,7 +115,7 @@ export class Vm {
   async stop({ force, timeoutMs }: { readonly force: boolean; readonly timeoutMs: number }): Promise<void> {
     // Repeated, because a guest that is still booting ignores the power button.
     await waitUntilClear(this.#io, { timeoutMs }, async () =>
-      (await this.#tellMonitor(force ? 'quit' : 'system_powerdown')) ? 'the VM is still running' : undefined,
+      (await this.#sendToMonitor(force ? 'quit' : 'system_powerdown')) ? 'the VM is still running' : undefined,
     );
   }
 
@@ -127,11 +127,11 @@ export class Vm {
   }
 
   isRunning(): Promise<boolean> {
-    return this.#tellMonitor('');
+    return this.#sendToMonitor('');
   }
 
   /** Returns whether QEMU is running. Unlike a PID file, its socket cannot come to mean another process. */
-  #tellMonitor(command: string): Promise<boolean> {
+  #sendToMonitor(command: string): Promise<boolean> {
     return new Promise((resolve) => {
       const socket = connect(this.#path('monitor'));
       let output = '';

@@ -68,7 +68,7 @@ function merge(docker: unknown, stored: unknown): unknown {
   return merged;
 }
 
-/** `\t` and `\n` in the text between actions; inside of them quotes have rules of their own. */
+/** Unescapes `\t` and `\n` outside actions, whose strings have their own rules. */
 function unescapeOutside(template: string): string {
   return template.replace(/\{\{[\s\S]*?\}\}|\\[tnr]/g, (piece) => (piece.startsWith('{{') ? piece : unescape(piece)));
 }

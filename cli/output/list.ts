@@ -3,7 +3,7 @@ import { columnsOf, printable, printVerbatim, type Io } from '../base/io.ts';
 import { withoutBytes } from '../../proto/template/bytes.ts';
 import { fieldsOf, fittingColumns, renderTable, type RowFields } from './table.ts';
 
-/** How a kind of thing is shown in lists. */
+/** How one kind of object is listed. */
 export interface Listing<Row> extends RowFields<Row> {
   /** What `--quiet` prints. */
   readonly id: (row: Row, full: boolean) => string;
@@ -13,7 +13,7 @@ export interface Listing<Row> extends RowFields<Row> {
   readonly filters?: Readonly<Record<string, (row: Row, value: string) => boolean>>;
 }
 
-/** The flags that every list takes, as commander hands them over. */
+/** The flags that every list takes. */
 export interface ListFlags {
   readonly output?: 'table' | 'wide' | 'json' | 'yaml';
   readonly format?: string;

@@ -1,7 +1,7 @@
 import { columnsOf, isTerminal, printable, type Io } from '../base/io.ts';
 import { shorten } from './units.ts';
 
-/** Lines that are drawn again in place while something goes on; elsewhere than on a terminal each new line is printed once. */
+/** Progress lines that are redrawn in place on a terminal. Elsewhere, each changed line is printed once. */
 export class LiveLines {
   readonly #io: Io;
   readonly isLive: boolean;

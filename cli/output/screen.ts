@@ -7,10 +7,10 @@ export function showScreen({ stdout }: Io, lines: readonly string[], redraws: bo
     for (const line of lines) stdout.write(`${line}\n`);
     return;
   }
-  // What does not fit would move the page up, each time anew.
+  // Lines that do not fit would scroll the screen on every redraw.
   const room = rowsOf(stdout) - 1;
   const more = lines.length > room ? [`… and ${lines.length - room + 1} more`] : [];
   const shown = [...lines.slice(0, room - more.length), ...more].map((line) => shorten(line, columnsOf(stdout)));
-  // From the top, each line cleared to its end, the rest below: no flicker, unlike clearing first.
+  // Overwrites from the top and clears the rest. Clearing first would flicker.
   stdout.write(`\u001B[H${shown.map((line) => `${line}\u001B[K\n`).join('')}\u001B[J`);
 }

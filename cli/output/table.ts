@@ -14,7 +14,7 @@ export interface Column<Row> {
 
 const gap = '  ';
 
-/** The columns whose lines fit into so many characters, or all but the spare ones when not even those do. */
+/** Drops spare columns until the table fits into `width`. */
 export function fittingColumns<Row>(
   columns: readonly Column<Row>[],
   rows: readonly Row[],

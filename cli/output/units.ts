@@ -1,5 +1,3 @@
-/** Sizes, times and ids as people read them. */
-
 const shortIdLength = 12;
 
 export function shortId(id: string, full = false): string {
@@ -17,7 +15,7 @@ const spans = [
   { name: 'second', seconds: 1 },
 ] as const;
 
-/** `3 minutes`: the largest unit of which there are at least two, as Docker's users know it. */
+/** `3 minutes`: the largest unit of which there are at least two, as in Docker. */
 function spanOf(durationMs: number): string {
   const seconds = Math.max(0, Math.floor(durationMs / 1000));
   if (seconds < 1) return 'less than a second';
@@ -46,7 +44,7 @@ function scaled(value: number, base: number, units: readonly string[]): string {
   return `${Number(number.toPrecision(number >= 1000 ? 4 : 3))}${units[exponent]}`;
 }
 
-/** Shortens text for a table; `…` says that there is more. */
+/** Truncates text with `…`. */
 export function shorten(text: string, length: number, full = false): string {
   return full || text.length <= length ? text : `${text.slice(0, length - 1)}…`;
 }
@@ -63,4 +61,9 @@ export function labelText(labels: Readonly<Record<string, string>>): string {
 /** `2026-01-02 10:00:00 +0000 UTC`, the form of Docker's `.CreatedAt`. */
 export function timestamp(atMs: number): string {
   return `${new Date(atMs).toISOString().slice(0, 19).replace('T', ' ')} +0000 UTC`;
+}
+
+/** `a, b and 3 more`. */
+export function listSome(items: readonly string[], max: number): string {
+  return items.slice(0, max).join(', ') + (items.length > max ? ` and ${items.length - max} more` : '');
 }

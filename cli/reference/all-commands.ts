@@ -9,6 +9,6 @@ export async function allCommands(): Promise<Map<string, Command>> {
     commands.set(path, command);
     for (const child of command.commands) add(`${path} ${child.name()}`, child);
   };
-  for (const [name, verb] of Object.entries(commandTable)) add(name, await commandOf(verb, new Context({} as never)));
+  for (const [name, entry] of Object.entries(commandTable)) add(name, await commandOf(entry, new Context({} as never)));
   return commands;
 }

@@ -19,17 +19,17 @@ export interface Received {
 /** A small HTTP server on a unix socket that answers from a table and remembers what it was asked. */
 export class FakeEngine {
   readonly requests: Received[] = [];
-  readonly folder: string;
+  readonly directory: string;
   readonly #answers: Readonly<Record<string, Answer>>;
   readonly #streams: Readonly<Record<string, (socket: Duplex) => void>>;
   readonly #server: Server;
 
   private constructor(
-    folder: string,
+    directory: string,
     answers: Readonly<Record<string, Answer>>,
     streams: Readonly<Record<string, (socket: Duplex) => void>>,
   ) {
-    this.folder = folder;
+    this.directory = directory;
     this.#answers = answers;
     this.#streams = streams;
     this.#server = createServer((request, response) => void this.#answer(request, response));
@@ -47,14 +47,14 @@ export class FakeEngine {
   }
 
   get socket(): string {
-    return join(this.folder, 'agent.sock');
+    return join(this.directory, 'agent.sock');
   }
 
   get env(): Record<string, string> {
     return {
       TALLSHIP_AGENT_SOCKET: this.socket,
-      TALLSHIP_MANAGER_SOCKET: join(this.folder, 'none.sock'),
-      HOME: this.folder,
+      TALLSHIP_MANAGER_SOCKET: join(this.directory, 'none.sock'),
+      HOME: this.directory,
     };
   }
 
@@ -70,7 +70,7 @@ export class FakeEngine {
   async stop(): Promise<void> {
     this.#server.closeAllConnections();
     await new Promise((resolve) => this.#server.close(resolve));
-    await rm(this.folder, { recursive: true });
+    await rm(this.directory, { recursive: true });
   }
 
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -18,7 +18,7 @@ import {
 
 type AnyObject = ObjectOfKind[KnownKind];
 
-/** What a test may change of the manager's ways. */
+/** Hooks through which a test changes the manager's behaviour. */
 export interface FakeBehaviour {
   /** Called after each transaction; makes tasks run, for one. */
   onChange?: (manager: FakeManager, changed: readonly StoredObject[]) => void;
@@ -31,15 +31,15 @@ export interface FakeBehaviour {
 export class FakeManager {
   readonly objects = new Map<string, { kind: KnownKind; object: AnyObject }>();
   readonly behaviour: FakeBehaviour;
-  readonly folder: string;
+  readonly directory: string;
   /** All transactions that were taken. */
   readonly transactions: Change[][] = [];
   #server: RpcServer | undefined;
   #version = 1;
   readonly #watchers = new Set<(event: WatchEventInput) => void>();
 
-  private constructor(folder: string, behaviour: FakeBehaviour) {
-    this.folder = folder;
+  private constructor(directory: string, behaviour: FakeBehaviour) {
+    this.directory = directory;
     this.behaviour = behaviour;
   }
 
@@ -55,16 +55,16 @@ export class FakeManager {
   }
 
   get socket(): string {
-    return join(this.folder, 'manager.sock');
+    return join(this.directory, 'manager.sock');
   }
 
   get env(): Record<string, string> {
-    return { TALLSHIP_MANAGER_SOCKET: this.socket, TALLSHIP_AGENT_SOCKET: join(this.folder, 'agent.sock') };
+    return { TALLSHIP_MANAGER_SOCKET: this.socket, TALLSHIP_AGENT_SOCKET: join(this.directory, 'agent.sock') };
   }
 
   async stop(): Promise<void> {
     await this.#server?.stop(100);
-    await rm(this.folder, { recursive: true });
+    await rm(this.directory, { recursive: true });
   }
 
   all<K extends KnownKind>(kind: K): ObjectOfKind[K][] {
@@ -168,7 +168,7 @@ export class FakeManager {
         const objects = changes.map((change) => this.#apply(change));
         this.transactions.push(changes);
         this.behaviour.onChange?.(this, objects);
-        // As a manager whose answer is lost: stored, but nobody hears of it.
+        // Lets a test lose the response after the change is stored.
         before('Change answered');
         return { objects };
       },
@@ -235,7 +235,7 @@ export class FakeManager {
   }
 }
 
-/** As a manager of an earlier release answers. */
+/** The response of an older manager. */
 function unsupported(): never {
   throw new AppError('unsupported', 'unknown method');
 }

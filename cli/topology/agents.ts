@@ -113,16 +113,15 @@ export class Agents {
   async #watch(host: string, query: CaptureQuery): Promise<(port: number) => Promise<[string, CaptureResult]>> {
     const stream = new PassThrough();
     const headers = { 'content-type': 'application/json' };
-    const response = await (
-      await this.#engine(host)
-    ).stream('POST', '/tallship/network/watch', { query, headers, stream });
+    const engine = await this.#engine(host);
+    const response = await engine.stream('POST', '/tallship/network/watch', { query, headers, stream });
     return async (port) => {
       if (!stream.writableEnded) stream.end(JSON.stringify({ port }));
       return [host, captureResultOf((await json(response)) as CaptureResult | HopObservation[])];
     };
   }
 
-  async #post<Answer>(host: string, route: string, body: object): Promise<Answer> {
+  async #post<Result>(host: string, route: string, body: object): Promise<Result> {
     return (await this.#engine(host)).json('POST', `/tallship/network/${route}`, { body });
   }
 

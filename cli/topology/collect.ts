@@ -8,7 +8,7 @@ import type { Workloads } from './workloads.ts';
 
 const concurrentHosts = 128;
 
-/** What all hosts see of the network in their kernels; this host alone outside of a cluster. */
+/** The network state in every node's kernel; outside a cluster, only the target host's. */
 export async function collectTopology(context: Context): Promise<Topology> {
   if (!context.hasManager) return { hosts: [await observeHost(context, undefined)], services: {} };
   const control = await context.control();
@@ -39,7 +39,7 @@ export async function collectWorkloads(context: Context): Promise<Workloads> {
   return { services, tasks, networks };
 }
 
-/** A host that has left and joined again counts as it is now: its name must not lead to what it was. */
+/** For a host that has left and rejoined, keeps only the current node. */
 function present(nodes: readonly Node[]): Node[] {
   const isUp = ({ status }: Node): boolean => status.state !== 'DOWN';
   const up = new Set(nodes.filter(isUp).map(({ description }) => description.hostname));

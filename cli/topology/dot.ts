@@ -1,6 +1,6 @@
 import { networksOf, observationOf, type Topology } from './model.ts';
 
-/** The cluster for Graphviz: hosts as clusters of their containers, networks as nodes that join them. */
+/** Graphviz source: each host is a subgraph of its containers, and each network a node that joins them. */
 export function dotOf(topology: Topology): string {
   const hosts = topology.hosts.flatMap((host, index) => {
     const seen = observationOf(host);
@@ -19,9 +19,9 @@ export function dotOf(topology: Topology): string {
       '  }',
     ];
   });
-  const networks = networksOf(topology).flatMap(({ id, name, driver, vni, subnets, places }) => [
+  const networks = networksOf(topology).flatMap(({ id, name, driver, vni, subnets, attachments }) => [
     `  ${quote(id)} [shape=ellipse,label=${quote([name, vni > 0 ? `${driver} ${vni}` : driver, ...subnets].join('\n'))}];`,
-    ...places.map(
+    ...attachments.map(
       ({ host, container, addresses, up }) =>
         `  ${quote(`${host}/${container}`)} -- ${quote(id)} [label=${quote(addresses.join('\n'))}${up ? '' : ',color=red'}];`,
     ),

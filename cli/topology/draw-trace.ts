@@ -6,7 +6,7 @@ import { shortName } from './model.ts';
 import { meshHop, type Hop } from './hops.ts';
 import type { TracePath } from './trace-path.ts';
 
-/** `cause` and `reason` are absent if the path works. */
+/** The keys are those of `network trace -o json`. `cause` and `reason` are absent if the path works. */
 export interface Trace extends Partial<Diagnosis> {
   readonly way: TracePath;
   readonly tookMs: number;
@@ -16,7 +16,7 @@ export interface Trace extends Partial<Diagnosis> {
 }
 
 export interface TraceReport {
-  /** What the container asked for, and what it stands for. */
+  /** The name that was looked up, and its addresses. */
   readonly name: string;
   readonly addresses: readonly string[];
   readonly port: number;
@@ -51,19 +51,19 @@ export function drawTrace({ name, addresses, port, traces, untested, reason }: T
   ].slice(0, -1);
 }
 
-function drawOne({ way, tookMs, stations, reason, quality }: Trace, port: number, paint: Paint): string[] {
-  const owner = way.entry ?? way.to?.container;
-  const target = owner === undefined ? way.address : `${shortName(owner)} ${way.address}`;
+function drawOne({ way: path, tookMs, stations: hops, reason, quality }: Trace, port: number, paint: Paint): string[] {
+  const owner = path.entry ?? path.to?.container;
+  const target = owner === undefined ? path.address : `${shortName(owner)} ${path.address}`;
   const result =
     reason === undefined ? paint('green', `replied in ${tookMs.toFixed(1)} ms`) : paint('red', `✗ ${reason}`);
-  const rows = stations.map((hop) => [
+  const rows = hops.map((hop) => [
     hop.host,
-    hopLabel(hop, way),
+    hopLabel(hop, path),
     mark(hop.there, '→', paint),
     mark(hop.back, '←', paint),
   ]);
   return [
-    `${shortName(way.from.container)} to ${target}${port === 0 ? '' : ` port ${port}`}: ${result}`,
+    `${shortName(path.from.container)} to ${target}${port === 0 ? '' : ` port ${port}`}: ${result}`,
     ...alignColumns(['HOST', 'HOP', 'REQUEST', 'REPLY'], rows).map((line) => `  ${line}`),
     ...(reason === undefined ? [`  ${describeQuality(quality, paint)}`] : []),
   ];

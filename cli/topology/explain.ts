@@ -9,9 +9,9 @@ import type { TracePath } from './trace-path.ts';
 
 export interface Evidence extends Pick<ProbeResult, 'outcome'> {
   readonly topology: Topology;
-  readonly way: TracePath;
+  readonly path: TracePath;
   readonly port: number;
-  readonly stations: readonly Hop[];
+  readonly hops: readonly Hop[];
   readonly captures: ReadonlyMap<string, CaptureResult>;
   /** In the destination container, if it refused the connection. */
   readonly listeners?: readonly Listener[] | undefined;
@@ -33,9 +33,9 @@ export function explainFailure(evidence: Evidence): Diagnosis {
 }
 
 /** Where some of the packets are lost, from the counts at each hop. */
-export function explainLoss({ topology, captures, stations }: Evidence, quality: PathQuality): Diagnosis {
-  const steps = stepsOf(stations).filter(({ hop }) => hop.packets !== undefined);
-  const places = steps.flatMap(({ direction, hop }, index) => {
+export function explainLoss({ topology, captures, hops }: Evidence, quality: PathQuality): Diagnosis {
+  const steps = stepsOf(hops).filter(({ hop }) => hop.packets !== undefined);
+  const locations = steps.flatMap(({ direction, hop }, index) => {
     const previous = steps[index - 1];
     if (previous === undefined) return [];
     const lost = (previous.hop.packets?.[previous.direction] ?? 0) - (hop.packets?.[direction] ?? 0);
@@ -45,7 +45,8 @@ export function explainLoss({ topology, captures, stations }: Evidence, quality:
     return [hop.kind === 'container' ? `in ${hop.name}` : `on or beyond ${hop.host}`];
   });
   const where =
-    droppingRule(topology, captures)?.reason ?? (places.length === 0 ? '' : `packets are lost ${places.join(' and ')}`);
+    droppingRule(topology, captures)?.reason ??
+    (locations.length === 0 ? '' : `packets are lost ${locations.join(' and ')}`);
   return { cause: 'loss', reason: [describeLoss(quality), where].filter(Boolean).join('; ') };
 }
 
@@ -54,20 +55,20 @@ export function explainBlackHole({ mtu, droppedBytes }: PathQuality): Diagnosis 
   return { cause: 'mtu', reason };
 }
 
-function stepsOf(stations: readonly Hop[]): Break[] {
+function stepsOf(hops: readonly Hop[]): Break[] {
   return (['there', 'back'] as const).flatMap((direction) => {
-    const ordered = direction === 'there' ? stations : stations.toReversed();
+    const ordered = direction === 'there' ? hops : hops.toReversed();
     return ordered.map((hop, index) => ({ direction, hop, before: ordered[index - 1] }));
   });
 }
 
-function firstBreak(stations: readonly Hop[]): Break | undefined {
-  return stepsOf(stations).find(({ direction, hop }) => hop[direction] !== 'passed');
+function firstBreak(hops: readonly Hop[]): Break | undefined {
+  return stepsOf(hops).find(({ direction, hop }) => hop[direction] !== 'passed');
 }
 
 /** The tunnel that packets entered and did not leave, if any. */
-export function brokenTunnel({ encrypted = false }: TracePath, stations: readonly Hop[]): Tunnel | undefined {
-  const lost = firstBreak(stations);
+export function brokenTunnel({ encrypted = false }: TracePath, hops: readonly Hop[]): Tunnel | undefined {
+  const lost = firstBreak(hops);
   if (lost?.before === undefined) return undefined;
   const { hop, before, direction } = lost;
   const isTunnel = hop.kind === 'tunnel' || hop.name === meshHop || before.name === meshHop;
@@ -77,10 +78,10 @@ export function brokenTunnel({ encrypted = false }: TracePath, stations: readonl
 }
 
 /** A refusal that the destination's listening sockets account for. */
-export function closedPort({ way, port: original, stations, listeners }: Evidence): Diagnosis | undefined {
-  if (listeners === undefined || way.to === undefined || stations.at(-1)?.there !== 'passed') return undefined;
-  const port = way.published?.targetPort ?? original;
-  const name = shortName(way.to.container);
+export function closedPort({ path, port: original, hops, listeners }: Evidence): Diagnosis | undefined {
+  if (listeners === undefined || path.to === undefined || hops.at(-1)?.there !== 'passed') return undefined;
+  const port = path.published?.targetPort ?? original;
+  const name = shortName(path.to.container);
   const open = [...new Set(listeners.filter(({ loopback }) => !loopback).map((each) => each.port))];
   if (open.includes(port)) return undefined;
   const reason = listeners.some((each) => each.port === port)
@@ -90,8 +91,8 @@ export function closedPort({ way, port: original, stations, listeners }: Evidenc
 }
 
 /** The address belongs to no container that the source can reach. */
-function wrongAddress({ topology, way, outcome }: Evidence): Diagnosis | undefined {
-  const { from, to, entry, address, network } = way;
+function wrongAddress({ topology, path, outcome }: Evidence): Diagnosis | undefined {
+  const { from, to, entry, address, network } = path;
   if (to !== undefined || entry !== undefined || outcome === 'refused') return undefined;
   if (network.driver === 'overlay') {
     const remote = hostNamed(topology, from.host)?.networks.find(({ id }) => id === network.id)?.remote;
@@ -105,10 +106,13 @@ function wrongAddress({ topology, way, outcome }: Evidence): Diagnosis | undefin
     return { cause: 'address', reason: `no container on network ${network.name} has this address` };
   }
   const other = networksOf(topology).find(
-    ({ id, driver, places, virtualAddresses }) =>
+    ({ id, driver, attachments, virtualAddresses }) =>
       id !== network.id &&
       driver !== 'macvlan' &&
-      [...places.flatMap((place) => place.addresses), ...virtualAddresses.map((vip) => vip.address)].includes(address),
+      [
+        ...attachments.flatMap((attachment) => attachment.addresses),
+        ...virtualAddresses.map((vip) => vip.address),
+      ].includes(address),
   );
   if (other === undefined || network.id !== '') return undefined;
   return {
@@ -118,15 +122,15 @@ function wrongAddress({ topology, way, outcome }: Evidence): Diagnosis | undefin
 }
 
 function locate(evidence: Evidence): Diagnosis {
-  const { topology, way, outcome, stations, captures } = evidence;
-  const lost = firstBreak(stations);
-  if (outcome === 'refused' && (lost === undefined || isUnobserved(way))) return refusal(evidence);
+  const { topology, path, outcome, hops, captures } = evidence;
+  const lost = firstBreak(hops);
+  if (outcome === 'refused' && (lost === undefined || isUnobserved(path))) return refusal(evidence);
   if (lost === undefined) return unknown('packets pass in both directions, but no connection is established');
   const { direction, hop, before } = lost;
   const known = betweenHosts(evidence, lost) ?? risenCounter(topology, captures, hop.host);
   if (known !== undefined) return known;
   if (direction === 'there' && before === undefined && hop.kind === 'container') return noRoute(evidence);
-  const peer = direction === 'there' ? way.to : way.from;
+  const peer = direction === 'there' ? path.to : path.from;
   return hop.kind === 'tunnel' && peer !== undefined
     ? notSent(topology, hop.host, peer.host)
     : unknown(describeBreak(evidence, lost));
@@ -137,9 +141,9 @@ const isUnobserved = ({ to, entry }: TracePath): boolean => to === undefined && 
 
 /** Undefined if the packets were lost on a host. */
 function betweenHosts(evidence: Evidence, { direction, hop, before }: Break): Diagnosis | undefined {
-  const { topology, way, port, outcome, stations, captures } = evidence;
+  const { topology, path, port, outcome, hops, captures } = evidence;
   if (hop[direction] !== 'missed') return undefined;
-  const tunnel = brokenTunnel(way, stations);
+  const tunnel = brokenTunnel(path, hops);
   if (tunnel !== undefined) {
     const arrived = captures
       .get(hop.host)
@@ -153,35 +157,35 @@ function betweenHosts(evidence: Evidence, { direction, hop, before }: Break): Di
       reason: `packets leave ${before.host} but do not reach ${hop.host}: something between them ${action}`,
     };
   }
-  if (direction === 'there' || before !== undefined || !isUnobserved(way)) return undefined;
-  const node = topology.hosts.find(({ address }) => address === way.address);
+  if (direction === 'there' || before !== undefined || !isUnobserved(path)) return undefined;
+  const node = topology.hosts.find(({ address }) => address === path.address);
   const result = outcome === 'silent' ? 'nothing comes back' : 'an error comes back';
   const place = node === undefined ? 'the fault is outside the cluster' : `node ${node.name} could not be examined`;
-  return { cause: 'underlay', reason: `packets leave ${hop.host} for ${way.address}, but ${result}: ${place}` };
+  return { cause: 'underlay', reason: `packets leave ${hop.host} for ${path.address}, but ${result}: ${place}` };
 }
 
 const unknown = (reason: string): Diagnosis => ({ cause: 'unknown', reason });
 
-function isPublished({ topology, way, port }: Evidence): boolean {
+function isPublished({ topology, path, port }: Evidence): boolean {
   return (
-    hostNamed(topology, way.entry ?? '')?.publishedPorts.some(
+    hostNamed(topology, path.entry ?? '')?.publishedPorts.some(
       (each) => each.protocol === 'tcp' && each.port === port,
     ) === true
   );
 }
 
 function refusal(evidence: Evidence): Diagnosis {
-  const { way, port } = evidence;
-  if (way.entry !== undefined && !isPublished(evidence))
+  const { path, port } = evidence;
+  if (path.entry !== undefined && !isPublished(evidence))
     return {
       cause: 'listener',
-      reason: `port ${port} is not published on ${way.entry}, and nothing on the host accepts it`,
+      reason: `port ${port} is not published on ${path.entry}, and nothing on the host accepts it`,
     };
-  const hint = way.to === undefined ? '' : ', although the port has a listener: check the address that it is bound to';
-  return { cause: 'listener', reason: `${way.address} refused the connection${hint}` };
+  const hint = path.to === undefined ? '' : ', although the port has a listener: check the address that it is bound to';
+  return { cause: 'listener', reason: `${path.address} refused the connection${hint}` };
 }
 
-function noRoute({ topology, way: { from, network, to } }: Evidence): Diagnosis {
+function noRoute({ topology, path: { from, network, to } }: Evidence): Diagnosis {
   const own = attachedNetworks(topology, from);
   const name = shortName(from.container);
   if (network.id !== '' && to === undefined)

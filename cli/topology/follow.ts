@@ -23,37 +23,36 @@ const retransmitMs = 1000;
 const published = { connectionsMax: 40, backendsMax: 8 };
 
 /** Traces one path. Only if the first attempt shows a fault does a second one confirm it and look into the firewalls. */
-export async function follow(agents: Agents, way: TracePath, port: number): Promise<Trace> {
-  const target = { port, samples: way.to === undefined ? samples.other : samples.container };
-  return diagnose(agents, way, await attempt(agents, way, target, false));
+export async function follow(agents: Agents, path: TracePath, port: number): Promise<Trace> {
+  const target = { port, samples: path.to === undefined ? samples.other : samples.container };
+  return diagnose(agents, path, await attempt(agents, path, target, false));
 }
 
 /** Like `follow`, but with a trace for each backend of a published port. It ends with the first that fails. */
-export async function followAll(agents: Agents, way: TracePath, port: number): Promise<Trace[]> {
-  const first = await follow(agents, way, port);
+export async function followAll(agents: Agents, path: TracePath, port: number): Promise<Trace[]> {
+  const first = await follow(agents, path, port);
   const traces = [first];
-  const backends = new Set(candidatesOf(agents.topology, way, port).map(({ to }) => to.containerId));
+  const backends = new Set(candidatesOf(agents.topology, path, port).map(({ to }) => to.containerId));
   const wanted = Math.min(backends.size, published.backendsMax);
   // Echo requests end at the entry node, whichever backend is picked.
   const measured = first.quality === undefined ? {} : { quality: first.quality };
   for (let count = 1; count < published.connectionsMax; count++) {
     if (traces.length >= wanted || traces.at(-1)?.reason !== undefined) break;
-    const next = await attempt(agents, way, { port }, false);
-    const trace = await diagnose(agents, way, { ...next, ...measured });
-    if (trace.reason !== undefined || !traces.some((each) => isSameBackend(each, trace))) traces.push(trace);
+    const next = await attempt(agents, path, { port }, false);
+    const trace = await diagnose(agents, path, { ...next, ...measured });
+    if (trace.reason !== undefined || !traces.some((each) => isSameBackend(each.way, trace.way))) traces.push(trace);
   }
   return traces;
 }
 
-const isSameBackend = (one: Pick<Trace, 'way'>, other: Pick<Trace, 'way'>): boolean =>
-  one.way.to?.containerId === other.way.to?.containerId;
+const isSameBackend = (one: TracePath, other: TracePath): boolean => one.to?.containerId === other.to?.containerId;
 
 /** An answer from another backend says nothing about the one that failed. */
-async function repeat(agents: Agents, way: TracePath, failed: Attempt): Promise<Attempt> {
+async function repeat(agents: Agents, path: TracePath, failed: Attempt): Promise<Attempt> {
   for (let count = 0; count < published.connectionsMax; count++) {
-    const next = await attempt(agents, way, { port: failed.port }, true);
-    if (next.outcome !== 'answered' || isSameBackend(next, failed)) return next;
-    if (count === 0 && (await alwaysAnswers(agents, way, failed.port))) return next;
+    const next = await attempt(agents, path, { port: failed.port }, true);
+    if (next.outcome !== 'answered' || isSameBackend(next.path, failed.path)) return next;
+    if (count === 0 && (await alwaysAnswers(agents, path, failed.port))) return next;
   }
   return failed;
 }
@@ -66,58 +65,58 @@ async function alwaysAnswers(agents: Agents, { from, address }: TracePath, port:
   return true;
 }
 
-async function diagnose(agents: Agents, way: TracePath, first: Attempt): Promise<Trace> {
+async function diagnose(agents: Agents, path: TracePath, first: Attempt): Promise<Trace> {
   const { port } = first;
   const closed = closedPort(first);
   if (closed !== undefined) return traceOf(first, first.quality, closed);
   const quality = await confirmed(agents, first);
   if (quality !== undefined && isLossy(quality)) {
-    const counted = await attempt(agents, way, { port: 0, count: samples.container }, true);
+    const counted = await attempt(agents, path, { port: 0, count: samples.container }, true);
     return traceOf(counted, quality, explainLoss(counted, quality));
   }
-  const last = first.outcome === 'answered' ? first : await repeat(agents, way, first);
+  const last = first.outcome === 'answered' ? first : await repeat(agents, path, first);
   if (last.outcome !== 'answered') {
-    const tunnel = brokenTunnel(last.way, last.stations);
+    const tunnel = brokenTunnel(last.path, last.hops);
     const wireguard = tunnel?.encrypted ? await diagnoseWireguard(agents, tunnel) : undefined;
     const diagnosis =
       wireguard ?? explainFailure({ ...last, underlayAnswers: tunnel && (await underlayAnswers(agents, tunnel)) });
     return traceOf(last, quality, (tunnel && meshFault(last)) ?? diagnosis);
   }
   // Machines outside the cluster may drop large echo requests and still serve TCP.
-  const isBlackHole = quality?.droppedBytes !== undefined && (way.to !== undefined || port === 0);
+  const isBlackHole = quality?.droppedBytes !== undefined && (path.to !== undefined || port === 0);
   return traceOf(last, quality, isBlackHole ? explainBlackHole(quality) : meshFault(last));
 }
 
-function traceOf({ topology, way, tookMs, stations }: Attempt, quality?: PathQuality, diagnosis?: Diagnosis): Trace {
+function traceOf({ topology, path, tookMs, hops }: Attempt, quality?: PathQuality, diagnosis?: Diagnosis): Trace {
   const duplicate = duplicatesOf(topology).find(({ address, containerIds }) =>
-    address === way.address
-      ? containerIds.length === 0 || containerIds.includes(way.to?.containerId ?? '')
-      : address === way.sender && containerIds.includes(way.from.containerId),
+    address === path.address
+      ? containerIds.length === 0 || containerIds.includes(path.to?.containerId ?? '')
+      : address === path.sender && containerIds.includes(path.from.containerId),
   );
   const verdict: Diagnosis | undefined =
     duplicate === undefined ? diagnosis : { cause: 'address', reason: duplicate.problem };
-  return { way, tookMs, stations, ...(quality === undefined ? {} : { quality }), ...verdict };
+  return { way: path, tookMs, stations: hops, ...(quality === undefined ? {} : { quality }), ...verdict };
 }
 
 /** Echo requests stop at the entry node, so the quality of the routing mesh behind it comes from the path monitor. */
-function meshFault({ topology, way }: Attempt): Diagnosis | undefined {
-  const path = pathsOf(topology).find(
-    ({ from, to, encrypted }) => from === way.entry && to === way.to?.host && encrypted === way.encrypted,
+function meshFault({ topology, path }: Attempt): Diagnosis | undefined {
+  const hostPath = pathsOf(topology).find(
+    ({ from, to, encrypted }) => from === path.entry && to === path.to?.host && encrypted === path.encrypted,
   );
-  const problem = path === undefined || path.state === 'down' ? undefined : pathProblem(topology, path);
+  const problem = hostPath === undefined || hostPath.state === 'down' ? undefined : pathProblem(topology, hostPath);
   return problem === undefined
     ? undefined
-    : { cause: path?.state === 'lossy' ? 'loss' : 'mtu', reason: `routing mesh on ${way.entry}: ${problem}` };
+    : { cause: hostPath?.state === 'lossy' ? 'loss' : 'mtu', reason: `routing mesh on ${path.entry}: ${problem}` };
 }
 
 /** Many machines rate-limit ICMP, so loss to one of them counts only if TCP handshakes suffer too. */
-async function confirmed(agents: Agents, { way, port, quality }: Attempt): Promise<PathQuality | undefined> {
-  const isContainer = way.to !== undefined && way.entry === undefined;
+async function confirmed(agents: Agents, { path, port, quality }: Attempt): Promise<PathQuality | undefined> {
+  const isContainer = path.to !== undefined && path.entry === undefined;
   if (quality === undefined || !isLossy(quality) || isContainer || port === 0) return quality;
-  const targets = Array.from({ length: handshakes.concurrent }, () => ({ address: way.address, port }));
+  const targets = Array.from({ length: handshakes.concurrent }, () => ({ address: path.address, port }));
   const results: ProbeResult[] = [];
   for (let round = 0; round < handshakes.rounds; round++) {
-    results.push(...(await agents.probeAll(way.from, targets)));
+    results.push(...(await agents.probeAll(path.from, targets)));
     if (results.every(({ outcome }) => outcome !== 'answered')) return undefined;
     // A stalled agent delays all handshakes of one round.
     const slow = results.filter(({ tookMs }) => tookMs >= retransmitMs).length;
@@ -151,7 +150,7 @@ async function attempt(
   const { result, captures } = await agents.capture(new Map(hosts.map((host) => [host, queryFor(host)])), () =>
     agents.probe(from, { ...target, address, token }),
   );
-  const way = withRouteTaken(topology, planned, candidates, captures);
-  const listeners = result.outcome === 'refused' && way.to !== undefined ? await agents.listeners(way.to) : undefined;
-  return { ...result, topology, way, port: target.port, captures, listeners, stations: hopsOf(way, captures) };
+  const path = withRouteTaken(topology, planned, candidates, captures);
+  const listeners = result.outcome === 'refused' && path.to !== undefined ? await agents.listeners(path.to) : undefined;
+  return { ...result, topology, path, port: target.port, captures, listeners, hops: hopsOf(path, captures) };
 }

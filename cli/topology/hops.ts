@@ -45,9 +45,9 @@ function onHost(host: string, name: string, stages: Stages, kind: Hop['kind'] = 
   return { kind, place: 'host', host, id: '', name, ...stages };
 }
 
-function planOf(way: TracePath): PlannedHop[] {
-  const { from, to, network, entry } = way;
-  if (entry !== undefined) return planToNode(way, entry);
+function planOf(path: TracePath): PlannedHop[] {
+  const { from, to, network, entry } = path;
+  if (entry !== undefined) return planToNode(path, entry);
   if (from.containerId === '') return [onHost(from.host, 'host', begins)];
   if (from.containerId === to?.containerId) return [container(from, begins)];
   const isOverlay = network.driver === 'overlay';
@@ -76,12 +76,12 @@ function planToNode({ from, to, published }: TracePath, entry: string): PlannedH
 }
 
 /** `captures` are by hostname. */
-export function hopsOf(way: TracePath, captures: ReadonlyMap<string, Pick<CaptureResult, 'hops'>>): Hop[] {
+export function hopsOf(path: TracePath, captures: ReadonlyMap<string, Pick<CaptureResult, 'hops'>>): Hop[] {
   const stageOf = ({ target = '' }: HopObservation): Stage => {
-    if (target === way.published?.taskAddress) return 'task';
-    return target === way.published?.meshAddress ? 'mesh' : 'original';
+    if (target === path.published?.taskAddress) return 'task';
+    return target === path.published?.meshAddress ? 'mesh' : 'original';
   };
-  return planOf(way).map(({ kind, host, name, place, id, arrives, leaves }) => {
+  return planOf(path).map(({ kind, host, name, place, id, arrives, leaves }) => {
     const all = captures.get(host)?.hops ?? [];
     const here = all.filter((each) => each.place === place && each.id === id && each.tunnelled === (kind === 'tunnel'));
     const judge = (direction: Direction, entering?: Stage, exiting?: Stage): [Passed, number] => {

@@ -1,7 +1,7 @@
 import { defaultDataPathPort } from '../../proto/model/address-plan.ts';
 import type { Observation, ObservedNetwork } from '../../proto/model/index.ts';
 
-/** What the agents see in their kernels, put together for the whole cluster. */
+/** The agents' observations of their kernels, combined for the whole cluster. */
 
 export interface Host {
   readonly name: string;
@@ -35,7 +35,7 @@ export interface ClusterNetwork {
   readonly driver: string;
   readonly vni: number;
   readonly subnets: readonly string[];
-  readonly places: readonly Attachment[];
+  readonly attachments: readonly Attachment[];
   readonly virtualAddresses: readonly { readonly address: string; readonly backends: readonly string[] }[];
 }
 
@@ -74,24 +74,24 @@ export function dataPathPortOf(hosts: readonly Host[]): number {
   return hosts.flatMap((host) => observationOf(host)?.vtepPort ?? [])[0] ?? defaultDataPathPort;
 }
 
-/** Networks over all hosts. Those of one host alone (bridge …) have ids of their own and stay apart. */
+/** The networks of all hosts. Host-local ones, such as bridges, have their own IDs and stay separate. */
 export function networksOf({ hosts }: Topology): ClusterNetwork[] {
   const found = new Map<string, ObservedNetwork>();
   for (const host of hosts) for (const network of observationOf(host)?.networks ?? []) found.set(network.id, network);
   return [...found.values()]
     .map((network) => ({
       ...network,
-      places: placesIn(network, hosts),
+      attachments: attachmentsIn(network, hosts),
       virtualAddresses: virtualAddressesOf(network.id, hosts),
     }))
-    .filter(({ places, vni }) => places.length > 0 || vni > 0)
+    .filter(({ attachments, vni }) => attachments.length > 0 || vni > 0)
     .toSorted((a, b) => a.name.localeCompare(b.name));
 }
 
-/** The bridge by which containers of overlay networks leave their host. It tells something only of those that have no other network. */
+/** The bridge for outbound traffic from overlay networks. It is shown only for containers that have no other network. */
 const gatewayNetworkName = 'ts_gwbridge';
 
-function placesIn({ id, name: networkName }: ObservedNetwork, hosts: readonly Host[]): Attachment[] {
+function attachmentsIn({ id, name: networkName }: ObservedNetwork, hosts: readonly Host[]): Attachment[] {
   return hosts.flatMap((host) =>
     (observationOf(host)?.containers ?? []).flatMap(({ name, devices }) =>
       devices
@@ -106,7 +106,7 @@ function placesIn({ id, name: networkName }: ObservedNetwork, hosts: readonly Ho
   );
 }
 
-/** Every host balances for itself; they agree unless one is behind, and then its difference says so. */
+/** Each host has its own backend list. They agree unless a host is behind, which it reports as drift. */
 function virtualAddressesOf(networkId: string, hosts: readonly Host[]): ClusterNetwork['virtualAddresses'] {
   const byAddress = new Map<string, Set<string>>();
   for (const host of hosts) {

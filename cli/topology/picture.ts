@@ -14,7 +14,7 @@ import {
 import { pathsOf, summarizePaths } from './paths.ts';
 import { problemsOf, reducedMtuPathsOf } from './problems.ts';
 
-/** The cluster as boxes on a line: hosts with what runs in them, joined by the underlay; below it the networks and what is wrong. */
+/** Draws hosts as boxes joined by the underlay, followed by the networks and the problems. */
 export function drawTopology(topology: Topology, columns: number, paint: Paint): string[] {
   const networks = networksOf(topology);
   const problems = problemsOf(topology);
@@ -44,7 +44,7 @@ function drawHost(host: Host, problemCount: number, networks: readonly ClusterNe
   const name = `${host.name} ${seen?.vtep || host.address}`;
   const title = problemCount === 0 ? name : paint('red', `✗ ${name}`);
   if (seen === undefined) return { title, lines: [paint('red', 'unreachable')] };
-  const own = networks.flatMap((network) => drawPlaces(network, host.name, paint));
+  const own = networks.flatMap((network) => drawAttachments(network, host.name, paint));
   const loose = seen.containers.filter(({ devices }) => devices.length === 0).map(({ name }) => shortName(name));
   const broken =
     problemCount === 0
@@ -54,8 +54,8 @@ function drawHost(host: Host, problemCount: number, networks: readonly ClusterNe
   return { title, lines: lines.length === 0 ? ['no containers'] : lines };
 }
 
-function drawPlaces({ name, places }: ClusterNetwork, host: string, paint: Paint): string[] {
-  const here = places.filter((place) => place.host === host);
+function drawAttachments({ name, attachments }: ClusterNetwork, host: string, paint: Paint): string[] {
+  const here = attachments.filter((attachment) => attachment.host === host);
   if (here.length === 0) return [];
   return [
     paint('cyan', name),
@@ -77,7 +77,7 @@ function drawPorts({ publishedPorts }: Observation): string[] {
 
 const gap = 3;
 
-/** As many boxes side by side as fit; each row hangs on its own piece of the underlay. */
+/** Wraps the boxes into rows, each with its own underlay line. */
 function drawRows(boxes: readonly Box[], columns: number): string[] {
   const widths = boxes.map(({ title, lines }) => Math.max(visibleLength(title) + 2, ...lines.map(visibleLength)) + 4);
   const rows: number[][] = [];
@@ -122,19 +122,21 @@ function drawRow(boxes: readonly Box[], widths: readonly number[]): string[] {
 
 function drawNetwork(network: ClusterNetwork, topology: Topology, paint: Paint): string[] {
   const { services } = topology;
-  const { name, driver, vni, subnets, places, virtualAddresses } = network;
+  const { name, driver, vni, subnets, attachments, virtualAddresses } = network;
   const owners = new Map(
-    places.flatMap(({ container, addresses }) => addresses.map((address) => [address, shortName(container)] as const)),
+    attachments.flatMap(({ container, addresses }) =>
+      addresses.map((address) => [address, shortName(container)] as const),
+    ),
   );
   // Bridges belong to one host each, and have the same names there.
-  const owner = vni > 0 ? [] : [...new Set(places.map(({ host }) => `on ${host}`))];
+  const owner = vni > 0 ? [] : [...new Set(attachments.map(({ host }) => `on ${host}`))];
   const facts = [
     driver,
     ...owner,
     ...(vni > 0 ? [`VNI ${vni}`] : []),
     ...(isEncrypted(topology, network.id) ? ['encrypted'] : []),
     ...subnets,
-    `${places.length} ${places.length === 1 ? 'container' : 'containers'}`,
+    `${attachments.length} ${attachments.length === 1 ? 'container' : 'containers'}`,
   ];
   return [
     `${paint('cyan', name)}  ${facts.join('  ')}`,

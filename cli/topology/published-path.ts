@@ -37,14 +37,14 @@ export function candidatesOf(topology: Topology, { entry, address }: TracePath, 
 /** The backends of a published port that none of the paths `taken` reached. One that cannot be traced is given by its address. */
 export function untestedBackends(
   topology: Topology,
-  way: TracePath,
+  path: TracePath,
   port: number,
   taken: readonly TracePath[],
 ): string[] {
-  if (way.entry === undefined) return [];
-  const candidates = candidatesOf(topology, way, port);
+  if (path.entry === undefined) return [];
+  const candidates = candidatesOf(topology, path, port);
   const missed = candidates.filter(({ to }) => !taken.some((each) => each.to?.containerId === to.containerId));
-  const unknown = targetsOf(topology, way.entry, { address: way.address, port }).filter(
+  const unknown = targetsOf(topology, path.entry, { address: path.address, port }).filter(
     ({ name }) => !candidates.some(({ meshAddress, taskAddress }) => (meshAddress ?? taskAddress) === name),
   );
   return [
@@ -58,7 +58,7 @@ export function untestedBackends(
 /** Completes the path with the route on which the probe got furthest. */
 export function withRouteTaken(
   topology: Topology,
-  way: TracePath,
+  path: TracePath,
   candidates: readonly Candidate[],
   captures: ReadonlyMap<string, CaptureResult>,
 ): TracePath {
@@ -66,14 +66,14 @@ export function withRouteTaken(
     captures.get(host)?.hops.some(({ target }) => target === address) === true;
   // It may have gone to a task that has started since, or to a node that could not be observed.
   const wentElsewhere = captures
-    .get(way.entry ?? '')
-    ?.hops.some((hop) => hop.way === 'there' && hop.leaving && hop.target !== way.address);
+    .get(path.entry ?? '')
+    ?.hops.some((hop) => hop.way === 'there' && hop.leaving && hop.target !== path.address);
   const taken =
     candidates.find(({ to, taskAddress }) => saw(to.host, taskAddress)) ??
-    candidates.find(({ meshAddress }) => saw(way.entry, meshAddress)) ??
+    candidates.find(({ meshAddress }) => saw(path.entry, meshAddress)) ??
     (wentElsewhere ? undefined : candidates[0]);
-  if (taken === undefined) return way;
+  if (taken === undefined) return path;
   const { to, ...published } = taken;
   const encrypted = published.meshAddress !== undefined && hostNamed(topology, to.host)?.encryption?.all === true;
-  return { ...way, to, published, encrypted };
+  return { ...path, to, published, encrypted };
 }

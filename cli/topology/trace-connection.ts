@@ -73,21 +73,21 @@ async function traceFrom(
   const { topology, workloads, from } = lookup;
   const { addresses, untested: skipped } = preferIpv4(resolved);
   const targets = targetsOf(lookup, addresses);
-  const ways = targets.map((address) => pathTo(topology, from, address));
-  involved.push(...ways.flatMap(({ to }) => to?.container ?? []));
+  const paths = targets.map((address) => pathTo(topology, from, address));
+  involved.push(...paths.flatMap(({ to }) => to?.container ?? []));
   const [followed, audit] = await Promise.all([
-    mapLimited(ways, concurrency, (way) => followAll(agents, way, port)),
+    mapLimited(paths, concurrency, (path) => followAll(agents, path, port)),
     agents.audit(from),
   ]);
   const traces = followed.flat();
   const taken = traces.map(({ way }) => way);
   involved.push(...taken.flatMap(({ to }) => to?.container ?? []));
-  const untested = [...ways.flatMap((way) => untestedBackends(topology, way, port, taken)), ...skipped];
+  const untested = [...paths.flatMap((path) => untestedBackends(topology, path, port, taken)), ...skipped];
   const virtual = addresses.filter((address) => !targets.includes(address));
   const service = workloads.services.find(
     ({ spec, ports }) =>
       virtual.some((address) => topology.services[address] === spec.name) ||
-      (ways.some(({ entry }) => entry !== undefined) &&
+      (paths.some(({ entry }) => entry !== undefined) &&
         ports.some((each) => each.protocol === 'TCP' && each.publishedPort === port && port !== 0)),
   );
   const reason =

@@ -12,7 +12,7 @@ import {
   type Topology,
 } from './model.ts';
 
-/** PURE. From where to where a connection goes: containers and addresses by what users call them. */
+/** PURE. Resolves container names and addresses to the path that a connection takes. */
 
 export interface TraceEndpoint {
   readonly host: string;
@@ -34,9 +34,9 @@ export interface PublishedRoute {
 /** The path from a container or host to one address. */
 export interface TracePath {
   readonly from: TraceEndpoint;
-  /** Absent when the address is no container's. */
+  /** Absent if no container has the address. */
   readonly to?: TraceEndpoint;
-  /** What stands in the packets as their sender; empty where hosts put their own address in its place. */
+  /** The packets' source address; empty if the host masquerades them. */
   readonly sender: string;
   readonly address: string;
   readonly network: { readonly id: string; readonly name: string; readonly driver: string };
@@ -48,7 +48,7 @@ export interface TracePath {
   readonly published?: PublishedRoute;
 }
 
-/** Containers by name, id or its beginning; `shop_web.1` is the task of that slot, `shop_web` any task of the service. */
+/** Containers by name, ID or ID prefix. `shop_web.1` is the task in that slot, and `shop_web` any task of the service. */
 export function findContainers({ hosts }: Topology, reference: string): TraceEndpoint[] {
   const all = hosts.flatMap((host) =>
     (observationOf(host)?.containers ?? []).map(({ id, name }) => ({
@@ -76,7 +76,7 @@ export function parseTarget(text: string): { readonly name: string; readonly por
   return { name, port };
 }
 
-/** The tasks behind a service's address as the sender's host balances it; the address itself when it is none. */
+/** The backends of a virtual IP on the sender's host; any other address is its own backend. */
 export function backendsOf(topology: Topology, from: TraceEndpoint, address: string): readonly string[] {
   const networks = attachedNetworks(topology, from);
   const found = networks.flatMap((network) => network.virtualAddresses).find((each) => each.address === address);
@@ -88,7 +88,7 @@ interface ContainerAddress extends TraceEndpoint {
   readonly address: string;
 }
 
-function placesOf({ hosts }: Topology): ContainerAddress[] {
+function containerAddressesOf({ hosts }: Topology): ContainerAddress[] {
   return hosts.flatMap((host) =>
     (observationOf(host)?.containers ?? []).flatMap(({ id, name, devices }) =>
       devices.flatMap(({ networkId, addresses }) =>
@@ -102,23 +102,23 @@ function placesOf({ hosts }: Topology): ContainerAddress[] {
 
 /** Addresses of a container on the networks that both are on. */
 export function sharedAddresses(topology: Topology, from: TraceEndpoint, to: TraceEndpoint): string[] {
-  const places = placesOf(topology);
+  const containerAddresses = containerAddressesOf(topology);
   const own = new Set(attachedNetworks(topology, from).map(({ id }) => id));
-  return places
+  return containerAddresses
     .filter(({ containerId, networkId }) => containerId === to.containerId && own.has(networkId))
     .map(({ address }) => address);
 }
 
 export function pathTo(topology: Topology, from: TraceEndpoint, address: string): TracePath {
-  const places = placesOf(topology);
-  const own = places.filter(({ containerId }) => containerId === from.containerId);
+  const containerAddresses = containerAddressesOf(topology);
+  const own = containerAddresses.filter(({ containerId }) => containerId === from.containerId);
   const networks = hostNamed(topology, from.host)?.networks ?? [];
   const network = networks.find(
     ({ id, subnets }) =>
       own.some(({ networkId }) => networkId === id) && subnets.some((cidr) => contains(cidr, address)),
   );
   const sender = own.find((each) => each.networkId === network?.id && isIpv6(each.address) === isIpv6(address));
-  const target = places.find(
+  const target = containerAddresses.find(
     (each) =>
       each.address === address &&
       each.networkId === network?.id &&

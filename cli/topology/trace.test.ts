@@ -43,7 +43,7 @@ const hosts = [
 ];
 const topology = { hosts, services: {} };
 
-function senderWay(address: string): TracePath {
+function pathFromSender(address: string): TracePath {
   const [from] = findContainers(topology, 'shop_web');
   assert.ok(from);
   return pathTo(topology, from, address);
@@ -59,7 +59,7 @@ test('containers are found by task, service and id, targets with and without a p
     { name: 'fd00::7', port: 80 },
   ]);
   assert.throws(() => parseTarget('api:70000'), /invalid port/);
-  assert.deepEqual(backendsOf(topology, senderWay('10.0.1.5').from, '10.0.1.2'), ['10.0.1.4', '10.0.1.5']);
+  assert.deepEqual(backendsOf(topology, pathFromSender('10.0.1.5').from, '10.0.1.2'), ['10.0.1.4', '10.0.1.5']);
 });
 
 test('each host asks every container of the others', () => {
@@ -74,7 +74,7 @@ test('each host asks every container of the others', () => {
 
 function explain(way: TracePath, a: readonly HopObservation[], b: readonly HopObservation[]): string {
   const captures = new Map(Object.entries({ a: { hops: a, drops: [] }, b: { hops: b, drops: [] } }));
-  return explainFailure({ topology, way, port: 80, outcome: 'silent', captures, stations: hopsOf(way, captures) })
+  return explainFailure({ topology, path: way, port: 80, outcome: 'silent', captures, hops: hopsOf(way, captures) })
     .reason;
 }
 
@@ -93,7 +93,7 @@ const observation = (
 });
 
 test('a connection is lost behind the last place that its packets passed', () => {
-  const way = senderWay('10.0.1.5');
+  const way = pathFromSender('10.0.1.5');
   const onA = [observation('container', `id-of-shop_web.1.${task}`, true), observation('network', 'net', true)];
   const reasonFor = (a: readonly HopObservation[], b: readonly HopObservation[]): string | undefined =>
     explain(way, a, b);
@@ -122,7 +122,7 @@ test('a connection is lost behind the last place that its packets passed', () =>
 });
 
 test('an address that nobody has is told as such', () => {
-  const way = senderWay('10.0.1.99');
+  const way = pathFromSender('10.0.1.99');
   assert.match(explain(way, [], []), /no container on network shop has this address/);
 });
 

@@ -2,7 +2,7 @@ import type { FileReferenceInput } from '../../proto/gen/tallship/v1/FileReferen
 import { bad, good, type Parsed } from './parsed.ts';
 import { parseCount, parseMode } from './quantity.ts';
 
-/** A secret or config as a flag names it: `key`, or `source=key,target=/run/key,uid=0,gid=0,mode=0400`. */
+/** A `--secret` or `--config` value: `key`, or `source=key,target=/run/key,uid=0,gid=0,mode=0400`. */
 export function parseFileReference(text: string, kind: string): Parsed<FileReferenceInput> {
   if (!text.includes('=')) return good({ source: text, target: defaultTarget(text, kind) });
   const fields = new Map(
@@ -26,7 +26,7 @@ export function parseFileReference(text: string, kind: string): Parsed<FileRefer
   return good({ source, target, uid: uid.value, gid: gid.value, mode: mode.value });
 }
 
-/** Where a file appears when nobody says: secrets below /run/secrets, configs at the root. */
+/** Secrets default to /run/secrets, and configs to the root directory. */
 export function defaultTarget(name: string, kind: string): string {
   return kind === 'secret' ? name : `/${name}`;
 }

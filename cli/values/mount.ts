@@ -5,7 +5,7 @@ import { parseMode, parseSize } from './quantity.ts';
 
 const propagations = new Set(['private', 'rprivate', 'shared', 'rshared', 'slave', 'rslave']);
 
-/** What the short form says of a path that starts with `.` or `~`. */
+/** Makes a host path absolute. */
 export type ResolvePath = (path: string) => string;
 
 /** Receives each option that does not apply. */

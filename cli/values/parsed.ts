@@ -1,4 +1,4 @@
-/** What a parser of user's text gives: a value, or why the text is none. */
+/** A parsed value, or the reason why the text is invalid. */
 export type Parsed<T> = { readonly ok: true; readonly value: T } | { readonly ok: false; readonly reason: string };
 
 export function good<T>(value: T): Parsed<T> {

@@ -1,6 +1,6 @@
 import { bad, good, type Parsed } from './parsed.ts';
 
-/** One port of a container and where the host answers for it. */
+/** A container port and the host port that it is published on. */
 export interface PortMapping {
   readonly protocol: 'tcp' | 'udp' | 'sctp';
   readonly target: number;

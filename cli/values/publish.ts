@@ -10,7 +10,7 @@ export function parsePublish(text: string): Parsed<readonly PublishedPort[]> {
   return mappings.ok ? publishedPorts(mappings.value) : mappings;
 }
 
-/** Published ports of the routing mesh: each node answers, on the given address of its own alone where there is one. */
+/** Ports of the routing mesh, on which every node listens, at `hostIp` if there is one. */
 export function publishedPorts(mappings: readonly PortMapping[]): Parsed<readonly PublishedPort[]> {
   const ports: PublishedPort[] = [];
   for (const { protocol, target, published, hostIp } of mappings) {

@@ -2,9 +2,9 @@ import { nanosecondsPerMs, parseDuration as nanosecondsIn } from '../../proto/ba
 import { parseSize as bytesIn } from '../../proto/base/size.ts';
 import { bad, good, type Parsed } from './parsed.ts';
 
-/** Durations, sizes and counts as Docker's and Go's users write them. */
+/** Durations, sizes and counts in Docker's and Go's syntax. */
 
-/** Compose knows them, Go does not. */
+/** Compose accepts these units, although Go does not. */
 const longUnits = { d: 86_400e9, w: 604_800e9 };
 
 /** `1m30s`, `500ms`, `1.5h` in milliseconds, at least 1 unless it is zero. */

@@ -1,4 +1,4 @@
-/** Splits a command line into words as a shell does: quotes and backslashes hold blanks together. Undefined: a quote is not closed. */
+/** Splits a command line into words like a shell, honouring quotes and backslashes. Undefined if a quote is not closed. */
 export function splitWords(text: string): string[] | undefined {
   const words: string[] = [];
   let word: string | undefined;
@@ -7,7 +7,7 @@ export function splitWords(text: string): string[] | undefined {
     const char = text.charAt(index);
     if (char === '\\' && quote !== "'") {
       const next = text.charAt((index += 1));
-      // Inside double quotes a backslash stands for itself before ordinary characters (POSIX shell, 2.2.3).
+      // Inside double quotes, a backslash before an ordinary character is literal (POSIX shell, 2.2.3).
       word = (word ?? '') + (quote === '"' && !'$`"\\\n'.includes(next) ? `\\${next}` : next);
     } else if (quote !== '') {
       if (char === quote) quote = '';

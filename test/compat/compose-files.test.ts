@@ -42,7 +42,7 @@ async function compare(root: string, project: GeneratedProject): Promise<boolean
   // For all other keys, docker-compose expands our output to long syntax. It gets no variables and no other file to draw on.
   for (const path of Object.keys(files)) rmSync(join(root, path));
   assert.deepEqual(
-    peerConfig(['--file=-', '--profile=*'], { cwd: request.folder, env: { HOME: root }, input: out }),
+    peerConfig(['--file=-', '--profile=*'], { cwd: request.directory, env: { HOME: root }, input: out }),
     expected,
   );
   return true;

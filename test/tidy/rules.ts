@@ -49,7 +49,7 @@ const layers: Readonly<Record<string, readonly (readonly string[])[]>> = {
 /** Directories whose subdirectories are components, each with a layer of its own. */
 const groups = ['cli/commands', ...Object.keys(layers)];
 
-/** Types of a sibling may be named where the rule book says so: ports are handed in, and their shape must be known. */
+/** Programs whose siblings may import each other's types, because they receive each other as injected dependencies. */
 const typesOfSiblingsAllowed: readonly string[] = ['agent'];
 
 export const linesMax = 600;

@@ -20,7 +20,7 @@ after(() => Promise.all([manager.stop(), engine.stop()]));
 
 /** An agent that refuses the Control API, and answers every other request with its state and a local network's ID. */
 async function withoutManager(state: string, message: string): Promise<string> {
-  const path = join(engine.folder, `${state}.sock`);
+  const path = join(engine.directory, `${state}.sock`);
   const server = createServer(({ url = '' }, response) => {
     if (url.endsWith('/tallship/control')) response.writeHead(412).end(JSON.stringify({ message }));
     else response.end(JSON.stringify({ Id: 'local-bridge', Swarm: { LocalNodeState: state } }));
@@ -46,7 +46,7 @@ for (const [name, first] of Object.entries({ worker, locked })) {
 }
 
 test('a cluster without a working manager gets no local network by accident', async () => {
-  writeFileSync(join(engine.folder, lockedFileName), 'the manager is locked');
+  writeFileSync(join(engine.directory, lockedFileName), 'the manager is locked');
   for (const flags of [`-H ${worker},${locked}`, `-H ${locked}`, '']) {
     const { code, err } = await runTsctl(`${flags} network create web`, { env: engine.env });
     assert.match(err, /the manager is locked/);

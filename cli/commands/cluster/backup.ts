@@ -52,7 +52,7 @@ export async function saveSnapshot(
     await output.sync();
     await rename(partial, file);
   } catch (error) {
-    // Part of the keys would stay where nobody looks for them.
+    // A partial file would leave keys where nobody expects them.
     await rm(partial, { force: true });
     throw error;
   } finally {

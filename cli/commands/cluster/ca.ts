@@ -4,6 +4,7 @@ import { hasOutdatedRoots, isRootRotating } from '../../../proto/model/root-rota
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Control } from '../../client/control.ts';
 import { watchLive } from '../../client/live.ts';
+import { listSome } from '../../output/units.ts';
 import { parseDuration } from '../../values/quantity.ts';
 import type { Context } from '../../context.ts';
 import { note, print, type Io } from '../../base/io.ts';
@@ -98,6 +99,5 @@ function reportState(io: Io, cluster: Cluster, nodes: readonly Node[]): void {
 
 function outdatedNames(nodes: readonly Node[]): string {
   const names = nodes.filter(hasOutdatedRoots).map(({ id, description }) => description.hostname || id);
-  const more = names.length > namesShownMax ? ` and ${names.length - namesShownMax} more` : '';
-  return names.toSorted().slice(0, namesShownMax).join(', ') + more;
+  return listSome(names.toSorted(), namesShownMax);
 }

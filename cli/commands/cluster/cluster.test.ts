@@ -74,19 +74,19 @@ describe('tsctl cluster', () => {
       delete manager.behaviour.beforeCall;
       throw new AppError('unavailable', 'the managers have no leader at the moment');
     };
-    const file = join(manager.folder, 'late');
+    const file = join(manager.directory, 'late');
     assert.equal((await tsctl(`cluster snapshot ${file}`)).out, `${file}: 8 bytes\n`);
   });
 
   it('saves the state, and leaves no part of its keys when that fails', async () => {
-    const file = join(manager.folder, 'saved');
+    const file = join(manager.directory, 'saved');
     assert.equal((await tsctl(`cluster snapshot ${file}`)).out, `${file}: 8 bytes\n`);
     manager.behaviour.beforeCall = (method) => {
       if (method === 'Snapshot ended') throw new AppError('internal', 'the disk is broken');
     };
     assert.equal((await tsctl(`cluster snapshot ${file}.2`)).code, 1);
     delete manager.behaviour.beforeCall;
-    const saved = await readdir(manager.folder);
+    const saved = await readdir(manager.directory);
     assert.deepEqual(
       saved.filter((name) => name.startsWith('saved')),
       ['saved'],

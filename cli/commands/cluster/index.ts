@@ -13,7 +13,6 @@ import { caCommand } from './ca.ts';
 import { applySettings, updateCommand, withSettingFlags } from './settings.ts';
 import { take } from '../shared/flags.ts';
 
-/** Port on which managers answer. */
 const managerPort = 2377;
 const reconnected = 'This node has reached its cluster again. It keeps its ID and role.';
 
@@ -109,7 +108,7 @@ function initCommand(context: Context): Command {
       });
       print(context.io, String(id));
       note(context.io, `\n${context.isRemote ? 'The remote host' : `This host (${hostname()})`} is now a manager.`);
-      // The cluster is made, whatever becomes of this question.
+      // The cluster exists even if this request fails.
       const line = await joinLine(context, 'worker').catch(
         () => 'tsctl cluster token    # run on this host to print the join command',
       );
@@ -129,10 +128,10 @@ function joinCommand(context: Context): Command {
       const engine = await context.engine();
       const addresses = managers.map((address) => (/:\d+$/.test(address) ? address : `${address}:${managerPort}`));
       const token = flags.token === '-' ? (await text(context.io.stdin)).trim() : flags.token;
-      const answer = await engine.json<{ Reconnected?: boolean } | undefined>('POST', '/swarm/join', {
+      const response = await engine.json<{ Reconnected?: boolean } | undefined>('POST', '/swarm/join', {
         body: { ...addressesOf(flags), RemoteAddrs: addresses, JoinToken: token },
       });
-      print(context.io, answer?.Reconnected === true ? reconnected : 'This host has joined the cluster.');
+      print(context.io, response?.Reconnected === true ? reconnected : 'This host has joined the cluster.');
     });
 }
 
@@ -144,7 +143,7 @@ function moveCommand(context: Context): Command {
     .action(async (address: string, { dataPathAddr = '' }: { dataPathAddr?: string }) => {
       const body = { AdvertiseAddr: address, DataPathAddr: dataPathAddr };
       const engine = await context.engine();
-      // A device may have had several to choose from.
+      // An interface may have several addresses.
       const chosen = await engine.json<{ AdvertiseAddr: string }>('POST', '/tallship/address', { body });
       print(context.io, `This host's address is now ${chosen.AdvertiseAddr}.`);
     });
@@ -209,7 +208,7 @@ function infoCommand(context: Context): Command {
     load: async () => {
       const [cluster] = await (await context.control()).list('CLUSTER');
       if (cluster === undefined) throw new AppError('unavailable', 'the cluster is not initialized yet');
-      // Tokens let anybody join: they are shown only by the command that is asked for them.
+      // Tokens let anyone join, so only `cluster token` shows them.
       const { workerToken: _worker, managerToken: _manager, rootKey: _key, ...shown } = cluster;
       return shown;
     },

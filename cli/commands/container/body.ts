@@ -31,6 +31,7 @@ interface PortBinding {
 
 export interface HostBody extends Omit<HostConfig, 'Mounts'> {
   Binds: string[];
+  CgroupnsMode?: string;
   Mounts: object[];
   PortBindings: Record<string, PortBinding[]>;
   CapAdd: string[];
@@ -120,14 +121,14 @@ const mountTypes: Readonly<Record<MountSpec['type'], string>> = {
 /** A `--mount` value in the Engine API's form. */
 export function mountBody(mount: MountInput): object {
   const type = typeof mount.type === 'string' ? mountTypes[mount.type] : 'volume';
-  const front = { Type: type, Source: mount.source ?? '', Target: mount.target, ReadOnly: mount.readOnly ?? false };
-  if (type === 'bind') return { ...front, BindOptions: { Propagation: mount.propagation ?? '' } };
-  if (type === 'image') return { ...front, ImageOptions: { Subpath: mount.subpath ?? '' } };
+  const common = { Type: type, Source: mount.source ?? '', Target: mount.target, ReadOnly: mount.readOnly ?? false };
+  if (type === 'bind') return { ...common, BindOptions: { Propagation: mount.propagation ?? '' } };
+  if (type === 'image') return { ...common, ImageOptions: { Subpath: mount.subpath ?? '' } };
   if (type === 'tmpfs') {
-    return { ...front, TmpfsOptions: { SizeBytes: Number(mount.tmpfsSizeBytes ?? 0), Mode: mount.tmpfsMode ?? 0 } };
+    return { ...common, TmpfsOptions: { SizeBytes: Number(mount.tmpfsSizeBytes ?? 0), Mode: mount.tmpfsMode ?? 0 } };
   }
   return {
-    ...front,
+    ...common,
     VolumeOptions: {
       NoCopy: mount.noCopy ?? false,
       Labels: mount.volumeLabels ?? {},

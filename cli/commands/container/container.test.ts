@@ -29,7 +29,7 @@ describe('tsctl on one host', () => {
   let started = Promise.withResolvers<void>();
   let isPulled = false;
   const tsctl = (line: string, stdin?: string): Promise<Outcome> =>
-    runTsctl(line, { env: engine.env, cwd: engine.folder, ...(stdin === undefined ? {} : { stdin }) });
+    runTsctl(line, { env: engine.env, cwd: engine.directory, ...(stdin === undefined ? {} : { stdin }) });
   const bodyOf = (request: string): Record<string, unknown> =>
     JSON.parse(engine.received(request)?.body.toString() ?? '{}') as Record<string, unknown>;
 
@@ -138,7 +138,7 @@ describe('tsctl on one host', () => {
   });
 
   it('copies files into a directory of a container', async () => {
-    writeFileSync(join(engine.folder, 'a.txt'), 'content');
+    writeFileSync(join(engine.directory, 'a.txt'), 'content');
     const { code, err } = await tsctl('cp a.txt web:/tmp');
     assert.equal(code, 0, err);
     const archive = engine.received('PUT /containers/web/archive')?.body;
@@ -146,11 +146,12 @@ describe('tsctl on one host', () => {
   });
 
   it('build honours .dockerignore and reports why it failed', async () => {
-    const folder = join(engine.folder, 'app');
-    mkdirSync(join(folder, 'node_modules/x'), { recursive: true });
-    for (const name of ['node_modules/x/big', 'node_modules/keep', 'index.js']) writeFileSync(join(folder, name), name);
-    writeFileSync(join(folder, '.dockerignore'), 'node_modules\n!node_modules/keep\nDockerfile\n');
-    writeFileSync(join(folder, 'Dockerfile'), 'FROM x\n');
+    const directory = join(engine.directory, 'app');
+    mkdirSync(join(directory, 'node_modules/x'), { recursive: true });
+    for (const name of ['node_modules/x/big', 'node_modules/keep', 'index.js'])
+      writeFileSync(join(directory, name), name);
+    writeFileSync(join(directory, '.dockerignore'), 'node_modules\n!node_modules/keep\nDockerfile\n');
+    writeFileSync(join(directory, 'Dockerfile'), 'FROM x\n');
     const { code, out, err } = await tsctl('build -t app --build-arg V=1 app');
     assert.deepEqual([code, out, err], [1, 'Step 1/1 : FROM x\n', 'tsctl: no x\n']);
     const request = engine.received('POST /build');
@@ -180,14 +181,14 @@ describe('tsctl on one host', () => {
 
   it('keeps logins in the file that Docker reads', async () => {
     writeFileSync(
-      join(engine.folder, 'config.json'),
+      join(engine.directory, 'config.json'),
       JSON.stringify({ auths: { 'r.example': { auth: btoa('a:b:c') } } }),
     );
-    const env = { ...engine.env, DOCKER_CONFIG: engine.folder };
+    const env = { ...engine.env, DOCKER_CONFIG: engine.directory };
     await runTsctl('pull -q r.example/web', { env });
     const header = engine.received('POST /images/create')?.headers['x-registry-auth'];
     assert.match(Buffer.from(String(header), 'base64url').toString(), /"username":"a","password":"b:c"/);
     await runTsctl('logout r.example', { env });
-    assert.deepEqual(JSON.parse(readFileSync(join(engine.folder, 'config.json'), 'utf8')), { auths: {} });
+    assert.deepEqual(JSON.parse(readFileSync(join(engine.directory, 'config.json'), 'utf8')), { auths: {} });
   });
 });

@@ -39,7 +39,7 @@ interface ContainerPath {
   readonly path: string;
 }
 
-/** `web:/etc`; a path that begins with `/` or `.` is one of this host though it may hold a colon. */
+/** `web:/etc`. A path that begins with `/` or `.` is local even if it contains a colon. */
 function containerPath(text: string): ContainerPath | undefined {
   const colon = text.indexOf(':');
   return colon < 1 || text.startsWith('.') || isAbsolute(text)
@@ -64,14 +64,14 @@ function parseStat(header: string | string[] | undefined): PathStat {
   return JSON.parse(Buffer.from(text, 'base64').toString()) as PathStat;
 }
 
-/** As `cp -r` decides: into a directory that exists, else under the new name. A source that ends with `/.` means its contents. */
+/** Like `cp -r`: copies into an existing directory, or else under the new name. A source that ends with `/.` means its contents. */
 async function copyOut({ io }: Context, engine: Engine, { container, path }: ContainerPath, to: string): Promise<void> {
-  const answer = await engine.stream('GET', `/containers/${container}/archive`, { query: { path } });
+  const archive = await engine.stream('GET', `/containers/${container}/archive`, { query: { path } });
   if (to === '-') {
-    await pipeline(answer, io.stdout, { end: false });
+    await pipeline(archive, io.stdout, { end: false });
     return;
   }
-  const stat = parseStat(answer.headers['x-docker-container-path-stat']);
+  const stat = parseStat(archive.headers['x-docker-container-path-stat']);
   const target = resolve(io.cwd, to);
   const intoDirectory = existsSync(target) && statSync(target).isDirectory();
   if (!intoDirectory && to.endsWith('/') && !isDirectory(stat))
@@ -79,8 +79,8 @@ async function copyOut({ io }: Context, engine: Engine, { container, path }: Con
   if (isDirectory(stat) && existsSync(target) && !intoDirectory) {
     throw new AppError('invalid', `cannot overwrite file ${to} with a directory`);
   }
-  if (intoDirectory && !path.endsWith('/.')) await unpackFiles(answer, target);
-  else await unpackFiles(answer, dirname(target), basename(target));
+  if (intoDirectory && !path.endsWith('/.')) await unpackFiles(archive, target);
+  else await unpackFiles(archive, dirname(target), basename(target));
 }
 
 async function copyIn(
@@ -90,8 +90,8 @@ async function copyIn(
   to: ContainerPath,
   followLinks: boolean,
 ): Promise<void> {
-  const put = (folder: string, stream: NodeJS.ReadableStream): Promise<unknown> =>
-    engine.json('PUT', `/containers/${to.container}/archive`, { query: { path: folder }, stream: stream as never });
+  const put = (directory: string, stream: NodeJS.ReadableStream): Promise<unknown> =>
+    engine.json('PUT', `/containers/${to.container}/archive`, { query: { path: directory }, stream: stream as never });
   if (from === '-') {
     await put(to.path, io.stdin);
     return;
@@ -100,9 +100,9 @@ async function copyIn(
   if (!existsSync(source)) throw new AppError('notFound', `no such file or directory: ${from}`);
   const isContents = from.endsWith('/.');
   const target = await statInContainer(engine, to);
-  const pack = { folder: dirname(source), names: [basename(source)], followLinks };
+  const pack = { directory: dirname(source), names: [basename(source)], followLinks };
   if (target !== undefined && isDirectory(target)) {
-    await put(to.path, isContents ? packFiles({ ...pack, folder: source, names: ['.'] }) : packFiles(pack));
+    await put(to.path, isContents ? packFiles({ ...pack, directory: source, names: ['.'] }) : packFiles(pack));
     return;
   }
   if (target !== undefined && statSync(source).isDirectory()) {

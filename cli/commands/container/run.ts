@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { json } from 'node:stream/consumers';
 import { Command, Option } from 'commander';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { joinConsole } from '../../client/console.ts';
+import { attachConsole } from '../../client/console.ts';
 import type { Engine, HijackedStream } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { isTerminal, note, print } from '../../base/io.ts';
@@ -30,7 +30,7 @@ interface RunFlags extends CreateFlags {
   readonly interactive?: boolean;
 }
 
-/** What Docker gives when the container could not even be made or started. */
+/** Docker's exit code for a container that could not be created or started. */
 const notStarted = 125;
 
 function withCreateFlags(command: Command): Command {
@@ -89,7 +89,7 @@ function bodyOf(image: string, args: string[], flags: RunFlags, self: Command): 
   body.AttachStdin = streams.includes('stdin');
   body.AttachStdout = streams.includes('stdout');
   body.AttachStderr = streams.includes('stderr');
-  // The process sees the end of its input when we go.
+  // The process's stdin is closed when the client disconnects.
   body.StdinOnce = body.AttachStdin && body.OpenStdin;
   return body;
 }
@@ -125,7 +125,7 @@ async function runInForeground(
   }
   const query = { stream: true, stdin: body.AttachStdin, stdout: body.AttachStdout, stderr: body.AttachStderr };
   using open = new DisposableStack();
-  // Joined before the start, so that not a byte is missed; waited for before it, so that the fastest end is seen.
+  // Attach and wait before starting, so that no output is lost and an immediate exit is seen.
   const stream = await engine.hijack('POST', `/containers/${id}/attach`, { query });
   open.defer(() => stream.socket.destroy());
   const condition = flags.rm ? 'removed' : 'next-exit';
@@ -133,40 +133,40 @@ async function runInForeground(
   open.defer(() => waiting.destroy());
   await engine.json('POST', `/containers/${id}/start`).catch(async (error: unknown) => {
     context.exitCode = startFailureCode(error);
-    // What never ran never ends, so nobody else removes it.
+    // Auto-removal happens on exit, and this container never started.
     if (flags.rm)
       await engine.json('DELETE', `/containers/${id}`, { query: { force: true, v: true } }).catch(() => undefined);
     throw error;
   });
   if (!body.Tty && flags.sigProxy !== 'false') open.defer(forwardSignals(context, engine, id));
   const options = { ...flags, tty: body.Tty, interactive: body.AttachStdin };
-  const end = await joinContainer(context, engine, id, stream, options);
-  // Awaited here: the answer must still be open.
+  const end = await attachContainer(context, engine, id, stream, options);
+  // Awaited here, while the response is still open.
   return end === 'detached' ? 0 : await exitCodeOf(waiting);
 }
 
-/** As a shell has it: 127 for a program that is not there, 126 for one that may not be run. */
+/** As in shells and Docker: 127 if the OCI runtime cannot find the program, 126 if it may not execute it. */
 function startFailureCode(error: unknown): number {
-  const words = error instanceof Error ? error.message : '';
-  if (/not found|no such file|not a directory/i.test(words)) return 127;
-  return /permission denied/i.test(words) ? 126 : notStarted;
+  const message = error instanceof Error ? error.message : '';
+  if (/not found|no such file|not a directory/i.test(message)) return 127;
+  return /permission denied/i.test(message) ? 126 : notStarted;
 }
 
-export function joinContainer(
+export function attachContainer(
   { io }: Context,
   engine: Engine,
   id: string,
   stream: HijackedStream,
   options: { readonly tty: boolean; readonly interactive: boolean; readonly detachKeys?: string },
 ): Promise<'ended' | 'detached'> {
-  return joinConsole(io, stream, {
+  return attachConsole(io, stream, {
     ...options,
     resize: ({ rows, columns }) => engine.json('POST', `/containers/${id}/resize`, { query: { h: rows, w: columns } }),
   });
 }
 
-async function exitCodeOf(answer: AsyncIterable<Buffer>): Promise<number> {
-  const { StatusCode: code, Error: error } = (await json(answer)) as {
+async function exitCodeOf(response: AsyncIterable<Buffer>): Promise<number> {
+  const { StatusCode: code, Error: error } = (await json(response)) as {
     StatusCode: number;
     Error?: { Message: string } | null;
   };
@@ -174,7 +174,7 @@ async function exitCodeOf(answer: AsyncIterable<Buffer>): Promise<number> {
   return code;
 }
 
-/** Ctrl-C is meant for the program, as if it ran here. */
+/** Forwards signals such as Ctrl-C to the container's process. */
 export function forwardSignals({ io }: Context, engine: Engine, id: string): () => void {
   return io.takeSignals((signal) => {
     engine.json('POST', `/containers/${id}/kill`, { query: { signal } }).catch(() => undefined);

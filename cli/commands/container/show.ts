@@ -27,8 +27,12 @@ export function logsCommand(context: Context): Command {
     .action(async (container: string, flags: LogsFlags) => {
       const { follow, tail, since, until, timestamps, details } = flags;
       const query = { stdout: true, stderr: true, follow, tail, since, until, timestamps, details };
-      const answer = await (await context.engine()).stream('GET', `/containers/${container}/logs`, { query });
-      await show(answer, context.io, answer.headers['content-type'] === 'application/vnd.docker.multiplexed-stream');
+      const response = await (await context.engine()).stream('GET', `/containers/${container}/logs`, { query });
+      await show(
+        response,
+        context.io,
+        response.headers['content-type'] === 'application/vnd.docker.multiplexed-stream',
+      );
     });
 }
 
@@ -39,11 +43,14 @@ export function topCommand(context: Context): Command {
     .argument('[ps arguments...]')
     .passThroughOptions()
     .action(async (container: string, args: string[]) => {
-      const { Titles: titles, Processes: processes } = await (
-        await context.engine()
-      ).json<{ Titles: string[]; Processes: string[][] }>('GET', `/containers/${container}/top`, {
-        query: { ps_args: args.length === 0 ? undefined : args.join(' ') },
-      });
+      const engine = await context.engine();
+      const { Titles: titles, Processes: processes } = await engine.json<{ Titles: string[]; Processes: string[][] }>(
+        'GET',
+        `/containers/${container}/top`,
+        {
+          query: { ps_args: args.length === 0 ? undefined : args.join(' ') },
+        },
+      );
       for (const line of renderTable(titles, processes)) print(context.io, line);
     });
 }

@@ -1,16 +1,11 @@
 import { Command } from 'commander';
+import type { ContainerInspectInfo } from 'dockerode';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { joinConsole } from '../../client/console.ts';
+import { attachConsole } from '../../client/console.ts';
 import type { Context } from '../../context.ts';
 import { isTerminal, print } from '../../base/io.ts';
 import { repeated } from '../shared/repeated.ts';
-import { joinContainer, forwardSignals } from './run.ts';
-
-interface ContainerState {
-  readonly Id: string;
-  readonly Config: { readonly Tty: boolean; readonly OpenStdin: boolean };
-  readonly State: { readonly Running: boolean; readonly Paused: boolean; readonly ExitCode: number };
-}
+import { attachContainer, forwardSignals } from './run.ts';
 
 export function startCommand(context: Context): Command {
   return new Command('start')
@@ -55,11 +50,8 @@ interface AttachOptions {
 
 async function attach(context: Context, container: string, options: AttachOptions): Promise<void> {
   const engine = await context.engine();
-  const {
-    Id: id,
-    Config: config,
-    State: state,
-  } = await engine.json<ContainerState>('GET', `/containers/${container}/json`);
+  const inspected = await engine.json<ContainerInspectInfo>('GET', `/containers/${container}/json`);
+  const { Id: id, Config: config, State: state } = inspected;
   if (!options.starts && !state.Running) {
     throw new AppError(
       'failedPrecondition',
@@ -71,7 +63,7 @@ async function attach(context: Context, container: string, options: AttachOption
   const stream = await engine.hijack('POST', `/containers/${id}/attach`, { query });
   if (options.starts) await engine.json('POST', `/containers/${id}/start`);
   const release = config.Tty || options.sigProxy === 'false' ? () => undefined : forwardSignals(context, engine, id);
-  const end = await joinContainer(context, engine, id, stream, { ...options, tty: config.Tty, interactive }).finally(
+  const end = await attachContainer(context, engine, id, stream, { ...options, tty: config.Tty, interactive }).finally(
     release,
   );
   if (end === 'detached') return;
@@ -111,7 +103,7 @@ export function execCommand(context: Context): Command {
   });
 }
 
-/** Gives the program's exit code. */
+/** Returns the program's exit code. */
 export async function execIn(context: Context, container: string, words: string[], flags: ExecFlags): Promise<number> {
   const { io } = context;
   const engine = await context.engine();
@@ -138,7 +130,7 @@ export async function execIn(context: Context, container: string, words: string[
     return 0;
   }
   const stream = await engine.hijack('POST', `/exec/${id}/start`, { body });
-  const end = await joinConsole(io, stream, {
+  const end = await attachConsole(io, stream, {
     tty,
     interactive,
     detachKeys: flags.detachKeys,

@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import type { CPUStats } from 'dockerode';
 import type { Engine } from '../../client/engine.ts';
 import type { Context } from '../../context.ts';
 import { columnsOf, isTerminal } from '../../base/io.ts';
@@ -9,8 +10,8 @@ import { binarySize, decimalSize, shortId } from '../../output/units.ts';
 interface Stats {
   readonly id: string;
   readonly name: string;
-  readonly cpu_stats: CpuStats;
-  readonly precpu_stats: CpuStats;
+  readonly cpu_stats: CPUStats;
+  readonly precpu_stats: CPUStats;
   readonly memory_stats: {
     readonly usage?: number;
     readonly limit?: number;
@@ -23,20 +24,14 @@ interface Stats {
   readonly pids_stats?: { readonly current?: number };
 }
 
-interface CpuStats {
-  readonly cpu_usage: { readonly total_usage: number };
-  readonly system_cpu_usage?: number;
-  readonly online_cpus?: number;
-}
-
-/** Share of one core, in percent, between the two samples of an answer. */
+/** Percent of one core, between the two samples of a response. */
 function cpuPercent({ cpu_stats: now, precpu_stats: before }: Stats): number {
   const used = now.cpu_usage.total_usage - before.cpu_usage.total_usage;
   const passed = (now.system_cpu_usage ?? 0) - (before.system_cpu_usage ?? 0);
   return passed > 0 && used > 0 ? (used / passed) * (now.online_cpus ?? 1) * 100 : 0;
 }
 
-/** Without the page cache that the kernel would give up at once. */
+/** Excludes the inactive page cache, which the kernel can reclaim at once. */
 function memoryUsed({ memory_stats: { usage = 0, stats = {} } }: Stats): number {
   return Math.max(0, usage - (stats.inactive_file ?? stats.total_inactive_file ?? 0));
 }
@@ -106,18 +101,18 @@ export function statsCommand(context: Context): Command {
   return withListFlags(command).action(
     async (containers: string[], flags: ListFlags & { all?: boolean; stream: boolean }) => {
       const engine = await context.engine();
-      const goesOn = flags.stream && isTerminal(context.io.stdout);
+      const isLive = flags.stream && isTerminal(context.io.stdout);
       do {
         const ids = containers.length > 0 ? containers : await idsOf(engine, flags.all ?? false);
-        // Each answer takes the second between its two samples: that is the pace of the loop.
+        // Each response takes the second between its two samples, which paces the loop.
         const rows = await Promise.all(
           ids.map(async (id, index) => ({
             ...(await engine.json<Stats>('GET', `/containers/${id}/stats`, { query: { stream: false } })),
             reference: containers[index],
           })),
         );
-        showScreen(context.io, await listLines(listing, rows, flags, columnsOf(context.io.stdout)), goesOn);
-      } while (goesOn && !context.io.signal.aborted);
+        showScreen(context.io, await listLines(listing, rows, flags, columnsOf(context.io.stdout)), isLive);
+      } while (isLive && !context.io.signal.aborted);
     },
   );
 }

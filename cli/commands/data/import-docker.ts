@@ -9,7 +9,7 @@ import type { Context } from '../../context.ts';
 import { note } from '../../base/io.ts';
 import { readNamed } from '../../base/read-file.ts';
 
-/** `tsctl config import-docker`: the settings of Docker's daemon as those of Tallship's agent. */
+/** `tsctl config import-docker` converts Docker's daemon settings to the agent's. */
 
 const texts = z.array(z.string());
 const daemon = z.looseObject({
@@ -42,8 +42,8 @@ const daemon = z.looseObject({
 });
 type Daemon = z.infer<typeof daemon>;
 
-/** What needs no setting here, because it is always so. */
-const always = new Set([
+/** Settings whose behaviour is built in. */
+const alwaysOn = new Set([
   'live-restore',
   'containerd',
   'features',
@@ -53,7 +53,7 @@ const always = new Set([
   'ip-forward',
 ]);
 
-/** Settings that have another place here; for all others there is none. */
+/** Settings with an equivalent that cannot be converted automatically. */
 const elsewhere: Readonly<Record<string, string>> = {
   'data-root': 'set stateDirectory to a separate directory; it cannot be shared with Docker',
   'exec-root': 'set runDirectory to a separate directory; it cannot be shared with Docker',
@@ -65,7 +65,7 @@ const elsewhere: Readonly<Record<string, string>> = {
 
 /** `agent.yaml` as an object, and a sentence for each setting that is not in it. */
 export function convertDaemon(settings: Daemon): { readonly agent: object; readonly left: readonly string[] } {
-  const unknown = Object.keys(settings).filter((name) => !(name in daemon.shape) && !always.has(name));
+  const unknown = Object.keys(settings).filter((name) => !(name in daemon.shape) && !alwaysOn.has(name));
   const { hosts = [], labels = [], group, dns } = settings;
   const ranges = (settings['insecure-registries'] ?? []).filter(isRange);
   const own = hosts.filter((host) => host.startsWith('tcp://') || host.startsWith('unix:///'));
@@ -110,7 +110,7 @@ function isRange(registry: string): boolean {
   return registry.includes('/');
 }
 
-/** Docker made a user of its own for `default`, whose ids are still set aside. */
+/** For `default`, Docker created the user dockremap, whose subordinate IDs are still reserved. */
 function usersOf(name: string | undefined): string | undefined {
   if (name === undefined || name === '') return undefined;
   return name === 'default' ? 'dockremap' : name;
@@ -136,11 +136,11 @@ function containersOf({ init, 'default-shm-size': size, 'default-ulimits': limit
 function logOf(settings: Daemon): object | undefined {
   const [driver, options] = [settings['log-driver'], settings['log-opts']];
   if (driver === undefined && options === undefined) return undefined;
-  // Docker's options are for its own default.
+  // Without a driver, the options are for Docker's default one.
   return withoutUnset({ driver: driver ?? 'json-file', options });
 }
 
-/** Mirrors stand in for Docker's default registry: the first becomes the default one here, which has none of its own. */
+/** Docker's mirrors replace its default registry, so the first one becomes the agent's default registry. */
 function registriesOf(settings: Daemon): object {
   const [first, ...mirrors] = settings['registry-mirrors'] ?? [];
   const registries: Record<string, object> = Object.fromEntries(

@@ -15,10 +15,10 @@ import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts'
 import { renderOutline } from '../../output/outline.ts';
 import { withUnsupported } from '../shared/unsupported.ts';
 
-/** `secret` and `config` are alike, but for what the managers give back. */
+/** The `secret` and `config` commands differ only in that the managers never return a secret's content. */
 
-const words = { SECRET: 'secret', CONFIG: 'config' } as const;
-type Kind = keyof typeof words;
+const nouns = { SECRET: 'secret', CONFIG: 'config' } as const;
+type Kind = keyof typeof nouns;
 
 const listing: Listing<Secret | Config> = {
   id: ({ id }, full) => shortId(id, full),
@@ -55,25 +55,25 @@ function prettyData(kind: Kind, { id, spec, createdAtMs, updatedAtMs }: Secret |
 }
 
 function dataCommand(context: Context, kind: Kind): Command {
-  const word = words[kind];
+  const noun = nouns[kind];
   const description =
     kind === 'SECRET'
       ? 'Manage secrets: passwords and keys mounted into containers'
       : 'Manage configs: non-sensitive files mounted into containers';
   const inspect = inspectObjectCommand(context, {
-    description: `Show details of ${word}s${kind === 'SECRET' ? ', without their content' : ''}`,
-    argument: `<${word}...>`,
+    description: `Show details of ${noun}s${kind === 'SECRET' ? ', without their content' : ''}`,
+    argument: `<${noun}...>`,
     load: async (reference) => (await context.control()).get(kind, reference),
-    docker: ({ id }) => dockerObject(context, `/${word}s/${id}`),
+    docker: ({ id }) => dockerObject(context, `/${noun}s/${id}`),
     pretty: (object) => prettyData(kind, object),
   });
-  return new Command(word)
+  return new Command(noun)
     .description(description)
     .addCommand(createCommand(context, kind))
     .addCommand(listCommand(context, kind))
     .addCommand(inspect)
     .addCommand(rotateCommand(context, kind))
-    .addCommand(removeObjectCommand(context, kind).description(`Remove ${word}s that no service uses`));
+    .addCommand(removeObjectCommand(context, kind).description(`Remove ${noun}s that no service uses`));
 }
 
 export function secretCommand(context: Context): Command {
@@ -93,7 +93,7 @@ function createCommand(context: Context, kind: Kind): Command {
   const command = new Command('create');
   if (kind === 'SECRET') withUnsupported(command, ['-d, --driver <driver>', 'secret plugins cannot be loaded']);
   return command
-    .description(`Create a ${words[kind]} from a file or standard input`)
+    .description(`Create a ${nouns[kind]} from a file or standard input`)
     .argument('<name>')
     .argument('[file]', 'file to read, or - for standard input', '-')
     .addOption(repeated('-l, --label <key=value>', 'add a label'))
@@ -106,10 +106,10 @@ function createCommand(context: Context, kind: Kind): Command {
       const control = await context.control();
       const startedAtMs = Date.now();
       await control.change(async (again) => {
-        // Names are unique: what appeared since we began is what we sent.
+        // Names are unique, so an object created since the first attempt is this one.
         const [present] = again ? await control.list(kind, { names: [name] }) : [];
         if (present !== undefined && present.createdAtMs >= startedAtMs - clockSkewMs) return [];
-        return [{ action: 'CREATE', object: { [words[kind]]: { spec: { name, labels, data, templateDriver } } } }];
+        return [{ action: 'CREATE', object: { [nouns[kind]]: { spec: { name, labels, data, templateDriver } } } }];
       });
       print(context.io, (await control.get(kind, name)).id);
     });
@@ -119,7 +119,7 @@ function createCommand(context: Context, kind: Kind): Command {
 const clockSkewMs = 5000;
 
 function listCommand(context: Context, kind: Kind): Command {
-  const command = new Command('ls').alias('list').description(`List ${words[kind]}s`);
+  const command = new Command('ls').alias('list').description(`List ${nouns[kind]}s`);
   const load = async (): Promise<(Secret | Config)[]> => {
     const objects: (Secret | Config)[] = await (await context.control()).list(kind);
     return objects.toSorted((a, b) => a.spec.name.localeCompare(b.spec.name));

@@ -19,10 +19,10 @@ interface RotateFlags extends WaitFlags {
 }
 
 export function rotateCommand(context: Context, kind: Kind): Command {
-  const word = fieldOfKind[kind];
+  const noun = fieldOfKind[kind];
   const command = new Command('rotate')
-    .description(`Replace the content of a ${word} in every service that uses it`)
-    .argument(`<${word}>`)
+    .description(`Replace the content of a ${noun} in every service that uses it`)
+    .argument(`<${noun}>`)
     .argument('[file]', 'file to read, or - for standard input (the default)')
     .option('-s, --signal <signal>', 'rewrite the file in running containers and signal them instead of replacing them')
     .option('--rollback', 'restore the content from before the last rotation');
@@ -38,11 +38,11 @@ export function rotateCommand(context: Context, kind: Kind): Command {
       const { id } = again ? await control.get(kind, name) : before;
       // Sending the same content twice is harmless, but a second rollback would undo the first.
       if (flags.rollback && id !== before.id) return [];
-      return [{ action: flags.rollback ? 'ROLLBACK' : 'ROTATE', object: { [word]: { id, ...content, ...rotation } } }];
+      return [{ action: flags.rollback ? 'ROLLBACK' : 'ROTATE', object: { [noun]: { id, ...content, ...rotation } } }];
     });
     const current = await control.get(kind, name);
     print(context.io, current.id);
-    if (current.id === before.id) note(context.io, `${word} ${name} already has this content`);
+    if (current.id === before.id) note(context.io, `${noun} ${name} already has this content`);
     await followUsers(context, current, flags);
   });
 }

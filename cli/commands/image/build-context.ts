@@ -13,24 +13,24 @@ export interface BuildContext {
   readonly archive: Readable;
   /** Path of the Dockerfile in the archive. */
   readonly dockerfile: string;
-  /** Takes temporary files away. */
+  /** Removes temporary files. */
   readonly dispose: () => void;
 }
 
-/** A name that no context has by chance. */
+/** Unlikely to collide with a file in the context. */
 const addedName = '.dockerfile.tsctl';
 
 /**
- * What a build may read: the directory without what `.dockerignore` names. A Dockerfile from elsewhere, or from standard input, is put
- * beside it; `file` may also be its text.
+ * The directory without the paths in `.dockerignore`. A Dockerfile from outside it or from standard input is added to the archive;
+ * `file` may also be its text.
  */
 export async function openBuildContext(
   io: Io,
-  folder: string,
+  directory: string,
   file: string | Uint8Array | undefined,
 ): Promise<BuildContext> {
-  if (folder === '-') return contextFromInput(await buffer(io.stdin));
-  const root = resolve(io.cwd, folder);
+  if (directory === '-') return contextFromInput(await buffer(io.stdin));
+  const root = resolve(io.cwd, directory);
   requireDirectory(root);
   if (file instanceof Uint8Array) return withOwnDockerfile(root, file);
   const path = file === undefined ? defaultDockerfile(root) : resolve(io.cwd, file);
@@ -40,14 +40,14 @@ export async function openBuildContext(
     throw new AppError('notFound', `Dockerfile ${path} does not exist; set its path with -f or build.dockerfile`);
   }
   if (!isInside) return withOwnDockerfile(root, file === '-' ? await buffer(io.stdin) : readNamed(path));
-  const archive = packFiles({ folder: root, names: filesOf(root, inside), exact: true });
+  const archive = packFiles({ directory: root, names: filesOf(root, inside), exact: true });
   return { archive, dockerfile: inside, dispose: () => undefined };
 }
 
 /** A directory without what its `.dockerignore` names, for use as a named context. */
 export function packContext(root: string): Readable {
   requireDirectory(root);
-  return packFiles({ folder: root, names: filesOf(root, undefined), exact: true });
+  return packFiles({ directory: root, names: filesOf(root, undefined), exact: true });
 }
 
 function requireDirectory(root: string): void {
@@ -64,17 +64,17 @@ function defaultDockerfile(root: string): string {
 
 function withOwnDockerfile(root: string, text: Uint8Array): BuildContext {
   const names = filesOf(root, undefined);
-  return withAddedFile(text, (extra) => packFiles({ folder: root, names, exact: true, extra }));
+  return withAddedFile(text, (extra) => packFiles({ directory: root, names, exact: true, extra }));
 }
 
-function withAddedFile(text: Uint8Array, pack: (extra: { folder: string; name: string }) => Readable): BuildContext {
-  const folder = mkdtempSync(join(tmpdir(), 'tsctl-build-'));
-  writeFileSync(join(folder, addedName), text);
-  const dispose = (): void => rmSync(folder, { recursive: true, force: true });
-  return { archive: pack({ folder, name: addedName }), dockerfile: addedName, dispose };
+function withAddedFile(text: Uint8Array, pack: (extra: { directory: string; name: string }) => Readable): BuildContext {
+  const directory = mkdtempSync(join(tmpdir(), 'tsctl-build-'));
+  writeFileSync(join(directory, addedName), text);
+  const dispose = (): void => rmSync(directory, { recursive: true, force: true });
+  return { archive: pack({ directory, name: addedName }), dockerfile: addedName, dispose };
 }
 
-/** Beginnings of gzip, bzip2, xz and zstd; tar has its mark at byte 257. */
+/** The magic numbers of gzip, bzip2, xz and zstd. That of tar is at byte 257. */
 const packedMarks = ['1f8b', '425a68', 'fd377a58', '28b52ffd'];
 
 /** Standard input holds an archive of the whole context, or a Dockerfile that needs none. */
@@ -83,30 +83,30 @@ function contextFromInput(input: Buffer): BuildContext {
   const isArchive =
     packedMarks.some((mark) => start.startsWith(mark)) || input.subarray(257, 262).toString() === 'ustar';
   if (isArchive) return { archive: Readable.from([input]), dockerfile: 'Dockerfile', dispose: () => undefined };
-  return withAddedFile(input, ({ folder, name }) => packFiles({ folder, names: [name] }));
+  return withAddedFile(input, ({ directory, name }) => packFiles({ directory, names: [name] }));
 }
 
 function filesOf(root: string, dockerfile: string | undefined): string[] {
   const rules = readRules(root, dockerfile);
   const ignore = dockerignore.default({ ignorecase: false }).add([...rules]);
   const accepts = ignore.createFilter();
-  // With an exception somewhere, an ignored directory may still hold something that is wanted.
+  // With a `!` rule, an ignored directory may still contain included files.
   const hasExceptions = rules.some((rule) => rule.startsWith('!'));
-  const walk = (folder: string): string[] =>
-    readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
-      const path = folder === '' ? entry.name : `${folder}/${entry.name}`;
+  const walk = (directory: string): string[] =>
+    readdirSync(join(root, directory), { withFileTypes: true }).flatMap((entry) => {
+      const path = directory === '' ? entry.name : `${directory}/${entry.name}`;
       const isWanted = accepts(path);
       const below = entry.isDirectory() && (isWanted || hasExceptions) ? walk(path) : [];
       return isWanted || below.length > 0 ? [path, ...below] : [];
     });
-  // These two are sent whatever the rules say: the build needs them.
+  // The build needs these two even if they are ignored.
   const needed = [dockerfile, '.dockerignore'].filter(
     (path) => path !== undefined && statSync(join(root, path), { throwIfNoEntry: false }) !== undefined,
   );
   return [...new Set([...walk(''), ...needed.filter((path) => path !== undefined)])];
 }
 
-/** `Dockerfile.dockerignore` counts before `.dockerignore`. */
+/** `Dockerfile.dockerignore` takes precedence over `.dockerignore`. */
 function readRules(root: string, dockerfile: string | undefined): string[] {
   for (const name of [dockerfile === undefined ? undefined : `${dockerfile}.dockerignore`, '.dockerignore']) {
     if (name === undefined) continue;

@@ -42,14 +42,14 @@ export async function buildImage(context: Context, build: ImageBuild, options: B
     noCacheStages: build.noCacheStages ?? [],
     sshIds: [...sshSockets.keys()],
   };
-  const { folder, dockerfile: file } = build;
+  const { directory, dockerfile: file } = build;
   const query = queryOf(build, options);
-  if (isRemoteContext(folder)) {
+  if (isRemoteContext(directory)) {
     const inline = file instanceof Uint8Array ? { dockerfileText: Buffer.from(file).toString() } : {};
-    const remote = { ...query, remote: folder, dockerfile: typeof file === 'string' ? file : undefined };
+    const remote = { ...query, remote: directory, dockerfile: typeof file === 'string' ? file : undefined };
     return await runBuild(context, withExtras({ query: remote }, { ...extras, ...inline }), sshSockets);
   }
-  const { archive, dockerfile, dispose } = await openBuildContext(context.io, folder, file);
+  const { archive, dockerfile, dispose } = await openBuildContext(context.io, directory, file);
   cleanup.defer(dispose);
   return await runBuild(context, withExtras({ query: { ...query, dockerfile }, stream: archive }, extras), sshSockets);
 }

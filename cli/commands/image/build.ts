@@ -54,15 +54,15 @@ export function buildCommand(context: Context): Command {
     .option('--network <mode>', 'network mode for RUN instructions: default, host or none')
     .option('--iidfile <file>', 'write the image ID to a file')
     .option('-q, --quiet', 'print only the image ID')
-    .action((folder: string, flags: BuildFlags) => build(context, folder, flags));
+    .action((directory: string, flags: BuildFlags) => build(context, directory, flags));
 }
 
-/** `NAME` alone takes its value from the environment; without one there the Dockerfile's own counts. */
+/** `NAME` alone takes its value from the environment, or else keeps the Dockerfile's default. */
 function argumentOf(text: string, { env }: Io): Readonly<Record<string, string | undefined>> {
   return text.includes('=') ? pairOf(text) : { [text]: env[text] };
 }
 
-async function build(context: Context, folder: string, flags: BuildFlags): Promise<void> {
+async function build(context: Context, directory: string, flags: BuildFlags): Promise<void> {
   const { file, buildArg = [], label = [], tag = [], cache, pull = false, iidfile, squash, quiet, ...others } = flags;
   const { secret = [], push = false, ...rest } = others;
   if (push && tag.length === 0) throw new AppError('invalid', '--push needs an image name: add --tag');
@@ -70,7 +70,7 @@ async function build(context: Context, folder: string, flags: BuildFlags): Promi
     context,
     {
       ...rest,
-      folder,
+      directory,
       ...(file === undefined ? {} : { dockerfile: file }),
       tags: tag,
       args: Object.assign({}, ...buildArg.map((text) => argumentOf(text, context.io))) as ImageBuild['args'],

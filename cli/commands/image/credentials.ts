@@ -14,7 +14,7 @@ import { AppError, toAppError } from '../../../proto/rpc/error.ts';
 import { note, type Io } from '../../base/io.ts';
 import { replaceFile } from '../../base/replace-file.ts';
 
-/** Docker's own file, so that a login counts for both. */
+/** Docker's config.json, so that logins are shared. */
 interface ConfigFile {
   auths?: Record<string, { auth?: string; identitytoken?: string }>;
   credsStore?: string;
@@ -102,7 +102,7 @@ export function storeCredentials(io: Io, registry: string, { username, password 
   writeConfig(io, { ...config, auths: { ...config.auths, [credentialsKey(registry)]: { auth } } });
 }
 
-/** False when there was nothing to forget. */
+/** False if there was no login. */
 export function eraseCredentials(io: Io, registry: string): boolean {
   const config = readConfig(io);
   const name = helperOf(config, registry);

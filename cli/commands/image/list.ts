@@ -1,22 +1,14 @@
 import { Command } from 'commander';
+import type { ImageInfo } from 'dockerode';
 import type { Context } from '../../context.ts';
 import { print } from '../../base/io.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import { ago, decimalSize, shortId, shorten, timestamp } from '../../output/units.ts';
 import { filtersOf, withFilters, type FilterFlags } from '../shared/filters.ts';
 
-interface ImageSummary {
-  readonly Id: string;
-  readonly RepoTags: readonly string[] | null;
-  readonly RepoDigests: readonly string[] | null;
-  /** Seconds since 1970. */
-  readonly Created: number;
-  readonly Size: number;
-}
-
 /** One line per name, as an image may have several. */
 interface ImageRow {
-  readonly image: ImageSummary;
+  readonly image: ImageInfo;
   readonly repository: string;
   readonly tag: string;
   readonly digest: string;
@@ -24,7 +16,7 @@ interface ImageRow {
 
 const none = '<none>';
 
-function rowsOf(image: ImageSummary): ImageRow[] {
+function rowsOf(image: ImageInfo): ImageRow[] {
   const digests = (image.RepoDigests ?? []).map((name) => name.split('@') as [string, string]);
   const names = (image.RepoTags ?? []).filter((name) => name !== `${none}:${none}`);
   if (names.length === 0) {
@@ -76,7 +68,7 @@ export function listCommand(context: Context, name = 'images'): Command {
   return withFilters(withListFlags(command)).action(async (reference: string | undefined, flags: Flags) => {
     const filter = [...(flags.filter ?? []), ...(reference === undefined ? [] : [`reference=${reference}`])];
     const query = { all: flags.all ?? false, ...filtersOf({ filter }) };
-    const images = await (await context.engine()).json<ImageSummary[]>('GET', '/images/json', { query });
+    const images = await (await context.engine()).json<ImageInfo[]>('GET', '/images/json', { query });
     const rows = images.toSorted((a, b) => b.Created - a.Created).flatMap(rowsOf);
     await printList(context.io, listing(flags.digests ?? false), rows, flags);
   });
@@ -120,9 +112,8 @@ export function searchCommand(context: Context): Command {
     .argument('<term>', 'search term, such as registry.example/web')
     .option('--limit <count>', 'maximum number of results', '25')
     .action(async (term: string, { limit }: { limit: string }) => {
-      const found = await (
-        await context.engine()
-      ).json<{ name: string }[]>('GET', '/images/search', { query: { term, limit } });
+      const engine = await context.engine();
+      const found = await engine.json<{ name: string }[]>('GET', '/images/search', { query: { term, limit } });
       for (const { name } of found) print(context.io, name);
     });
 }

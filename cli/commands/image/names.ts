@@ -1,4 +1,4 @@
-/** Names of images, as text: `registry:5000/team/web:1@sha256:…`. */
+/** Image references: `registry:5000/team/web:1@sha256:…`. */
 
 /** `team/web` means its tag `latest`. */
 export function withTag(reference: string): string {
@@ -11,7 +11,6 @@ export function splitTag(reference: string): [repository: string, tag: string | 
   return [repository, tag];
 }
 
-/** The name as people read it. */
 export function withoutDigest(image: string): string {
   return image.replace(/@sha256:.*/, '');
 }

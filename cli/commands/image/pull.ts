@@ -29,16 +29,16 @@ export async function pullImage(context: Context, image: string, flags: PullFlag
     query: { fromImage: withTag(image), platform: flags.platform },
     headers: authHeader(context.io, image),
   });
-  const say = flags.toStderr ? note : print;
-  await showProgress(context, lines, flags.quiet ?? false, say);
+  const write = flags.toStderr ? note : print;
+  await showProgress(context, lines, flags.quiet ?? false, write);
 }
 
-/** Layers that move have a line each, drawn in place; other news are printed once. Throws what the engine reports as an error. */
+/** Each layer has a progress line that is redrawn in place; other messages are printed once. Throws the engine's errors. */
 export async function showProgress(
   { io }: Context,
   lines: AsyncIterable<ProgressLine>,
   quiet: boolean,
-  say: typeof print = print,
+  write: typeof print = print,
 ): Promise<void> {
   const live = new LiveLines(io);
   const parts = new Map<string, string>();
@@ -48,9 +48,9 @@ export async function showProgress(
     if (stream !== undefined) {
       io.stdout.write(stream);
     } else if (id === undefined || id === '') {
-      if (status !== '') say(io, status);
+      if (status !== '') write(io, status);
     } else {
-      // Without a terminal only the steps are worth a line, not every megabyte.
+      // Without a terminal, print status changes but not byte counts.
       parts.set(id, `${id}: ${status}${progress === undefined || !live.isLive ? '' : ` ${progress}`}`);
       live.show([...parts.values()]);
     }

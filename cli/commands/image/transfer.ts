@@ -14,8 +14,6 @@ import { authHeader, encodeAuth, eraseCredentials, storeCredentials } from './cr
 import { splitTag, withTag } from './names.ts';
 import { showProgress, type ProgressLine } from './pull.ts';
 
-/** Images on their way: to and from registries and archives. */
-
 export function pushCommand(context: Context): Command {
   return new Command('push')
     .description('Push images to a registry')
@@ -33,7 +31,7 @@ export function pushCommand(context: Context): Command {
 /** Sends one tag, or all of a repository for a name without one. */
 export async function pushImage(context: Context, image: string, quiet = false): Promise<void> {
   const [name, tag] = splitTag(image);
-  // The API wants a login even where nobody has one.
+  // The API requires the header even without a login.
   const headers = {
     'x-registry-auth': encodeAuth('', { username: '', password: '' }),
     ...authHeader(context.io, image),

@@ -37,12 +37,8 @@ export function listCommand(context: Context): Command {
           rows.push({ ...blank, name: vm.name, address: vmAddress(vm.spec), ssh: vm.name, vm: state });
         else row.vm = state;
       }
-      await printList(
-        context.io,
-        listing,
-        rows.toSorted((a, b) => a.name.localeCompare(b.name)),
-        flags,
-      );
+      rows.sort((a, b) => a.name.localeCompare(b.name));
+      await printList(context.io, listing, rows, flags);
     });
 }
 

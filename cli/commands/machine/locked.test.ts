@@ -9,7 +9,7 @@ import { runTsctl } from '../../testing/run-tsctl.ts';
 
 const manager = await FakeManager.start();
 after(() => manager.stop());
-const cwd = manager.folder;
+const cwd = manager.directory;
 const env = { ...manager.env, TALLSHIP_CLIENT_CONFIG: cwd, PATH: cwd };
 
 const Swarm = { NodeID: '', ControlAvailable: false, LocalNodeState: 'locked', Error: 'the manager is locked' };

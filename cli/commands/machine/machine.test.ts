@@ -14,7 +14,7 @@ Reflect.deleteProperty(URL, 'parse');
 
 const manager = await FakeManager.start();
 after(() => manager.stop());
-const cwd = manager.folder;
+const cwd = manager.directory;
 /** Nothing is on this PATH, so no test can start ssh or QEMU. */
 const env = { ...manager.env, TALLSHIP_CLIENT_CONFIG: cwd, PATH: cwd };
 const machine = (line: string): Promise<Outcome> => runTsctl(`machine ${line}`, { env, cwd });

@@ -68,7 +68,7 @@ async function remove(context: Context, reference: string, flags: RemoveFlags): 
       await wait(() => runningTask(control, node));
       report('copying built images and project files');
       await wait(() => uncopiedContent(remaining, node));
-      // A task may have created a volume since the first look.
+      // A task may have created a volume since the first check.
       data = await checkData(remaining, node, flags);
     }
     if (node.spec.role === 'MANAGER' || node.manager !== undefined) {
@@ -77,7 +77,7 @@ async function remove(context: Context, reference: string, flags: RemoveFlags): 
       await wait(async () => (await control.get('NODE', node.id)).manager && 'it is still a manager');
     }
     report('leaving');
-    // The agent may not have heard of its demotion yet.
+    // The agent may not know of its demotion yet.
     await host?.run('tsctl cluster leave --force');
     if ((await control.list('NODE', { ids: [node.id] })).length > 0) await control.remove('NODE', node.id, true);
     logins.remove(node.id);
@@ -160,9 +160,8 @@ async function handOver(context: Context, node: Node, successors: readonly Node[
 async function uncopiedContent(context: Context, node: Node): Promise<string | undefined> {
   if (isVersion1(node)) return undefined;
   const request = { query: { leaving: node.id }, body: { digests: [] } };
-  const { pending, error } = await (
-    await context.managerEngine()
-  ).json<ReplicationStatus>('POST', '/content/replicate', request);
+  const engine = await context.managerEngine();
+  const { pending, error } = await engine.json<ReplicationStatus>('POST', '/content/replicate', request);
   if (pending.length === 0) return undefined;
   return `it has the only copy of built images or project files, so it stays in the cluster, drained${error && `: ${error}`}`;
 }

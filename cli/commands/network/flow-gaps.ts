@@ -1,5 +1,6 @@
 import type { Node } from '../../../proto/model/index.ts';
 import type { NodeReport } from '../../../proto/model/telemetry.ts';
+import { listSome } from '../../output/units.ts';
 import { localTime } from './history-time.ts';
 import { cover, gapsIn, type Span } from './report-coverage.ts';
 
@@ -62,9 +63,6 @@ export class FlowGaps {
 }
 
 function describeGaps(hostname: string, gaps: readonly Span[]): string {
-  const times = gaps
-    .slice(0, listedMax.gaps)
-    .map(({ startMs, endMs }) => `from ${localTime(startMs)} to ${localTime(endMs)}`);
-  const more = gaps.length > times.length ? ` and ${gaps.length - times.length} more` : '';
-  return `${hostname}: no reports ${times.join(', ')}${more}; its agent was not running, or this manager does not have them`;
+  const times = gaps.map(({ startMs, endMs }) => `from ${localTime(startMs)} to ${localTime(endMs)}`);
+  return `${hostname}: no reports ${listSome(times, listedMax.gaps)}; its agent was not running, or this manager does not have them`;
 }

@@ -35,7 +35,7 @@ export function networkCommand(context: Context): Command {
     .addCommand(checkCommand(context));
 }
 
-/** One row, wherever the network comes from. */
+/** A cluster network or a host's own. */
 interface NetworkRow {
   readonly id: string;
   readonly name: string;
@@ -96,19 +96,15 @@ function hostRow(network: HostNetwork): NetworkRow {
 function listCommand(context: Context): Command {
   const command = withScope(new Command('ls').alias('list').description('List networks'));
   return withFilters(withListFlags(command)).action(async (flags: ListFlags & ScopeFlags & FilterFlags) => {
-    // Filters are the host's: a cluster's list is narrowed by labels there.
+    // Only the Engine API implements filters.
     const rows =
       isCluster(context, flags) && flags.filter === undefined
         ? (await (await context.control()).list('NETWORK')).map(clusterRow)
         : (await (await context.engine()).json<HostNetwork[]>('GET', '/networks', { query: filtersOf(flags) })).map(
             hostRow,
           );
-    await printList(
-      context.io,
-      listing,
-      rows.toSorted((a, b) => a.name.localeCompare(b.name)),
-      flags,
-    );
+    rows.sort((a, b) => a.name.localeCompare(b.name));
+    await printList(context.io, listing, rows, flags);
   });
 }
 

@@ -3,8 +3,11 @@ import { historyMs, type NetworkOutage } from '../../../proto/model/telemetry.ts
 import type { Context } from '../../context.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
 import type { Column } from '../../output/table.ts';
+import { listSome } from '../../output/units.ts';
 import { findNode } from '../shared/nodes.ts';
 import { localTime, parseHistoryRange } from './history-time.ts';
+
+const itemsMax = 4;
 
 export function outagesCommand(context: Context): Command {
   const command = new Command('outages')
@@ -33,11 +36,7 @@ export const outageListing: Listing<NetworkOutage> = {
     { title: 'HOSTS', value: hostsOf },
     {
       title: 'AFFECTED',
-      value: ({ impacts }, full) =>
-        listText(
-          impacts.map(({ source, destination }) => `${source} -> ${destination}`),
-          full,
-        ),
+      value: ({ impacts }, full) => listSome(impacts.map(describeImpact), full ? Infinity : itemsMax),
     },
     ...(['refused', 'unanswered', 'stalled'] as const).map((kind): Column<NetworkOutage> => ({
       title: kind.toUpperCase(),
@@ -51,21 +50,12 @@ export const outageListing: Listing<NetworkOutage> = {
 function hostsOf({ paths }: NetworkOutage, full: boolean): string {
   const pairs = paths.map(({ hostname, peerHostname }) => [hostname, peerHostname].toSorted());
   const shared = pairs[0]?.find((host) => pairs.every((pair) => pair.includes(host)));
-  return `${shared} <-> ${listText(
-    pairs
-      .flat()
-      .filter((host) => host !== shared)
-      .toSorted(),
-    full,
-  )}`;
+  const others = pairs.flat().filter((host) => host !== shared);
+  return `${shared} <-> ${listSome(others.toSorted(), full ? Infinity : itemsMax)}`;
 }
 
-const itemsMax = 4;
-
-function listText(items: readonly string[], full: boolean): string {
-  return full || items.length <= itemsMax
-    ? items.join(', ')
-    : `${items.slice(0, itemsMax).join(', ')} and ${items.length - itemsMax} more`;
+function describeImpact({ source, destination }: NetworkOutage['impacts'][number]): string {
+  return `${source} -> ${destination}`;
 }
 
 function durationText(durationMs: number): string {

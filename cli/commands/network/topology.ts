@@ -25,7 +25,6 @@ export function topologyCommand(context: Context): Command {
       else if (output === 'yaml') print(io, await yamlOf(topology));
       else if (output === 'dot') print(io, dotOf(topology));
       else printDrawing(io, topology, (shown, paint) => drawTopology(shown, columnsOf(io.stdout), paint));
-      // Scripts learn from the exit code that something is not as it should be.
       context.exitCode = problemsOf(topology).length === 0 ? 0 : 1;
     });
 }

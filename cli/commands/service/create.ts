@@ -24,7 +24,6 @@ export interface AuthFlags {
   readonly withRegistryAuth?: boolean;
 }
 
-/** Lets the nodes pull with the login that this user has at the image's registry. */
 export function withAuthFlag(command: Command): Command {
   return command.option('--with-registry-auth', 'send your registry credentials to the nodes');
 }
@@ -42,7 +41,7 @@ export function withWaitFlags(command: Command): Command {
     .option('--timeout <duration>', 'maximum time to wait for the tasks', '10m');
 }
 
-/** Waits for services unless the user does not want to. */
+/** Waits for the services to converge, unless `--detach` is given. */
 export async function follow(
   context: Context,
   services: readonly Service[],
@@ -104,7 +103,7 @@ function nameOfImage(image: string): string {
 async function createService(control: Control, spec: ServiceSpec): Promise<Service> {
   let stored: Service | undefined;
   const objects = await control.change(async (again) => {
-    // The first answer may have been lost after the service was stored.
+    // The first response may have been lost after the service was stored.
     if (again) stored = await findOwn(control, spec);
     return stored === undefined ? [{ action: 'CREATE', object: { service: { spec } } }] : [];
   });
@@ -114,7 +113,7 @@ async function createService(control: Control, spec: ServiceSpec): Promise<Servi
   return service;
 }
 
-/** The service that an earlier attempt stored. One of the same name with other content is somebody else's. */
+/** The service that an earlier attempt stored. One with the same name but another spec belongs to another client. */
 async function findOwn(control: Control, spec: ServiceSpec): Promise<Service | undefined> {
   const [found] = await control.list('SERVICE', { names: [spec.name] });
   return found !== undefined && isEqual(withoutReferences(found.spec), withoutReferences(spec)) ? found : undefined;

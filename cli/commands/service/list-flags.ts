@@ -31,9 +31,15 @@ interface ListFlag {
 
 /** Lists have `--x` on create, `--x-rm` and `--x-add` on update. */
 function listFlag({ name, short, value, key = value, description, add, remove }: ListFlag): ServiceFlag[] {
-  const front = short === undefined ? '' : `-${short}, `;
+  const shortFlag = short === undefined ? '' : `-${short}, `;
   return [
-    { flags: `${front}--${name} <${value}>`, description: `add ${description}`, on: 'create', many: true, apply: add },
+    {
+      flags: `${shortFlag}--${name} <${value}>`,
+      description: `add ${description}`,
+      on: 'create',
+      many: true,
+      apply: add,
+    },
     {
       flags: `--${name}-rm <${key}>`,
       description: `remove ${description.replace(/, such as .*/, '')}`,
@@ -64,7 +70,7 @@ function textList(name: string, description: string, listOf: (spec: ServiceSpec)
 function pairList(
   name: string,
   description: string,
-  tableOf: (spec: ServiceSpec) => Record<string, string>,
+  mapOf: (spec: ServiceSpec) => Record<string, string>,
   short?: string,
 ): ServiceFlag[] {
   return listFlag({
@@ -73,9 +79,9 @@ function pairList(
     value: 'key=value',
     key: 'key',
     description,
-    add: (spec, value) => void Object.assign(tableOf(spec), pairOf(value)),
+    add: (spec, value) => void Object.assign(mapOf(spec), pairOf(value)),
     remove: (spec, key) => {
-      delete tableOf(spec)[key];
+      delete mapOf(spec)[key];
     },
   });
 }

@@ -44,29 +44,32 @@ export function logsCommand(context: Context): Command {
     .action(async (reference: string, flags: LogsFlags) => {
       const control = await context.control();
       const prefixes = flags.raw && !flags.details ? undefined : new Prefixes(control, flags);
-      const request = { ...(await narrow(control, reference)), ...rangeOf(flags) };
+      const request = { ...(await selectorOf(control, reference)), ...rangeOf(flags) };
       const { signal } = context.io;
       for await (const record of resumeLogs((next) => control.api.logs(next, { signal }), request, signal)) {
-        const front = prefixes === undefined ? '' : await prefixes.of(record);
+        const prefix = prefixes === undefined ? '' : await prefixes.of(record);
         const time = flags.timestamps ? `${new Date(record.atMs).toISOString()} ` : '';
         const stream = record.stream === 2 ? context.io.stderr : context.io.stdout;
-        stream.write(Buffer.concat([Buffer.from(time + printable(front)), record.line, Buffer.from('\n')]));
+        stream.write(Buffer.concat([Buffer.from(time + printable(prefix)), record.line, Buffer.from('\n')]));
       }
     });
 }
 
 function rangeOf({ follow = false, tail, since, until }: LogsFlags): object {
-  const moment = (flag: string, text: string | undefined): number =>
+  const timeOf = (flag: string, text: string | undefined): number =>
     text === undefined ? 0 : take(flag, parseTimestamp(text, Date.now()));
   return {
     follow,
     ...(/^(all|-\d+)$/.test(tail) ? {} : { tail: take('--tail', parseCount(tail)) }),
-    sinceMs: moment('--since', since),
-    untilMs: moment('--until', until),
+    sinceMs: timeOf('--since', since),
+    untilMs: timeOf('--until', until),
   };
 }
 
-async function narrow(control: Control, reference: string): Promise<{ serviceIds: string[] } | { taskIds: string[] }> {
+async function selectorOf(
+  control: Control,
+  reference: string,
+): Promise<{ serviceIds: string[] } | { taskIds: string[] }> {
   const service = await ifFound(control.get('SERVICE', reference));
   if (service !== undefined) return { serviceIds: [service.id] };
   const task = await ifFound(control.get('TASK', reference));

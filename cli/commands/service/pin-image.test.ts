@@ -27,7 +27,7 @@ before(async () => {
 after(() => Promise.all([engine.stop(), manager.stop()]));
 
 async function tsctl(line: string): Promise<void> {
-  const env = { ...manager.env, TALLSHIP_AGENT_SOCKET: engine.socket, DOCKER_CONFIG: engine.folder };
+  const env = { ...manager.env, TALLSHIP_AGENT_SOCKET: engine.socket, DOCKER_CONFIG: engine.directory };
   const { code, err } = await runTsctl(line, { env });
   assert.equal(code, 0, err);
 }
@@ -56,7 +56,7 @@ test('a locally built image is not replaced by a public one of the same name', a
 test('the pull policy decides whether a stack pins the digest', async () => {
   const policies = ['always', 'never', 'daily'];
   const services = Object.fromEntries(policies.map((policy) => [policy, { image: 'web:1', pull_policy: policy }]));
-  const file = join(engine.folder, 'compose.yaml');
+  const file = join(engine.directory, 'compose.yaml');
   writeFileSync(file, JSON.stringify({ services }));
   await tsctl(`stack deploy -d -c ${file} p`);
   assert.deepEqual(
@@ -66,7 +66,7 @@ test('the pull policy decides whether a stack pins the digest', async () => {
 });
 
 test('--with-registry-auth sends the login of each registry, if there is one', async () => {
-  const file = join(engine.folder, 'config.json');
+  const file = join(engine.directory, 'config.json');
   writeFileSync(file, JSON.stringify({ auths: { 'token.example': { identitytoken: 'refresh' } } }));
   await tsctl('login -u me -p secret');
   assert.deepEqual(JSON.parse(readFileSync(file, 'utf8')).auths[dockerHub.credentialsKey], { auth: btoa('me:secret') });
@@ -79,10 +79,10 @@ test('--with-registry-auth sends the login of each registry, if there is one', a
 });
 
 test('a missing credential helper does not stop a deployment, but fails a login', async () => {
-  writeFileSync(join(manager.folder, 'config.json'), JSON.stringify({ credsStore: 'absent' }));
-  writeFileSync(join(manager.folder, 'compose.yaml'), 'services: { a: { image: "web:1" }, b: { image: "web:2" } }');
-  const env = { ...manager.env, TALLSHIP_AGENT_SOCKET: engine.socket, DOCKER_CONFIG: manager.folder };
-  const { code, err } = await runTsctl('stack deploy --detach -c compose.yaml shop', { env, cwd: manager.folder });
+  writeFileSync(join(manager.directory, 'config.json'), JSON.stringify({ credsStore: 'absent' }));
+  writeFileSync(join(manager.directory, 'compose.yaml'), 'services: { a: { image: "web:1" }, b: { image: "web:2" } }');
+  const env = { ...manager.env, TALLSHIP_AGENT_SOCKET: engine.socket, DOCKER_CONFIG: manager.directory };
+  const { code, err } = await runTsctl('stack deploy --detach -c compose.yaml shop', { env, cwd: manager.directory });
   assert.equal(code, 0, err);
   assert.equal(err.match(/warning: the credential helper docker-credential-absent cannot be run/g)?.length, 1, err);
   assert.deepEqual([loginOf('shop_a'), loginOf('shop_b')], [{}, {}]);

@@ -21,8 +21,6 @@ import { showList, withShowFlags, type ShowFlags } from '../shared/show-list.ts'
 import { ago, shortId, shorten } from '../../output/units.ts';
 import { findNode } from '../shared/nodes.ts';
 
-/** Tables of services and of their tasks. */
-
 export type ServiceRow = CountedService;
 
 export const serviceListing: Listing<ServiceRow> = {
@@ -67,7 +65,7 @@ export function portsOf({ ports, spec }: Service): string {
     .join(', ');
 }
 
-/** Where a port is open: `*` on every node, `host` on those of the tasks, or on one address of theirs alone. */
+/** Where a port is published: `*` for every node, `host` for the tasks' nodes, or one address. */
 function positionOf({ hostIp, mode }: PublishedPort): string {
   const address = hostIp.includes(':') ? `[${hostIp}]` : hostIp;
   if (mode === 'HOST') return address === '' ? 'host' : `host:${address}`;
@@ -93,7 +91,7 @@ function requestOf({ filter = [] }: ShowFlags): ListRequestInput {
 
 export interface TaskRow {
   readonly task: Task;
-  /** Its hostname; its id once it was removed. */
+  /** The hostname, or the ID of a removed node. */
   readonly node: string;
   readonly nowMs: number;
 }
@@ -123,7 +121,7 @@ const taskListing: Listing<TaskRow> = {
       value: ({ task }, full) => (full ? task.spec.container.image : withoutDigest(task.spec.container.image)),
     },
     { title: 'NODE', value: ({ task, node }, full) => (node === task.nodeId ? shortId(node, full) : node) },
-    { title: 'DESIRED STATE', spare: 2, value: ({ task }) => stateName(requestFrom(task)) },
+    { title: 'DESIRED STATE', spare: 2, value: ({ task }) => stateName(desiredStateOf(task)) },
     {
       title: 'CURRENT STATE',
       value: ({ task, nowMs }) => `${stateName(task.status.state)} ${ago(task.status.atMs, nowMs)}`,
@@ -137,8 +135,8 @@ const taskListing: Listing<TaskRow> = {
   ],
 };
 
-/** What is to become of a task: one that ended by itself is not to run again. */
-function requestFrom({ desiredState, status }: Task): Task['desiredState'] {
+/** A task that exited by itself will not run again, whatever its stored desired state. */
+function desiredStateOf({ desiredState, status }: Task): Task['desiredState'] {
   if (!isFinal(status.state) || compareTaskStates(desiredState, 'RUNNING') > 0) return desiredState;
   return status.state === 'COMPLETE' ? 'COMPLETE' : 'SHUTDOWN';
 }
@@ -147,18 +145,18 @@ export function taskName({ serviceName, slot, nodeId }: Task): string {
   return `${serviceName}.${slot === 0 ? nodeId.slice(0, 12) : slot}`;
 }
 
-/** `TASK_READY` -> `Ready`, as Swarm's users know it. */
+/** `TASK_READY` -> `Ready`, as in Swarm. */
 function stateName(state: string): string {
   const word = state.replace(/^TASK_/, '').toLowerCase();
   return word.slice(0, 1).toUpperCase() + word.slice(1);
 }
 
-/** What a task says only where it says more than its state: why it waits for a node, or why it ended. */
-const tellingStates = new Set(['NEW', 'PENDING', 'FAILED', 'REJECTED', 'ORPHANED']);
+/** The states in which the message adds something: why the task waits for a node, or why it ended. */
+const statesWithReason = new Set(['NEW', 'PENDING', 'FAILED', 'REJECTED', 'ORPHANED']);
 
 function reasonOf({ status, storage }: Task): string {
   if (status.error !== '') return status.error;
-  return tellingStates.has(status.state) ? status.message : (storage?.warning ?? '');
+  return statesWithReason.has(status.state) ? status.message : (storage?.warning ?? '');
 }
 
 export function hostnames(nodes: readonly Node[]): ReadonlyMap<string, string> {

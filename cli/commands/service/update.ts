@@ -71,7 +71,7 @@ export function scaleCommand(context: Context): Command {
       services.push(await editService(control, reference, (spec) => setReplicas(spec, count)));
     }
     for (const { spec } of services) print(context.io, `${spec.name} scaled to ${spec.replicas}`);
-    // More of what runs already needs no time to show that it can.
+    // Further replicas of a running service need no settling time.
     const isNew = services.some(({ previousSpec }) => previousSpec?.replicas === 0);
     await follow(context, services, flags, isNew ? defaultWait.settleMs : 0);
   });
@@ -91,8 +91,8 @@ function setReplicas(spec: ServiceSpec, count: number): void {
 }
 
 /**
- * Edits the newest spec. Other components write into the same object, so a conflict is no surprise: the edit is made anew only when
- * the spec itself has changed, and not at all when only the answer was lost.
+ * Edits the latest spec. Conflicts are expected, because other components write to the same object. The edit is reapplied only if the
+ * spec has changed, and not after a lost response.
  */
 async function editService(control: Control, reference: string, edit: (spec: ServiceSpec) => void): Promise<Service> {
   let service = await control.get('SERVICE', reference);
@@ -115,7 +115,7 @@ async function editService(control: Control, reference: string, edit: (spec: Ser
   return updated === undefined ? service : objectOfKind('SERVICE', updated);
 }
 
-/** Specs are stored with ids; users speak of names. */
+/** Names by ID: stored specs refer to objects by ID, and flags by name. */
 export async function referenceNames(control: Control, { task }: ServiceSpec): Promise<ReadonlyMap<string, string>> {
   const names = new Map<string, string>();
   const { secrets, configs } = task.container;

@@ -88,7 +88,7 @@ export function pruneCommand(context: Context, kind: KindName): Command {
   });
 }
 
-/** `system prune`: everything that is not used, volumes only when asked for. */
+/** `system prune` removes all unused objects, but volumes only with `--volumes`. */
 export function pruneAllCommand(context: Context): Command {
   const command = new Command('prune')
     .description('Remove stopped containers, unused networks, images and the build cache')

@@ -15,9 +15,9 @@ describe('the build section of a service', () => {
 
   async function deploy(build: object): Promise<Outcome> {
     const file = { services: { app: { build } }, secrets: { token: { environment: 'TOKEN' } } };
-    await writeFile(join(manager.folder, 'compose.yaml'), JSON.stringify(file));
+    await writeFile(join(manager.directory, 'compose.yaml'), JSON.stringify(file));
     const env = { ...manager.env, TALLSHIP_AGENT_SOCKET: engine.socket, TOKEN: 'abc' };
-    return runTsctl('stack deploy -d shop', { env, cwd: manager.folder });
+    return runTsctl('stack deploy -d shop', { env, cwd: manager.directory });
   }
 
   before(async () => {
@@ -38,7 +38,7 @@ describe('the build section of a service', () => {
 
   it('reaches the builder, with secrets in the body and the SSH agent on request', async () => {
     await using agent = createServer((socket) => socket.end('identities').resume()).listen(
-      join(manager.folder, 'ssh.sock'),
+      join(manager.directory, 'ssh.sock'),
     );
     await once(agent, 'listening');
     const context = 'https://git.example/app.git#main:web';

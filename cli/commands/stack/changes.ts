@@ -6,7 +6,6 @@ import type { StackPlan, StackSpecs, Step, StoredStack } from '../../compose/dif
 import type { Project } from '../../compose/project.ts';
 import { stackLabel, withNames } from '../../../proto/model/stack.ts';
 
-/** Specs with every default in place, as the managers store them. */
 export function specsOf({ services, networks, secrets, configs }: Project): StackSpecs {
   return {
     services: services.map(({ spec }) => withDefaults('ServiceSpec', spec)),
@@ -24,7 +23,7 @@ export async function loadStack(control: Control, stack: string): Promise<Loaded
   const labels = [`${stackLabel}=${stack}`];
   const [services, networks, secrets, configs] = await Promise.all([
     control.list('SERVICE', { labels }),
-    // All of them: services may use what does not belong to the stack.
+    // Unfiltered, because services may use objects from outside the stack.
     control.list('NETWORK'),
     control.list('SECRET'),
     control.list('CONFIG'),
@@ -46,7 +45,7 @@ const fields = { networks: 'network', secrets: 'secret', configs: 'config', serv
 type Section = keyof typeof fields;
 const sections = Object.keys(fields) as Section[];
 
-/** What of a plan is to be sent: creations and updates, in an order in which each finds what it refers to. */
+/** A plan's creations and updates, ordered so that referenced objects come first. */
 export function changesOf(plan: StackPlan): ChangeInput[] {
   return sections.flatMap((section) => plan[section].flatMap((step) => changeOf(fields[section], step)));
 }
@@ -80,7 +79,7 @@ export function listChanges(plan: StackPlan, prunes: boolean): PlannedChange[] {
 
 const signs = { create: '+', update: '~', unchanged: '=', extra: '-' } as const;
 
-/** The plan as people read it; `prunes`: what is extra goes. */
+/** The plan for display. With `prunes`, extra objects are removed. */
 export function planLines(plan: StackPlan, prunes: boolean): string[] {
   return sections.flatMap((section) =>
     plan[section].flatMap((step) => {

@@ -21,7 +21,7 @@ export function configCommand({ io }: Context): Command {
     const request = await composeRequest(io, flags);
     await interruptible(io, () => {
       const file = flags.skipInterpolation ? merged(io, request) : resolved(io, request);
-      io.stdout.write(renderProject(file, request.folder, !flags.skipInterpolation));
+      io.stdout.write(renderProject(file, request.directory, !flags.skipInterpolation));
     });
   });
 }

@@ -87,7 +87,7 @@ function problemsError(problems: readonly Problem[]): AppError {
 
 const digestLength = 10;
 
-/** The digest stands in the object's name, so that of a secret must not let anybody find a weak password by trying. */
+/** The digest is part of the object's name, so a secret's must resist brute-force guessing. */
 function digestOf(data: Uint8Array, kind: 'secret' | 'config'): string {
   const bytes =
     kind === 'secret' ? scryptSync(data, 'tallship secret', 16) : createHash('sha256').update(data).digest();

@@ -21,7 +21,7 @@ export async function removeObjects(control: Control, kind: KnownKind, ids: read
   });
 }
 
-/** Containers get their grace period to end; after this long something holds them. */
+/** Far longer than the usual grace period of a container. */
 const waitLimitMs = 600_000;
 
 /** Resolves when the last task of these services is over and the services themselves are gone. */
@@ -61,7 +61,7 @@ export function removeCommand(context: Context): Command {
         await removeObjects(control, 'SERVICE', idsOf(services));
         for (const { spec } of services) print(context.io, `removed service ${spec.name}`);
         if (detach) return;
-        // Also those that an earlier, interrupted removal has begun with.
+        // This includes services from an earlier, interrupted removal.
         await waitUntilGone(context, idsOf(removing));
         await removeObjects(control, 'NETWORK', idsOf(networks));
         await removeObjects(control, 'SECRET', idsOf(secrets));

@@ -23,13 +23,13 @@ configs: {site: {file: ./site.conf}}
 describe('tsctl stack', () => {
   let manager: FakeManager;
   const tsctl = (line: string, env: Record<string, string> = {}): Promise<Outcome> =>
-    runTsctl(line, { env: { ...manager.env, ...env }, cwd: manager.folder });
+    runTsctl(line, { env: { ...manager.env, ...env }, cwd: manager.directory });
 
   before(async () => {
     manager = await FakeManager.start({ onChange: runTasks });
     manager.put('NODE', { id: 'n1', description: { hostname: 'host1' } });
-    await writeFile(join(manager.folder, 'compose.yaml'), compose);
-    await writeFile(join(manager.folder, 'site.conf'), 'one');
+    await writeFile(join(manager.directory, 'compose.yaml'), compose);
+    await writeFile(join(manager.directory, 'site.conf'), 'one');
   });
   after(() => manager.stop());
 
@@ -46,7 +46,7 @@ describe('tsctl stack', () => {
   });
 
   it('asks for the name when COMPOSE_PROJECT_NAME would start a second copy on empty volumes', async () => {
-    await writeFile(join(manager.folder, 'name.yaml'), 'name: shop');
+    await writeFile(join(manager.directory, 'name.yaml'), 'name: shop');
     const deploy = 'stack deploy --dry-run -c compose.yaml -c name.yaml';
     const env = { COMPOSE_PROJECT_NAME: 'other' };
     assert.match((await tsctl(deploy, env)).err, /pass "shop" as the argument to update it/);
@@ -61,13 +61,13 @@ describe('tsctl stack', () => {
   });
 
   it('rolls out a changed config, and removes the old one once no rollback needs it', async () => {
-    await writeFile(join(manager.folder, 'site.conf'), 'two');
+    await writeFile(join(manager.directory, 'site.conf'), 'two');
     const { out } = await tsctl('stack deploy -c compose.yaml shop', { TAG: '2' });
     assert.match(out, /~ service shop_web: update\n/);
     assert.match(out, / {6}task\.container\.image: nginx:1 -> nginx:2\n/);
     assert.match(out, /task\.container\.configs: - source=shop_site-/);
     assert.equal(manager.all('CONFIG').length, 2);
-    await writeFile(join(manager.folder, 'site.conf'), 'three');
+    await writeFile(join(manager.directory, 'site.conf'), 'three');
     await tsctl('stack deploy -c compose.yaml shop', { TAG: '2' });
     assert.equal(manager.all('CONFIG').length, 2);
   });
@@ -79,7 +79,7 @@ describe('tsctl stack', () => {
   });
 
   it('reports all errors and stores nothing', async () => {
-    await writeFile(join(manager.folder, 'bad.yaml'), 'services:\n  web:\n    imagee: nginx\n  db:\n    image: 5\n');
+    await writeFile(join(manager.directory, 'bad.yaml'), 'services:\n  web:\n    imagee: nginx\n  db:\n    image: 5\n');
     const before = manager.transactions.length;
     const { code, err } = await tsctl('stack deploy -c bad.yaml shop');
     assert.equal(code, 2);
@@ -103,7 +103,7 @@ describe('tsctl stack', () => {
         for (let attempt = 0; attempt < 3; attempt += 1) fake.put('TASK', { ...task, desiredState: 'SHUTDOWN' });
       }
     };
-    await writeFile(join(manager.folder, 'fails.yaml'), 'services: {job: {image: busybox}}');
+    await writeFile(join(manager.directory, 'fails.yaml'), 'services: {job: {image: busybox}}');
     const { code, err } = await tsctl('stack deploy -c fails.yaml sad');
     assert.equal(code, 1);
     assert.match(err, /last log lines of sad_job:\n {2}hello\n/);
@@ -134,7 +134,7 @@ describe('tsctl stack', () => {
     });
     const env = { TALLSHIP_AGENT_SOCKET: engine.socket };
     await writeFile(
-      join(manager.folder, 'built.yaml'),
+      join(manager.directory, 'built.yaml'),
       'services: {own: {image: "registry:5000/own", build: {dockerfile_inline: FROM scratch, args: {A: b}}}}',
     );
     const first = await tsctl('stack deploy -c built.yaml built', env);
@@ -153,7 +153,7 @@ describe('tsctl stack', () => {
     const engine = await FakeEngine.start({ 'POST /build': () => ({ aux: { ID: id } }) });
     const env = { TALLSHIP_AGENT_SOCKET: engine.socket };
     const file = 'services: {own: {image: "own:1", build: {dockerfile_inline: FROM scratch}}}';
-    await writeFile(join(manager.folder, 'local.yaml'), file);
+    await writeFile(join(manager.directory, 'local.yaml'), file);
     const deploy = (flags = ''): Promise<Outcome> => tsctl(`stack deploy ${flags} -c local.yaml local`, env);
     const first = await deploy();
     assert.deepEqual([first.code, /not pushed/.test(first.err)], [0, true], first.err);
@@ -179,7 +179,7 @@ describe('tsctl stack', () => {
       b: { build: { ...build, tags: ['team/other'] }, image: 'team/b' },
       c: { image: 'team/b:latest' },
     };
-    await writeFile(join(manager.folder, 'own.yaml'), JSON.stringify({ services }));
+    await writeFile(join(manager.directory, 'own.yaml'), JSON.stringify({ services }));
     const deploy = (flags = ''): Promise<Outcome> =>
       tsctl(`stack deploy -d ${flags} -c own.yaml own`, { TALLSHIP_AGENT_SOCKET: engine.socket });
     const stored = (): string[] => manager.all('SERVICE').flatMap(({ spec }) => spec.task.container.imageContent || []);
@@ -200,7 +200,7 @@ describe('tsctl stack', () => {
   it('prunes with --detach too, but keeps services whose profile is off', async () => {
     const kept = { a: { image: 'x' }, b: { image: 'x', profiles: ['debug'], networks: ['own'] } };
     const deploy = async (services: object, flags: string): Promise<Outcome> => {
-      await writeFile(join(manager.folder, 'pruned.yaml'), JSON.stringify({ services, networks: { own: {} } }));
+      await writeFile(join(manager.directory, 'pruned.yaml'), JSON.stringify({ services, networks: { own: {} } }));
       return tsctl(`stack deploy -d --no-resolve-image ${flags} -c pruned.yaml pruned`);
     };
     await deploy({ ...kept, c: { image: 'x' } }, '--profile debug');

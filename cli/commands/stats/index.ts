@@ -1,6 +1,6 @@
 import { Command, Option } from 'commander';
 import { sleep, systemClock } from '../../../proto/base/clock.ts';
-import type { Service } from '../../../proto/model/index.ts';
+import type { Node, Service } from '../../../proto/model/index.ts';
 import { reportPeriodMs } from '../../../proto/model/telemetry.ts';
 import { readReports } from '../../client/telemetry.ts';
 import type { Context } from '../../context.ts';
@@ -21,11 +21,7 @@ interface StatsView<Row> {
   readonly listing: Listing<Row>;
   readonly rows: (usage: readonly NodeUsage[]) => Row[] | Promise<Row[]>;
   /** All nodes if absent or empty. */
-  readonly nodes?: readonly Identified[];
-}
-
-interface Identified {
-  readonly id: string;
+  readonly nodes?: readonly Node[];
 }
 
 const orders = {
@@ -67,7 +63,7 @@ function statsCommand(description: string): Command {
     .addOption(new Option('--sort <key>', 'sort order').choices(Object.keys(orders)).default('name'));
 }
 
-function select<Item extends Identified>(all: readonly Item[], named: readonly Identified[] = []): Item[] {
+function select<Item extends Node | Service>(all: readonly Item[], named: readonly Item[] = []): Item[] {
   return all.filter(({ id }) => named.length === 0 || named.some((one) => one.id === id));
 }
 

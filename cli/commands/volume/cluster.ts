@@ -39,11 +39,11 @@ export async function printClusterVolumes(context: Context, flags: ListFlags & F
 const hintTimeoutMs = 2000;
 
 /** Runs a request for a volume of one node. If the volume is not there, the error says which nodes have it. */
-export async function withLocationHint<Answer>(
+export async function withLocationHint<Result>(
   context: Context,
   name: string,
-  request: Promise<Answer>,
-): Promise<Answer> {
+  request: Promise<Result>,
+): Promise<Result> {
   try {
     return await request;
   } catch (error) {

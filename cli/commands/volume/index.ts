@@ -1,4 +1,5 @@
 import { Command } from 'commander';
+import type { VolumeInspectInfo as Volume } from 'dockerode';
 import type { Context } from '../../context.ts';
 import { print } from '../../base/io.ts';
 import { printList, withListFlags, type ListFlags, type Listing } from '../../output/list.ts';
@@ -11,13 +12,6 @@ import { repeated } from '../shared/repeated.ts';
 import { backupCommand, restoreCommand } from './backup.ts';
 import { adoptCommand, forgetCommand, printClusterVolumes, withLocationHint } from './cluster.ts';
 import { moveCommand } from './move.ts';
-
-interface Volume {
-  readonly Name: string;
-  readonly Driver: string;
-  readonly Mountpoint: string;
-  readonly Labels: Readonly<Record<string, string>> | null;
-}
 
 const listing: Listing<Volume> = {
   id: ({ Name: name }) => name,

@@ -51,7 +51,7 @@ async function follow(context: Context, started: VolumeMoveStatus, { force }: Mo
   const { from, to, sources } = started;
   const names = sources.join(', ');
   note(io, `copying ${names} from ${from} to ${to}`);
-  const { phase, error, services } = await outcomeOf(context, started).catch((cause: unknown) => {
+  const { phase, error, services } = await waitForMove(context, started).catch((cause: unknown) => {
     note(io, 'the move continues in the cluster; follow or cancel it with `tsctl volume move`');
     throw cause;
   });
@@ -74,7 +74,7 @@ async function follow(context: Context, started: VolumeMoveStatus, { force }: Mo
   );
 }
 
-async function outcomeOf(context: Context, started: VolumeMoveStatus): Promise<VolumeMoveStatus> {
+async function waitForMove(context: Context, started: VolumeMoveStatus): Promise<VolumeMoveStatus> {
   let move = started;
   for (let cleanUpPolls = 0; !move.settled && cleanUpPolls < cleanUpPollsMax;) {
     await sleep(systemClock, pollPeriodMs, context.io.signal);

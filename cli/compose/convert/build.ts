@@ -54,15 +54,15 @@ function pathOf(text: string, at: SourcePosition, { directoryOf, home }: Convers
   return resolvePath(directoryOf(at), text, home);
 }
 
-function sourceOf(fields: Fields, conversion: Conversion): Pick<ImageBuild, 'folder' | 'dockerfile'> {
+function sourceOf(fields: Fields, conversion: Conversion): Pick<ImageBuild, 'directory' | 'dockerfile'> {
   const context = withScheme(fields.text('context') || '.');
   const isRemote = isRemoteContext(context);
-  const folder = isRemote ? context : pathOf(context, fields.positionOf('context'), conversion);
+  const directory = isRemote ? context : pathOf(context, fields.positionOf('context'), conversion);
   const file = fields.text('dockerfile');
   const inline = fields.text('dockerfile_inline');
-  if (inline) return { folder, dockerfile: new TextEncoder().encode(inline) };
-  if (!file) return { folder };
-  return { folder, dockerfile: isRemote ? file : resolvePath(folder, file, conversion.home) };
+  if (inline) return { directory, dockerfile: new TextEncoder().encode(inline) };
+  if (!file) return { directory };
+  return { directory, dockerfile: isRemote ? file : resolvePath(directory, file, conversion.home) };
 }
 
 /** Docker reads `github.com/owner/name` as a Git repository. */

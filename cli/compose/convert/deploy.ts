@@ -10,7 +10,7 @@ import { bad, good, type Parsed } from '../../values/parsed.ts';
 import { parseCount, parseCpus, parseDuration, parseRatio, parseSize } from '../../values/quantity.ts';
 import { requestedDevices } from './devices.ts';
 
-/** What `deploy` says, together with the older keys that stand beside it in a service. */
+/** A service's `deploy` section, with the older service-level keys that mean the same. */
 export interface Deployment {
   readonly mode: ServiceSpec['mode'];
   readonly replicas: number;

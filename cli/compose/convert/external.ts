@@ -2,7 +2,7 @@ import type { Fields } from '../fields.ts';
 import type { Conversion } from '../project.ts';
 import { parseFlag } from '../../values/quantity.ts';
 
-/** The name of a thing that exists already: `external: true`, or the old `external: {name: x}`. Undefined: the stack makes it. */
+/** The name of an existing object: `external: true`, or the old `external: {name: x}`. Undefined if the stack creates it. */
 export function externalName(fields: Fields, name: string): string | undefined {
   const value = fields.take('external');
   if (value?.kind === 'table') return fields.section('external', (inner) => inner.text('name')) ?? name;

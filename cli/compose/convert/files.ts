@@ -12,7 +12,7 @@ import { fitName } from './names.ts';
 
 type Kind = 'secret' | 'config';
 
-/** A secret or config of the file: its name in the cluster, and what is to be stored unless it is external. */
+/** A secret or config: its name in the cluster, and its spec unless it is external. */
 interface DataDefinition {
   readonly name: string;
   readonly spec: DataSpecInput | undefined;
@@ -112,7 +112,7 @@ export function convertReferences(
   });
 }
 
-/** `0440` is octal whether it stands in quotes or not; a number without a leading zero is decimal, as YAML has it. */
+/** `0440` is octal, quoted or not. A number without a leading zero is decimal, as in YAML. */
 export function modeOf(fields: Fields): number {
   const value = fields.take('mode');
   if (value?.kind === 'scalar' && typeof value.value === 'number' && !value.text.startsWith('0')) return value.value;

@@ -11,9 +11,9 @@ import { parseFlag, parseMode, parseSize } from '../../values/quantity.ts';
 import { externalName } from './external.ts';
 import { modeOf } from './files.ts';
 
-/** What the section `volumes` says of a named volume. */
+/** An entry of the top-level `volumes` section. */
 interface VolumeDefinition {
-  /** With the stack's name in front, unless it is external or has a name of its own. */
+  /** Prefixed with the stack's name, unless it is external or has a `name`. */
   readonly name: string;
   readonly driver: string;
   readonly options: Record<string, string>;
@@ -83,7 +83,7 @@ function shortForm(service: Fields, { text, at }: Scalar, conversion: Conversion
   return undefined;
 }
 
-/** A volume's name as the cluster knows it, and how to make the volume. */
+/** Adds a named volume's cluster-wide name and creation options to its mount. */
 function withDefinition(mount: MountInput, volumes: Volumes, at: SourcePosition, { report }: Conversion): MountInput {
   if (mount.type !== 'VOLUME' || mount.source === undefined || mount.source === '') return mount;
   const definition = volumes.get(mount.source);
@@ -120,7 +120,7 @@ function longForm(service: Fields, table: Table, conversion: Conversion): MountI
     fields.take('source');
   }
   const type = typesOf[word] ?? 'VOLUME';
-  // What cannot be had needs no second complaint about its source.
+  // An unsupported type gets no second error about its source.
   const source = unsupported === undefined ? (fields.text('source') ?? '') : '';
   const target = fields.text('target') ?? '';
   if (!target.startsWith('/')) fields.refuse('target', 'the container path must be absolute');
@@ -183,7 +183,7 @@ function parseTmpfs(text: string): Parsed<MountInput> {
     const parsed = key === 'size' ? parseSize(value) : key === 'mode' ? parseMode(value) : undefined;
     if (key === 'ro') mount.readOnly = true;
     else if (parsed?.ok) mount[key === 'size' ? 'tmpfsSizeBytes' : 'tmpfsMode'] = parsed.value;
-    // These are how a tmpfs is mounted in any case.
+    // These are the defaults.
     else if (!['rw', 'noexec', 'nosuid', 'nodev'].includes(key)) {
       if (parsed !== undefined && !/^size=\d+%$/.test(option)) return parsed;
       mount.tmpfsOptions = [...(mount.tmpfsOptions ?? []), option];

@@ -12,7 +12,7 @@ import { fitName } from './names.ts';
 
 export interface NetworkDefinition {
   readonly name: string;
-  /** Undefined: it exists already. */
+  /** Undefined for an external network. */
   readonly spec: NetworkSpecInput | undefined;
 }
 

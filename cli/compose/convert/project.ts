@@ -31,7 +31,7 @@ export function convertProject(source: Table, options: Conversion): Project {
   if (entries.length === 0) conversion.report(file.at, 'no services are defined');
   const at = file.entries.get('services')?.at ?? file.at;
   const services = entries.map(([key, value]) => convertService(key, value, sections, conversion));
-  letJobsEnd(services, (message) => conversion.warn(at, message));
+  stopRestartingJobs(services, (message) => conversion.warn(at, message));
   makeIpcShareable(services);
   if (startOrder(services) === undefined) {
     conversion.report(at, 'services: dependency cycle detected');
@@ -82,7 +82,7 @@ function namesOf(entries: readonly ServiceEntry[], conversion: Conversion): Serv
 }
 
 /** A service that others wait for with `service_completed_successfully` must not restart after it succeeds. */
-function letJobsEnd(services: readonly ProjectService[], warn: (message: string) => void): void {
+function stopRestartingJobs(services: readonly ProjectService[], warn: (message: string) => void): void {
   const awaited = services.flatMap(({ dependsOn }) => dependsOn.filter(({ condition }) => condition === 'completed'));
   const jobs = new Set(awaited.map(({ service }) => service));
   for (const { name = '', task } of services.map(({ spec }) => spec)) {

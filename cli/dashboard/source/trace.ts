@@ -35,22 +35,22 @@ function rate(hops: readonly Hop['there'][], hasFailed: boolean): Health[] {
   return hops.map((hop, index) => (hop === 'passed' ? 'ok' : index === lostAt ? 'failed' : 'unknown'));
 }
 
-function describePath({ way, stations, reason, tookMs, quality }: Trace, port: number): TracedPath {
+function describePath({ way: path, stations: hops, reason, tookMs, quality }: Trace, port: number): TracedPath {
   const requests = rate(
-    stations.map(({ there }) => there),
+    hops.map(({ there }) => there),
     reason !== undefined,
   );
-  const back = stations.map((hop) => hop.back).reverse();
+  const back = hops.map((hop) => hop.back).reverse();
   // Between nodes, both directions are tested even if one fails.
   const replies = rate(back, reason !== undefined && (requests.at(-1) === 'ok' || back.includes('passed'))).reverse();
-  const target = shortName(way.entry ?? way.to?.container ?? way.address);
+  const target = shortName(path.entry ?? path.to?.container ?? path.address);
   return {
-    title: `${shortName(way.from.container)} → ${target}${port === 0 ? '' : ` port ${port}`}${way.encrypted ? ', encrypted' : ''}`,
+    title: `${shortName(path.from.container)} → ${target}${port === 0 ? '' : ` port ${port}`}${path.encrypted ? ', encrypted' : ''}`,
     health: reason === undefined ? 'ok' : 'failed',
     verdict: reason ?? `Replied in ${latency(tookMs)}; ${describeQuality(quality, (_colour, text) => text)}`,
-    hops: stations.map((hop, index) => ({
+    hops: hops.map((hop, index) => ({
       host: hop.host,
-      label: hopLabel(hop, way),
+      label: hopLabel(hop, path),
       request: requests[index] ?? 'unknown',
       reply: replies[index] ?? 'unknown',
     })),

@@ -23,22 +23,22 @@ export interface ProbeBatch {
 /** On each overlay network one container of every host probes all those on other hosts, which exercises every FDB entry. */
 export function pairsOf(topology: Topology, isRetiring: (container: string) => boolean): ProbeBatch[] {
   const overlays = networksOf(topology).filter(({ vni }) => vni > 0);
-  return overlays.flatMap(({ id, name, places }) =>
+  return overlays.flatMap(({ id, name, attachments }) =>
     topology.hosts.flatMap((host): ProbeBatch[] => {
       const seen = observationOf(host);
-      const asker = seen?.containers.find(
+      const source = seen?.containers.find(
         (each) =>
           !isRetiring(each.name) &&
           each.devices.some(({ networkId, addresses }) => networkId === id && addresses.length > 0),
       );
-      if (asker === undefined) return [];
-      const from = { host: host.name, container: asker.name };
-      const pairs = places
-        .filter((place) => place.host !== host.name && !isRetiring(place.container))
+      if (source === undefined) return [];
+      const from = { host: host.name, container: source.name };
+      const pairs = attachments
+        .filter((attachment) => attachment.host !== host.name && !isRetiring(attachment.container))
         .flatMap(({ host: other, container, addresses }) =>
           addresses.map((address) => ({ network: name, from, to: { host: other, container }, address })),
         );
-      return pairs.length === 0 ? [] : [{ source: { ...from, containerId: asker.id }, pairs }];
+      return pairs.length === 0 ? [] : [{ source: { ...from, containerId: source.id }, pairs }];
     }),
   );
 }

@@ -5,7 +5,7 @@ import { bad, good } from '../../../values/parsed.ts';
 export function loadText(text: string, more: Partial<ComposeRequest> = {}): ComposeResult {
   return loadCompose({
     paths: ['c.yaml'],
-    folder: '/project',
+    directory: '/project',
     stack: 's',
     profiles: ['on'],
     variables: { S: 'x' },
