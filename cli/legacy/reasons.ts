@@ -24,7 +24,7 @@ export function isUnexplained(error: unknown): boolean {
 }
 
 /** Whether such an error means that there is no leader. The version cannot be read then, but that failure is the answer. */
-export async function isLeaderless({ api }: Managers, error: unknown): Promise<boolean> {
+export async function isLeaderless({ api }: Pick<Managers, 'api'>, error: unknown): Promise<boolean> {
   if (!isUnexplained(error)) return false;
   return api.list({ kind: 'CLUSTER' }, { timeoutMs: probeTimeoutMs }).then(() => false, isUnexplained);
 }
