@@ -79,6 +79,8 @@ function checkLayer(path: string, one: Import): string[] {
   if (other.layer < own.layer) return [];
   if (other.layer > own.layer) return [`${path}: ${own.component} is below ${other.component} (${one.target})`];
   if (one.typeOnly && typesOfSiblingsAllowed.includes(program)) return [];
+  // Each component calls the code that upgrades its own old data.
+  if (other.component === 'agent/legacy') return [];
   return [`${path}: ${own.component} and ${other.component} are siblings (${one.target})`];
 }
 
