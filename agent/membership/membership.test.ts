@@ -9,7 +9,7 @@ import { afterEach, beforeEach, describe, it } from 'node:test';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { createLog, systemClock } from '../../proto/base/index.ts';
 import type { Node } from '../../proto/model/index.ts';
-import { decode, encode } from '../../proto/rpc/index.ts';
+import { AppError, decode, encode } from '../../proto/rpc/index.ts';
 import { Membership } from './index.ts';
 
 const addresses = { advertiseAddress: '127.0.0.1:2999', listenAddress: '', dataPathAddress: '' };
@@ -146,6 +146,21 @@ describe('a node that is a manager', () => {
     const next = open(runs, 'copy');
     await next.resume();
     assert.equal(next.member?.role, 'manager');
+  });
+
+  it('stays out once it is refused as a copy, also after a restart, until a forced recovery', async () => {
+    const before = open(runs);
+    before.noteRefused(await before.init({ ...addresses, spec: {} }), new AppError('nodeTaken', 'a copy'));
+    await before.close();
+    const starts = await read('starts');
+    const membership = open(runs);
+    await membership.resume();
+    assert.equal(membership.refusal, 'a copy');
+    await assert.rejects(membership.recover({ ...addresses, force: false }), /a copy/);
+    assert.equal(await read('starts'), starts);
+    await membership.recover({ ...addresses, force: true });
+    assert.equal(membership.member?.role, 'manager');
+    assert.notEqual(await read('starts'), starts);
   });
 
   it('never has a part of its log only', async () => {
