@@ -128,7 +128,7 @@ export class EntryHandle implements Disposable {
       else await copyFile(blobPath(digest), `/proc/self/fd/${file}`, COPYFILE_FICLONE);
       fchownSync(file, uid, gid);
       fchmodSync(file, mode);
-      // A file truncated by a power cut would look like a container's write, and never be repaired.
+      // A file truncated by a power failure would look like a container's write, and never be repaired.
       if (isScratch !== true) await promisify(fsync)(file);
       if (!(this.stats?.isDirectory() === true ? this.remove() : this.#isUnchanged())) return false;
       renameSync(temporary, this.#path);

@@ -46,7 +46,7 @@ async function killAtWork(): Promise<void> {
   await exited;
 }
 
-/** Every image that is there must be whole. */
+/** Every image in the store must be complete. */
 async function checkImage(store: ImageStore, image: Image): Promise<void> {
   const { path } = await store.prepareRoot('check', image.id);
   const name = readFileSync(join(path, 'name'), 'utf8');

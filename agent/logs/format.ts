@@ -4,7 +4,7 @@ const lineFeed = 0x0a;
 const space = 0x20;
 /** `F` and `P`. */
 const [whole, piece] = [0x46, 0x50];
-/** conmon's records are far shorter. A power cut can leave any number of zeros without a line feed. */
+/** conmon's records are far shorter. A power failure can leave any number of zeros without a line feed. */
 const recordBytesMax = 4 << 20;
 const timePattern =
   /^\d{4}-(0[1-9]|1[0-2])-(0[1-9]|[12]\d|3[01])T([01]\d|2[0-3])(:[0-5]\d){2}(\.\d{1,9})?(Z|[+-][01]\d:[0-5]\d)$/;

@@ -2,7 +2,7 @@ import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { mount, unmount } from '../../host/index.ts';
 
-/** Makes a directory a disk of its own for the time of the work, and gives what fills it up. */
+/** Mounts a small file system on a directory while `work` runs, and passes it a function that fills the disk. */
 export async function onSmallDisk<T>(
   directory: string,
   size: string,

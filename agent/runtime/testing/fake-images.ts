@@ -32,7 +32,7 @@ export function busyboxStore(directory: string, defaults: ContainerDefaults = {}
       return { ...busybox, config: { ...busybox.config, config: { Cmd: ['sh'], ...defaults } } };
     },
     prepareRoot: prepare,
-    // It stays mounted until the container goes: nobody else looks.
+    // Stays mounted until the container is removed.
     visitRoot: async (id) => ({ ...(await prepare(id)), leave: async () => undefined }),
     rootIds: () => readdirSync(join(directory, 'roots')),
     releaseRoot: release,

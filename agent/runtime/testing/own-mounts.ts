@@ -11,10 +11,7 @@ const mark = 'TALLSHIP_OWN_MOUNTS';
  */
 const script = `mount --make-rprivate / && ip link set lo up && { umount /sys/fs/cgroup/unified 2>/dev/null || true; } && exec "$@"`;
 
-/**
- * True inside such namespaces. Outside it registers one test that runs the whole file again inside, and gives false: the file
- * then defines nothing else.
- */
+/** True inside such namespaces. Outside, it registers one test that reruns the whole file inside, and returns false. */
 export function inOwnMounts(file: string): boolean {
   if (process.env[mark] !== undefined) return true;
   test(`in namespaces of its own: ${file.split('/').at(-1)}`, async (t) => {

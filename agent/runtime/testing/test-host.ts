@@ -60,7 +60,7 @@ export function loadTestHost(directory: string, defaults: ContainerDefaults = {}
   };
 }
 
-/** Empty control groups go by rmdir alone. */
+/** Empty cgroups can only be removed with rmdir. */
 export function removeGroups(parent: string): void {
   for (const controller of readdirSync('/sys/fs/cgroup')) {
     const group = join('/sys/fs/cgroup', controller, parent);
@@ -70,7 +70,7 @@ export function removeGroups(parent: string): void {
   if (existsSync(unified)) rmdirSync(unified);
 }
 
-/** Runs a container to its end and gives what it wrote and how it ended. */
+/** Runs a container, and returns its output and exit code. */
 export async function runToEnd(
   runtime: Runtime,
   config: Partial<ContainerConfig> & { readonly command: readonly string[] },
