@@ -1,6 +1,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, readdir, rename, rm, writeFile } from 'node:fs/promises';
 import { hasErrorCode, writeFileAtomic } from '../host/index.ts';
+import { withRecordedOwner } from '../legacy/container-record.ts';
 import type { Container } from './container.ts';
 import type { Context } from './context.ts';
 import type { Paths } from './paths.ts';
@@ -103,13 +104,4 @@ export async function readJson<T>(path: string): Promise<T | undefined> {
 export async function removeStateDirectory(paths: Paths, id: string): Promise<void> {
   await rm(paths.record(id), { force: true });
   await rm(paths.home(id), { recursive: true, force: true });
-}
-
-/** Version 0.1.0 recorded no owner. Its tasks' containers have the task's ID in a label, which copies inherit, and also in their name. */
-function withRecordedOwner(container: Container): Container {
-  const { config, name } = container;
-  if (config.taskId !== undefined) return container;
-  const label = config.labels?.['com.docker.swarm.task.id'] ?? '';
-  const isTask = name.replace(/\.pre-start$/, '').endsWith(`.${label}`);
-  return { ...container, config: { ...config, taskId: isTask ? label : '' } };
 }
