@@ -1,5 +1,5 @@
 import { connect, Events, type NatsConnection, type Subscription } from 'nats';
-import { systemClock, type Clock, type Log } from '../../proto/base/index.ts';
+import type { Clock, Log } from '../../proto/base/index.ts';
 import { AppError, serverName, type Credentials } from '../../proto/rpc/index.ts';
 
 /** The agent's bus connection. It carries only notifications and history, so any call may silently do nothing. */
@@ -18,7 +18,7 @@ export interface BusOptions {
   readonly credentials: () => Credentials;
   /** See `Session.reconnectSpreadMs`. */
   readonly spreadMs?: () => number;
-  readonly clock?: Clock;
+  readonly clock: Clock;
   readonly log: Log;
 }
 
@@ -37,7 +37,7 @@ interface SubscriptionRequest {
   live?: Subscription;
 }
 
-export function openBus({ name, credentials, spreadMs, clock = systemClock, log }: BusOptions): Bus {
+export function openBus({ name, credentials, spreadMs, clock, log }: BusOptions): Bus {
   const requests = new Set<SubscriptionRequest>();
   let connection: NatsConnection | undefined;
   let isCutOff = false;

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 import type { Readable } from 'node:stream';
 import { describeSource, isBindSource } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { fsyncDirectory, type ByteStreams } from '../host/index.ts';
+import { fsyncPath, type ByteStreams } from '../host/index.ts';
 import { isMounted } from './device.ts';
 import type { StorageDriver } from './driver.ts';
 import { temporaryPrefix } from './store.ts';
@@ -46,7 +46,7 @@ export async function restore(volumes: VolumeStore, source: string, request: Res
       requireRestorable(driver, source, path, request);
       if (driver.exists(dirname(path))) driver.swap(content, path);
       else await volumes.ensure({ name: source, driver: 'local', driverOptions: {}, labels: {}, content });
-      for (const directory of [parent, dirname(path)]) await fsyncDirectory(directory);
+      for (const directory of [parent, dirname(path)]) await fsyncPath(directory);
     } finally {
       await driver.remove(staging);
     }

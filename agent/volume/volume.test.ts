@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, beforeEach, test } from 'node:test';
+import { systemClock } from '../../proto/base/index.ts';
 import { mountInfo } from '../host/index.ts';
 import { openVolumeStore } from './index.ts';
 import type { VolumeRequest, VolumeStore } from './index.ts';
@@ -13,7 +14,8 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 let root: string;
 let store: VolumeStore;
 let containers: Record<string, string[]> = {};
-const open = (): Promise<VolumeStore> => openVolumeStore({ root, usersOf: (name) => containers[name] ?? [] });
+const open = (): Promise<VolumeStore> =>
+  openVolumeStore({ clock: systemClock, root, usersOf: (name) => containers[name] ?? [] });
 
 beforeEach(async () => {
   root = mkdtempSync(join(folder, 'store-'));

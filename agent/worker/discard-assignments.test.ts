@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { createLog } from '../../proto/base/index.ts';
+import { createLog, systemClock } from '../../proto/base/index.ts';
 import type { Container } from '../runtime/index.ts';
 import { taskIdLabel } from './container-config.ts';
 import { discardAssignments } from './discard-assignments.ts';
@@ -18,6 +18,7 @@ test('a locked node that leaves removes its tasks and networks, and keeps standa
   const record = async (call: string): Promise<void> => void calls.push(call);
   await discardAssignments({
     directory,
+    clock: systemClock,
     runtime: {
       list: () => [container('task', { taskId: 't' }), container('standalone', { labels: { [taskIdLabel]: 't' } })],
       stop: (id) => record(`stop ${id}`),

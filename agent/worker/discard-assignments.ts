@@ -3,13 +3,14 @@ import { join } from 'node:path';
 import { NetworkSync, type ClusterNetwork } from './network-sync.ts';
 import type { WorkerOptions } from './worker.ts';
 
-export interface DiscardOptions extends Pick<WorkerOptions, 'directory' | 'log'> {
+export interface DiscardOptions extends Pick<WorkerOptions, 'directory' | 'clock' | 'log'> {
   readonly runtime: Pick<WorkerOptions['runtime'], 'list' | 'stop' | 'remove'>;
   readonly network: ClusterNetwork;
 }
 
 /** Removes the cluster's tasks, networks and published ports from a node that leaves while it is locked. Volumes stay. */
-export async function discardAssignments({ directory, runtime, network, log }: DiscardOptions): Promise<void> {
+export async function discardAssignments(options: DiscardOptions): Promise<void> {
+  const { directory, runtime, log } = options;
   const remove = async ({ id }: { readonly id: string }): Promise<void> => {
     try {
       await runtime.stop(id);
@@ -22,5 +23,5 @@ export async function discardAssignments({ directory, runtime, network, log }: D
   await Promise.all(containers.map(remove));
   await rm(join(directory, 'tasks'), { recursive: true, force: true });
   const fetch = (): Promise<never> => Promise.reject(new Error('this node has left the cluster'));
-  await new NetworkSync({ network, fetch, onApplied: () => undefined, log }).clear();
+  await new NetworkSync({ ...options, fetch, onApplied: () => undefined }).clear();
 }

@@ -7,6 +7,7 @@ import { withMountsOf } from './siblings.ts';
 
 export type HookRuntime = Pick<Runtime, 'create' | 'start' | 'wait' | 'remove' | 'find' | 'logs' | 'execCollect'>;
 
+const initSuffix = '.pre-start';
 const outputCharactersMax = 300;
 const outputLinesMax = 5;
 const defaultStopGraceMs = 10_000;
@@ -39,13 +40,10 @@ export async function runInitContainers(
   main: Container,
   { runtime, prepare, signal }: InitPorts,
 ): Promise<void> {
-  const name = `${main.name}.pre-start`;
   for (const hook of task.spec.container.preStart) {
-    // An agent that was restarted during a hook left its container behind.
-    if (runtime.find(name) !== undefined) await runtime.remove(name, { force: true });
     const { id } = await runtime.create({
       ...withMountsOf(await prepare(taskOfHook(task, hook)), main, false),
-      name,
+      name: `${main.name}${initSuffix}`,
       // With the service's labels, proxies would route to it.
       labels: { [taskIdLabel]: task.id },
       healthcheck: { test: ['NONE'] },
@@ -62,6 +60,12 @@ export async function runInitContainers(
       await runtime.remove(id, { force: true });
     }
   }
+}
+
+/** Removes the container of a `pre_start` hook that a crash of the agent interrupted. */
+export async function removeInitContainer(task: Task, mainName: string, runtime: HookRuntime): Promise<void> {
+  const leftover = task.spec.container.preStart.length > 0 ? runtime.find(`${mainName}${initSuffix}`) : undefined;
+  if (leftover !== undefined) await runtime.remove(leftover.id, { force: true });
 }
 
 function taskOfHook(task: Task, hook: Hook): Task {

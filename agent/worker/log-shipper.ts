@@ -57,7 +57,7 @@ export class LogShipper {
   constructor(ports: LogShipperPorts) {
     const { clock } = ports;
     this.#ports = ports;
-    this.#spool = new LogSpool(join(ports.directory, 'unsent-logs'), ports.nodeId);
+    this.#spool = new LogSpool(join(ports.directory, 'unsent-logs'), ports.nodeId, clock);
     this.#startedMs = clock.now();
     const onError = (error: unknown): void => ports.log.warn({ err: error }, 'cannot ship task logs');
     this.#reviews = new Reconciler({ clock, reconcile: () => this.#review(), periodMs: reviewPeriodMs, onError });

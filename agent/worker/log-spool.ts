@@ -1,5 +1,6 @@
 import { copyFile, link, mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { Clock } from '../../proto/base/index.ts';
 import { readLines, type LogSource } from '../logs/index.ts';
 
 export interface LogOwner {
@@ -22,9 +23,11 @@ const ageMsMax = 7 * 24 * 3600_000;
 export class LogSpool {
   readonly #directory: string;
   readonly #nodeId: string;
+  readonly #clock: Clock;
   readonly #entries = new Map<string, Entry>();
 
-  constructor(directory: string, nodeId: string) {
+  constructor(directory: string, nodeId: string, clock: Clock) {
+    this.#clock = clock;
     this.#directory = directory;
     this.#nodeId = nodeId;
   }
@@ -83,6 +86,6 @@ export class LogSpool {
     let bytes = 0;
     for (const name of await readdir(directory)) bytes += (await stat(join(directory, name))).size;
     this.#entries.set(taskId, { directory, bytes, savedMs: (await stat(directory)).mtimeMs });
-    return { directory, lines: (after, signal) => readLines(directory, undefined, after, signal) };
+    return { directory, lines: (after, signal) => readLines(directory, undefined, after, signal, this.#clock) };
   }
 }

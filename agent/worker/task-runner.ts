@@ -4,7 +4,7 @@ import { compareTaskStates, isFinal, type Task } from '../../proto/model/index.t
 import { AppError } from '../../proto/rpc/error.ts';
 import type { Container, ContainerConfig, Runtime } from '../runtime/index.ts';
 import type { Fence } from './fence.ts';
-import { execHooks, runInitContainers, type HookRuntime } from './hooks.ts';
+import { execHooks, removeInitContainer, runInitContainers, type HookRuntime } from './hooks.ts';
 import { needsReload } from './reload.ts';
 import { joinSiblings, namespaceOwners } from './siblings.ts';
 import type { PendingHooks } from './task-store.ts';
@@ -110,9 +110,9 @@ export class TaskRunner {
 
   /** Removes the container of a stopped task. */
   async remove(): Promise<void> {
-    if (this.#ports.runtime.find(this.#name) !== undefined) {
-      await this.#ports.runtime.remove(this.#name, { force: true });
-    }
+    const { runtime } = this.#ports;
+    await removeInitContainer(this.#task, this.#name, runtime);
+    if (runtime.find(this.#name) !== undefined) await runtime.remove(this.#name, { force: true });
   }
 
   async #run(): Promise<void> {
@@ -132,9 +132,7 @@ export class TaskRunner {
   /** The previous agent may have crashed between reporting a failure and stopping the container. */
   async #stopLeftover(): Promise<void> {
     const container = this.#ports.runtime.find(this.#name);
-    if (container === undefined || !isLive(container)) return;
-    await this.#ports.serve(this.#task, false);
-    await this.#ports.runtime.stop(container.id).catch(() => undefined);
+    if (container !== undefined && isLive(container)) await this.#stopContainer(container.id);
   }
 
   async #create(): Promise<Container> {
@@ -227,19 +225,20 @@ export class TaskRunner {
     await execHooks(runtime, this.#task, id, 'pre_stop').catch((error: unknown) => {
       log.warn({ err: error, task: this.#task.id }, 'pre_stop hook failed; stopping the container anyway');
     });
-    await runtime.stop(id);
+    await runtime.stop(id).catch((error: unknown) => log.warn({ err: error, task: this.#task.id }, 'stop failed'));
   }
 
   async #resume(container: Container): Promise<void> {
     let current = container;
     if (container.status === 'created') {
       this.#set('TASK_READY', { containerId: container.id, message: 'ready to start' });
+      await removeInitContainer(this.#task, this.#name, this.#ports.runtime);
       await this.#mayStart.promise;
       this.#shutdown.signal.throwIfAborted();
       this.#detached.signal.throwIfAborted();
       current = await this.#startContainer(container);
-    } else if (isLive(container)) {
-      void this.#holdLease();
+    } else {
+      if (isLive(container)) void this.#holdLease();
       // The interrupted hook's result is unknown, and it may not be safe to repeat. The task's replacement runs all hooks.
       if (this.#hasPendingHooks()) this.#abandon('the agent restarted before the post_start hooks had finished');
     }
@@ -247,19 +246,17 @@ export class TaskRunner {
       await this.#markRunning(current);
     else if (isLive(current))
       this.#set('STARTING', { containerId: current.id, pid: current.pid, message: 'waiting for the health check' });
+    // The previous agent may have crashed before it acted on the event.
+    if (isLive(current) && current.health?.status === 'unhealthy') this.observe(current);
     await this.#waitForExit(current);
   }
 
   async #waitForExit(container: Container): Promise<void> {
     const { runtime } = this.#ports;
     const { signal } = this.#shutdown;
-    const stop = (): void => {
-      this.#stopContainer(container.id).catch((error: unknown) =>
-        this.#ports.log.warn({ err: error, task: this.#task.id }, 'stop failed'),
-      );
-    };
+    const stop = (): void => void this.#stopContainer(container.id);
     signal.addEventListener('abort', stop, { once: true });
-    if (signal.aborted) stop();
+    if (signal.aborted && isLive(container)) stop();
     void this.#ports.processEnd(container.pid).then(() => this.#markUnhealthy());
     const ended = new AbortController();
     for (const id of namespaceOwners(container.config)) void this.#followOwner(id, ended.signal);

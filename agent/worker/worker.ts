@@ -23,6 +23,7 @@ export interface WorkerOptions extends FenceOptions {
   readonly directory: string;
   readonly node: { readonly nodeId: string; readonly hostname: string };
   readonly runtime: TaskRuntime & Pick<Runtime, 'subscribe' | 'list' | 'kill' | 'rewriteFiles' | 'logSource'>;
+  readonly processEnd?: typeof processEnd;
   readonly images: TaskImages;
   readonly content: Pick<Content, 'localize'>;
   readonly networks: NetworkSync;
@@ -58,7 +59,7 @@ export class Worker {
     this.#logs = new LogShipper({ ...options, nodeId: options.node.nodeId });
   }
 
-  /** Resumes the stored tasks. Those without a container wait for the leader to send their dependencies. */
+  /** Resumes the stored tasks. Those that have not started wait for the leader: it may have replaced them, and it has their secrets. */
   async start(): Promise<void> {
     const { runtime } = this.#options;
     this.#unsubscribe = runtime.subscribe((event) => {
@@ -69,7 +70,7 @@ export class Worker {
     await this.#logs.start();
     for (const task of await this.#store.load()) {
       const runner = this.#add(task);
-      if (runtime.find(containerNameOf(task)) === undefined) continue;
+      if ((runtime.find(containerNameOf(task))?.status ?? 'created') === 'created') continue;
       runner.start();
       this.#logs.follow(task);
     }
@@ -130,7 +131,7 @@ export class Worker {
       },
       serve: (changed, ready) => this.#serve(changed, ready),
       reload: (changed) => reloadContainer(changed, this.#options.runtime, this.#taskContext()),
-      processEnd,
+      processEnd: this.#options.processEnd ?? processEnd,
       pendingHooks: this.#store.pendingHooks(task.id),
       fence: isFenced(task) ? new Fence(task.id, this.#options) : undefined,
       tasks: () => this.tasks(),

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { afterEach, beforeEach, describe, it } from 'node:test';
-import { createLog } from '../../../proto/base/index.ts';
+import { createLog, systemClock as clock } from '../../../proto/base/index.ts';
 import { openBuilder, type Builder } from '../../build/index.ts';
 import { forCluster, openImageStore, type ImageStore } from '../../image/index.ts';
 import { tarOf } from '../../image/testing/images.ts';
@@ -31,8 +31,14 @@ describe('image collection', () => {
   let builder: Builder;
 
   const open = async (): Promise<void> => {
-    images = await openImageStore({ root: join(root, 'images'), driver: 'vfs' });
-    builder = await openBuilder({ root: join(root, 'build'), images, log, runStep: () => assert.fail('no RUN here') });
+    images = await openImageStore({ root: join(root, 'images'), driver: 'vfs', clock });
+    builder = await openBuilder({
+      root: join(root, 'build'),
+      images,
+      clock,
+      log,
+      runStep: () => assert.fail('no RUN here'),
+    });
   };
   const build = (name: string): Promise<string> => {
     const files = [

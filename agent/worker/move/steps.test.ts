@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { PassThrough, Readable } from 'node:stream';
 import { test, type TestContext } from 'node:test';
+import { systemClock } from '../../../proto/base/index.ts';
 import type { CopyPass, MoveAction } from '../../../proto/model/volume-move.ts';
 import { findProgram, skipUnless } from '../../../proto/testing/requirements.ts';
 import { getAttribute, setAttribute } from '../../host/index.ts';
@@ -26,7 +27,7 @@ interface Host {
 async function openHost(t: TestContext): Promise<Host> {
   const stateDirectory = mkdtempSync(join(tmpdir(), 'tallship move $%'));
   t.after(() => rmSync(stateDirectory, { recursive: true }));
-  const volumes = await openVolumeStore({ root: join(stateDirectory, 'volumes') });
+  const volumes = await openVolumeStore({ clock: systemClock, root: join(stateDirectory, 'volumes') });
   const path = join(volumes.directoryOf('data'), '_data');
   const steps = new MoveSteps({
     stateDirectory,

@@ -4,7 +4,7 @@ import { isBindSource } from '../../../proto/model/index.ts';
 import { itemsOf, type MoveReply, type MoveStep } from '../../../proto/model/volume-move.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import type { Content } from '../../content/index.ts';
-import { fsyncDirectory, type ByteStreams } from '../../host/index.ts';
+import { fsyncPath, type ByteStreams } from '../../host/index.ts';
 import type { Container } from '../../runtime/index.ts';
 import { singleFileName, type StorageDriver } from '../../volume/index.ts';
 import type { NodeStorage } from '../storage/node-storage.ts';
@@ -68,6 +68,9 @@ export class MoveSteps {
     else if (step.type === 'finish') await item.marker.remove();
     else throw new AppError('unsupported', `unknown step ${step.type}; upgrade this node`);
     await this.#driver.remove(item.staging.work, item.tree.work);
+    // The leader does not repeat this step, so a power failure must not bring the files back.
+    for (const parent of [dirname(item.staging.work), dirname(item.tree.work)])
+      if (this.#driver.exists(parent)) await fsyncPath(parent);
   }
 
   async #describe({ slots }: StepOf<'describe'>, items: readonly Item[]): Promise<MoveReply> {
@@ -106,7 +109,7 @@ export class MoveSteps {
     if (this.#driver.exists(tree.root)) this.#driver.rename(tree.root, join(staging.work, 'replaced'));
     this.#driver.rename(staged, tree.root);
     if (!isBindSource(source)) this.#options.volumes.load(source);
-    await fsyncDirectory(dirname(tree.root));
+    await fsyncPath(dirname(tree.root));
   }
 
   /** Deletes an installed copy only if this move put it there and nothing has used it. */
