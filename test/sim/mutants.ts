@@ -14,7 +14,7 @@ import { Violation } from './violation.ts';
  * `npm run sim:mutants -- [--only TEXT] [--worlds N]`
  */
 
-const troubleMs = { core: 40_000, raft: 20_000, controlPlane: 0, cluster: 40_000 };
+const troubleMs = { core: 40_000, raft: 20_000, controlPlane: 0, cluster: 40_000, agent: 0 };
 
 interface Found {
   readonly seed: number;
@@ -83,12 +83,19 @@ async function look(mutation: Mutation): Promise<void> {
   const { runChaos } = await import('./raft/chaos.ts');
   const { runWholeChaos } = await import('./cluster/chaos.ts');
   const controlPlane = await import('./control-plane/chaos.ts');
+  const { runCrashes } = await import('./agent/crashes.ts');
   const runControlPlane = async ({ seed }: ChaosOptions): Promise<Pick<Outcome, 'violation'>> =>
     controlPlane.runChaos(seed).then(
       () => ({ violation: undefined }),
       (error: Error) => ({ violation: new Violation(findRule(error.message), error.message) }),
     );
-  const runs = { core: runCoreChaos, raft: runChaos, controlPlane: runControlPlane, cluster: runWholeChaos };
+  const runs = {
+    core: runCoreChaos,
+    raft: runChaos,
+    controlPlane: runControlPlane,
+    cluster: runWholeChaos,
+    agent: runCrashes,
+  };
   const run = runs[mutation.world];
   const { only, seed: first = 1 } = mutation;
   const seeds = new Set([first, ...Array.from({ length: worldsMax }, (_, at) => at + 1)]);

@@ -4,7 +4,7 @@ import type { FaultName } from './raft/faults.ts';
 /** One planted fault: a mistake that somebody could make, as one change of the sources. */
 export interface Mutation extends Edit {
   readonly name: string;
-  readonly world: 'core' | 'raft' | 'controlPlane' | 'cluster';
+  readonly world: 'core' | 'raft' | 'controlPlane' | 'cluster' | 'agent';
   /** What goes wrong in the worlds that look for it; absent: anything. */
   readonly only?: readonly FaultName[];
   /** A world that has found it; absent: the first one does. */
@@ -282,14 +282,14 @@ export const mutations: readonly Mutation[] = [
     // Not the first ones: there so many tasks are made that it hardly goes on.
     seed: 3,
     file: 'manager/orchestrator/slot.ts',
-    find: 'runners: present.filter(isDesired),',
-    replace: 'runners: present.filter((task) => isDesired(task) && isGood(task)),',
+    find: 'runners: present.filter(isWanted),',
+    replace: 'runners: present.filter((task) => isWanted(task) && isGood(task)),',
   },
   {
     name: 'a volume move skips its final pass',
     world: 'cluster',
     seed: 2,
-    file: 'manager/scheduler/move/run.ts',
+    file: 'manager/volumes/move/run.ts',
     find: "    await this.#copy('final');\n",
     replace: '',
   },
@@ -297,9 +297,9 @@ export const mutations: readonly Mutation[] = [
     name: 'a volume is released when its node goes down',
     world: 'cluster',
     seed: 2,
-    file: 'manager/scheduler/data/reconcile.ts',
-    find: "if (node.status.state !== 'READY') return location;",
-    replace: "if (node.status.state !== 'READY') return discardCopy(location, copy);",
+    file: 'manager/volumes/reconcile.ts',
+    find: "if (node.status.state !== 'READY') return volume;",
+    replace: "if (node.status.state !== 'READY') return discardCopy(volume, copy);",
   },
   {
     name: 'term and vote are not written',
@@ -398,8 +398,8 @@ export const mutations: readonly Mutation[] = [
     world: 'raft',
     only: ['comeBack'],
     file: 'manager/raft/member.ts',
-    find: '    this.#proposals.giveUp();\n    this.#tellMembers();',
-    replace: '    this.#tellMembers();',
+    find: '    this.#proposals.giveUp();\n    this.#notifyMembers();',
+    replace: '    this.#notifyMembers();',
   },
   {
     name: 'corruption found by a message only closes its stream',

@@ -17,7 +17,7 @@ export interface WholeProgram extends Program {
 export interface BootOptions {
   /** The first transaction of the very first manager. */
   readonly seed: (store: Store) => Promise<void>;
-  readonly runMoveSteps: RunMoveSteps;
+  readonly runMoveSteps: (dispatcher: () => Dispatcher | undefined) => RunMoveSteps;
   readonly onStore: (store: Store) => void;
 }
 
@@ -44,7 +44,8 @@ export async function bootManager(
     log: createLog({ component: 'terms' }),
     onFailure: options.onFailure,
     start: () => {
-      const term = startLeading({ store, raft, runMoveSteps, bus: { publish: () => undefined, addresses: () => [] } });
+      const bus = { publish: () => undefined, addresses: () => [] };
+      const term = startLeading({ store, raft, bus, runMoveSteps: runMoveSteps(() => dispatcher) });
       dispatcher = term.dispatcher;
       return term.running;
     },

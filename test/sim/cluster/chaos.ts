@@ -3,7 +3,7 @@ import type { ChaosOptions, Outcome } from '../raft/chaos.ts';
 import { chooseFaults, type FaultName } from '../raft/faults.ts';
 import { Violation } from '../violation.ts';
 import { overlappingBadUpdates } from './bad-updates.ts';
-import type { Host } from './host.ts';
+import type { SimulatedHost } from '../agent/host.ts';
 import { disruptFencedService } from './outages.ts';
 import { moveVolume } from './moves.ts';
 import {
@@ -15,11 +15,11 @@ import {
 } from './users.ts';
 import { WholeCluster } from './whole.ts';
 
-type HostFault = (cluster: WholeCluster, host: Host) => string | undefined;
+type HostFault = (cluster: WholeCluster, host: SimulatedHost) => string | undefined;
 
 const hostFaults: readonly HostFault[] = [
   (cluster, host) => {
-    if (!host.agent.isOn) return undefined;
+    if (!host.isOn) return undefined;
     const { world } = cluster.managers;
     const ms = world.between(500, 20_000);
     host.powerOff();
@@ -28,17 +28,19 @@ const hostFaults: readonly HostFault[] = [
   },
   (cluster, host) => {
     const ms = cluster.managers.world.between(500, 15_000);
-    host.do((agent) => agent.restart(ms));
+    host.restart(ms);
     return `the agent of ${host.machine.name} is away for ${(ms / 1000).toFixed(1)} s`;
   },
   (cluster, host) => {
     const ms = cluster.managers.world.between(500, 20_000);
-    const lines = cluster.linesOf(host);
-    for (const line of lines) line.isCut = true;
-    cluster.managers.world.after(ms, () => {
-      for (const line of lines) line.isCut = false;
-    });
+    host.cut(true);
+    cluster.managers.world.after(ms, () => host.cut(false));
     return `${host.machine.name} is cut off for ${(ms / 1000).toFixed(1)} s`;
+  },
+  ({ managers: { world } }, host) => {
+    const effects = Math.floor(world.between(0, 80));
+    host.crashAfter(effects, world.chance(0.3), world.between(100, 5000));
+    return `the agent of ${host.machine.name} will crash after ${effects} effects`;
   },
 ];
 
@@ -84,7 +86,7 @@ export async function runWholeChaos({ seed, listener, only, troubleMs = 40_000 }
     if (hasVolumes) request(cluster, moveVolume);
     const kind = world.random();
     if (kind < 0.5) request(cluster, world.pick(requests));
-    else if (kind < 0.75) tell(cluster, world.pick(faults)?.(cluster, world.pick(cluster.hosts) as Host));
+    else if (kind < 0.75) tell(cluster, world.pick(faults)?.(cluster, world.pick(cluster.hosts) as SimulatedHost));
     else {
       const victim = (world.chance(0.5) ? managers.leader() : undefined) ?? world.pick(managers.managers);
       tell(cluster, victim && world.pick(likely)?.(managers, victim));
@@ -92,7 +94,7 @@ export async function runWholeChaos({ seed, listener, only, troubleMs = 40_000 }
   }
   if (managers.violation === undefined) await settle(cluster);
   const { count } = managers.ledger;
-  const tasks = cluster.hosts.reduce((sum, { agent }) => sum + agent.running().length, 0);
+  const tasks = cluster.hosts.reduce((sum, host) => sum + host.running().length, 0);
   const summary = `${count} transactions, ${managers.clients.answered} answers, ${tasks} tasks at the end`;
   return { violation: managers.violation, digest: world.digest, summary, tally: world.tally };
 }
@@ -116,7 +118,11 @@ function request(cluster: WholeCluster, one: UserAction | undefined): void {
 async function settle(cluster: WholeCluster): Promise<void> {
   const { managers } = cluster;
   cluster.failureRate = 0;
-  for (const host of cluster.hosts) host.powerOn();
+  for (const host of cluster.hosts) {
+    host.crashAfter(Infinity, false, 0);
+    host.cut(false);
+    host.powerOn();
+  }
   await managers.heal();
   activateAll(cluster);
   let difference = cluster.findDifference();

@@ -1,9 +1,9 @@
 import { isFenced } from '../../../proto/model/outage.ts';
-import type { SimulatedAgent } from '../control-plane/agent.ts';
+import type { SimulatedHost } from '../agent/host.ts';
 import { Violation } from '../violation.ts';
 
 /** Looks at the containers of every host, including hosts that are cut off or have no agent. */
-export function findDoubleRun(agents: readonly SimulatedAgent[]): Violation | undefined {
+export function findDoubleRun(agents: readonly SimulatedHost[]): Violation | undefined {
   const fenced = agents.flatMap((agent) => agent.running()).filter(isFenced);
   for (const [slot, tasks] of Map.groupBy(fenced, (task) => `${task.serviceName}.${task.slot}`)) {
     const hosts = tasks.map(({ nodeId }) => nodeId);

@@ -1,6 +1,6 @@
 import { isFenced, outagePolicyLabel } from '../../../proto/model/outage.ts';
 import { chooseFaults } from '../raft/faults.ts';
-import type { Host } from './host.ts';
+import type { SimulatedHost } from '../agent/host.ts';
 import type { WholeCluster } from './whole.ts';
 
 const fenceLeaseMs = 10_000;
@@ -14,7 +14,7 @@ export async function disruptFencedService(cluster: WholeCluster): Promise<void>
   setReplicas(cluster, 1);
   for (let round = 0; round < rounds && managers.violation === undefined; round += 1) {
     await managers.run(3000);
-    const host = cluster.hosts.find(({ agent }) => agent.running().some(isFenced));
+    const host = cluster.hosts.find((one) => one.running().some(isFenced));
     const outageMs = world.between(0.5, 2.5) * fenceLeaseMs;
     if (host !== undefined) silence(cluster, host, outageMs);
     const leader = managers.leader();
@@ -28,16 +28,14 @@ export async function disruptFencedService(cluster: WholeCluster): Promise<void>
   }
 }
 
-function silence(cluster: WholeCluster, host: Host, ms: number): void {
+function silence(cluster: WholeCluster, host: SimulatedHost, ms: number): void {
   const { world } = cluster.managers;
   const isCrash = world.chance(0.4);
   world.tally.add('fault fencedOutage');
   world.tell('fate', `${host.machine.name} ${isCrash ? 'has no agent' : 'is cut off'} for ${(ms / 1000).toFixed(1)} s`);
-  if (isCrash) return host.do((agent) => agent.restart(ms));
-  for (const line of cluster.linesOf(host)) {
-    line.isCut = true;
-    world.after(ms, () => void (line.isCut = false));
-  }
+  if (isCrash) return host.restart(ms);
+  host.cut(true);
+  world.after(ms, () => host.cut(false));
 }
 
 /** Scaling to 0 removes the service, so that the next one has nothing but the name in common with it. */

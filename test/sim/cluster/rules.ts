@@ -1,16 +1,16 @@
 import type { ChangeEvent, Store, View } from '../../../manager/store/index.ts';
 import { compareTaskStates, isFinal, isJob, type Endpoint, type Task } from '../../../proto/model/index.ts';
 import { isAdoptable } from '../../../proto/model/outage.ts';
+import type { SimulatedHost } from '../agent/host.ts';
 import type { World } from '../machine/world.ts';
 import { Violation } from '../violation.ts';
 import { findDoubleRun } from './fence-rule.ts';
-import type { Host } from './host.ts';
 import { RollbackRule } from './rollback-rule.ts';
 
 export interface RulesOptions {
   readonly world: World;
-  readonly hosts: readonly Host[];
-  readonly isReachable: (host: Host) => boolean;
+  readonly hosts: readonly SimulatedHost[];
+  readonly isReachable: (host: SimulatedHost) => boolean;
   /** By how much the date of some manager is wrong at most. */
   readonly dateErrorMs: () => number;
   readonly report: (violation: Violation) => void;
@@ -42,7 +42,7 @@ export class Rules {
   readonly #done = new Map<string, number>();
   #hadWrongDate = false;
   readonly #rollbacks = new RollbackRule();
-  readonly #reachableSince = new Map<Host, number>();
+  readonly #reachableSince = new Map<SimulatedHost, number>();
 
   constructor(options: RulesOptions) {
     this.#options = options;
@@ -114,14 +114,14 @@ export class Rules {
   #lookAtEndpoint(endpoint: Endpoint): void {
     const { id, networkId } = endpoint;
     const given = addressesOf(endpoint);
-    for (const { agent, machine } of this.#options.hosts.filter((host) => this.#isThere(host))) {
-      const known = agent.upToDate.has(networkId) ? agent.networks.get(networkId)?.endpoints : undefined;
+    for (const host of this.#options.hosts.filter((one) => this.#isThere(one))) {
+      const known = host.upToDate.has(networkId) ? host.networks.get(networkId)?.endpoints : undefined;
       const isStale = (address: string): boolean => given.includes(address);
       const stale = known?.find((other) => other.id !== id && addressesOf(other).some(isStale));
       if (stale === undefined) continue;
       this.#break(
         'no address is given twice',
-        `${given.join(' and ')} go to ${id} while ${machine.name} still knows ${stale.id}`,
+        `${given.join(' and ')} go to ${id} while ${host.nodeId} still knows ${stale.id}`,
       );
     }
   }
@@ -171,7 +171,7 @@ export class Rules {
   #lookAtHosts(): void {
     const { world, hosts, isReachable, dateErrorMs } = this.#options;
     this.#hadWrongDate ||= dateErrorMs() > dateErrorMsMax;
-    const violation = findDoubleRun(hosts.map(({ agent }) => agent));
+    const violation = findDoubleRun(hosts);
     if (violation !== undefined) this.#options.report(violation);
     const slots = new Map<string, Task>();
     const addresses = new Map<string, Task>();
@@ -179,20 +179,20 @@ export class Rules {
       if (!isReachable(host)) this.#reachableSince.set(host, Infinity);
       else if (this.#reachableSince.get(host) === Infinity) this.#reachableSince.set(host, world.nowMs);
       if (!isReachable(host)) continue;
-      for (const task of host.agent.running()) {
-        for (const id of task.endpointIds) this.#lookAtUse(addresses, host.agent.endpoints.get(id), task);
+      for (const task of host.running()) {
+        for (const id of task.endpointIds) this.#lookAtUse(addresses, host.endpoints.get(id), task);
         if (this.#isThere(host)) this.#lookAtSlot(slots, task);
       }
     }
     world.after(periodMs, () => this.#lookAtHosts());
   }
 
-  #isThere(host: Host): boolean {
+  #isThere(host: SimulatedHost): boolean {
     const { world, isReachable } = this.#options;
     return isReachable(host) && world.nowMs >= (this.#reachableSince.get(host) ?? 0) + hearingMs;
   }
 
-  #lookAtUse(users: Map<string, Task>, endpoint: Endpoint | undefined, task: Task): void {
+  #lookAtUse(users: Map<string, Task>, endpoint: Pick<Endpoint, 'ipv4' | 'ipv6'> | undefined, task: Task): void {
     for (const address of endpoint === undefined ? [] : addressesOf(endpoint)) {
       const other = users.get(address);
       users.set(address, task);

@@ -9,6 +9,7 @@ import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpe
 import type { UpdatePolicyInput } from '../../../proto/gen/tallship/v1/UpdatePolicy.ts';
 import { isJob, type Service, type Task } from '../../../proto/model/index.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
+import { hooks } from '../agent/containers.ts';
 import type { World } from '../machine/world.ts';
 import { singlePrefix } from './data-rule.ts';
 
@@ -65,7 +66,7 @@ function randomSpec({ world, store }: UserContext, name: string): ServiceSpecInp
     replicas: mode === 'GLOBAL' ? 0 : Math.floor(world.random() * 5),
     ports: randomPorts(world, mode ?? 'REPLICATED'),
     task: {
-      container: { image: mode === 'REPLICATED_JOB' ? 'job' : 'image:1' },
+      container: mode === 'REPLICATED_JOB' ? { image: 'job' } : { image: 'image:1', ...(world.chance(0.4) && hooks) },
       networks: [{ network }],
       restart: { delayMs: 500 },
       reservations: { nanoCpus: isScarce ? scarceCpus : 0 },

@@ -2,15 +2,14 @@ import { volumeMoves } from '../../../manager/scheduler/index.ts';
 import type { Store, View } from '../../../manager/store/index.ts';
 import { systemClock } from '../../../proto/base/index.ts';
 import { isFinal, isJob, type Service, type Task } from '../../../proto/model/index.ts';
-import type { RunMoveSteps } from '../../../proto/model/volume-move.ts';
-import { simulateMoveSteps } from '../control-plane/move-steps.ts';
+import type { MoveStep } from '../../../proto/model/volume-move.ts';
+import { SimulatedHost } from '../agent/host.ts';
+import { observeMoveSteps } from '../agent/move-steps.ts';
 import { Machine } from '../machine/machine.ts';
-import type { Line } from '../machine/network.ts';
 import type { Listener } from '../machine/world.ts';
 import { ManagerCluster } from '../raft/cluster.ts';
 import { bootManager, type WholeProgram } from './boot.ts';
 import { DataRule } from './data-rule.ts';
-import { Host } from './host.ts';
 import { Rules } from './rules.ts';
 import { expectedStateOf, type UserContext } from './users.ts';
 
@@ -24,7 +23,7 @@ export interface WholeOptions {
 /** Managers with all that they run in production, and hosts that run containers. */
 export class WholeCluster {
   readonly managers: ManagerCluster;
-  readonly hosts: readonly Host[];
+  readonly hosts: readonly SimulatedHost[];
   readonly rules: Rules;
   /** Of each container, whenever it is looked at. */
   failureRate = 0;
@@ -39,7 +38,8 @@ export class WholeCluster {
       boot: async (life): Promise<WholeProgram> =>
         bootManager(life, {
           seed: (store) => this.#seed(store),
-          runMoveSteps: this.#moveSteps(),
+          runMoveSteps: (dispatcher) =>
+            observeMoveSteps(dispatcher, this.hosts, systemClock, (step, host) => this.#afterMoveStep(step, host)),
           onStore: (store) => {
             this.#stores.set(life.options.nodeId, store);
             void this.rules.follow(store);
@@ -49,50 +49,40 @@ export class WholeCluster {
     const { world, network } = this.managers;
     this.hosts = Array.from({ length: hosts }, (_, at) => {
       const address = `10.0.1.${at + 1}`;
-      return new Host({
+      return new SimulatedHost({
         machine: new Machine(network, { name: `h${at + 1}`, address, role: 'worker', clusterId: 'c' }),
         managers: this.managers.managers.map((manager) => manager.address),
         fate: (task) => {
           this.#write(task);
           return world.chance(this.failureRate) ? 'FAILED' : expectedStateOf(task);
         },
+        report: (violation) => this.managers.report(violation),
       });
     });
     this.rules = new Rules({
       world,
       hosts: this.hosts,
-      isReachable: (host) => host.agent.isOn && !this.linesOf(host).some((line) => line.isCut),
+      isReachable: (host) => host.isReachable,
       dateErrorMs: () => Math.max(...this.managers.managers.map(({ machine }) => Math.abs(machine.clockOffsetMs))),
       report: (violation) => this.managers.report(violation),
     });
   }
 
-  #hostOf(nodeId: string): Host | undefined {
-    return this.hosts.find(({ agent }) => agent.nodeId === nodeId);
+  #hostOf(nodeId: string): SimulatedHost | undefined {
+    return this.hosts.find((host) => host.nodeId === nodeId);
   }
 
   #write(task: Task): void {
-    const disk = this.#hostOf(task.nodeId)?.agent.disk;
+    const disk = this.#hostOf(task.nodeId)?.disk;
     const violation = disk && this.#data.write(task, disk);
     if (violation !== undefined) this.managers.report(violation);
   }
 
-  #moveSteps(): RunMoveSteps {
-    return simulateMoveSteps({
-      clock: systemClock,
-      stepMs: () => this.managers.world.between(10, 400),
-      reach: (nodeId) => {
-        const host = this.#hostOf(nodeId);
-        return host?.agent.isOn && !this.linesOf(host).some((line) => line.isCut) ? host.agent : undefined;
-      },
-      afterStep: ({ type, sources }, agent) => {
-        this.managers.world.tally.add(`move step ${type}`);
-        for (const task of agent.running()) this.#write(task);
-        // These users remove the stale copy at once.
-        if (type === 'retire') agent.disk.remove(sources);
-        this.#hostOf(agent.nodeId)?.do(() => agent.reportDisk());
-      },
-    });
+  #afterMoveStep({ type, sources }: MoveStep, host: SimulatedHost): void {
+    this.managers.world.tally.add(`move step ${type}`);
+    for (const task of host.running()) this.#write(task);
+    // These users remove the stale copy at once.
+    if (type === 'retire') host.disk.remove(sources);
   }
 
   async #seed(store: Store): Promise<void> {
@@ -108,14 +98,6 @@ export class WholeCluster {
         spec: { name: 'net', driver: 'overlay', subnets: [{ cidr: '10.9.0.0/27' }, { cidr: 'fd09::/123' }] },
       });
     });
-  }
-
-  linesOf(host: Host): Line[] {
-    const { network, managers } = this.managers;
-    return managers.flatMap(({ machine }) => [
-      network.line(machine, host.machine),
-      network.line(host.machine, machine),
-    ]);
   }
 
   /** Lets users speak with the manager that leads, if there is one. */
@@ -145,11 +127,13 @@ export class WholeCluster {
     if (volumeMoves.list(view).some(({ unclean }) => unclean.length > 0)) return 'a volume move has not ended';
     const removed = view.list('NETWORK').find((network) => network.removing);
     if (removed !== undefined) return `network ${removed.spec.name} is still there`;
-    for (const { machine, agent } of this.hosts) {
-      const forgotten = [...agent.tasks.values()].find(
+    for (const host of this.hosts) {
+      const forgotten = [...host.tasks.values()].find(
         (task) => view.get('TASK', task.id) === undefined && !isFinal(task.status.state),
       );
-      if (forgotten !== undefined) return `${machine.name} keeps task ${forgotten.id}, which nobody knows`;
+      if (forgotten !== undefined) return `${host.nodeId} keeps task ${forgotten.id}, which nobody knows`;
+      const orphan = host.containers.list().find(({ config }) => !host.tasks.has(config.taskId ?? ''));
+      if (orphan !== undefined) return `${host.nodeId} keeps container ${orphan.name}`;
     }
     const resting = view.list('ENDPOINT').filter((endpoint) => endpoint.released).length;
     return resting === 0 ? undefined : `${resting} addresses still rest`;
@@ -157,7 +141,7 @@ export class WholeCluster {
 
   #findDifferenceIn({ id, spec, specVersion, removing, update }: Service, view: View): string | undefined {
     if (removing) return 'is still there';
-    const running = this.hosts.flatMap(({ agent }) => agent.running().filter((task) => task.serviceId === id));
+    const running = this.hosts.flatMap((host) => host.running().filter((task) => task.serviceId === id));
     const isDone = (task: Task): boolean => task.status.state === 'COMPLETE' && task.specVersion === specVersion;
     // A host that was lost in the middle may have done its part all the same.
     const done = new Set(

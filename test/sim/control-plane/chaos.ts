@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { createRandom } from '../../../proto/base/index.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
-import type { SimulatedAgent } from './agent.ts';
+import type { SimulatedHost } from '../agent/host.ts';
 import { SimulatedCluster } from './cluster.ts';
 
 const nodeCount = 4;
@@ -14,7 +14,11 @@ const stepsMax = 25;
 export async function runChaos(seed: number, tell: (line: string) => void = () => undefined): Promise<void> {
   const random = createRandom(seed);
   const pick = <T>(items: readonly T[]): T | undefined => items[Math.floor(random() * items.length)];
-  const cluster = await SimulatedCluster.start({ seed, nodes: nodeCount });
+  const cluster = await SimulatedCluster.start({
+    seed,
+    nodes: nodeCount,
+    listener: ({ who, text }) => tell(`  ${who} ${text}`),
+  });
   cluster.fate = () => (random() < 0.003 ? 'FAILED' : 'RUNNING');
   const { store, clock } = cluster;
   let services = 0;
@@ -39,6 +43,7 @@ export async function runChaos(seed: number, tell: (line: string) => void = () =
       store.update((tx) => void tx.patch('SERVICE', pick(tx.view.list('SERVICE'))?.id ?? '', { removing: true })),
     powerOff: () => pick(cluster.agents)?.powerOff(),
     powerOn: () => powerOn(pick(cluster.agents.filter((agent) => !agent.isOn))),
+    crash: () => pick(cluster.agents)?.crashAfter(Math.floor(random() * 60), random() < 0.3, random() * 3000),
     cut: () => pick(cluster.agents)?.cut(true),
     heal: () => pick(cluster.agents)?.cut(false),
     drain: () => setAvailability(pick(['ACTIVE', 'PAUSE', 'DRAIN'] as const) ?? 'ACTIVE', pick(cluster.agents)),
@@ -57,8 +62,8 @@ export async function runChaos(seed: number, tell: (line: string) => void = () =
     );
     if (service !== undefined) await cluster.update(service.id, edit);
   };
-  const powerOn = (agent: SimulatedAgent | undefined): void => agent?.powerOn();
-  const setAvailability = async (availability: 'ACTIVE' | 'PAUSE' | 'DRAIN', agent?: SimulatedAgent): Promise<void> => {
+  const powerOn = (agent: SimulatedHost | undefined): void => agent?.powerOn();
+  const setAvailability = async (availability: 'ACTIVE' | 'PAUSE' | 'DRAIN', agent?: SimulatedHost): Promise<void> => {
     await store.update((tx) => {
       const node = tx.get('NODE', agent?.nodeId ?? '');
       if (node !== undefined) tx.patch('NODE', node.id, { spec: { ...node.spec, availability } });
@@ -77,6 +82,7 @@ export async function runChaos(seed: number, tell: (line: string) => void = () =
   cluster.fate = () => 'RUNNING';
   for (const agent of cluster.agents) {
     agent.cut(false);
+    agent.crashAfter(Infinity, false, 0);
     if (!agent.isOn) agent.powerOn();
     await setAvailability('ACTIVE', agent);
   }

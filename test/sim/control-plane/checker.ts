@@ -1,24 +1,25 @@
 import assert from 'node:assert/strict';
-import type { VirtualClock } from '../../../proto/base/index.ts';
+import type { Clock } from '../../../proto/base/index.ts';
 import { compareTaskStates, type Endpoint, type Task } from '../../../proto/model/index.ts';
 import { isAdoptable } from '../../../proto/model/outage.ts';
 import type { ChangeEvent, Store, Watcher } from '../../../manager/store/index.ts';
+import type { SimulatedHost } from '../agent/host.ts';
 import { findDoubleRun } from '../cluster/fence-rule.ts';
-import type { SimulatedAgent } from './agent.ts';
+import { Violation } from '../violation.ts';
 
 const periodMs = 20;
 
 /** Watches a run for what must never happen, all the time and not only at its end. */
 export class Checker {
+  readonly violations: Violation[] = [];
   readonly #store: Store;
-  readonly #agents: readonly SimulatedAgent[];
-  readonly #clock: VirtualClock;
+  readonly #agents: readonly SimulatedHost[];
+  readonly #clock: Clock;
   readonly #watcher: Watcher;
   readonly #done: Promise<void>;
-  readonly #found: string[] = [];
   #cancel: () => void = () => undefined;
 
-  constructor(store: Store, agents: readonly SimulatedAgent[], clock: VirtualClock) {
+  constructor(store: Store, agents: readonly SimulatedHost[], clock: Clock) {
     this.#store = store;
     this.#agents = agents;
     this.#clock = clock;
@@ -31,11 +32,14 @@ export class Checker {
     this.#cancel();
     this.#watcher.close();
     await this.#done;
-    assert.deepEqual(this.#found.slice(0, 5), []);
+    assert.deepEqual(
+      this.violations.slice(0, 5).map(({ message }) => message),
+      [],
+    );
   }
 
-  #report(problem: string): void {
-    this.#found.push(`at ${this.#clock.now()}: ${problem}`);
+  report(problem: string, rule = problem): void {
+    this.violations.push(new Violation(rule, `at ${this.#clock.now()}: ${problem}`));
   }
 
   async #follow(): Promise<void> {
@@ -49,25 +53,25 @@ export class Checker {
 
   #lookAtTask(task: Task, previous: Task): void {
     const back = compareTaskStates(task.status.state, previous.status.state) < 0;
-    if (back) this.#report(`task ${task.id} went from ${previous.status.state} back to ${task.status.state}`);
+    if (back) this.report(`task ${task.id} went from ${previous.status.state} back to ${task.status.state}`);
     if (compareTaskStates(task.desiredState, previous.desiredState) < 0 && !isAdoptable(previous)) {
-      this.#report(
+      this.report(
         `the desired state of task ${task.id} went from ${previous.desiredState} back to ${task.desiredState}`,
       );
     }
-    if (previous.nodeId !== '' && previous.nodeId !== task.nodeId) this.#report(`task ${task.id} changed its node`);
+    if (previous.nodeId !== '' && previous.nodeId !== task.nodeId) this.report(`task ${task.id} changed its node`);
   }
 
   #lookAtEndpoint(endpoint: Endpoint): void {
     const others = this.#store.view().endpointsOfNetwork(endpoint.networkId);
     const twin = others.find((other) => other.id !== endpoint.id && other.ipv4 === endpoint.ipv4);
-    if (twin !== undefined) this.#report(`${endpoint.ipv4} was given to ${endpoint.id} and belongs to ${twin.id}`);
+    if (twin !== undefined) this.report(`${endpoint.ipv4} was given to ${endpoint.id} and belongs to ${twin.id}`);
     // A host that was away is behind until it has asked again: addresses do not wait for the dead.
     for (const agent of this.#agents.filter((one) => one.isReachable && one.upToDate.has(endpoint.networkId))) {
       const known = agent.networks.get(endpoint.networkId)?.endpoints ?? [];
       const stale = known.find((other) => other.id !== endpoint.id && other.ipv4 === endpoint.ipv4);
       if (stale !== undefined) {
-        this.#report(`${endpoint.ipv4} was given to ${endpoint.id} while ${agent.nodeId} still knows ${stale.id}`);
+        this.report(`${endpoint.ipv4} was given to ${endpoint.id} while ${agent.nodeId} still knows ${stale.id}`);
       }
     }
   }
@@ -75,7 +79,7 @@ export class Checker {
   /** One running task per slot, and one owner per address, over all hosts that the leader can hear. */
   #lookAtHosts(): void {
     const violation = findDoubleRun(this.#agents);
-    if (violation !== undefined) this.#report(violation.message);
+    if (violation !== undefined) this.report(violation.message, violation.checker);
     const slots = new Map<string, Task>();
     const addresses = new Map<string, Task>();
     for (const agent of this.#agents.filter((one) => one.isReachable)) {
@@ -84,7 +88,7 @@ export class Checker {
         for (const id of task.endpointIds) {
           const address = agent.endpoints.get(id)?.ipv4 ?? id;
           const owner = addresses.get(address);
-          if (owner !== undefined) this.#report(`${address} is used by ${owner.id} and ${task.id}`);
+          if (owner !== undefined) this.report(`${address} is used by ${owner.id} and ${task.id}`);
           addresses.set(address, task);
         }
       }
@@ -100,6 +104,6 @@ export class Checker {
     if (other === undefined || service?.spec.update.order === 'START_FIRST') return;
     // A host that was away may need a moment to hear that its task was replaced.
     const wasAway = [other, task].some((one) => this.#store.view().get('TASK', one.id)?.desiredState !== 'RUNNING');
-    if (!wasAway) this.#report(`${other.id} and ${task.id} both run as ${key}`);
+    if (!wasAway) this.report(`${other.id} and ${task.id} both run as ${key}`);
   }
 }

@@ -1,4 +1,4 @@
-import { createLog, createRandom, VirtualClock, type Random, type Running } from '../../../proto/base/index.ts';
+import { createLog, type Clock, type Running } from '../../../proto/base/index.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import type { TaskState } from '../../../proto/gen/tallship/v1/TaskState.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
@@ -9,51 +9,74 @@ import { startOrchestrator } from '../../../manager/orchestrator/index.ts';
 import { startMover, startScheduler } from '../../../manager/scheduler/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
 import type { MoveStep } from '../../../proto/model/volume-move.ts';
-import { SimulatedAgent } from './agent.ts';
+import { SimulatedHost } from '../agent/host.ts';
+import { observeMoveSteps } from '../agent/move-steps.ts';
+import { Machine } from '../machine/machine.ts';
+import { Network } from '../machine/network.ts';
+import { SimProcess } from '../machine/process.ts';
+import { World, type Listener } from '../machine/world.ts';
+import type { Violation } from '../violation.ts';
 import { Checker } from './checker.ts';
-import { simulateMoveSteps } from './move-steps.ts';
 
 export interface ClusterOptions {
   readonly seed: number;
   readonly nodes: number;
+  readonly listener?: Listener | undefined;
 }
 
-/**
- * The leader's four components on a store in memory, with agents that only pretend, in virtual time: a seed always
- * gives the same run.
- */
+const leaderAddress = '192.168.1.1';
+
+/** The leader shares its store with the test, so like the test it runs outside of any simulated process. */
+class LeaderProcess extends SimProcess {
+  override run<T>(code: () => T): T {
+    return code();
+  }
+}
+
+/** The leader's components on an in-memory store, and real agents on simulated hosts. A seed always gives the same run. */
 export class SimulatedCluster {
   onMoveStep: ((step: MoveStep) => void) | undefined;
-  readonly clock = new VirtualClock();
-  readonly agents: readonly SimulatedAgent[];
+  readonly world: World;
+  readonly clock: Clock & { advance(durationMs: number): Promise<void> };
+  readonly agents: readonly SimulatedHost[];
   readonly store: Store;
   /** Decides what becomes of containers; they run on unless a test says otherwise. */
   fate: (task: Task) => TaskState = () => 'RUNNING';
   /** Containers that were stopped while some host still sent them connections. */
   stoppedInService = 0;
-  readonly #random: Random;
   #dispatcher: Dispatcher | undefined;
   #components: readonly Running[] = [];
   #ids = 0;
   readonly #checker: Checker;
 
-  constructor({ seed, nodes }: ClusterOptions) {
-    this.#random = createRandom(seed);
+  constructor({ seed, nodes, listener }: ClusterOptions) {
+    const world = new World(seed);
+    world.listener = listener ?? world.listener;
+    this.world = world;
+    this.clock = {
+      now: () => 1_000_000 + world.nowMs,
+      after(delayMs, callback) {
+        const event = world.after(delayMs, callback);
+        return () => void (event.isCancelled = true);
+      },
+      advance: (durationMs) => world.run(durationMs),
+    };
     const newId = (): string => `id${String((this.#ids += 1)).padStart(6, '0')}`;
     this.store = createMemoryStore({ now: () => this.clock.now(), newId });
     const service = dispatcherService({ dispatcher: () => this.#dispatcher, leader: () => undefined });
+    const network = new Network(world);
+    const leader = new Machine(network, { name: 'leader', address: leaderAddress, role: 'manager', clusterId: 'c' });
+    network.listen(`${leaderAddress}:2377`, new LeaderProcess(leader, 'leader'), { Dispatcher: service });
     this.agents = Array.from({ length: nodes }, (_, at) => {
       const address = `192.168.0.${at + 1}`;
-      const common = { clock: this.clock, random: this.#random, dispatcher: () => service };
-      const onStop = (task: Task): void => {
-        if (this.agents.some((agent) => agent.sendsTo(task))) this.stoppedInService += 1;
-      };
-      return new SimulatedAgent({
-        ...common,
-        nodeId: `node${at + 1}`,
-        address,
-        onStop,
+      return new SimulatedHost({
+        machine: new Machine(network, { name: `node${at + 1}`, address, role: 'worker', clusterId: 'c' }),
+        managers: [`${leaderAddress}:2377`],
         fate: (task) => this.fate(task),
+        onStop: (task) => {
+          if (this.agents.some((agent) => agent.sendsTo(task))) this.stoppedInService += 1;
+        },
+        report: ({ checker, message }) => this.#checker.report(`${checker}: ${message}`, checker),
       });
     });
     this.#checker = new Checker(this.store, this.agents, this.clock);
@@ -73,6 +96,10 @@ export class SimulatedCluster {
     return cluster;
   }
 
+  get violations(): readonly Violation[] {
+    return this.#checker.violations;
+  }
+
   /** A new leader begins its term. */
   lead(): void {
     const { store, clock } = this;
@@ -86,19 +113,16 @@ export class SimulatedCluster {
     });
     this.#dispatcher = dispatcher;
     const acknowledged = (networkId: string): number => dispatcher.acknowledgedVersion(networkId);
-    const runSteps = simulateMoveSteps({
+    const runSteps = observeMoveSteps(
+      () => dispatcher,
+      this.agents,
       clock,
-      stepMs: () => 100,
-      reach: (nodeId) => this.agents.find((agent) => agent.nodeId === nodeId && agent.isReachable),
-      afterStep: (step, agent) => {
-        agent.reportDisk();
-        this.onMoveStep?.(step);
-      },
-    });
+      (step) => this.onMoveStep?.(step),
+    );
     this.#components = [
       dispatcher,
       startOrchestrator({ store, clock, log }),
-      startAllocator({ store, clock, log, random: this.#random, acknowledged }),
+      startAllocator({ store, clock, log, random: this.world.random, acknowledged }),
       startScheduler({ store, clock, log }),
       startMover({ store, clock, log, runSteps }),
     ];

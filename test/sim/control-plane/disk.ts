@@ -1,76 +1,91 @@
-import type { StorageInventory } from '../../../proto/gen/tallship/v1/StorageInventory.ts';
-import type { StorageRequest } from '../../../proto/gen/tallship/v1/StorageRequest.ts';
 import type { StorageState } from '../../../proto/gen/tallship/v1/StorageState.ts';
-import { dataMountsOf, isBindSource, sourceOnNode, type Task } from '../../../proto/model/index.ts';
-import type { MoveStep } from '../../../proto/model/volume-move.ts';
+import { isBindSource } from '../../../proto/model/index.ts';
+import { directoryMark, FakeDriver } from '../agent/driver.ts';
+import type { SimulatedHost } from '../agent/host.ts';
 
-/** The volumes and host paths of a simulated host. They survive power failures. */
+/** No real file can be here, so code that escapes the simulation fails instead of writing to this machine. */
+export const stateDirectory = '/dev/null/state';
+
+/** What users and applications do to the volumes and host paths of a simulated host. */
 export class SimulatedDisk {
-  readonly states = new Map<string, StorageState>();
-  readonly anonymousSlots = new Set<string>();
-  readonly formerNodeIds: string[] = [];
-  readonly tracked = new Set<string>();
-  /** What tasks have written to each source. */
-  readonly rows = new Map<string, readonly string[]>();
+  readonly driver: FakeDriver;
+  /** False plays an agent that predates volume moves. */
   canMove = true;
-  readonly #staged = new Map<string, readonly string[]>();
-  readonly #installed = new Set<string>();
-  #probePaths: readonly string[] = [];
+  readonly formerNodeIds: string[] = [];
+  readonly #host: SimulatedHost;
 
-  inventory(): StorageInventory {
-    const volumes = [...this.states.keys()].filter((source) => !isBindSource(source));
-    const sources = new Set([...volumes, ...this.tracked, ...this.#probePaths]);
-    return {
-      entries: [...sources].map((source) => ({ source, state: this.states.get(source) ?? 'STORAGE_ABSENT' })),
-      anonymousSlots: [...this.anonymousSlots],
-      formerNodeIds: [...this.formerNodeIds],
-      canMove: this.canMove,
-      projectsDirectory: '/projects',
-    };
+  /** `set` makes the agent find a source in that state. `delete` removes it behind the agent's back. */
+  readonly states = {
+    set: (source: string, state: StorageState): void => this.#setState(source, state),
+    delete: (source: string): void => this.#host.machine.disk.moveTree(rootOf(source)),
+  };
+
+  /** What tasks have written to each source. A write is synced. */
+  readonly rows = {
+    get: (source: string): readonly string[] | undefined =>
+      this.#host.machine.disk.read(`${dataOf(source)}/rows`)?.split('\n'),
+    set: (source: string, rows: readonly string[]): void => this.#write(`${dataOf(source)}/rows`, rows.join('\n')),
+  };
+
+  /** Paths that the agent knows to hold a task's data. */
+  readonly tracked = {
+    add: (path: string): void =>
+      this.#host.inAgent(({ node }) =>
+        node.storage.receive({ id: '', sources: [path], anonymous: {}, replaceable: [] }),
+      ),
+  };
+
+  constructor(host: SimulatedHost) {
+    this.#host = host;
+    this.driver = new FakeDriver(host.machine.disk);
   }
 
-  handle({ probePaths, removedServiceIds }: StorageRequest): void {
-    this.#probePaths = probePaths;
-    for (const slot of this.anonymousSlots) {
-      if (removedServiceIds.some((id) => slot.startsWith(`${id}.`))) this.anonymousSlots.delete(slot);
-    }
+  get anonymousSlots(): readonly string[] {
+    let slots: readonly string[] = [];
+    this.#host.inAgent(({ node }) => void (slots = node.storage.inventory().anonymousSlots));
+    return slots;
   }
 
+  /** Like `rm -r`, or `volume rm` after removing the volume's stopped containers. */
   remove(sources: readonly string[]): void {
-    for (const source of sources) {
-      this.rows.delete(source);
-      this.states.set(source, 'STORAGE_REMOVED');
-    }
+    for (const source of sources.filter(isBindSource)) this.states.delete(source);
+    this.#host.inAgent(async ({ volumes, runtime }) => {
+      for (const name of sources.filter((source) => !isBindSource(source))) {
+        // Both commands refuse to remove what is in use.
+        const users = volumes.users(name).map((id) => runtime.remove(id));
+        await Promise.all(users)
+          .then(() => volumes.remove(name))
+          .catch(() => undefined);
+      }
+    });
   }
 
-  applyMoveStep(step: MoveStep, sender: SimulatedDisk | undefined): void {
-    const { id, type, sources } = step;
-    if (type === 'receive' && step.pass !== 'verify')
-      this.#staged.set(id + step.item, sender?.rows.get(step.item) ?? []);
-    if (type === 'discard' && this.#installed.delete(id)) this.remove(sources);
-    if (type === 'install') this.#install(step);
+  #setState(source: string, state: StorageState): void {
+    if (state === 'STORAGE_REMOVED') return this.remove([source]);
+    if (state === 'STORAGE_ABSENT') return this.states.delete(source);
+    if (state === 'STORAGE_SHARED') return void this.driver.mountTable.set(source, 'nfs4');
+    this.driver.mountTable.delete(source);
+    const fill = (): void =>
+      this.#write(`${dataOf(source)}/${state === 'STORAGE_EMPTY' ? directoryMark : 'initialized'}`, '');
+    if (isBindSource(source)) return fill();
+    const request = { name: source, driver: 'local', driverOptions: {}, labels: {} };
+    this.#host.inAgent(({ volumes }) => volumes.ensure(request).then(fill));
   }
 
-  #install({ id, sources }: MoveStep): void {
-    this.#installed.add(id);
-    for (const source of sources) {
-      this.rows.set(source, this.#staged.get(id + source) ?? []);
-      this.states.set(source, 'STORAGE_USED');
-      this.tracked.add(source);
-    }
+  #write(path: string, text: string): void {
+    this.#host.machine.disk.put(path, text);
+    this.#host.machine.disk.syncNames();
   }
 
-  /** Creates what the task mounts. Returns false when required data is missing. */
-  prepare(task: Task, hostname: string): boolean {
-    const local = (source: string): string => sourceOnNode(source, { nodeId: task.nodeId, hostname });
-    if (task.storage?.required.some((source) => !this.states.has(local(source)))) return false;
-    for (const source of dataMountsOf(task).map((mount) => local(mount.source))) {
-      if (isBindSource(source)) this.tracked.add(source);
-      if (this.states.get(source) !== 'STORAGE_SHARED') this.states.set(source, 'STORAGE_USED');
-    }
-    if (task.spec.container.mounts.some(({ type, source }) => type === 'VOLUME' && source === '')) {
-      this.anonymousSlots.add(`${task.serviceId}.${task.slot}`);
-    }
-    return true;
+  applyMoveStep(_step: unknown, _sender: unknown): void {
+    throw new Error('agents run the real move steps');
   }
+}
+
+function rootOf(source: string): string {
+  return isBindSource(source) ? source : `${stateDirectory}/volumes/${source}`;
+}
+
+function dataOf(source: string): string {
+  return isBindSource(source) ? source : `${rootOf(source)}/_data`;
 }

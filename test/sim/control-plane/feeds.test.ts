@@ -40,6 +40,7 @@ class Host {
     },
     fetch: (networkId) => this.fetch(networkId),
     onApplied: () => undefined,
+    clock,
     log,
   });
 

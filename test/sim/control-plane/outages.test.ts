@@ -3,7 +3,7 @@ import { describe, it, type TestContext } from 'node:test';
 import type { ClusterSpec } from '../../../proto/gen/tallship/v1/ClusterSpec.ts';
 import type { ServiceSpecInput } from '../../../proto/gen/tallship/v1/ServiceSpec.ts';
 import { outagePolicyLabel } from '../../../proto/model/outage.ts';
-import type { SimulatedAgent } from './agent.ts';
+import type { SimulatedHost } from '../agent/host.ts';
 import { SimulatedCluster } from './cluster.ts';
 
 const wait = { labels: { [outagePolicyLabel]: 'wait' } };
@@ -14,7 +14,7 @@ interface Scenario {
   readonly cluster: SimulatedCluster;
   readonly id: string;
   /** The host of the first task. */
-  readonly host: SimulatedAgent;
+  readonly host: SimulatedHost;
   readonly original: string[];
   /** Advances the clock and returns the tasks that run on any host. */
   readonly after: (seconds: number) => Promise<string[]>;

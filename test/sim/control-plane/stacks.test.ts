@@ -6,7 +6,7 @@ import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Report } from '../../../cli/commands/stack/report.ts';
 import { runTsctl, type Outcome } from '../../../cli/testing/run-tsctl.ts';
-import { Control } from '../../../manager/api/index.ts';
+import { createControl } from '../../../manager/api/index.ts';
 import { servicesOfStack } from '../../../manager/api/stack-history.ts';
 import type { RaftStatus } from '../../../manager/raft/index.ts';
 import { serve, type RpcServer } from '../../../proto/rpc/index.ts';
@@ -25,7 +25,7 @@ before(async () => {
   directory = await mkdtemp(join(tmpdir(), 'tallship-stacks-'));
   const unused = (): never => assert.fail('the simulated cluster has no tunnels, logs or metrics');
   const raft = { status: () => ({}) as RaftStatus, linearizableRead: async () => undefined };
-  const control = new Control({
+  const control = createControl({
     store: cluster.store,
     raft,
     openTunnel: unused,

@@ -79,6 +79,8 @@ export class Disk {
   isFull = false;
   /** Factor on all times. */
   slowness = 1;
+  /** Created by `mkdir`. Other directories exist as long as they hold a file. */
+  readonly directories = new Set<string>();
   readonly #world: World;
   readonly #live: Names = new Map();
   #safe: Names = new Map();
@@ -115,6 +117,27 @@ export class Disk {
 
   remove(path: string): void {
     this.#change((names) => names.delete(path));
+  }
+
+  /** Renames a file or a directory in one step. Without `to`, removes it. */
+  moveTree(from: string, to?: string): void {
+    const moved = [...this.#live].filter(([path]) => path === from || path.startsWith(`${from}/`));
+    this.#change((names) => {
+      for (const [path] of moved) names.delete(path);
+      if (to !== undefined) for (const [path, inode] of moved) names.set(to + path.slice(from.length), inode);
+    });
+  }
+
+  /** Replaces a file. Its content is durable at once, and its name after the next `syncNames`. */
+  put(path: string, text: string): void {
+    const inode = new Inode();
+    inode.write(0, Buffer.from(text));
+    inode.sync();
+    this.create(path, inode);
+  }
+
+  read(path: string): string | undefined {
+    return this.find(path)?.live.toString();
   }
 
   #change(change: (names: Names) => unknown): void {

@@ -4,6 +4,10 @@ import { installGlobals } from './globals.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 
+/** The agent's own state files. Its volumes are behind the storage driver. */
+const agentFiles =
+  /^agent\/(host\/files|runtime\/watchdog|volume\/store|worker\/(fence|log-spool|task-store|move\/marker|storage\/(state|file-writes)))\.ts$/;
+
 /** Which import of which files leads to a module of `modules/`. */
 const redirects: readonly { readonly from: RegExp; readonly name: RegExp; readonly to: string }[] = [
   { from: /^manager\/raft\//, name: /^node:fs\/promises$/, to: 'fs-promises' },
@@ -17,6 +21,11 @@ const redirects: readonly { readonly from: RegExp; readonly name: RegExp; readon
   { from: /^manager\/raft\//, name: /\/proto\/rpc\/index\.ts$/, to: 'rpc' },
   { from: /^manager\/dispatcher\//, name: /\/reachable\.ts$/, to: 'reachable' },
   { from: /^proto\/base\/index\.ts$/, name: /^\.\/log\.ts$/, to: 'log' },
+  { from: agentFiles, name: /^node:fs\/promises$/, to: 'fs-promises' },
+  { from: agentFiles, name: /^node:fs$/, to: 'fs' },
+  { from: /^agent\/volume\/store\.ts$/, name: /^node:crypto$/, to: 'crypto' },
+  { from: /^agent\/host\/files\.ts$/, name: /\/keyed-lock\.ts$/, to: 'keyed-lock' },
+  { from: /^agent\/(session|worker|legacy)\//, name: /\/proto\/rpc\/index\.ts$/, to: 'rpc' },
 ];
 
 /** A change of a source file as it is loaded; for faults that are planted. */

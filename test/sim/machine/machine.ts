@@ -16,7 +16,8 @@ export interface MachineOptions {
 export class Machine {
   readonly world: World;
   readonly network: Network;
-  readonly name: string;
+  /** Also its node ID, which changes when the host rejoins. */
+  name: string;
   readonly address: string;
   readonly role: 'manager' | 'worker';
   readonly clusterId: string;

@@ -23,6 +23,8 @@ export class SimProcess {
   pausedUntilMs = 0;
   /** Told when it ends, by whatever way. */
   readonly onEnd = new Set<() => void>();
+  /** Called before and after each named effect. It may end the process. */
+  onEffect: ((phase: 'before' | 'after', effect: string) => void) | undefined;
   #isAlive = true;
   /** Effects on disk and network until it dies in the middle of one. */
   #effectsLeft = Infinity;
@@ -56,12 +58,30 @@ export class SimProcess {
     this.#effectsLeft = count;
   }
 
-  /** To be asked before each effect: the dead have none. */
-  mayAct(): boolean {
+  /** Call before an effect that takes no time. A dead process has no effects. */
+  mayAct(effect?: string): boolean {
+    if (!this.#begin(effect)) return false;
+    this.#finish(effect);
+    return true;
+  }
+
+  /** Waits until an effect that takes time is due. Never resolves if the process dies first. */
+  async perform(effect: string | undefined, durationMs: () => number): Promise<void> {
+    if (!this.#begin(effect)) await new Promise(() => undefined);
+    await this.wait(durationMs());
+    this.#finish(effect);
+  }
+
+  #begin(effect: string | undefined): boolean {
     if (!this.#isAlive) return false;
     this.#effectsLeft -= 1;
     if (this.#effectsLeft < 0) this.machine.fall();
+    else if (effect !== undefined) this.onEffect?.('before', effect);
     return this.#isAlive;
+  }
+
+  #finish(effect: string | undefined): void {
+    if (effect !== undefined && this.onEffect !== undefined) this.after(0, () => this.onEffect?.('after', effect));
   }
 
   end(): void {

@@ -11,11 +11,11 @@ function failure(code: string, path: string): Error {
 /** An operation of a process that died before it never comes back. */
 async function operate(
   delayOf: (disk: Disk) => number,
+  effect?: string,
 ): Promise<{ readonly disk: Disk; readonly process: SimProcess }> {
   const process = requireProcess();
   const { disk } = process.machine;
-  if (!process.mayAct()) await new Promise(() => undefined);
-  await process.wait(delayOf(disk));
+  await process.perform(effect, () => delayOf(disk));
   return { disk, process };
 }
 
@@ -95,13 +95,18 @@ export class SimFileHandle {
   }
 
   async sync(): Promise<void> {
-    const { disk } = await operate((one) => one.syncMs);
+    // A file's content matters only once it has its final name.
+    const { disk } = await operate((one) => one.syncMs, this.#inode === undefined ? `sync ${this.#path}` : undefined);
     if (this.#inode === undefined) disk.syncNames();
     else this.#inode.sync();
   }
 
   async close(): Promise<void> {
     await operate(quick);
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
   }
 }
 
@@ -114,8 +119,15 @@ export async function open(path: string, flags: string | number = 'r', _mode?: n
     known.truncate(0);
     return new SimFileHandle(path, known, false);
   }
-  if (known === undefined && disk.list(path).length === 0) throw failure('ENOENT', path);
+  if (known === undefined && !disk.directories.has(path) && disk.list(path).length === 0) throw failure('ENOENT', path);
   return new SimFileHandle(path, known, syncsWrites);
+}
+
+export async function writeFile(path: string, data: string | Uint8Array, options?: { flush?: boolean }): Promise<void> {
+  const { disk } = await operate((one) => (options?.flush === true ? one.syncMs : one.quickMs));
+  const inode = disk.create(path);
+  inode.write(0, Buffer.from(data));
+  if (options?.flush === true) inode.sync();
 }
 
 export async function readFile(path: string, encoding?: BufferEncoding): Promise<Buffer | string> {
@@ -130,12 +142,13 @@ export async function readdir(path: string): Promise<string[]> {
   return disk.list(path);
 }
 
-export async function mkdir(_path: string): Promise<void> {
-  await operate(quick);
+export async function mkdir(path: string): Promise<void> {
+  const { disk } = await operate(quick);
+  disk.directories.add(path);
 }
 
 export async function rename(from: string, to: string): Promise<void> {
-  const { disk } = await operate(quick);
+  const { disk } = await operate(quick, `write ${to}`);
   if (disk.find(from) === undefined) throw failure('ENOENT', from);
   disk.rename(from, to);
 }
@@ -149,7 +162,13 @@ export async function link(from: string, to: string): Promise<void> {
 }
 
 export async function rm(path: string, { force = false }: { force?: boolean } = {}): Promise<void> {
-  const { disk } = await operate(quick);
+  const { disk } = await operate(quick, requireProcess().machine.disk.find(path) && `delete ${path}`);
   if (disk.find(path) !== undefined) disk.remove(path);
   else if (!force) throw failure('ENOENT', path);
+}
+
+export const copyFile = link;
+
+export async function stat(path: string): Promise<{ size: number }> {
+  return { size: (await readFile(path)).length };
 }

@@ -22,3 +22,46 @@ export function writevSync(file: SimFileHandle, buffers: readonly Uint8Array[], 
 export function closeSync(): void {
   // Nothing was opened.
 }
+
+export { constants } from 'node:fs';
+
+export function writeSync(): never {
+  throw new Error('simulated files have no numeric descriptors');
+}
+
+export function existsSync(path: string): boolean {
+  return requireProcess().machine.disk.find(path) !== undefined;
+}
+
+export function readFileSync(path: string): string {
+  if (path === '/proc/uptime') return (requireProcess().machine.world.nowMs / 1000).toFixed(2);
+  return openSync(path).live.toString();
+}
+
+export function mkdirSync(path: string): void {
+  requireProcess().machine.disk.directories.add(path);
+}
+
+export function writeFileSync(path: string, text: string): void {
+  const process = requireProcess();
+  if (process.mayAct()) process.machine.disk.put(path, text);
+}
+
+export function renameSync(from: string, to: string): void {
+  const process = requireProcess();
+  if (process.mayAct(`write ${to}`)) process.machine.disk.rename(from, to);
+}
+
+export function rmSync(path: string): void {
+  const process = requireProcess();
+  if (process.mayAct(`delete ${path}`)) process.machine.disk.remove(path);
+}
+
+/** Simulated containers bind only directories, so there is no file to watch for writes. */
+export function statSync(): { isFile: () => false } {
+  return { isFile: () => false };
+}
+
+export function watch(path: string): never {
+  throw new Error(`cannot watch ${path} in the simulation`);
+}

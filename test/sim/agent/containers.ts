@@ -1,0 +1,171 @@
+import type { Container } from '../../../agent/runtime/index.ts';
+import type { ContainerSpecInput } from '../../../proto/gen/tallship/v1/ContainerSpec.ts';
+import type { TaskState } from '../../../proto/gen/tallship/v1/TaskState.ts';
+import type { Task } from '../../../proto/model/index.ts';
+import type { Machine } from '../machine/machine.ts';
+import { Violation } from '../violation.ts';
+
+/** One hook of each kind, and a health check. A hook's command is its name in the container's history. */
+export const hooks = {
+  preStart: [{ command: ['pre_start'] }],
+  postStart: [{ command: ['post_start'] }],
+  preStop: [{ command: ['pre_stop'] }],
+  healthCheck: { test: ['CMD', 'true'] },
+} satisfies ContainerSpecInput;
+
+export interface ContainerOptions {
+  readonly machine: Machine;
+  /**
+   * Decides a task's course, once as its container starts and once soon after. `STARTING` never becomes healthy, `FAILED` fails
+   * and `COMPLETE` exits with 0.
+   */
+  readonly fate: (task: Task) => TaskState;
+  /** Called when a task's container gets its stop signal. */
+  readonly onStop?: (task: Task) => void;
+  readonly report: (violation: Violation) => void;
+}
+
+const reactionMsMax = 200;
+
+export function isHook({ config }: Container): boolean {
+  return config.command?.[0] === 'pre_start';
+}
+
+/** A host's containers and what their processes do. They outlive the agent, and they check what it does to them. */
+export class Containers {
+  /** What has happened to the containers of each task, in order. */
+  readonly history = new Map<string, string[]>();
+  /** IDs of the containers whose health check fails. */
+  readonly unhealthy = new Set<string>();
+  /** Anonymous volumes of containers that are still being created. */
+  readonly newVolumes = new Set<string>();
+  onEvent: ((action: string, container: Container) => void) | undefined;
+  readonly #containers = new Map<string, Container>();
+  readonly #options: ContainerOptions;
+  readonly #taskOf: (id: string) => Task | undefined;
+
+  constructor(options: ContainerOptions, taskOf: (id: string) => Task | undefined) {
+    this.#options = options;
+    this.#taskOf = taskOf;
+  }
+
+  list(): Container[] {
+    return [...this.#containers.values()];
+  }
+
+  find(reference: string): Container | undefined {
+    return this.#containers.get(reference) ?? this.list().find(({ name }) => name === reference);
+  }
+
+  add(container: Container): void {
+    this.#containers.set(container.id, container);
+    this.note(container, 'create');
+    this.onEvent?.('create', container);
+  }
+
+  change(id: string, action: string, change: Partial<Container>): void {
+    const known = this.#containers.get(id);
+    if (known === undefined) return;
+    const container = { ...known, ...change };
+    this.#containers.set(id, container);
+    this.onEvent?.(action, container);
+  }
+
+  remove(container: Container): void {
+    this.#requireOwner(container, 'removed');
+    if (container.status === 'running' && !isHook(container)) this.signal(container);
+    this.exit(container.id, 137);
+    this.note(container, 'remove');
+    this.#containers.delete(container.id);
+    this.onEvent?.('destroy', container);
+  }
+
+  /** Returns false if the process cannot be started. */
+  start(container: Container): boolean {
+    const { id, config } = container;
+    const { machine, fate } = this.#options;
+    const task = isHook(container) ? undefined : this.#taskOf(config.taskId ?? '');
+    const inState = (known: Task, state: TaskState): Task => ({ ...known, status: { ...known.status, state } });
+    if (task !== undefined) this.#checkStart(task);
+    const course = task === undefined ? 'RUNNING' : fate(inState(task, 'STARTING'));
+    if (course === 'FAILED') return false;
+    const isChecked = course === 'STARTING' || config.healthcheck?.test?.[0] === 'CMD';
+    const health = isChecked ? { health: { status: 'starting', failingStreak: 0, log: [] } as const } : {};
+    this.note(container, 'start');
+    this.change(id, 'start', {
+      status: 'running',
+      pid: Number(id.slice(1)),
+      startedAt: container.createdAt,
+      ...health,
+    });
+    if (config.leaseFile !== undefined) this.#watchLease(id, config.leaseFile);
+    machine.world.after(machine.world.between(0, reactionMsMax), () => {
+      if (this.find(id)?.status !== 'running') return;
+      const next = task === undefined ? undefined : fate(inState(task, 'RUNNING'));
+      if (next === 'FAILED') this.exit(id, 1);
+      else if (next === 'COMPLETE' || isHook(container)) this.exit(id, 0);
+    });
+    return true;
+  }
+
+  signal(container: Container): void {
+    const { world } = this.#options.machine;
+    const task = this.#taskOf(container.config.taskId ?? '');
+    this.#requireOwner(container, 'stopped');
+    if (task !== undefined && !isHook(container)) {
+      if (task.spec.container.preStop.length > 0 && this.count(task.id, 'pre_stop') === 0)
+        this.#fail('pre_stop runs before the stop signal', `${container.name} was stopped without it`);
+      this.#options.onStop?.(task);
+    }
+    this.note(container, 'signal');
+    world.after(world.between(0, reactionMsMax), () => this.exit(container.id, 143));
+  }
+
+  exit(id: string, exitCode: number): void {
+    const container = this.find(id);
+    if (container?.status !== 'running') return;
+    this.note(container, `exit ${exitCode}`);
+    this.change(id, 'die', { status: 'exited', pid: 0, exitCode });
+  }
+
+  /** Checks a status that the agent sends to the leader. */
+  checkReport(taskId: string, state: unknown): void {
+    const { postStart = [] } = { ...this.#taskOf(taskId)?.spec.container };
+    if (postStart.length === 0 || (state !== 'RUNNING' && state !== 'COMPLETE')) return;
+    const runs = this.count(taskId, 'post_start');
+    if (runs !== 1) this.#fail('post_start runs once', `${taskId} is ${state} after ${runs} runs`);
+  }
+
+  note(container: Container, action: string): void {
+    const { machine } = this.#options;
+    const taskId = container.config.taskId ?? '';
+    this.history.set(taskId, [...(this.history.get(taskId) ?? []), isHook(container) ? `hook ${action}` : action]);
+    machine.world.tell(machine.name, `${container.name}: ${action}`);
+  }
+
+  count(taskId: string, action: string): number {
+    return this.history.get(taskId)?.filter((one) => one === action).length ?? 0;
+  }
+
+  #checkStart({ id, spec }: Task): void {
+    if (this.count(id, 'start') > 0) this.#fail('a task has one container', `${id} is started again`);
+    if (spec.container.preStart.length > 0 && this.count(id, 'hook exit 0') === 0)
+      this.#fail('pre_start runs before the task', `${id} starts without it`);
+  }
+
+  #requireOwner({ name, config }: Container, action: string): void {
+    if (!config.taskId) this.#fail("a user's container is never touched", `${name} was ${action}`);
+  }
+
+  /** The container's watchdog, which runs on while the agent is away. */
+  #watchLease(id: string, leaseFile: string): void {
+    const { world, disk } = this.#options.machine;
+    if (this.find(id)?.status !== 'running') return;
+    if (Number(disk.read(leaseFile) ?? 0) <= world.nowMs) this.exit(id, 137);
+    else world.after(1000, () => this.#watchLease(id, leaseFile));
+  }
+
+  #fail(rule: string, text: string): void {
+    this.#options.report(new Violation(rule, text));
+  }
+}

@@ -1,0 +1,30 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { crashEverywhere, runScenario } from './crashes.ts';
+import { scenarios } from './scenarios.ts';
+
+const seed = 1;
+
+describe('an agent that is killed or loses power before or after any of its effects', () => {
+  for (const [name, scenario] of Object.entries(scenarios)) {
+    it(`keeps every invariant while ${name}`, async (t) => {
+      const { violation, points } = await crashEverywhere(scenario, seed);
+      t.diagnostic(`${points.length} crash points`);
+      const replay = `replay it with: npm run sim -- --world agent --seed ${seed} --trace`;
+      assert.equal(violation && `${violation.checker}: ${violation.message}; ${replay}`, undefined);
+    });
+  }
+
+  it('has crash points at every step of a task and of a move', async () => {
+    const steps = {
+      'a service with hooks is updated':
+        'pull, create, start, run post_start, healthy, publish, RUNNING, run pre_stop, stop, remove, .task, .hooks, storage.json',
+      'a volume and a directory are moved': 'scan, receive, rename, .redundant',
+    } as const;
+    for (const name of ['a service with hooks is updated', 'a volume and a directory are moved'] as const) {
+      const { points } = await runScenario(scenarios[name], seed);
+      const missing = steps[name].split(', ').filter((step) => !points.some((point) => point.includes(step)));
+      assert.deepEqual(missing, []);
+    }
+  });
+});

@@ -1,0 +1,139 @@
+import { text } from 'node:stream/consumers';
+import type { ByteStreams } from '../../../agent/host/index.ts';
+import type { StorageDriver, Tree } from '../../../agent/volume/index.ts';
+import { untilAborted } from '../../../proto/base/index.ts';
+import { ancestorsOf } from '../../../proto/model/index.ts';
+import type { CopyPass } from '../../../proto/model/volume-move.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { Disk } from '../machine/disk.ts';
+import { requireProcess } from '../machine/process.ts';
+
+/** The simulated disk has only files, so this one marks a directory. */
+export const directoryMark = '.';
+
+/** Keeps volumes on the simulated disk, where a power failure may undo the latest changes. */
+export class FakeDriver implements StorageDriver {
+  /** File system types by mount point. */
+  readonly mountTable = new Map([['/', 'ext4']]);
+  readonly #disk: Disk;
+
+  constructor(disk: Disk) {
+    this.#disk = disk;
+  }
+
+  exists(path: string): boolean {
+    return this.contentOf(path) !== 'missing';
+  }
+
+  contentOf(path: string): ReturnType<StorageDriver['contentOf']> {
+    if (this.#disk.find(path) !== undefined) return 'file';
+    if (this.list(path).length > 0) return 'filled';
+    return this.#disk.find(`${path}/${directoryMark}`) === undefined ? 'missing' : 'empty';
+  }
+
+  list(directory: string): string[] {
+    const names = this.#disk.list(directory).map((path) => path.replace(/\/.*/, ''));
+    return [...new Set(names)].filter((name) => name !== directoryMark);
+  }
+
+  resolve(path: string): string {
+    return path;
+  }
+
+  mounts(): ReturnType<StorageDriver['mounts']> {
+    return [...this.mountTable].map(([mountPoint, type]) => ({ mountPoint, type }));
+  }
+
+  async sizeBytes(path: string): Promise<number> {
+    return this.#serialize(path).length;
+  }
+
+  async fingerprint({ root }: Tree): Promise<string> {
+    await work();
+    return this.#serialize(root);
+  }
+
+  create(directory: string): void {
+    if (this.exists(directory) || !requireProcess().mayAct(`create ${directory}`)) return;
+    for (const path of [directory, ...ancestorsOf(directory)])
+      if (this.#disk.find(`${path}/${directoryMark}`) === undefined) this.#disk.put(`${path}/${directoryMark}`, '');
+  }
+
+  async remove(...paths: string[]): Promise<void> {
+    for (const path of paths.filter((one) => this.exists(one))) {
+      await work(`remove ${path}`);
+      this.#disk.moveTree(path);
+    }
+  }
+
+  rename(from: string, to: string): void {
+    if (!requireProcess().mayAct(`rename ${from}`)) return;
+    if (!this.exists(from)) throw new Error(`ENOENT: ${from}`);
+    if (this.contentOf(to) === 'filled') throw new Error(`ENOTEMPTY: ${to}`);
+    this.#disk.moveTree(from, to);
+  }
+
+  swap(staged: string, path: string): void {
+    if (!requireProcess().mayAct(`swap ${path}`)) return;
+    this.#disk.moveTree(path);
+    this.#disk.moveTree(staged, path);
+  }
+
+  exportArchive(directory: string, streams: ByteStreams): Promise<void> {
+    return this.send({ root: directory }, streams);
+  }
+
+  importArchive(directory: string, streams: ByteStreams): Promise<void> {
+    return this.receive({ root: directory }, 'final', streams);
+  }
+
+  requireCopy(): Promise<void> {
+    return work();
+  }
+
+  async scan(tree: Tree): Promise<void> {
+    await work(`scan ${tree.root}`);
+    this.#disk.put(`${tree.work}/list`, this.#serialize(tree.root));
+  }
+
+  async invalidate(_tree: Tree, streams: ByteStreams): Promise<void> {
+    await readAll(streams);
+  }
+
+  async send({ root }: Pick<Tree, 'root'>, { write }: ByteStreams): Promise<void> {
+    await work();
+    await write?.(Buffer.from(this.#serialize(root)));
+  }
+
+  async receive({ root }: Pick<Tree, 'root'>, pass: CopyPass, streams: ByteStreams): Promise<void> {
+    const received = await readAll(streams);
+    if (pass === 'verify') return requireSame(received, this.#serialize(root), 'the copy differs from the original');
+    const files: [string, string][] = JSON.parse(received);
+    await work(`receive ${root}`);
+    this.#disk.moveTree(root);
+    for (const [name, content] of files) this.#disk.put(`${root}/${name}`, content);
+    this.#disk.syncNames();
+  }
+
+  async requireUnchanged(tree: Tree): Promise<void> {
+    await work();
+    requireSame(this.#disk.read(`${tree.work}/list`), this.#serialize(tree.root), 'another process wrote to the data');
+  }
+
+  #serialize(root: string): string {
+    return JSON.stringify(this.#disk.list(root).map((name) => [name, this.#disk.read(`${root}/${name}`)]));
+  }
+}
+
+function work(effect?: string): Promise<void> {
+  const process = requireProcess();
+  return process.perform(effect, () => process.machine.world.between(1, 40));
+}
+
+async function readAll({ input, signal }: ByteStreams): Promise<string> {
+  return input === undefined ? '' : untilAborted(text(input), signal);
+}
+
+function requireSame(first: string | undefined, second: string, message: string): void {
+  if (first !== second) throw new AppError('failedPrecondition', message);
+}

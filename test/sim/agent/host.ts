@@ -1,0 +1,296 @@
+import type { VolumeStore } from '../../../agent/volume/index.ts';
+import type { WorkerNode as Node, WorkerNodeOptions } from '../../../agent/worker-node.ts';
+import { systemClock, type Log } from '../../../proto/base/index.ts';
+import type { AgentMessageInput } from '../../../proto/gen/tallship/v1/AgentMessage.ts';
+import type { NetworkState } from '../../../proto/gen/tallship/v1/NetworkState.ts';
+import { formatCapabilities } from '../../../proto/model/format.ts';
+import type { Endpoint, Task } from '../../../proto/model/index.ts';
+import { SimulatedDisk, stateDirectory } from '../control-plane/disk.ts';
+import type { Machine } from '../machine/machine.ts';
+import { createLog } from '../machine/modules/log.ts';
+import type { Line } from '../machine/network.ts';
+import { currentProcess, type SimProcess } from '../machine/process.ts';
+import { Violation } from '../violation.ts';
+import { Containers, isHook, type ContainerOptions } from './containers.ts';
+import { FakeKernel } from './kernel.ts';
+import { openVolumeStore, WorkerNode } from './product.ts';
+import { fakeImages, FakeRuntime } from './runtime.ts';
+
+export interface HostOptions extends ContainerOptions {
+  /** `host:port` of all managers. */
+  readonly managers: readonly string[];
+}
+
+/** The parts of a running agent that a test may act on. */
+export interface RunningAgent {
+  readonly node: Node;
+  readonly volumes: VolumeStore;
+  readonly runtime: FakeRuntime;
+}
+
+export const runDirectory = '/dev/null/run';
+
+/** Simulated tasks have no project files. */
+const content: WorkerNodeOptions['content'] = {
+  localize: async (task) => task,
+  store: { read: () => unexpected('read content') },
+  files: {
+    projectsDirectory: '/projects',
+    preview: () => unexpected('preview a project file'),
+    exportRecords: async () => ({}),
+    importRecords: async () => undefined,
+  },
+};
+
+function unexpected(action: string): never {
+  throw new Error(`a simulated agent cannot ${action}`);
+}
+
+/** A worker that runs the real agent on a fake runtime, kernel and storage driver. */
+export class SimulatedHost {
+  readonly machine: Machine;
+  readonly containers: Containers;
+  readonly disk: SimulatedDisk;
+  capabilities = ['vxlan', 'macvlan', ...formatCapabilities];
+  /** Called around each effect of the agent. It may crash the agent. */
+  onEffect: SimProcess['onEffect'];
+  readonly #options: HostOptions;
+  readonly #hostname: string;
+  readonly #kernel = new FakeKernel();
+  readonly #images = new Set<string>();
+  /** The latest version of every task that an agent of this host has had. */
+  readonly #knownTasks = new Map<string, Task>();
+  #process: SimProcess | undefined;
+  #agent: RunningAgent | undefined;
+  /** How long the agent stays away after it has died by `crashAfter`. */
+  #crashMs: number | undefined;
+  /** Counts stops and starts, to cancel a restart that another one has overtaken. */
+  #generation = 0;
+
+  constructor(options: HostOptions) {
+    const { machine } = options;
+    this.machine = machine;
+    this.#options = options;
+    this.#hostname = machine.name;
+    this.containers = new Containers(options, (id) => this.tasks.get(id) ?? this.#knownTasks.get(id));
+    this.disk = new SimulatedDisk(this);
+    machine.isOn = false;
+    const { tap } = machine.network;
+    machine.network.tap = (service, request) => {
+      if (currentProcess()?.machine === machine) this.#onRequest(request);
+      tap(service, request);
+    };
+  }
+
+  /** Changes when the host rejoins. Its first ID remains its hostname. */
+  get nodeId(): string {
+    return this.machine.name;
+  }
+
+  set nodeId(id: string) {
+    this.machine.name = id;
+  }
+
+  get address(): string {
+    return this.machine.address;
+  }
+
+  get isOn(): boolean {
+    return this.machine.isOn;
+  }
+
+  get hasAgent(): boolean {
+    return this.#agent !== undefined;
+  }
+
+  get isReachable(): boolean {
+    return this.isOn && !this.#lines().some(({ isCut }) => isCut);
+  }
+
+  /** The tasks of the running agent, with its own statuses. */
+  get tasks(): ReadonlyMap<string, Task> {
+    const tasks = new Map(this.#agent?.node.worker.tasks().map((task) => [task.id, task]));
+    for (const [id, task] of tasks) this.#knownTasks.set(id, task);
+    return tasks;
+  }
+
+  get networks(): ReadonlyMap<string, NetworkState> {
+    return this.#kernel.networks;
+  }
+
+  /** Networks that were programmed during the current session. */
+  get upToDate(): ReadonlySet<string> {
+    return this.#kernel.upToDate;
+  }
+
+  /** The addresses that containers were created with, by endpoint ID. */
+  get endpoints(): ReadonlyMap<string, Pick<Endpoint, 'ipv4' | 'ipv6'>> {
+    const attachments = this.containers.list().flatMap(({ config }) => config.network?.attachments ?? []);
+    return new Map(attachments.map(({ endpointId = '', ipv4 = '', ipv6 = '' }) => [endpointId, { ipv4, ipv6 }]));
+  }
+
+  /** The tasks whose containers run and are healthy, whether or not there is an agent. */
+  running(): Task[] {
+    const { tasks } = this;
+    return this.containers
+      .list()
+      .filter((one) => one.status === 'running' && (one.health?.status ?? 'healthy') === 'healthy' && !isHook(one))
+      .flatMap(({ config: { taskId = '' } }) => tasks.get(taskId) ?? this.#knownTasks.get(taskId) ?? []);
+  }
+
+  /** New connections to the task's addresses may still begin here. */
+  sendsTo(task: Task): boolean {
+    const known = [...this.networks.values()].flatMap((network) => network.endpoints);
+    return this.isReachable && known.some((endpoint) => endpoint.ready && task.endpointIds.includes(endpoint.id));
+  }
+
+  powerOn(): void {
+    if (this.isOn) return;
+    this.machine.powerOn();
+    this.machine.disk.moveTree(runDirectory);
+    this.#start();
+  }
+
+  /** With `awayMs`, the host boots again after that time. */
+  powerOff(awayMs?: number): void {
+    if (!this.isOn) return;
+    this.#crashMs = undefined;
+    this.machine.powerOff();
+    this.#afterStop(awayMs);
+  }
+
+  /** Kills the agent and starts it again later. Containers keep running. */
+  restart(awayMs: number): void {
+    if (!this.isOn) return;
+    this.#crashMs = undefined;
+    this.machine.kill();
+    this.#afterStop(awayMs);
+  }
+
+  /** Kills the agent, or cuts the power, between two of its next effects. */
+  crashAfter(effects: number, isPowerFailure: boolean, awayMs: number): void {
+    this.#crashMs = awayMs;
+    this.machine.fallAfter(effects, isPowerFailure);
+  }
+
+  /** The host keeps running, but nothing gets through. */
+  cut(isCut: boolean): void {
+    for (const line of this.#lines()) line.isCut = isCut;
+  }
+
+  /** Runs code in the agent's process, if there is one. */
+  inAgent(action: (agent: RunningAgent) => Promise<unknown> | void): void {
+    const agent = this.#agent;
+    if (agent !== undefined) void this.#process?.run(() => action(agent));
+  }
+
+  /** Sends the inventory now. The agent finds changes on the disk at its next scan. */
+  reportDisk(): void {
+    this.inAgent(({ node }) => node.session.reportDescription());
+  }
+
+  #lines(): Line[] {
+    const { network } = this.machine;
+    const managers = network.machines.filter(({ role }) => role === 'manager');
+    return managers.flatMap((other) => [network.line(other, this.machine), network.line(this.machine, other)]);
+  }
+
+  #afterStop(awayMs: number | undefined): void {
+    const generation = (this.#generation += 1);
+    if (!this.isOn) {
+      for (const { id } of this.containers.list()) this.containers.exit(id, 255);
+      this.#kernel.networks.clear();
+    }
+    if (awayMs === undefined) return;
+    this.machine.world.after(awayMs, () => {
+      if (generation !== this.#generation) return;
+      if (this.isOn) this.#start();
+      else this.powerOn();
+    });
+  }
+
+  #start(): void {
+    const process = this.machine.start(this.#hostname);
+    this.#generation += 1;
+    this.#process = process;
+    process.onEffect = (phase, effect) => this.onEffect?.(phase, effect);
+    process.onEnd.add(() => {
+      for (const [id, task] of this.tasks) this.#knownTasks.set(id, task);
+      this.#agent = undefined;
+      this.#kernel.upToDate = new Set();
+      if (this.#crashMs !== undefined) this.#afterStop(this.#crashMs);
+      this.#crashMs = undefined;
+    });
+    process.after(0, () => void this.#boot(process));
+  }
+
+  async #boot(process: SimProcess): Promise<void> {
+    const { address, world } = this.machine;
+    const common = { clock: systemClock, log: this.#createLog() };
+    const usersOf = (name: string): string[] =>
+      this.containers.list().flatMap(({ id, mounts }) => (mounts.some((mount) => mount.name === name) ? [id] : []));
+    const { driver } = this.disk;
+    const volumes = await openVolumeStore({ ...common, root: `${stateDirectory}/volumes`, driver, usersOf });
+    const runtime = new FakeRuntime(process, this.containers, volumes);
+    await runtime.open();
+    const description = {
+      hostname: this.#hostname,
+      platform: { os: 'linux', architecture: 'amd64' },
+      resources: { nanoCpus: 4e9, memoryBytes: 4 * 2 ** 30 },
+    };
+    const node = new WorkerNode({
+      ...common,
+      node: { nodeId: this.nodeId, hostname: this.#hostname },
+      stateDirectory,
+      runDirectory,
+      socket: `${runDirectory}/agent.sock`,
+      runtime,
+      processEnd: (pid) => runtime.processEnd(pid),
+      images: fakeImages(process, this.#images),
+      network: this.#kernel,
+      volumes,
+      content,
+      random: world.random,
+      managers: () => this.#options.managers,
+      credentials: () => ({ certificate: '', key: '', root: '' }),
+      publish: () => false,
+      hello: () => ({
+        address,
+        vtepAddress: address,
+        description: { ...description, capabilities: this.capabilities },
+      }),
+      // The leader no longer waits for a node that it has told to remove a network.
+      onMessage: ({ assignments }) => {
+        const removed = new Set(assignments?.removedNetworkIds);
+        if (removed.size > 0) this.#kernel.upToDate = this.#kernel.upToDate.difference(removed);
+      },
+      onConnected: () => undefined,
+      onDisconnected: () => void (this.#kernel.upToDate = new Set()),
+      onRefused: () => undefined,
+    });
+    if (!process.isAlive) return;
+    this.#agent = { node, volumes, runtime };
+    await node.start();
+  }
+
+  /** The agent logs an error only for a bug. */
+  #createLog(): Log {
+    const log = createLog({ component: 'agent' });
+    const error = (fields: unknown, message?: string): void => {
+      log.warn(fields, message);
+      if (currentProcess()?.isAlive === true) this.#options.report(new Violation('no internal error', `${message}`));
+    };
+    return Object.assign(Object.create(log), { error });
+  }
+
+  /** Sees each request of the agent as it leaves, and changes it where this host plays an older version. */
+  #onRequest({ hello, description = hello?.description, reports }: AgentMessageInput): void {
+    // Every third host speaks the protocol without feeds.
+    if (hello && Number(this.address.split('.').at(-1)) % 3 === 0) Object.assign(hello, { feeds: undefined });
+    if (description?.storage && !this.disk.canMove) Object.assign(description.storage, { canMove: false });
+    if (!reports) return;
+    const effect = `report ${reports.map(({ taskId, status }) => `${taskId} ${status?.state}`).join(', ')}`;
+    if (this.#process?.mayAct(effect) !== true) throw new Error('the agent has died');
+    for (const { taskId = '', status } of reports) this.containers.checkReport(taskId, status?.state);
+  }
+}

@@ -1,0 +1,53 @@
+import type { WorkerNodeOptions } from '../../../agent/worker-node.ts';
+import type { NetworkState } from '../../../proto/gen/tallship/v1/NetworkState.ts';
+import { KeyedLock } from '../machine/modules/keyed-lock.ts';
+import { requireProcess } from '../machine/process.ts';
+
+const programMsMax = 300;
+
+type HostNetwork = WorkerNodeOptions['network'];
+
+/** The network state of a host's kernel. It outlives the agent, but not a reboot. */
+export class FakeKernel implements HostNetwork {
+  readonly networks = new Map<string, NetworkState>();
+  /** Networks that were programmed during the current session. */
+  upToDate = new Set<string>();
+  /** As in the real network, the changes of one network are serialized. */
+  readonly #lock = new KeyedLock();
+
+  clusterNetworks(): readonly string[] {
+    return [...this.networks.keys()];
+  }
+
+  async applyNetwork(_network: unknown, state: NetworkState): Promise<void> {
+    const { upToDate } = this;
+    await this.#lock.run(state.networkId, () => program('program a network', programMsMax));
+    const replaced = new Set([...state.removedEndpointIds, ...state.endpoints.map(({ id }) => id)]);
+    const known = (state.incremental ? this.networks.get(state.networkId)?.endpoints : undefined) ?? [];
+    const endpoints = [...known.filter(({ id }) => !replaced.has(id)), ...state.endpoints];
+    this.networks.set(state.networkId, { ...state, endpoints });
+    upToDate.add(state.networkId);
+  }
+
+  async removeNetwork(networkId: string): Promise<void> {
+    await this.#lock.run(networkId, () => program('remove a network', 10));
+    this.networks.delete(networkId);
+  }
+
+  applyNodes(): Promise<void> {
+    return program(undefined, 10);
+  }
+
+  applyPublished(): Promise<void> {
+    return program(undefined, programMsMax);
+  }
+
+  serve(_containerId: string, serviceId: string | undefined): Promise<void> {
+    return program(serviceId === undefined ? 'unpublish' : 'publish', 10);
+  }
+}
+
+function program(effect: string | undefined, durationMsMax: number): Promise<void> {
+  const process = requireProcess();
+  return process.perform(effect, () => process.machine.world.between(0, durationMsMax));
+}

@@ -1,0 +1,210 @@
+import type { Image } from '../../../agent/image/index.ts';
+import type { Container, ContainerConfig, MountSpec, Runtime, RuntimeEvent } from '../../../agent/runtime/index.ts';
+import type { VolumeStore } from '../../../agent/volume/index.ts';
+import type { WorkerNodeOptions } from '../../../agent/worker-node.ts';
+import { untilAborted } from '../../../proto/base/index.ts';
+import { normalizeSource } from '../../../proto/model/index.ts';
+import { AppError } from '../../../proto/rpc/error.ts';
+import type { SimProcess } from '../machine/process.ts';
+import type { Containers } from './containers.ts';
+import { blankContainer } from './product.ts';
+
+const stepMsMax = 200;
+const probePeriodMs = 300;
+
+const image: Image = {
+  id: 'sha256:1',
+  repoTags: [],
+  repoDigests: ['image@sha256:2'],
+  layers: [],
+  size: 0,
+  parent: '',
+  hidden: false,
+  config: { os: 'linux', architecture: 'amd64', rootfs: { type: 'layers', diff_ids: [] } },
+  lastTaggedMs: 0,
+};
+
+/** An image store whose registry has every image except `unpullable`. */
+export function fakeImages(process: SimProcess, stored: Set<string>): WorkerNodeOptions['images'] {
+  return {
+    resolve: (reference) => (stored.has(reference) ? image : undefined),
+    inspect: () => image,
+    async pull(reference) {
+      await process.perform(`pull ${reference}`, () => process.machine.world.between(0, stepMsMax));
+      if (reference === 'unpullable') throw new AppError('notFound', `no such image: ${reference}`);
+      stored.add(reference);
+      return image;
+    },
+  };
+}
+
+export function newContainer(id: string, config: ContainerConfig, mounts: Container['mounts'] = []): Container {
+  const createdAt = '2026-01-01T00:00:00Z';
+  return { ...blankContainer, id, name: config.name, config, imageId: image.id, path: '', args: [], createdAt, mounts };
+}
+
+type WorkerRuntime = WorkerNodeOptions['runtime'];
+
+/** One agent process's view of the host's containers. Each call takes time, and either happens completely or not at all. */
+export class FakeRuntime implements WorkerRuntime {
+  readonly #process: SimProcess;
+  readonly #containers: Containers;
+  readonly #volumes: VolumeStore;
+  readonly #listeners = new Set<(event: RuntimeEvent) => void>();
+
+  constructor(process: SimProcess, containers: Containers, volumes: VolumeStore) {
+    this.#process = process;
+    this.#containers = containers;
+    this.#volumes = volumes;
+  }
+
+  /** Adopts the containers of the previous agent, and removes the volumes of those that it did not finish creating. */
+  async open(): Promise<void> {
+    const { newVolumes } = this.#containers;
+    for (const name of newVolumes) await this.#volumes.remove(name);
+    newVolumes.clear();
+    this.#containers.onEvent = (action, container) => {
+      const event = { action, container, containerId: container.id, attributes: {}, timeMs: 0 };
+      if (this.#process.isAlive) this.#process.run(() => [...this.#listeners].forEach((listener) => listener(event)));
+    };
+    for (const { id } of this.list()) this.#checkHealth(id);
+  }
+
+  find(reference: string): Container | undefined {
+    return this.#containers.find(reference);
+  }
+
+  list(): readonly Container[] {
+    return this.#containers.list();
+  }
+
+  subscribe(listener: (event: RuntimeEvent) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  async create(config: ContainerConfig): Promise<Container> {
+    const mounts = [];
+    for (const mount of config.mounts ?? []) mounts.push(await this.#mount(mount));
+    await this.#perform('create', config.name);
+    if (this.find(config.name) !== undefined) throw new AppError('conflict', `the name ${config.name} is in use`);
+    const container = newContainer(`c${this.#process.machine.world.count}`, config, mounts);
+    for (const { name } of mounts) this.#containers.newVolumes.delete(name);
+    // The real runtime syncs the container's record.
+    this.#process.machine.disk.syncNames();
+    this.#containers.add(container);
+    return container;
+  }
+
+  async start(reference: string): Promise<Container> {
+    await this.#perform('start', reference);
+    const container = this.#get(reference);
+    if (container.status === 'running') return container;
+    const { disk } = this.#process.machine;
+    // Like a database, the process initializes its directories.
+    for (const { source, readOnly } of container.mounts) if (!readOnly) disk.put(`${source}/initialized`, '');
+    disk.syncNames();
+    if (!this.#containers.start(container)) throw new AppError('failedPrecondition', 'cannot start the process');
+    this.#checkHealth(container.id);
+    return this.#get(reference);
+  }
+
+  async stop(reference: string): Promise<void> {
+    await this.#perform('stop', reference, 1);
+    const container = this.#get(reference);
+    if (container.status === 'running') this.#containers.signal(container);
+    await this.wait(reference);
+  }
+
+  async kill(reference: string, signal = 'KILL'): Promise<void> {
+    await this.#perform(`send ${signal} to`, reference, 1);
+    this.#containers.note(this.#get(reference), signal);
+  }
+
+  async rewriteFiles(reference: string): Promise<void> {
+    await this.#perform('rewrite the files of', reference, 5);
+    this.#containers.note(this.#get(reference), 'rewrite');
+  }
+
+  async remove(reference: string, { force = false }: { readonly force?: boolean } = {}): Promise<void> {
+    this.#get(reference);
+    await this.#perform('remove', reference, 20);
+    const container = this.find(reference);
+    if (container?.status === 'running' && !force) throw new AppError('conflict', `${reference} is running`);
+    if (container !== undefined) this.#containers.remove(container);
+  }
+
+  async wait(reference: string, _condition?: string, signal?: AbortSignal): ReturnType<Runtime['wait']> {
+    const container = this.#get(reference);
+    if (container.status !== 'running') return container;
+    const { promise, resolve } = Promise.withResolvers<Container>();
+    const unsubscribe = this.subscribe((event) => {
+      if (event.action === 'die' && event.containerId === container.id) resolve(event.container);
+    });
+    return (signal === undefined ? promise : untilAborted(promise, signal)).finally(unsubscribe);
+  }
+
+  async processEnd(pid: number): Promise<void> {
+    if (this.find(`c${pid}`) !== undefined) await this.wait(`c${pid}`);
+  }
+
+  /** A command dies with the agent, so it counts as run only when it has finished. */
+  async execCollect(
+    ...[reference, { command }]: Parameters<Runtime['execCollect']>
+  ): ReturnType<Runtime['execCollect']> {
+    await this.#perform(`run ${command.join(' ')} in`, reference, 50);
+    const container = this.#get(reference);
+    if (container.status !== 'running') throw new AppError('conflict', `container ${reference} is not running`);
+    this.#containers.note(container, command.join(' '));
+    return { exitCode: 0, output: '' };
+  }
+
+  async *logs(): ReturnType<Runtime['logs']> {
+    // Simulated containers write no output.
+    yield* [];
+  }
+
+  logSource(): undefined {
+    return undefined;
+  }
+
+  async #mount(mount: MountSpec): Promise<Container['mounts'][number]> {
+    const { type, target: destination } = mount;
+    const readOnly = mount.type === 'image' || mount.readOnly === true;
+    const common = { type, destination, readOnly, name: '', driver: '', propagation: '' };
+    if (mount.type !== 'volume') {
+      const source = mount.type === 'bind' ? normalizeSource(mount.source) : destination;
+      if (!readOnly) this.#volumes.driver.create(source, 0o755);
+      return { ...common, source };
+    }
+    const anonymous = mount.source === '';
+    const name = mount.source || `anonymous${Math.floor(this.#process.machine.world.random() * 1e9)}`;
+    if (anonymous) this.#containers.newVolumes.add(name);
+    const { driverOptions = {}, labels = {} } = mount;
+    const { path } = await this.#volumes.ensure({ name, anonymous, driver: 'local', driverOptions, labels });
+    return { ...common, name, source: path };
+  }
+
+  /** As in the real runtime, probes run in the agent, and only a change of the stored status is an event. */
+  #checkHealth(id: string): void {
+    this.#process.after(probePeriodMs, () => {
+      const { status, health, config, name } = this.find(id) ?? {};
+      if (status !== 'running' || health === undefined || config?.healthcheck === undefined) return;
+      const result = this.#containers.unhealthy.has(id) ? 'unhealthy' : 'healthy';
+      if (result !== health.status && this.#process.mayAct(`find ${name} ${result}`))
+        this.#containers.change(id, `health_status: ${result}`, { health: { ...health, status: result } });
+      this.#checkHealth(id);
+    });
+  }
+
+  #get(reference: string): Container {
+    const container = this.find(reference);
+    if (container === undefined) throw new AppError('notFound', `No such container: ${reference}`);
+    return container;
+  }
+
+  #perform(action: string, reference: string, durationMsMax = stepMsMax): Promise<void> {
+    const effect = `${action} ${this.find(reference)?.name ?? reference}`;
+    return this.#process.perform(effect, () => this.#process.machine.world.between(0, durationMsMax));
+  }
+}
