@@ -50,20 +50,32 @@ describe('certificate authority', () => {
     assert.deepEqual(identity, { nodeId: first.nodeId, role: 'manager', clusterId: 'c1' });
   });
 
+  const join = async (fields: { token: string; formatVersion?: number }): Promise<unknown> => {
+    const { signingRequest } = await createSigningRequest();
+    const request = { ...decode('IssueRequest', new Uint8Array()), signingRequest, ...fields };
+    return (await authority.Issue(request, context)).role;
+  };
+
   it('with autolock, admits a node of format version 1 only as a worker', async (t) => {
     const { spec } = store.view().cluster() ?? assert.fail();
     await store.update((tx) => tx.patch('CLUSTER', 'c1', { spec: { ...spec, autolock: true } }));
     t.after(() => store.update((tx) => tx.patch('CLUSTER', 'c1', { spec })));
-    const join = async (fields: { token: string; formatVersion?: number }): Promise<unknown> => {
-      const { signingRequest } = await createSigningRequest();
-      const request = { ...decode('IssueRequest', new Uint8Array()), signingRequest, ...fields };
-      return (await authority.Issue(request, context)).role;
-    };
     const count = store.view().count('NODE');
     await assert.rejects(join({ token: tokens.managerToken }), /unencrypted; upgrade it first/);
     assert.equal(store.view().count('NODE'), count);
     assert.equal(await join({ token: tokens.workerToken }), 'WORKER');
     assert.equal(await join({ token: tokens.managerToken, formatVersion: 2 }), 'MANAGER');
+  });
+
+  it('admits a node below the cluster version only as a worker', async (t) => {
+    const before = store.view().cluster() ?? assert.fail();
+    await store.update((tx) => tx.patch('CLUSTER', 'c1', { formatVersion: 3 }));
+    t.after(() =>
+      store.update((tx) => tx.update('CLUSTER', { ...before, version: tx.get('CLUSTER', 'c1')?.version ?? 0 })),
+    );
+    await assert.rejects(join({ token: tokens.managerToken, formatVersion: 2 }), /format version 3, but this node/);
+    assert.equal(await join({ token: tokens.workerToken, formatVersion: 2 }), 'WORKER');
+    assert.equal(await join({ token: tokens.managerToken, formatVersion: 3 }), 'MANAGER');
   });
 
   it('admits a node that cannot be a manager only as a worker, and records nothing otherwise', async () => {

@@ -11,6 +11,8 @@ export interface Feature {
 
 type Message = Readonly<Record<string, unknown>>;
 
+const gatedFields = new Map<protobuf.Type, readonly protobuf.Field[]>();
+
 /** What a message uses, at any depth, that format version 1 lacks. A field stands for its contents, unless those are newer still. */
 export function featuresOf(typeName: string, message: object): Feature[] {
   const type = loadDefinition(typeName);
@@ -27,9 +29,11 @@ export function markOf(definitionName: string, memberName: string): number {
 }
 
 function featuresOfMessage(type: protobuf.Type, message: Message): Feature[] {
-  return fieldsOf(type).flatMap((field) => {
+  const fields = gatedFields.get(type) ?? fieldsOf(type).filter((field) => field.getOption('(derived)') !== true);
+  gatedFields.set(type, fields);
+  return fields.flatMap((field) => {
     const value = message[field.name];
-    if (value === undefined || value === null || field.getOption('(derived)') === true) return [];
+    if (value === undefined || value === null) return [];
     const version: number = field.getOption('(since)');
     const isCollection = field.repeated || field.map;
     const values = isCollection ? Object.values(value) : [value];
