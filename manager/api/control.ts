@@ -165,8 +165,3 @@ function knownKind(kind: Kind): KnownKind {
   if (Object.hasOwn(fieldOfKind, kind)) return kind as KnownKind;
   throw new AppError('invalid', 'the request does not specify a known object kind');
 }
-
-/** @deprecated Use `createControl`. */
-export const Control = function (options: ControlOptions) {
-  return createControl(options);
-} as unknown as new (options: ControlOptions) => Implementation<'Control'>;

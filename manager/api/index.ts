@@ -1,5 +1,5 @@
 export { admitClients } from './client-access.ts';
-export { Control, createControl, type ControlOptions } from './control.ts';
+export { createControl, type ControlOptions } from './control.ts';
 export { startEvents } from './events.ts';
 export { forwardToLeader } from './forward.ts';
 export { LeaderClient } from './leader-client.ts';

@@ -95,5 +95,3 @@ export function managedPathOf(projectsDirectory: string, key: string): string {
 export function isWithin(path: string, directory: string): boolean {
   return directory !== '' && (path === directory || path.startsWith(`${directory}/`));
 }
-
-export const contentCapability = 'content';

@@ -29,9 +29,6 @@ export function isOlderThan(node: Node, version: number): boolean {
   return own > 0 && own < version;
 }
 
-/** @deprecated Use `formatCapabilities`. */
-export const formatCapability = 'format-2';
-
 export function newerFormatMessage(subject: string, found: number): string {
   return `${subject} has format version ${found}, but this Tallship reads up to version ${formatVersion}; it was left unchanged. Upgrade Tallship on this host`;
 }
