@@ -1,3 +1,4 @@
+import type { scenarios } from './agent/scenarios.ts';
 import type { Edit } from './machine/hooks.ts';
 import type { FaultName } from './raft/faults.ts';
 
@@ -7,6 +8,8 @@ export interface Mutation extends Edit {
   readonly world: 'core' | 'raft' | 'controlPlane' | 'cluster' | 'agent';
   /** What goes wrong in the worlds that look for it; absent: anything. */
   readonly only?: readonly FaultName[];
+  /** In the `agent` world, the scenario that shows it. */
+  readonly scenario?: keyof typeof scenarios;
   /** A world that has found it; absent: the first one does. */
   readonly seed?: number;
 }
@@ -417,5 +420,108 @@ export const mutations: readonly Mutation[] = [
     file: 'manager/raft/member.ts',
     find: 'of [this.#proposals, this.#reads, ',
     replace: 'of [this.#proposals, ',
+  },
+  {
+    name: 'agent: an interrupted post_start hook is forgotten',
+    world: 'agent',
+    scenario: 'a job has a post_start hook',
+    file: 'agent/worker/task-runner.ts',
+    find: 'if (this.#hasPendingHooks()) this.#abandon(',
+    replace: 'if (false) this.#abandon(',
+  },
+  {
+    name: "agent: a task label makes a container the cluster's",
+    world: 'agent',
+    scenario: 'a job runs',
+    file: 'agent/worker/worker.ts',
+    find: 'const { taskId } = container.config;',
+    replace: "const taskId = container.config.labels?.['com.docker.swarm.task.id'];",
+  },
+  {
+    name: 'agent: a finished job is started again',
+    world: 'agent',
+    scenario: 'a job runs',
+    file: 'agent/worker/task-runner.ts',
+    find: "if (container.status === 'created') {",
+    replace: 'if (!isLive(container)) {',
+  },
+  {
+    name: 'agent: a created container starts without the leader',
+    world: 'agent',
+    scenario: 'a task becomes unhealthy',
+    file: 'agent/worker/worker.ts',
+    find: "(runtime.find(containerNameOf(task))?.status ?? 'created') === 'created'",
+    replace: 'runtime.find(containerNameOf(task)) === undefined',
+  },
+  {
+    name: 'agent: an adopted container may stay unhealthy',
+    world: 'agent',
+    scenario: 'a task becomes unhealthy',
+    file: 'agent/worker/task-runner.ts',
+    find: "=== 'unhealthy') this.observe(current);",
+    replace: "=== 'unhealthy') void current;",
+  },
+  {
+    name: 'agent: a failed task is stopped without pre_stop',
+    world: 'agent',
+    scenario: 'a task becomes unhealthy',
+    file: 'agent/worker/task-runner.ts',
+    find: 'isLive(container)) await this.#stopContainer(container.id);',
+    replace: 'isLive(container)) await this.#ports.runtime.stop(container.id);',
+  },
+  {
+    name: 'agent: the container of a pre_start hook is left behind',
+    world: 'agent',
+    scenario: 'a job runs',
+    file: 'agent/worker/hooks.ts',
+    find: 'if (leftover !== undefined) await',
+    replace: 'if (false) await',
+  },
+  {
+    name: 'agent: statuses are not reported to a new session',
+    world: 'agent',
+    scenario: 'a job runs',
+    file: 'agent/worker-node.ts',
+    find: 'for (const task of this.worker.tasks()) this.session.report(task.id, task.status);',
+    replace: '',
+  },
+  {
+    name: 'agent: a new task gets empty anonymous volumes',
+    world: 'agent',
+    scenario: 'a service with hooks is updated',
+    file: 'agent/worker/storage/node-storage.ts',
+    find: 'if (!this.#anonymous.has(task)) return config;',
+    replace: 'return config;',
+  },
+  {
+    name: 'agent: the lease file of an ended task stays',
+    world: 'agent',
+    scenario: 'a fenced service runs',
+    file: 'agent/worker/fence.ts',
+    find: 'rmSync(this.leaseFile, { force: true });',
+    replace: '',
+  },
+  {
+    name: 'agent: the cleanup of a move is not synced',
+    world: 'agent',
+    scenario: 'a volume and a directory are moved',
+    file: 'agent/worker/move/steps.ts',
+    find: 'if (this.#driver.exists(parent)) await fsyncPath(parent);',
+    replace: 'void parent;',
+  },
+  {
+    name: 'agent: a lease is stretched',
+    world: 'cluster',
+    seed: 3,
+    file: 'agent/worker/fence.ts',
+    find: 'sentMs + durationMs',
+    replace: 'sentMs + 3 * durationMs',
+  },
+  {
+    name: 'agent: a removed endpoint stays in the kernel',
+    world: 'controlPlane',
+    file: 'agent/worker/feed-replica.ts',
+    find: 'removedEndpointIds: removed,',
+    replace: 'removedEndpointIds: [],',
   },
 ];

@@ -66,10 +66,10 @@ export async function crashEverywhere(scenario: Scenario, seed: number, listener
   return reference;
 }
 
-export async function runCrashes({ seed, listener }: ChaosOptions): Promise<Outcome> {
+export async function runCrashes({ seed, listener }: ChaosOptions, only?: keyof typeof scenarios): Promise<Outcome> {
   const tally = new Tally();
   const runs: Run[] = [];
-  for (const scenario of Object.values(scenarios)) {
+  for (const scenario of only === undefined ? Object.values(scenarios) : [scenarios[only]]) {
     if (runs.at(-1)?.violation === undefined) runs.push(await crashEverywhere(scenario, seed, listener));
   }
   const points = runs.flatMap((run) => run.points);
