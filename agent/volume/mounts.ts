@@ -1,7 +1,6 @@
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
-import { writeFileAtomic } from '../host/index.ts';
+import { readJsonIfValid, writeFileAtomic } from '../host/index.ts';
 import { isMounted, mountDevice, unmountDevice } from './device.ts';
 import { deviceOf } from './options.ts';
 import type { Volume } from './types.ts';
@@ -26,7 +25,7 @@ export class VolumeMounts {
   /** Reads the volume's users after an agent restart. After a reboot it has none. */
   restore(volume: Volume, directory: string): void {
     if (deviceOf(volume) === undefined || !isMounted(volume.path)) return;
-    this.#users.set(volume.name, readUsers(join(directory, 'users.json')));
+    this.#users.set(volume.name, new Set(readJsonIfValid<string[]>(join(directory, 'users.json'))));
   }
 
   async mount(volume: Volume, directory: string, containerId: string): Promise<void> {
@@ -58,12 +57,4 @@ export class VolumeMounts {
 
 async function writeUsers(directory: string, users: ReadonlySet<string>): Promise<void> {
   await writeFileAtomic(join(directory, 'users.json'), JSON.stringify([...users]));
-}
-
-function readUsers(path: string): Set<string> {
-  try {
-    return new Set(JSON.parse(readFileSync(path, 'utf8')));
-  } catch {
-    return new Set();
-  }
 }

@@ -1,10 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { systemClock } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { makeDiskFile, writeFileAtomic } from '../host/index.ts';
+import { makeDiskFile, readJsonIfValid, writeFileAtomic } from '../host/index.ts';
 import { unmountDevice } from './device.ts';
 import { directoryDriver } from './directory-driver.ts';
 import type { StorageDriver } from './driver.ts';
@@ -209,13 +208,10 @@ class LocalVolumes implements VolumeStore {
 
   #read(name: string): Volume | undefined {
     if (name.startsWith(temporaryPrefix)) return undefined;
-    try {
-      const file: VolumeFile = JSON.parse(readFileSync(join(this.#directory(name), 'volume.json'), 'utf8'));
-      const path = join(this.#directory(name), '_data');
-      return { ...file, name, driver: 'local', path, anonymous: anonymousLabel in file.labels };
-    } catch {
-      return undefined;
-    }
+    const file = readJsonIfValid<VolumeFile | null>(join(this.#directory(name), 'volume.json'));
+    if (!(file?.labels instanceof Object)) return undefined;
+    const path = join(this.#directory(name), '_data');
+    return { ...file, name, driver: 'local', path, anonymous: anonymousLabel in file.labels };
   }
 
   #directory(name: string): string {

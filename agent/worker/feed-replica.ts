@@ -63,30 +63,16 @@ export class FeedReplica {
   takeChanges(networkId: string): NetworkState {
     const ids = this.#changedIds && [...this.#changedIds];
     this.#changedIds = new Set();
-    if (ids === undefined) return this.toNetworkState(networkId);
-    const removed = ids.filter((id) => !this.endpoints.has(id) && !this.services.has(id));
+    const removed = ids?.filter((id) => !this.endpoints.has(id) && !this.services.has(id)) ?? [];
     return {
       networkId,
       version: this.version,
-      endpoints: ids.flatMap((id) => this.endpoints.get(id) ?? []),
-      services: ids.flatMap((id) => this.services.get(id) ?? []),
-      incremental: true,
+      endpoints: ids?.flatMap((id) => this.endpoints.get(id) ?? []) ?? [...this.endpoints.values()],
+      services: ids?.flatMap((id) => this.services.get(id) ?? []) ?? [...this.services.values()],
+      incremental: ids !== undefined,
       baseVersion: 0,
       removedEndpointIds: removed,
       removedServiceIds: removed,
-    };
-  }
-
-  toNetworkState(networkId: string): NetworkState {
-    return {
-      networkId,
-      version: this.version,
-      endpoints: [...this.endpoints.values()],
-      services: [...this.services.values()],
-      incremental: false,
-      baseVersion: 0,
-      removedEndpointIds: [],
-      removedServiceIds: [],
     };
   }
 }

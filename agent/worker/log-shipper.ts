@@ -1,21 +1,18 @@
 import { join } from 'node:path';
-import { Reconciler, sleep } from '../../proto/base/index.ts';
-import type { LogCursor } from '../../proto/gen/tallship/v1/LogCursor.ts';
+import { Reconciler } from '../../proto/base/index.ts';
 import type { Task } from '../../proto/model/index.ts';
-import { encode } from '../../proto/rpc/index.ts';
+import { publishLog, type BusLog, type BusLogPorts } from '../legacy/bus-logs.ts';
 import type { LogSource } from '../logs/index.ts';
 import type { Runtime } from '../runtime/index.ts';
 import { LogLink, type LogLinkPorts } from './log-link.ts';
 import { LogSpool, type LogOwner } from './log-spool.ts';
 
-export interface LogShipperPorts extends LogLinkPorts {
+export interface LogShipperPorts extends LogLinkPorts, BusLogPorts {
   readonly runtime: Pick<Runtime, 'logSource'>;
-  readonly nodeId: string;
+  /** `/var/lib/tallship/agent` */
   readonly directory: string;
   /** `host:port` of every manager. */
   readonly managers: () => readonly string[];
-  /** For managers that predate LogStore. False while the bus is down. */
-  readonly publish: (subject: string, data: Uint8Array) => boolean;
 }
 
 /** The copying of one task's log to one destination. */
@@ -24,21 +21,16 @@ interface Transfer {
   readonly ended: Promise<void>;
 }
 
-interface TaskLog {
-  readonly owner: LogOwner;
-  source: LogSource;
+interface TaskLog extends BusLog {
   /** The files are being moved to the spool. */
   isPaused: boolean;
   readonly transfers: Map<string, Transfer>;
   /** Destinations that have the last line. */
   readonly complete: Set<string>;
-  /** The bus acknowledges nothing, so its cursor is kept here. */
-  published: LogCursor;
 }
 
 /** The destination that stands for all managers that predate LogStore. */
 const bus = 'bus';
-const busMessageBytesMax = 1024 * 1024;
 const reviewPeriodMs = 1000;
 
 /**
@@ -167,7 +159,7 @@ export class LogShipper {
   async #transfer(log: TaskLog, destination: string, signal: AbortSignal): Promise<void> {
     const link = this.#links.get(destination);
     try {
-      if (await (link === undefined ? this.#publish(log, signal) : send(log, link, signal))) {
+      if (await (link === undefined ? publishLog(log, this.#ports, signal) : send(log, link, signal))) {
         log.complete.add(destination);
       }
     } catch (error) {
@@ -175,20 +167,6 @@ export class LogShipper {
     } finally {
       log.transfers.delete(destination);
     }
-  }
-
-  async #publish(log: TaskLog, signal: AbortSignal): Promise<boolean> {
-    const { nodeId, publish } = this.#ports;
-    const subject = `ts.log.${nodeId}.${log.owner.serviceId}.${log.owner.taskId}`;
-    for await (const batch of log.source.lines(log.published, signal)) {
-      const data = encode('LogBatch', { ...log.owner, ...batch, start: log.published });
-      // A batch that the bus would refuse reaches those managers after their upgrade.
-      while (data.length <= busMessageBytesMax && !publish(subject, data)) {
-        await sleep(this.#ports.clock, reviewPeriodMs, signal);
-      }
-      log.published = batch.end;
-    }
-    return true;
   }
 }
 

@@ -1,5 +1,4 @@
 import { join } from 'node:path';
-import type { Log } from '../../proto/base/index.ts';
 import type { Assignments } from '../../proto/gen/tallship/v1/Assignments.ts';
 import type { Config, Endpoint, Network, Secret, Task } from '../../proto/model/index.ts';
 import { isFenced } from '../../proto/model/outage.ts';
@@ -8,8 +7,7 @@ import { parseRegistryAuth } from '../image/index.ts';
 import { processEnd } from '../host/index.ts';
 import type { ContainerConfig, Runtime } from '../runtime/index.ts';
 import { containerConfigOf, containerNameOf, type TaskContext } from './container-config.ts';
-import type { LogLinkPorts } from './log-link.ts';
-import { LogShipper } from './log-shipper.ts';
+import { LogShipper, type LogShipperPorts } from './log-shipper.ts';
 import { Fence, type FenceOptions } from './fence.ts';
 import { ImageFetcher, type TaskImages } from './image-fetcher.ts';
 import type { NetworkSync } from './network-sync.ts';
@@ -18,9 +16,7 @@ import type { NodeStorage } from './storage/node-storage.ts';
 import { TaskRunner, type TaskRuntime } from './task-runner.ts';
 import { TaskStore } from './task-store.ts';
 
-export interface WorkerOptions extends FenceOptions {
-  /** `/var/lib/tallship/agent` */
-  readonly directory: string;
+export interface WorkerOptions extends FenceOptions, Omit<LogShipperPorts, 'nodeId' | 'runtime'> {
   readonly node: { readonly nodeId: string; readonly hostname: string };
   readonly runtime: TaskRuntime & Pick<Runtime, 'subscribe' | 'list' | 'kill' | 'rewriteFiles' | 'logSource'>;
   readonly processEnd?: typeof processEnd;
@@ -30,13 +26,8 @@ export interface WorkerOptions extends FenceOptions {
   readonly storage: NodeStorage;
   /** Routes a service's published ports to a container, or stops doing so if `serviceId` is undefined. */
   readonly serve: (containerId: string, serviceId: string | undefined) => Promise<void>;
-  /** Where task logs go; see LogShipper. */
-  readonly managers: () => readonly string[];
-  readonly credentials: LogLinkPorts['credentials'];
-  readonly publish: (subject: string, data: Uint8Array) => boolean;
   /** Reports a status change to the leader. */
   readonly report: (task: Task) => void;
-  readonly log: Log;
 }
 
 /** Runs the tasks assigned to this node, with one TaskRunner each. */

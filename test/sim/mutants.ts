@@ -94,7 +94,7 @@ async function look(mutation: Mutation): Promise<void> {
     raft: runChaos,
     controlPlane: runControlPlane,
     cluster: runWholeChaos,
-    agent: runCrashes,
+    agent: (options: ChaosOptions) => runCrashes(options, mutation.scenario),
   };
   const run = runs[mutation.world];
   const { only, seed: first = 1 } = mutation;

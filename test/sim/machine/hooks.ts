@@ -6,7 +6,7 @@ const root = fileURLToPath(new URL('../../../', import.meta.url));
 
 /** The agent's own state files. Its volumes are behind the storage driver. */
 const agentFiles =
-  /^agent\/(host\/files|runtime\/watchdog|volume\/store|worker\/(fence|log-spool|task-store|move\/marker|storage\/(state|file-writes)))\.ts$/;
+  /^agent\/(host\/files|runtime\/watchdog|worker\/(fence|log-spool|task-store|move\/marker|storage\/(state|file-writes)))\.ts$/;
 
 /** Which import of which files leads to a module of `modules/`. */
 const redirects: readonly { readonly from: RegExp; readonly name: RegExp; readonly to: string }[] = [

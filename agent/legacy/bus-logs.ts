@@ -1,0 +1,33 @@
+import { sleep, type Clock } from '../../proto/base/index.ts';
+import type { LogCursor } from '../../proto/gen/tallship/v1/LogCursor.ts';
+import { encode } from '../../proto/rpc/index.ts';
+import type { LogSource } from '../logs/index.ts';
+
+export interface BusLogPorts {
+  readonly nodeId: string;
+  /** False while the bus is down. */
+  readonly publish: (subject: string, data: Uint8Array) => boolean;
+  readonly clock: Clock;
+}
+
+export interface BusLog {
+  readonly owner: { readonly serviceId: string; readonly taskId: string; readonly slot: number };
+  source: LogSource;
+  /** The bus acknowledges nothing, so its cursor is kept here. */
+  published: LogCursor;
+}
+
+const messageBytesMax = 1024 * 1024;
+const retryMs = 1000;
+
+/** Publishes a task's log to its end, for managers that predate LogStore. */
+export async function publishLog(log: BusLog, ports: BusLogPorts, signal: AbortSignal): Promise<true> {
+  const subject = `ts.log.${ports.nodeId}.${log.owner.serviceId}.${log.owner.taskId}`;
+  for await (const batch of log.source.lines(log.published, signal)) {
+    const data = encode('LogBatch', { ...log.owner, ...batch, start: log.published });
+    // A batch that the bus would refuse reaches those managers after their upgrade.
+    while (data.length <= messageBytesMax && !ports.publish(subject, data)) await sleep(ports.clock, retryMs, signal);
+    log.published = batch.end;
+  }
+  return true;
+}
