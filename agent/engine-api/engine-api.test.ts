@@ -167,9 +167,9 @@ if (inOwnMounts(import.meta.filename)) {
   });
 
   test("a task's container is found by its Compose container_name", async () => {
-    const named = { Image: 'box', Labels: { 'tallship.container-name': 'shop-db' } };
-    await docker.createContainer(named);
-    const newest = await docker.createContainer(named);
+    const named = { name: '', image: 'box', taskId: 't1', labels: { 'tallship.container-name': 'shop-db' } };
+    await engine.runtime.create(named);
+    const newest = await engine.runtime.create(named);
     assert.equal((await docker.getContainer('shop-db').inspect()).Id, newest.id);
   });
 

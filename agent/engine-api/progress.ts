@@ -1,5 +1,6 @@
 import type { Writable } from 'node:stream';
 import { toAppError } from '../../proto/rpc/error.ts';
+import { CommandError } from '../build/index.ts';
 import type { Progress } from '../image/index.ts';
 import type { Exchange } from './exchange.ts';
 
@@ -35,10 +36,7 @@ export function progressLine({ id, status, current, total }: Progress): object {
   };
 }
 
-/**
- * Runs a long task whose progress goes out line by line. The answer begins with the first line: an error before that still has a
- * status, one after it is a line itself.
- */
+/** Streams a task's progress as JSON lines. An error before the first line becomes the HTTP status; a later one becomes a line. */
 export async function streamProgress(
   exchange: Exchange,
   task: (write: (line: object) => void) => Promise<void>,
@@ -54,9 +52,13 @@ export async function streamProgress(
   } catch (error) {
     if (output === undefined) throw error;
     const { message } = toAppError(error);
-    // `docker build` ends with the code of the command that failed.
-    const [, code] = / returned a non-zero code: (\d+)/.exec(message) ?? [];
-    write({ errorDetail: { ...(code === undefined ? {} : { code: Number(code) }), message }, error: message });
+    write({ errorDetail: { code: exitCodeOf(error), message }, error: message });
   }
   output.end();
+}
+
+/** `docker build` exits with the code of the command that failed. */
+function exitCodeOf(error: unknown): number | undefined {
+  if (error instanceof CommandError) return error.exitCode;
+  return error instanceof Error ? exitCodeOf(error.cause) : undefined;
 }

@@ -48,6 +48,15 @@ test('a task that mounts the Docker socket sees and controls the tasks of other 
   assert.equal(await docker('exec', id, 'echo', 'remote'), 'remote\n');
   assert.doesNotMatch(await tsctl(cluster, ['ps'], { on: proxy.host }), /sock_app/);
 
+  // A container that inherited a task's labels, as from a committed image, is not presented as that service.
+  const labels = JSON.parse(await docker('inspect', '-f', '{{json .Config.Labels}}', id)) as Record<string, string>;
+  const inherited = Object.entries(labels).filter(([name]) => /^com\.docker\.(stack|swarm)\./.test(name));
+  const flags = inherited.map((label) => `--label=${label.join('=')}`);
+  await docker('run', '-d', '--name=standalone', ...flags, cluster.image);
+  assert.equal(await docker('ps', '-q', '--no-trunc', '-f', 'label=com.docker.compose.service=app'), `${id}\n`);
+  assert.doesNotMatch(await docker('inspect', 'standalone'), /com\.docker\.compose|99\/tcp/);
+  await docker('rm', '-f', 'standalone');
+
   await tsctl(cluster, ['service', 'rm', 'sock_app']);
   await eventually('its events are reported', async () => {
     const events = await docker(

@@ -1,4 +1,5 @@
 import type { PublishedPort } from '../../../proto/gen/tallship/v1/PublishedPort.ts';
+import type { Runtime } from '../../runtime/index.ts';
 import type { Filters } from '../filters.ts';
 
 /* The Engine API's container documents. Only the fields that are read here are typed; the others pass through. */
@@ -20,6 +21,7 @@ export interface ContainerSummary {
 }
 
 export interface ContainerDetails {
+  readonly Id: string;
   readonly State: { readonly StartedAt: string; readonly Health?: { readonly Status: string } };
   readonly Config: { readonly Labels: Labels };
   readonly NetworkSettings: { readonly Ports: Readonly<Record<string, unknown>> };
@@ -33,6 +35,12 @@ export interface RemoteContainer {
 
 /** The ports that the service of a container publishes. */
 export type ServicePorts = (labels: Labels) => readonly PublishedPort[];
+
+/** Whether this is a local container that is no task. It may have inherited a task's labels through a committed image. */
+export function isStandalone(runtime: Pick<Runtime, 'find'>, id: string): boolean {
+  const container = runtime.find(id);
+  return container !== undefined && !container.config.taskId;
+}
 
 /** Adds Compose's labels to a stack's task. Without them Traefik treats replicas as separate services whose routers conflict. */
 export function withComposeLabels(labels: Labels): Labels {

@@ -25,7 +25,7 @@ function containerOf(nodeId: string, Id: string): RemoteContainer {
       Ports: [{ PrivatePort: 80, Type: 'tcp' }],
       NetworkSettings: { Networks: { front: { NetworkID: 'n' } } },
     },
-    details: { State: { StartedAt: '' }, Config: { Labels: {} }, NetworkSettings: { Ports: {} } },
+    details: { Id, State: { StartedAt: '' }, Config: { Labels: {} }, NetworkSettings: { Ports: {} } },
   };
 }
 

@@ -9,7 +9,7 @@ import type { Handler } from '../server.ts';
 import { Cluster, type ClusterOptions } from '../swarm/cluster.ts';
 import { humanDuration } from '../times.ts';
 import { ClusterView } from './cluster-view.ts';
-import { matchesFilters, presentDetails, presentSummary } from './documents.ts';
+import { isStandalone, matchesFilters, presentDetails, presentSummary } from './documents.ts';
 import type { ContainerDetails, ContainerSummary, RemoteContainer } from './documents.ts';
 import { TaskEvents } from './task-events.ts';
 
@@ -60,7 +60,9 @@ async function list(context: Context, exchange: Exchange): Promise<void> {
   const local = (await listContainers(own.context, exchange)) as ContainerSummary[];
   const remote = isLocal ? [] : view.containers.list().filter((container) => matchesFilters(container, filters));
   const all = [...local, ...remote.map((container) => currentSummary(container, context.listedAtMs))]
-    .map((summary) => presentSummary(summary, view.containers.portsOf))
+    .map((summary) =>
+      isStandalone(own.context.runtime, summary.Id) ? summary : presentSummary(summary, view.containers.portsOf),
+    )
     .filter(({ Labels }) => filters.labels(Labels))
     .toSorted((left, right) => right.Created - left.Created);
   exchange.send(200, limit > 0 ? all.slice(0, limit) : all);
@@ -74,7 +76,8 @@ function currentSummary({ summary, details }: RemoteContainer, nowMs: number): C
 async function inspect(context: Context, exchange: Exchange): Promise<void> {
   const remote = await findRemote(context, exchange.parameter('id'));
   const details = remote?.details ?? ((await inspectContainer(context.own.context, exchange)) as ContainerDetails);
-  exchange.send(200, presentDetails(details, context.view.containers.portsOf));
+  const isTask = !isStandalone(context.own.context.runtime, details.Id);
+  exchange.send(200, isTask ? presentDetails(details, context.view.containers.portsOf) : details);
 }
 
 /** Sends the route's requests to another node when the container or exec instance is there. */

@@ -1,24 +1,24 @@
 import type { ApiContext } from '../context.ts';
 import { EventBuffer, eventTime, type ApiEvent } from '../event-buffer.ts';
-import { withComposeLabels, type Labels, type RemoteContainer } from './documents.ts';
+import { isStandalone, withComposeLabels, type Labels, type RemoteContainer } from './documents.ts';
 
 /** This node's events, merged with those of other nodes' task containers. */
 export class TaskEvents extends EventBuffer {
   readonly #clock: ApiContext['clock'];
 
-  constructor({ events, clock }: ApiContext) {
+  constructor({ events, clock, runtime }: ApiContext) {
     super();
     this.#clock = clock;
-    events.subscribe((event) => this.publish(event));
+    events.subscribe((event) => this.publish(isStandalone(runtime, event.Actor.ID) ? event : relabel(event)));
   }
 
   readonly emitRemote = (Action: string, { summary }: RemoteContainer, attributes: Labels = {}): void => {
     const name = summary.Names[0]?.slice(1) ?? '';
     const Actor = { ID: summary.Id, Attributes: { ...summary.Labels, image: summary.Image, name, ...attributes } };
-    this.publish({ Type: 'container', Action, Actor, scope: 'local', ...eventTime(this.#clock.now()) });
+    this.publish(relabel({ Type: 'container', Action, Actor, scope: 'local', ...eventTime(this.#clock.now()) }));
   };
+}
 
-  override publish(event: ApiEvent): void {
-    super.publish({ ...event, Actor: { ...event.Actor, Attributes: withComposeLabels(event.Actor.Attributes) } });
-  }
+function relabel(event: ApiEvent): ApiEvent {
+  return { ...event, Actor: { ...event.Actor, Attributes: withComposeLabels(event.Actor.Attributes) } };
 }

@@ -38,7 +38,7 @@ export async function startEngine(cgroupVersion: '1' | '2' = '1'): Promise<TestE
     warn: (...all: unknown[]) => complaints.push(all),
     error: (...all: unknown[]) => complaints.push(all),
   };
-  const images = await openImageStore({ root: at('images'), log });
+  const images = await openImageStore({ root: at('images'), clock: systemClock, log });
   const network = await openNetwork({
     stateDirectory: at('network'),
     runDirectory: at('run-network'),
@@ -46,14 +46,20 @@ export async function startEngine(cgroupVersion: '1' | '2' = '1'): Promise<TestE
     clock: systemClock,
     log,
   });
-  const volumes = await openVolumeStore({ root: at('volumes'), log, usersOf: (name) => usersOf(name) });
+  const volumes = await openVolumeStore({
+    root: at('volumes'),
+    clock: systemClock,
+    log,
+    usersOf: (name) => usersOf(name),
+  });
   const runtime = await openRuntime({
     root: at('containers'),
     runDirectory: at('run'),
     images,
     volumes,
     network,
-    logs: openLogs({ log }),
+    logs: openLogs({ clock: systemClock, log }),
+    clock: systemClock,
     readArchive: (sink) => new TarReader(sink),
     log,
     cgroupParent,
@@ -63,7 +69,7 @@ export async function startEngine(cgroupVersion: '1' | '2' = '1'): Promise<TestE
       .list()
       .filter(({ status }) => status !== 'removing')
       .flatMap(({ id, mounts }) => (mounts.some((mount) => mount.name === name) ? [id] : []));
-  const builder = await openBuilder({ root: at('build'), images, runStep: runtime.runStep, log });
+  const builder = await openBuilder({ root: at('build'), images, runStep: runtime.runStep, clock: systemClock, log });
   const socketPath = at('engine.sock');
   const api = await openEngineApi({
     images,
