@@ -9,7 +9,6 @@ export { outagePolicyLabel };
 
 /** A task label: the longest lease that any leader has granted to the task. */
 export const leaseLabel = 'tallship.lease-ms';
-export const fenceCapability = 'fence';
 
 export function isFenced(object: WithOptions): boolean {
   return optionsOf(object).outagePolicy === 'OUTAGE_FENCE';

@@ -8,7 +8,7 @@ import type { ServiceSpec, ServiceSpecInput } from '../../../proto/gen/tallship/
 import type { StorageState } from '../../../proto/gen/tallship/v1/StorageState.ts';
 import { formatVersion } from '../../../proto/model/format.ts';
 import { decode, encode } from '../../../proto/rpc/index.ts';
-import type { SimulatedAgent } from './agent.ts';
+import type { SimulatedHost } from '../agent/host.ts';
 import { SimulatedCluster } from './cluster.ts';
 
 export interface SpecOptions extends ServiceSpecInput {
@@ -58,7 +58,7 @@ export class DataCluster {
     return this.sim.clock.advance(8000);
   }
 
-  agent(node: number): SimulatedAgent {
+  agent(node: number): SimulatedHost {
     return this.sim.agents[node - 1] ?? assert.fail(`no node ${node}`);
   }
 

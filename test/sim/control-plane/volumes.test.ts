@@ -151,7 +151,6 @@ test('data follows a host that rejoins under a new id', async (t) => {
   cluster.assertWaits('db', /on node3, which was removed from the cluster/);
   await cluster.sim.store.update((tx) => tx.create('NODE', { id: 'rejoined' }));
   cluster.agent(3).nodeId = 'rejoined';
-  cluster.agent(3).disk.formerNodeIds.push('node3');
   await cluster.power(3, 'on');
   assert.deepEqual([cluster.nodesOf('db'), cluster.copies()], [[3], ['db node3 active']]);
 });
@@ -173,7 +172,7 @@ test('network file systems, host files and disposable data pin nothing', async (
   await cluster.deploy('web', mounts, { labels });
   assert.deepEqual(cluster.nodesOf('web'), [2]);
   await cluster.power(2, 'off');
-  assert.deepEqual([cluster.nodesOf('web'), cluster.copies()], [[3], []]);
+  assert.deepEqual([cluster.nodesOf('web'), cluster.sim.store.view().list('VOLUME')], [[3], []]);
 });
 
 test('anonymous volumes hold a task on a healthy node, and go with their service', async (t) => {
