@@ -7,6 +7,7 @@ import {
   encode,
 } from 'dns-packet';
 import type { Answer, DecodedPacket, Question } from 'dns-packet';
+import { formatAddress } from '../../proto/model/cidr.ts';
 import type { NameSource } from '../network/index.ts';
 
 /** The UDP size limit without EDNS (RFC 1035 4.2.1). With EDNS the client's size applies, capped to avoid fragmentation. */
@@ -53,8 +54,8 @@ function datagramBytes({ additionals = [] }: DecodedPacket): number {
   return Math.min(Math.max(options.udpPayloadSize, plainBytesMax), extendedBytesMax);
 }
 
-/** Answers from local records; undefined for other names. `turn` rotates the order of the addresses. */
-export function answerOwn(query: Query, names: NameSource, turn: number): Buffer | undefined {
+/** Answers from local records; undefined for other names. `offset` rotates the addresses. */
+export function answerOwn(query: Query, names: NameSource, offset: number): Buffer | undefined {
   const { question } = query;
   const name = question.name.replace(/\.$/, '');
   if (question.type === 'PTR') {
@@ -70,13 +71,13 @@ export function answerOwn(query: Query, names: NameSource, turn: number): Buffer
   const wants = (type: string): boolean => wanted === type || wanted === 'ANY';
   const common = { name: question.name, ttl: ttlSeconds };
   return respond(query, [
-    ...(wants('A') ? rotate(found.ipv4, turn).map((data): Answer => ({ ...common, type: 'A', data })) : []),
-    ...(wants('AAAA') ? rotate(found.ipv6, turn).map((data): Answer => ({ ...common, type: 'AAAA', data })) : []),
+    ...(wants('A') ? rotate(found.ipv4, offset).map((data): Answer => ({ ...common, type: 'A', data })) : []),
+    ...(wants('AAAA') ? rotate(found.ipv6, offset).map((data): Answer => ({ ...common, type: 'AAAA', data })) : []),
   ]);
 }
 
-function rotate<T>(list: readonly T[], turn: number): T[] {
-  const start = list.length === 0 ? 0 : turn % list.length;
+function rotate<T>(list: readonly T[], offset: number): T[] {
+  const start = list.length === 0 ? 0 : offset % list.length;
   return [...list.slice(start), ...list.slice(0, start)];
 }
 
@@ -121,16 +122,5 @@ export function reverseAddress(name: string): string | undefined {
   }
   if (!lower.endsWith('.ip6.arpa') || parts.length !== 32 || !parts.every((part) => /^[0-9a-f]$/.test(part)))
     return undefined;
-  return shortIpv6(parts.join('').match(/.{4}/g) ?? []);
-}
-
-/** RFC 5952: no leading zeros, the first longest run of two or more zero groups as `::`. */
-function shortIpv6(groups: readonly string[]): string {
-  const text = groups.map((group) => Number.parseInt(group, 16).toString(16)).join(':');
-  const runs = text.match(/\b0(:0)+\b/g) ?? [];
-  const longest = runs.reduce((best, run) => (run.length > best.length ? run : best), '');
-  if (longest === '') return text;
-  const start = text.search(new RegExp(`(^|:)${longest}(:|$)`));
-  const at = text[start] === ':' ? start + 1 : start;
-  return `${text.slice(0, at).replace(/:$/, '')}::${text.slice(at + longest.length).replace(/^:/, '')}`;
+  return formatAddress({ family: 6, value: BigInt(`0x${parts.join('')}`) });
 }

@@ -1,5 +1,5 @@
 import { RECURSION_DESIRED, decode, encode } from 'dns-packet';
-import { systemClock, type Clock } from '../../proto/base/index.ts';
+import type { Clock } from '../../proto/base/index.ts';
 import type { ResolverTest } from '../../proto/model/index.ts';
 import type { ForwardServer } from '../network/index.ts';
 import { forwardQuery } from './forward.ts';
@@ -11,7 +11,7 @@ const queryFor = (name: string, type: 'A' | 'AAAA'): Buffer =>
   encode({ type: 'query', id: 1, flags: RECURSION_DESIRED, questions: [{ name, type }] });
 
 /** The addresses that a container's own name server returns for a name; none if it does not answer. */
-export async function lookUp(namespace: string, name: string, clock: Clock = systemClock): Promise<string[]> {
+export async function lookUp(namespace: string, name: string, clock: Clock): Promise<string[]> {
   const server = { address: '127.0.0.11', inside: true };
   const answers = (['A', 'AAAA'] as const).map(async (type) => {
     const answer = await forwardQuery({ packet: queryFor(name, type), transport: 'udp', server, namespace, clock });
@@ -25,7 +25,7 @@ export async function testUpstream(
   namespace: string,
   server: ForwardServer,
   name: string,
-  clock: Clock = systemClock,
+  clock: Clock,
 ): Promise<ResolverTest['servers'][number]> {
   const request = { packet: queryFor(name, 'A'), transport: 'udp', server, namespace, clock } as const;
   const query = async (): Promise<Buffer | undefined> =>

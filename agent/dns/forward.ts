@@ -1,6 +1,5 @@
 import { randomInt } from 'node:crypto';
 import { createSocket } from 'node:dgram';
-import type { Socket as DatagramSocket } from 'node:dgram';
 import { Socket, isIPv6 } from 'node:net';
 import type { Clock } from '../../proto/base/index.ts';
 import { openSocket } from '../host/index.ts';
@@ -8,7 +7,6 @@ import type { ForwardServer } from '../network/index.ts';
 
 const port = 53;
 const timeoutMs = 2000;
-const answerBytesMax = 65535;
 
 export interface ForwardRequest {
   readonly packet: Buffer;
@@ -20,76 +18,73 @@ export interface ForwardRequest {
 }
 
 /**
- * Passes a query on and gives the answer back under the query's own id; undefined when there is none in time. Each query has a socket
- * and an id of its own, so that an answer cannot be guessed by others.
+ * Returns the server's answer under the query's ID; undefined after a timeout. Each query gets a new socket and a random ID, so that
+ * answers are hard to forge.
  */
 export async function forwardQuery(request: ForwardRequest): Promise<Buffer | undefined> {
   const id = randomInt(65536);
   const query = Buffer.from(request.packet);
   query.writeUInt16BE(id, 0);
-  const answer = await (request.transport === 'udp' ? queryUdp(request, query) : queryTcp(request, query)).catch(
-    () => undefined,
-  );
-  if (answer === undefined) return undefined;
-  const own = Buffer.from(answer);
-  own.writeUInt16BE(request.packet.readUInt16BE(0), 0);
-  return own;
+  const { server, namespace, transport, clock } = request;
+  const { promise, resolve } = Promise.withResolvers<Buffer | undefined>();
+  let close: () => void;
+  try {
+    const local = { address: isIPv6(server.address) ? '::' : '0.0.0.0', port: 0, ...(server.inside && { namespace }) };
+    const { descriptor } = openSocket({ ...local, protocol: transport });
+    close = (transport === 'udp' ? queryUdp : queryTcp)({ descriptor, address: server.address, query, resolve });
+  } catch {
+    // The container may have stopped since it asked.
+    return undefined;
+  }
+  const cancelTimeout = clock.after(timeoutMs, () => resolve(undefined));
+  const answer = await promise;
+  cancelTimeout();
+  close();
+  return answer && Buffer.concat([request.packet.subarray(0, 2), answer.subarray(2)]);
 }
 
 const isAnswerTo = (query: Buffer, answer: Buffer): boolean =>
   answer.length >= 12 && answer.readUInt16BE(0) === query.readUInt16BE(0) && (answer.readUInt8(2) & 0x80) !== 0;
 
-function socketOptions({ server, namespace }: ForwardRequest) {
-  return { address: isIPv6(server.address) ? '::' : '0.0.0.0', port: 0, ...(server.inside ? { namespace } : {}) };
+interface Exchange {
+  readonly descriptor: number;
+  readonly address: string;
+  readonly query: Buffer;
+  readonly resolve: (answer: Buffer | undefined) => void;
 }
 
-/** Rejects also where no socket can be had: the container may have stopped since it asked. */
-async function queryUdp(request: ForwardRequest, query: Buffer): Promise<Buffer | undefined> {
-  const { descriptor } = openSocket({ ...socketOptions(request), protocol: 'udp' });
-  const socket: DatagramSocket = createSocket(isIPv6(request.server.address) ? 'udp6' : 'udp4');
-  return new Promise((resolve) => {
-    const finish = (answer?: Buffer): void => {
-      cancelTimeout();
-      socket.removeAllListeners();
-      socket.on('error', () => undefined);
-      socket.close();
-      resolve(answer);
-    };
-    const cancelTimeout = request.clock.after(timeoutMs, finish);
-    socket.on('error', () => finish());
-    socket.on('message', (message) => {
-      if (isAnswerTo(query, message)) finish(message);
-    });
-    // Connected, it hears only this server, and at once when nobody listens there.
-    socket.bind({ fd: descriptor }, () => socket.connect(port, request.server.address, () => socket.send(query)));
+/** Both return the function that closes the socket. */
+function queryUdp({ descriptor, address, query, resolve }: Exchange): () => void {
+  const socket = createSocket(isIPv6(address) ? 'udp6' : 'udp4', (message) => {
+    if (isAnswerTo(query, message)) resolve(message);
   });
+  socket.on('error', () => resolve(undefined)).once('connect', () => socket.send(query));
+  // A connected socket receives only from this server, and fails at once if its port is closed.
+  socket.bind({ fd: descriptor }, () => socket.connect(port, address));
+  return () => socket.close();
 }
 
-async function queryTcp(request: ForwardRequest, query: Buffer): Promise<Buffer | undefined> {
-  const { descriptor } = openSocket({ ...socketOptions(request), protocol: 'tcp' });
+function queryTcp({ descriptor, address, query, resolve }: Exchange): () => void {
   const socket = new Socket({ fd: descriptor, readable: true, writable: true });
-  return new Promise((resolve) => {
-    let received = Buffer.alloc(0);
-    const finish = (answer?: Buffer): void => {
-      cancelTimeout();
-      socket.destroy();
-      resolve(answer);
-    };
-    const cancelTimeout = request.clock.after(timeoutMs, finish);
-    socket.on('error', () => finish());
-    socket.on('close', () => finish());
-    socket.on('data', (chunk) => {
-      received = Buffer.concat([received, chunk]);
-      const length = received.length < 2 ? answerBytesMax : received.readUInt16BE(0);
-      if (received.length < length + 2) return;
-      const answer = received.subarray(2, length + 2);
-      finish(isAnswerTo(query, answer) ? answer : undefined);
-    });
-    socket.connect({ host: request.server.address, port }, () => socket.write(framed(query)));
+  socket.on('error', () => resolve(undefined)).on('close', () => resolve(undefined));
+  onMessages(socket, (answer) => resolve(isAnswerTo(query, answer) ? answer : undefined));
+  socket.connect({ host: address, port }, () => socket.write(framed(query)));
+  return () => socket.destroy();
+}
+
+export function onMessages(socket: Socket, onMessage: (packet: Buffer) => void): void {
+  let received = Buffer.alloc(0);
+  socket.on('data', (chunk) => {
+    received = Buffer.concat([received, chunk]);
+    while (received.length >= 2 && received.length >= received.readUInt16BE(0) + 2) {
+      const end = received.readUInt16BE(0) + 2;
+      onMessage(received.subarray(2, end));
+      received = received.subarray(end);
+    }
   });
 }
 
-/** Over TCP each message is led by its length (RFC 1035 4.2.2). */
+/** Over TCP, each message is preceded by its length (RFC 1035 4.2.2). */
 export function framed(packet: Buffer): Buffer {
   const length = Buffer.alloc(2);
   length.writeUInt16BE(packet.length);

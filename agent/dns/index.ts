@@ -1,4 +1,4 @@
-import { systemClock, type Clock } from '../../proto/base/index.ts';
+import type { Clock } from '../../proto/base/index.ts';
 import type { NameServers, NameServerOptions } from '../network/index.ts';
 import type { LookupCounter } from './lookup-counter.ts';
 import { NameServer, stopSocketHolder } from './server.ts';
@@ -7,7 +7,7 @@ export { LookupCounter } from './lookup-counter.ts';
 export { lookUp, testUpstream } from './diagnostics.ts';
 
 /** Name servers for containers, each in its container's network namespace, all answered by this process. */
-export function createNameServers(lookups?: LookupCounter, clock: Clock = systemClock): NameServers {
+export function createNameServers(lookups: LookupCounter | undefined, clock: Clock): NameServers {
   const servers = new Map<string, NameServer>();
   return {
     async start(request: NameServerOptions) {

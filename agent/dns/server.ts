@@ -1,13 +1,11 @@
 import { closeSync } from 'node:fs';
-import { createSocket } from 'node:dgram';
-import type { Socket as DatagramSocket } from 'node:dgram';
-import { createServer } from 'node:net';
-import type { Server, Socket } from 'node:net';
+import { createSocket, type Socket as DatagramSocket } from 'node:dgram';
+import { createServer, type Server, type Socket } from 'node:net';
 import type { Clock } from '../../proto/base/index.ts';
 import { boundPort, endHolder, holdDescriptors, openSocket, takeHeld } from '../host/index.ts';
 import type { NameServerHandle, NameServerOptions } from '../network/index.ts';
 import { answerOwn, isFailure, parseQuery, refuseName, reportFailure, type Query } from './answer.ts';
-import { forwardQuery, framed } from './forward.ts';
+import { forwardQuery, framed, onMessages } from './forward.ts';
 import type { LookupCounter } from './lookup-counter.ts';
 
 const address = '127.0.0.11';
@@ -38,7 +36,7 @@ export class NameServer {
     this.#udp.on('message', (packet, from) => {
       void this.#answer(packet, 'udp').then((answer) => this.#send(answer, from.port, from.address));
     });
-    // A client that has gone makes the kernel report its closed port here: nothing to do.
+    // The kernel reports a client's closed port here.
     this.#udp.on('error', () => undefined);
     this.#udp.bind({ fd: udp });
     this.#tcp = createServer((socket) => this.#serve(socket));
@@ -47,7 +45,7 @@ export class NameServer {
     this.#tcp.listen({ fd: tcp });
   }
 
-  /** Stops answering. The holder keeps the sockets open for the next agent, unless it is ended too. */
+  /** Stops answering. The holder keeps the sockets open for the next agent. */
   close(): void {
     this.#udp.close();
     this.#tcp.close();
@@ -64,26 +62,19 @@ export class NameServer {
   }
 
   #serve(socket: Socket): void {
-    let received = Buffer.alloc(0);
     this.#connections.add(socket);
     socket.setTimeout(idleMs, () => socket.destroy());
     socket.on('error', () => socket.destroy());
     socket.on('close', () => this.#connections.delete(socket));
-    socket.on('data', (chunk) => {
-      received = Buffer.concat([received, chunk]);
-      while (received.length >= 2 && received.length >= received.readUInt16BE(0) + 2) {
-        const end = received.readUInt16BE(0) + 2;
-        const packet = received.subarray(2, end);
-        received = received.subarray(end);
-        void this.#answer(packet, 'tcp').then((answer) => {
-          if (answer === undefined) socket.destroy();
-          else if (!socket.destroyed) socket.write(framed(answer));
-        });
-      }
+    onMessages(socket, (packet) => {
+      void this.#answer(packet, 'tcp').then((answer) => {
+        if (answer === undefined) socket.destroy();
+        else if (!socket.destroyed) socket.write(framed(answer));
+      });
     });
   }
 
-  /** Undefined for what is no query and gets no answer. */
+  /** Undefined if the packet is not a query. */
   async #answer(packet: Buffer, transport: 'udp' | 'tcp'): Promise<Buffer | undefined> {
     const query = parseQuery(packet, transport);
     if (query === undefined) return undefined;
@@ -130,13 +121,13 @@ function openSockets({ namespace }: NameServerOptions): OpenSockets {
   return { handle: { udp: udp.port, tcp: tcp.port, holder }, udp: udp.descriptor, tcp: tcp.descriptor };
 }
 
-/** The sockets of the agent before this one, with the questions that came in between. */
+/** The previous agent's sockets, with the queries that arrived meanwhile. */
 function takeOver(handle: NameServerHandle | undefined): OpenSockets | undefined {
   const [udp, tcp] = heldSockets(handle);
   return handle === undefined || udp === undefined || tcp === undefined ? undefined : { handle, udp, tcp };
 }
 
-/** Process ids are used again: it is our holder only if it has the very sockets. */
+/** PIDs are reused, so the process is the holder only if it has these sockets. */
 function heldSockets(handle: NameServerHandle | undefined): readonly number[] {
   const taken = handle === undefined ? undefined : takeHeld(handle.holder, 2);
   if (handle === undefined || taken === undefined) return [];
@@ -146,7 +137,7 @@ function heldSockets(handle: NameServerHandle | undefined): readonly number[] {
   return [];
 }
 
-/** Ends the holder of a name server's sockets; does nothing when the process is another by now. */
+/** Does nothing if the PID now belongs to another process. */
 export function stopSocketHolder(handle: NameServerHandle): void {
   const held = heldSockets(handle);
   if (held.length > 0) endHolder(handle.holder);

@@ -40,12 +40,10 @@ async function readRows(runtime: Source, containers: readonly Container[]): Prom
   return rows;
 }
 
-function labelsOf({ name, config: { labels = {} } }: Container): Record<string, string> {
-  return {
-    container: name,
-    service: labels['com.docker.swarm.service.name'] ?? '',
-    stack: labels[stackLabel] ?? '',
-  };
+/** Images inherit labels, so only a task belongs to a service. */
+function labelsOf({ name, config: { labels = {}, taskId = '' } }: Container): Record<string, string> {
+  const own = taskId === '' ? {} : labels;
+  return { container: name, service: own['com.docker.swarm.service.name'] ?? '', stack: own[stackLabel] ?? '' };
 }
 
 /** A container on the host's network would report the host's traffic. */

@@ -1,7 +1,7 @@
 /** The Prometheus port. Import it dynamically, so that agents without one never load prom-client. */
 import assert from 'node:assert/strict';
 import { hostname } from 'node:os';
-import { systemClock, version, type Clock, type Log } from '../../proto/base/index.ts';
+import { version, type Clock, type Log } from '../../proto/base/index.ts';
 import { Scrape } from '../../proto/base/scrape.ts';
 import { connect } from '../../proto/rpc/index.ts';
 import type { LookupCounter } from '../dns/index.ts';
@@ -25,7 +25,7 @@ export interface MetricsSources {
   readonly node: () => { readonly connected: boolean; readonly droppedFlowRecords: number } | undefined;
   /** Those whose file systems are reported. */
   readonly directories: readonly string[];
-  readonly clock?: Clock;
+  readonly clock: Clock;
   readonly log: Log;
 }
 
@@ -39,8 +39,7 @@ export function serveMetrics(setting: string, sources: MetricsSources): { close(
   const unsubscribe = sources.runtime.subscribe(({ action }) => {
     if (action === 'oom') oomKills++;
   });
-  const { clock = systemClock, log } = sources;
-  const server = new MetricsServer({ address, clock, log, collect: () => collect(sources, oomKills) });
+  const server = new MetricsServer({ ...sources, address, collect: () => collect(sources, oomKills) });
   return {
     close() {
       unsubscribe();

@@ -1,15 +1,14 @@
 import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
-import { families } from './ip.ts';
-import type { Family } from './ip.ts';
+import { families, type Family } from './ip.ts';
 import { memoize } from './memoize.ts';
 import type { NameServerHandle } from './types.ts';
 
 /**
- * PURE. Balancing over a service's tasks without IPVS: in each container's own namespace an nftables table rewrites the destination of
- * new connections to a virtual address. Only rules of services that changed are sent again.
+ * PURE. Load balancing without IPVS: an nftables table in each container applies DNAT to new connections to a virtual IP. Only the
+ * rules of changed services are rewritten.
  */
 
-/** A virtual address and the ready tasks behind it, all of one family. */
+/** A virtual IP and its backends, all of one family. */
 export interface VirtualService {
   /** Chain name: unique per service, network and family. */
   readonly key: string;
@@ -19,7 +18,7 @@ export interface VirtualService {
 }
 
 export type BalancerStep =
-  /** Everything anew, for a namespace that has no rules or unknown ones. */
+  /** Replaces the table, if it is missing or its content is unknown. */
   | { readonly do: 'begin'; readonly nameServer: NameServerHandle }
   | { readonly do: 'add' | 'refill' | 'remove'; readonly balance: VirtualService }
   /** Changes single slots of a large service's map. */
@@ -80,7 +79,7 @@ const differingSlots = memoize((before: readonly string[]) =>
 const idOf = (balance: VirtualService): string =>
   `${balance.family} ${balance.key} ${balance.address} ${isLarge(balance)}`;
 
-/** From one set of balances to the next; `before` is undefined when nobody knows what is there. None when they agree. */
+/** The steps from one list of services to the next. `before` is undefined if the table's content is unknown. */
 export function planBalancer(
   nameServer: NameServerHandle,
   before: readonly VirtualService[] | undefined,
@@ -104,7 +103,7 @@ export function planBalancer(
   ];
 }
 
-/** Tasks that were behind a virtual address and no longer are: connections to them must be forgotten. */
+/** The backends that were removed. Their conntrack entries must be deleted. */
 export function retiredBackends(before: readonly VirtualService[], after: readonly VirtualService[]): string[] {
   const successors = new Map(unshared(after, before).map((balance) => [balance.address, balance.backends]));
   return unshared(before, after).flatMap(({ address, backends }) => {

@@ -30,13 +30,11 @@ import {
   removeSlots,
 } from '../host/index.ts';
 import type { KernelRequest, ObservedBalance } from '../host/index.ts';
-import { isLarge, slotRange } from './balancer-plan.ts';
-import type { VirtualService, BalancerStep } from './balancer-plan.ts';
-import { families } from './ip.ts';
-import type { Family } from './ip.ts';
+import { isLarge, slotRange, type VirtualService, type BalancerStep } from './balancer-plan.ts';
+import { families, type Family } from './ip.ts';
 import type { NameServerHandle } from './types.ts';
 
-/** Turns the steps of a balancer's plan into changes of nf_tables, to be made in one transaction. */
+/** Turns the steps of a balancer's plan into one nftables transaction. */
 
 export const balancerTable = 'tallship';
 
@@ -64,10 +62,10 @@ function portBytes(port: number): Buffer {
 }
 
 /**
- * `turn` shifts the order of tasks, and differs from container to container: else the first connection of each would go to the same task.
- * `isNew` says that the namespace has no table to replace.
+ * `offset` rotates the backends, and differs between containers; otherwise their first connections would all go to the same task.
+ * `isNew` means that the namespace has no table to replace.
  */
-export function balancerRequests(steps: readonly BalancerStep[], turn: number, isNew: boolean): KernelRequest[] {
+export function balancerRequests(steps: readonly BalancerStep[], offset: number, isNew: boolean): KernelRequest[] {
   let mapId = 1;
   return steps.flatMap((step) => {
     switch (step.do) {
@@ -77,9 +75,9 @@ export function balancerRequests(steps: readonly BalancerStep[], turn: number, i
           ...beginning(family, step.nameServer),
         ]);
       case 'add':
-        return addition(step.balance, turn, mapId++);
+        return addition(step.balance, offset, mapId++);
       case 'refill':
-        return [flushChain(chainOf(step.balance)), ...fill(step.balance, turn, mapId++)];
+        return [flushChain(chainOf(step.balance)), ...fill(step.balance, offset, mapId++)];
       case 'patch':
         return [
           ...removeSlots(chainOf(step.balance), step.cleared),
@@ -94,7 +92,7 @@ export function balancerRequests(steps: readonly BalancerStep[], turn: number, i
 
 const chainOf = ({ family, key }: VirtualService) => ({ table: partsOf(family).table, name: key });
 
-/** What a container's kernel balances now. */
+/** The virtual IPs and backends in a container's table. */
 export async function readBalancer(namespace: string): Promise<ObservedBalance[]> {
   using netlink = Netlink.open(namespace, 'netfilter');
   const lists = await Promise.all(families.map((family) => readBalances(netlink, partsOf(family).services)));
@@ -117,14 +115,14 @@ function beginning(family: Family, nameServer: NameServerHandle): KernelRequest[
     newChain(output, { type: 'nat', priority: destinationNat }),
     ...(family === 'ipv4' ? nameServerRules(nameServer) : []),
     newRule(output, [loadDestination(family), jumpBy(services.name)]),
-    // What still goes to a virtual address here has no task behind it: an error at once is better than a wait.
+    // A virtual IP that gets here has no backend. An immediate error is better than a timeout.
     newChain(idle, { type: 'filter', priority: 0 }),
     newRule(idle, [...toVirtual, loadProtocol, matches(Buffer.from([protocolNumbers.tcp])), refuse(family, 'reset')]),
     newRule(idle, [...toVirtual, refuse(family, 'unreachable')]),
   ];
 }
 
-/** The container asks port 53 of 127.0.0.11; the name server listens on another, so that the container may have that one. */
+/** Redirects 127.0.0.11:53 to the name server, which listens on another port so that the container can bind port 53. */
 function nameServerRules(nameServer: NameServerHandle): KernelRequest[] {
   return (['udp', 'tcp'] as const).map((protocol) =>
     newRule(partsOf('ipv4').output, [
@@ -141,12 +139,12 @@ function nameServerRules(nameServer: NameServerHandle): KernelRequest[] {
   );
 }
 
-function addition(balance: VirtualService, turn: number, mapId: number): KernelRequest[] {
+function addition(balance: VirtualService, offset: number, mapId: number): KernelRequest[] {
   const { addresses, services } = partsOf(balance.family);
   const address = addressBytes(balance.address);
   return [
     newChain(chainOf(balance)),
-    ...fill(balance, turn, mapId),
+    ...fill(balance, offset, mapId),
     ...addAddresses(addresses, [address]),
     ...addJump(services, address, balance.key),
   ];
@@ -170,7 +168,7 @@ function drawRules(balance: VirtualService): KernelRequest[] {
   );
 }
 
-function fill(balance: VirtualService, turn: number, mapId: number): KernelRequest[] {
+function fill(balance: VirtualService, offset: number, mapId: number): KernelRequest[] {
   if (isLarge(balance))
     return [newSlotMap(chainOf(balance)), ...fillSlots(balance, [...balance.backends.keys()]), ...drawRules(balance)];
   const { family } = balance;
@@ -178,7 +176,7 @@ function fill(balance: VirtualService, turn: number, mapId: number): KernelReque
   const [only] = backends;
   if (only === undefined) return [];
   if (backends.length === 1) return [newRule(chainOf(balance), [loadValue(only), redirect(family)])];
-  const start = turn % backends.length;
+  const start = offset % backends.length;
   const inTurn = [...backends.slice(start), ...backends.slice(0, start)];
   return [
     ...newNumberMap(partsOf(family).table, mapId, inTurn),

@@ -1,28 +1,26 @@
-import type { ObservedDevice } from '../../proto/model/index.ts';
-import { Netlink, addressDump, mainTable, parseAddress, parseRoute, routeDump } from '../host/index.ts';
-import { parseSubnet, subnetText } from './ip.ts';
-import { readLinks } from './kernel.ts';
+import { formatCidr, type ObservedDevice } from '../../proto/model/index.ts';
+import { Netlink, mainTable, parseRoute, routeDump } from '../host/index.ts';
+import { parseSubnets } from './ip.ts';
+import { readAddresses, readLinks } from './kernel.ts';
 import type { EndpointRecord } from './records.ts';
-
-/** What a container has of the network inside, and what it lacks. */
 
 export interface ContainerNetworkState {
   readonly devices: readonly ObservedDevice[];
-  /** Destinations of the main routing table, whoever wrote them there. */
+  /** The destinations in the main routing table, including those that the container added. */
   readonly destinations: readonly string[];
 }
 
 export interface ContainerRoute {
   readonly device: string;
   readonly destination: string;
-  /** Empty for a subnet of the device's own. */
+  /** Empty for a connected subnet. */
   readonly gateway: string;
 }
 
 export async function readInside(path: string, endpoints: readonly EndpointRecord[]): Promise<ContainerNetworkState> {
   using netlink = Netlink.open(path);
   const links = await readLinks(netlink);
-  const addresses = (await netlink.dump(addressDump.type, addressDump.body)).map(parseAddress);
+  const addresses = await readAddresses(netlink);
   const routes = (await netlink.dump(routeDump.type, routeDump.body)).map(parseRoute);
   const devices = endpoints.flatMap(({ endpoint }) => {
     const link = links.find((each) => each.name === endpoint.device);
@@ -35,7 +33,7 @@ export async function readInside(path: string, endpoints: readonly EndpointRecor
   return { devices, destinations: main.map(({ destination }) => destination) };
 }
 
-/** One way out per family: that of the network with the highest priority, the first joined among equals. */
+/** One default route per family, through the first of the networks with the highest priority. */
 export function defaultRoutes(endpoints: readonly EndpointRecord[]): ContainerRoute[] {
   const priority = ({ attachment }: EndpointRecord): number => attachment.gatewayPriority ?? 0;
   const inOrder = [...endpoints].sort((one, other) => priority(other) - priority(one));
@@ -46,13 +44,10 @@ export function defaultRoutes(endpoints: readonly EndpointRecord[]): ContainerRo
   });
 }
 
-/** The kernel writes the ways to a device's own subnets by itself, but only when it gets the address. */
+/** The kernel adds the routes to connected subnets only when an address is added. */
 function subnetRoutes(endpoints: readonly EndpointRecord[]): ContainerRoute[] {
   return endpoints.flatMap(({ endpoint: { device, ipv4, ipv6 } }) =>
-    [ipv4, ipv6].flatMap((address) => {
-      const subnet = parseSubnet(address);
-      return subnet === undefined ? [] : [{ device, destination: subnetText(subnet), gateway: '' }];
-    }),
+    parseSubnets([ipv4, ipv6]).map((subnet) => ({ device, destination: formatCidr(subnet), gateway: '' })),
   );
 }
 
@@ -64,7 +59,7 @@ export function missingRoutes(
   return wanted.filter(({ destination }) => !destinations.includes(destination));
 }
 
-/** In words, for people; none when nothing is missing. */
+/** Describes what the container lacks. */
 export function containerNetworkDrift(endpoints: readonly EndpointRecord[], inside: ContainerNetworkState): string[] {
   const routes = missingRoutes(endpoints, inside).map(({ destination }) => `no route to ${destination}`);
   const devices = endpoints.flatMap(({ endpoint }) => {

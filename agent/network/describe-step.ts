@@ -1,6 +1,6 @@
 import type { Step } from './plan.ts';
 
-/** PURE. A step of repair in the words of what is wrong, not of what would be done about it. */
+/** PURE. Describes the fault that a step would repair. */
 export function describeStep(step: Step): string {
   switch (step.do) {
     case 'create link':

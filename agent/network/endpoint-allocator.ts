@@ -1,24 +1,22 @@
 import { randomBytes } from 'node:crypto';
 import { AppError } from '../../proto/rpc/error.ts';
-import { familyOf, isAddress, parseSubnet, subnetHas } from './ip.ts';
-import type { Family } from './ip.ts';
+import { familyOf, isAddress, parseSubnet, parseSubnets, subnetHas, type Family } from './ip.ts';
 import type { NetworkModel } from './model.ts';
 import { nextAddress } from './pool.ts';
-import { withoutPrefixLength } from './records.ts';
-import type { EndpointRecord, NetworkRecord, SubnetRecord } from './records.ts';
+import { withoutPrefixLength, type EndpointRecord, type NetworkRecord, type SubnetRecord } from './records.ts';
 import type { AttachmentRequest, Endpoint, SandboxRequest } from './types.ts';
 
-/** Finds each attachment its network, addresses, MAC and device name. Synchronous, so that two containers never get the same. */
+/** Chooses the addresses and port name of an endpoint. It is synchronous, so that two containers never get the same. */
 export class EndpointAllocator {
   readonly #model: NetworkModel;
-  /** By subnet: the address given out last. */
-  readonly #lastGiven = new Map<string, string>();
+  /** The address that was allocated last, by subnet. */
+  readonly #lastAllocated = new Map<string, string>();
 
   constructor(model: NetworkModel) {
     this.#model = model;
   }
 
-  /** `others` are the endpoints chosen for the same container that are in no record yet. */
+  /** `others` are the container's endpoints that are not yet in the model. */
   choose(
     request: Pick<SandboxRequest, 'containerId' | 'containerName' | 'hostname'>,
     attachment: AttachmentRequest,
@@ -54,9 +52,12 @@ export class EndpointAllocator {
   #takenOn(network: NetworkRecord, others: readonly EndpointRecord[]): Set<string> {
     const placed = [...this.#model.sandboxes.values()].flatMap(({ endpoints }) => endpoints);
     const here = [...placed, ...others].filter(({ endpoint }) => endpoint.networkId === network.id);
-    const machines = network.subnets.flatMap(({ gateway, reserved = {} }) => [gateway, ...Object.values(reserved)]);
+    const reservedAddresses = network.subnets.flatMap(({ gateway, reserved = {} }) => [
+      gateway,
+      ...Object.values(reserved),
+    ]);
     return new Set([
-      ...machines,
+      ...reservedAddresses,
       ...here.flatMap(({ endpoint }) => [withoutPrefixLength(endpoint.ipv4), withoutPrefixLength(endpoint.ipv6)]),
     ]);
   }
@@ -88,11 +89,10 @@ export class EndpointAllocator {
   #next({ cidr, range }: SubnetRecord, taken: ReadonlySet<string>): string | undefined {
     const subnet = parseSubnet(cidr);
     if (subnet === undefined) return undefined;
-    const part = range === '' ? undefined : parseSubnet(range);
-    const address = nextAddress(subnet, part, taken, this.#lastGiven.get(cidr));
+    const address = nextAddress(subnet, parseSubnet(range), taken, this.#lastAllocated.get(cidr));
     if (address === undefined) return undefined;
-    this.#lastGiven.set(cidr, address);
-    return `${address}/${subnet.prefixLength}`;
+    this.#lastAllocated.set(cidr, address);
+    return `${address}/${subnet.prefix}`;
   }
 }
 
@@ -103,16 +103,14 @@ function fixedAddress(
   taken: ReadonlySet<string>,
 ): string {
   if (!isAddress(wanted)) throw new AppError('invalid', `invalid IP address "${wanted}"`);
-  const subnet = subnets
-    .map(({ cidr }) => parseSubnet(cidr))
-    .find((each) => each !== undefined && subnetHas(each, wanted));
+  const subnet = parseSubnets(subnets.map(({ cidr }) => cidr)).find((each) => subnetHas(each, wanted));
   if (subnet === undefined) {
     const all = network.subnets.map(({ cidr }) => cidr).join(', ');
     throw new AppError('invalid', `address ${wanted} is outside the subnets of network ${network.name} (${all})`);
   }
   if (taken.has(wanted))
     throw new AppError('failedPrecondition', `address ${wanted} is already in use on network ${network.name}`);
-  return `${wanted}/${subnet.prefixLength}`;
+  return `${wanted}/${subnet.prefix}`;
 }
 
 function gatewayOf(network: NetworkRecord, family: Family): string {
@@ -120,7 +118,7 @@ function gatewayOf(network: NetworkRecord, family: Family): string {
   return network.subnets.find(({ cidr }) => familyOf(cidr) === family)?.gateway ?? '';
 }
 
-/** Locally administered, and random: an address that is used again must not bring its old MAC back. */
+/** Locally administered, and random, so that a reused IP address gets a new MAC address. */
 function randomMac(): string {
   return ['02', '42', ...(randomBytes(4).toString('hex').match(/../g) ?? [])].join(':');
 }

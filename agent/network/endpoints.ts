@@ -1,90 +1,63 @@
 import { AppError } from '../../proto/rpc/error.ts';
-import { Netlink, changeLink, changePort, isNamespace, removeLink } from '../host/index.ts';
-import type { PortChange } from '../host/index.ts';
-import type { BaseContext, Context } from './context.ts';
+import { Netlink, changeLink, changePort, isNamespace, removeLink, type PortChange } from '../host/index.ts';
+import type { BaseContext } from './base-context.ts';
+import type { Context } from './context.ts';
 import { mtuOf } from './host-plan.ts';
 import { containerNetworkDrift, missingRoutes, readInside } from './container-state.ts';
 import type { NamespaceReconciler } from './namespace-reconciler.ts';
 import { readLinks } from './kernel.ts';
 import { overlayBridge, overlayMtu } from './overlay-plan.ts';
-import { configureDevice, limitDevice, attachMacvlan, attachVeth, setRoutes, detachMacvlan } from './attach.ts';
+import { configureDevice, limitDevice, attachMacvlan, attachVeth, setRoutes } from './attach.ts';
 import { rateOf } from './rate.ts';
-import { isIccEnabled, isOverlay } from './records.ts';
-import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts';
+import { isIccEnabled, isOverlay, type EndpointRecord, type NetworkRecord, type SandboxRecord } from './records.ts';
 import { bridgeCallsIptables } from './sysctl.ts';
 
-/** Makes the endpoints of a container's record real in the kernel, and takes them away. */
-
 export async function attachEndpoint(context: Context, path: string, record: EndpointRecord): Promise<void> {
-  const network = context.model.network(record.endpoint.networkId);
-  const rate = rateOf(record.attachment);
-  if (network.driver === 'macvlan') await attachToParent(context, path, network, record);
-  else await attachToBridge(context, path, network, record);
-  await configureDevice(path, record.endpoint);
-  if (rate !== undefined) await limitEndpoint(context, path, network, { ...record, rate });
-}
-
-async function limitEndpoint(
-  context: Context,
-  path: string,
-  network: NetworkRecord,
-  { endpoint, port, rate }: EndpointRecord & { readonly rate: number },
-): Promise<void> {
-  if (port === '') {
-    throw new AppError(
-      'unsupported',
-      `network ${network.name}: the ${network.driver} driver does not support rate limits`,
-    );
+  const { endpoint, port, attachment } = record;
+  const network = context.model.network(endpoint.networkId);
+  const rate = rateOf(attachment);
+  const config = { namespace: path, device: endpoint.device, mac: endpoint.mac };
+  if (network.driver === 'macvlan') {
+    const mode = macvlanMode(network);
+    if (rate !== undefined)
+      throw new AppError('unsupported', `network ${network.name}: the macvlan driver does not support rate limits`);
+    await attachMacvlan(context.hostNetlink, { ...config, parent: network.device, mode, mtu: network.mtu });
+  } else {
+    const [bridge, portOptions] = isOverlay(network) ? [overlayBridge] : [network.device, portOptionsOf(network)];
+    const reconciler = await namespaceOf(context, network);
+    await reconciler.exclusive(async (netlink) => {
+      await attachVeth(netlink, { ...config, port, bridge, portOptions, mtu: endpointMtu(context, network) });
+      if (rate !== undefined) await limitDevice(netlink, port, rate);
+    });
   }
+  await configureDevice(path, endpoint);
+  if (rate === undefined) return;
   using inside = Netlink.open(path);
   await limitDevice(inside, endpoint.device, rate);
-  const reconciler = await namespaceOf(context, network);
-  await reconciler.exclusive((netlink) => limitDevice(netlink, port, rate));
 }
 
-async function attachToParent(
-  { hostNetlink }: Context,
-  path: string,
-  network: NetworkRecord,
-  { endpoint }: EndpointRecord,
-): Promise<void> {
-  const modes = ['private', 'vepa', 'bridge', 'passthru'] as const;
-  const wanted = network.options['macvlan_mode'] ?? 'bridge';
-  const mode = modes.find((each) => each === wanted);
-  if (mode === undefined) throw new AppError('invalid', `network ${network.name}: unknown macvlan mode ${wanted}`);
-  const { device, mac } = endpoint;
-  await attachMacvlan(hostNetlink, { parent: network.device, mode, mtu: network.mtu, namespace: path, device, mac });
-}
-
-async function attachToBridge(
-  context: Context,
-  path: string,
-  network: NetworkRecord,
-  { endpoint, port }: EndpointRecord,
-): Promise<void> {
-  const reconciler = await namespaceOf(context, network);
-  const [bridge, mtu] = [isOverlay(network) ? overlayBridge : network.device, endpointMtu(context, network)];
-  const { device, mac } = endpoint;
-  const interfaceConfig = { port, bridge, mtu, namespace: path, device, mac };
-  const treatment = network.driver === 'overlay' ? {} : { treatment: portTreatment(network) };
-  await reconciler.exclusive((netlink) => attachVeth(netlink, { ...interfaceConfig, ...treatment }));
+function macvlanMode({ name, options }: NetworkRecord): 'private' | 'vepa' | 'bridge' | 'passthru' {
+  const wanted = options['macvlan_mode'] ?? 'bridge';
+  const mode = (['private', 'vepa', 'bridge', 'passthru'] as const).find((each) => each === wanted);
+  if (mode === undefined) throw new AppError('invalid', `network ${name}: unknown macvlan mode ${wanted}`);
+  return mode;
 }
 
 /**
- * Where iptables sees bridged frames, a connection to a published port never leaves the bridge: it must be allowed back to its own port,
- * and the rules part those who may not talk. Elsewhere the bridge parts them, and published ports lead through the host.
+ * If iptables sees bridged frames, a connection to a published port stays on the bridge, so it needs hairpin mode, and rules isolate
+ * the containers. Otherwise the bridge isolates them, and published ports are routed through the host.
  */
-function portTreatment(network: NetworkRecord): PortChange {
+function portOptionsOf(network: NetworkRecord): PortChange {
   return { hairpin: true, isolated: !isIccEnabled(network) && !bridgeCallsIptables() };
 }
 
-/** Treats all ports anew, after somebody has changed whether iptables sees bridged frames. */
+/** Reconfigures all ports after a change of bridge-nf-call-iptables. */
 export async function configureBridgePorts({ model, hostNetlink }: BaseContext): Promise<void> {
   const indexes = new Map((await readLinks(hostNetlink)).map(({ name, index }) => [name, index]));
   const endpoints = [...model.sandboxes.values()].flatMap((sandbox) => sandbox.endpoints);
   const changes = endpoints.flatMap(({ endpoint, port }) => {
     const [network, index] = [model.networks.get(endpoint.networkId), indexes.get(port)];
-    return network === undefined || index === undefined ? [] : [changePort(index, portTreatment(network), port)];
+    return network === undefined || index === undefined ? [] : [changePort(index, portOptionsOf(network), port)];
   });
   await hostNetlink.applyAll(changes, ['ENODEV']);
 }
@@ -124,16 +97,16 @@ export async function detachEndpoint(
   path: string,
   { endpoint, port }: EndpointRecord,
 ): Promise<void> {
-  if (port === '') return detachMacvlan(path, endpoint.device);
+  if (port === '') {
+    using inside = Netlink.open(path);
+    return await inside.applyAll([removeLink(endpoint.device)], ['ENODEV']);
+  }
   const network = context.model.networks.get(endpoint.networkId);
   const reconciler = network?.driver === 'overlay' ? context.overlays.reconciler(network.id) : context.host;
   await reconciler?.exclusive((netlink) => netlink.applyAll([removeLink(port)], ['ENODEV']));
 }
 
-/**
- * Gives a running container back what it lacks of devices, addresses and ways out; what it has beyond or instead of them stays. Tells what
- * was missing.
- */
+/** Restores a container's missing interfaces, addresses and routes, and returns their descriptions. Additions stay. */
 export async function repairEndpoints(context: Context, { path, endpoints }: SandboxRecord): Promise<string[]> {
   const before = await readInside(path, endpoints);
   const lost = containerNetworkDrift(endpoints, before);

@@ -1,22 +1,20 @@
 import type { ObservedPort } from '../../proto/model/index.ts';
-import { addressValue, canonical, families, familyOf } from './ip.ts';
-import type { Family } from './ip.ts';
+import { canonical, families, familyOf, type Family } from './ip.ts';
 import { arrivalRule, hex, ingressMask, memberChains, ofFamily, returningRules } from './peer-rules.ts';
 import type { IngressPeer } from './peer-rules.ts';
 
 /**
- * PURE. Everything that iptables does for this host, as one text per family for `iptables-restore --noflush`. Rules live in chains of
- * our own, which the text replaces whole; the kernel's chains hold one jump to each.
+ * PURE. The host's iptables rules, as input for `iptables-restore --noflush`. They are in the agent's own chains, which are replaced
+ * as a whole; the built-in chains hold one jump to each.
  */
 
 export interface BridgeRules {
   readonly device: string;
   readonly subnets: readonly string[];
-  /** No way in or out, but among its own containers. */
+  /** Only traffic between its own containers is allowed. */
   readonly internal: boolean;
-  /** Containers leave under the host's address. */
   readonly masquerade: boolean;
-  /** Containers of this network may talk to each other; published ports they reach all the same. */
+  /** Containers may connect to each other directly. They can reach published ports either way. */
   readonly isIccEnabled: boolean;
 }
 
@@ -31,14 +29,14 @@ export interface PortRule {
   readonly ipv6: string;
 }
 
-/** A port of a service that every node answers on. */
+/** A port of the routing mesh. */
 export interface ServiceRule {
   readonly protocol: 'tcp' | 'udp';
   readonly publishedPort: number;
   readonly targetPort: number;
   /** The port on which nodes forward its connections to each other; see mesh-ports.ts. */
   readonly meshPort: number | undefined;
-  /** The address of this host on which it answers; empty for all. */
+  /** The host address that the port is published on; empty for all. */
   readonly hostIp: string;
   /** Addresses of ready containers on this host, both families. */
   readonly local: readonly string[];
@@ -50,7 +48,7 @@ export interface FirewallState {
   readonly bridges: readonly BridgeRules[];
   readonly ports: readonly PortRule[];
   readonly services: readonly ServiceRule[];
-  /** The device that joins all nodes for published ports, and the UDP port of all tunnels; absent outside of a cluster. */
+  /** The routing mesh's interface, and the VXLAN port; absent outside a cluster. */
   readonly ingress?: {
     readonly device: string;
     /** This node's addresses on the device, both families. */
@@ -62,7 +60,7 @@ export interface FirewallState {
     readonly tunnelSources: readonly string[];
     readonly peers: readonly IngressPeer[];
   };
-  /** Families that are forwarded only for containers; see forwarding.ts. */
+  /** Families that are forwarded only for containers; see host-settings.ts. */
   readonly restricted?: readonly Family[];
 }
 
@@ -73,7 +71,7 @@ export interface Table {
   readonly chains: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Jumps from the kernel's chains to ours, in the order in which they must stand at the top. */
+/** A jump from a built-in chain to one of the agent's. They must be at the top of the chain, in order. */
 export interface HookRule {
   readonly table: string;
   readonly chain: string;
@@ -124,7 +122,7 @@ export function firewallTables(family: Family, state: FirewallState): Table[] {
     {
       name: 'mangle',
       chains: {
-        'TS-ARRIVE': [...strayRules(family, state), ...arrivalRules(state)],
+        'TS-ARRIVE': [...antiSpoofingRules(family, state), ...arrivalRules(state)],
         'TS-RETURN': returnRules(family, state),
         'TS-TUNNEL': tunnelRules(state),
         'TS-CLAMP': [...meshClampRules(family, state), ...clampRules(family, state)],
@@ -134,14 +132,14 @@ export function firewallTables(family: Family, state: FirewallState): Table[] {
   ];
 }
 
-/** `missing` are the jumps that the kernel's chains lack; each table's are put at the top in order. */
+/** `missing` are the jumps that the built-in chains lack. */
 export function firewallText(tables: readonly Table[], missing: readonly HookRule[]): string {
   const lines = tables.flatMap(({ name, chains, dropsForwarded }) => [
     `*${name}`,
     ...(dropsForwarded === true ? [':FORWARD DROP [0:0]'] : []),
     ...Object.keys(chains).map((chain) => `:${chain} - [0:0]`),
     ...Object.entries(chains).flatMap(([chain, rules]) => rules.map((rule) => `-A ${chain} ${rule}`)),
-    // Each goes to the top, so the last must be put there first.
+    // Each is inserted at the top, so the last goes first.
     ...missing
       .filter((hook) => hook.table === name)
       .reverse()
@@ -171,28 +169,28 @@ export function firewallPatch(applied: readonly Table[], desired: readonly Table
 }
 
 /**
- * What was asked for comes in first: answers, published ports, neighbours on the same bridge. Then everything else towards a bridge is
- * refused, also from another bridge, and what is left may go out.
+ * Accepts replies, published ports and traffic within a bridge. Then drops all other traffic to a bridge, including that from other
+ * bridges, and accepts outbound traffic.
  */
 function forwardRules({ bridges, ingress }: FirewallState): string[] {
   const open = bridges.filter((bridge) => !bridge.internal);
-  const gatewayNetworks = [...open.map(({ device }) => device), ...(ingress === undefined ? [] : [ingress.device])];
+  const devices = [...open.map(({ device }) => device), ...(ingress === undefined ? [] : [ingress.device])];
   return [
     ...bridges.filter((bridge) => bridge.isIccEnabled).map(({ device }) => `-i ${device} -o ${device} -j ACCEPT`),
     ...bridges
       .filter((bridge) => bridge.internal)
       .flatMap(({ device }) => [`-i ${device} -j DROP`, `-o ${device} -j DROP`]),
-    ...gatewayNetworks.map((device) => `-o ${device} -m conntrack --ctstate RELATED,ESTABLISHED,DNAT -j ACCEPT`),
-    ...gatewayNetworks.map((device) => `-o ${device} -j DROP`),
+    ...devices.map((device) => `-o ${device} -m conntrack --ctstate RELATED,ESTABLISHED,DNAT -j ACCEPT`),
+    ...devices.map((device) => `-o ${device} -j DROP`),
     ...open.map(({ device }) => `-i ${device} -j ACCEPT`),
-    // Other nodes pass on connections to published ports and send answers; this host is no router for them.
+    // The mesh carries only published ports and their replies; this host is not a router for other nodes.
     ...(ingress === undefined
       ? []
       : [`-i ${ingress.device} -m conntrack --ctstate RELATED,ESTABLISHED -j ACCEPT`, `-i ${ingress.device} -j DROP`]),
   ];
 }
 
-/** What another node passed on is for this node's own containers: passing it on again could go round for ever. */
+/** A connection that another node forwarded goes only to local containers. Forwarding it again could cause a loop. */
 function ingressArrivals(family: Family, { ingress, services }: FirewallState): string[] {
   if (ingress === undefined) return [];
   const arrivals = services.flatMap(({ protocol, meshPort, local, targetPort }) =>
@@ -232,9 +230,7 @@ function routesOf(family: Family, { ports, services }: FirewallState): Route[] {
   ];
   return all
     .filter(({ hostIp }) => hostIp === '' || familyOf(hostIp) === family)
-    .map((route) =>
-      route.hostIp === '' ? route : { ...route, hostIp: isAny(route.hostIp) ? '' : canonical(route.hostIp) },
-    )
+    .map((route) => ({ ...route, hostIp: route.hostIp && canonical(route.hostIp).replace(/^(0\.0\.0\.0|::)$/, '') }))
     .sort((a, b) => Number(a.hostIp === '') - Number(b.hostIp === ''));
 }
 
@@ -253,7 +249,7 @@ function publishedRules(family: Family, state: FirewallState): string[] {
   });
 }
 
-/** The first rule takes one n-th of the new connections, the second one of the rest's (n-1)-th, and so on. */
+/** The first rule takes 1/n of the new connections, the second 1/(n-1) of the rest, and so on. */
 function balanced(match: string, addresses: readonly string[], targetPort: number): string[] {
   return addresses.map((address, index) => {
     const left = addresses.length - index;
@@ -265,11 +261,9 @@ function balanced(match: string, addresses: readonly string[], targetPort: numbe
 const target = (address: string, port: number): string =>
   address.includes(':') ? `[${address}]:${port}` : `${address}:${port}`;
 
-const isAny = (address: string): boolean => addressValue(address) === 0n;
-
 /**
- * Who cannot be answered under its own address gets the host's: loopback, the same bridge, private subnets outside, and another node to
- * which its own connection is passed back: its kernel takes nothing from outside that claims to be from itself.
+ * Masquerades the sources that replies could not reach: loopback, the same bridge, bridge subnets outside the host, and a node whose
+ * own connection is forwarded back to it, because its kernel drops packets with a local source address.
  */
 function leaveRules(family: Family, { bridges, ingress }: FirewallState): string[] {
   const own = bridges.flatMap((bridge) => ofFamily(family, bridge.subnets).map((subnet) => ({ ...bridge, subnet })));
@@ -291,11 +285,10 @@ function meshSourceRules(family: Family, { ingress, bridges }: FirewallState): s
 }
 
 /**
- * What only this host itself may send: packets to its loopback, where programs trust whoever reaches them, and, of all
- * that comes from containers, frames for tunnels, which would get into any network of the cluster. Containers may write
- * such packets by hand (`CAP_NET_RAW`).
+ * Drops forged packets, which a container with `CAP_NET_RAW` can send: those for the host's loopback, whose servers trust their
+ * clients, and VXLAN from containers, which could enter any network of the cluster.
  */
-function strayRules(family: Family, { bridges, ingress }: FirewallState): string[] {
+function antiSpoofingRules(family: Family, { bridges, ingress }: FirewallState): string[] {
   const named = bridges.map(({ device }) => device).filter((device) => !device.startsWith('ts'));
   return [
     ...(family === 'ipv4' ? ['! -i lo -d 127.0.0.0/8 -j DROP'] : []),
@@ -306,8 +299,8 @@ function strayRules(family: Family, { bridges, ingress }: FirewallState): string
 }
 
 /**
- * A connection remembers the node that passed it on, known by the sender of the frame. There are as many rules as nodes, and every packet
- * of the host comes by, those of all overlays' tunnels too: what did not come through the ingress leaves before them.
+ * Sets a connmark for the forwarding node, identified by the frame's source MAC address. There is a rule per node, and every packet of
+ * the host passes here, so those from other interfaces return first.
  */
 function arrivalRules({ ingress }: FirewallState): string[] {
   if (ingress === undefined) return [];
@@ -379,7 +372,7 @@ export function findDatagramRoute(routes: DatagramRoutes, address: string, port:
   return routes.get(port)?.find(({ family, hostIp }) => family === familyOf(address) && [address, ''].includes(hostIp));
 }
 
-/** What `iptables-save` shows, as far as it tells whether somebody took something of ours away. */
+/** The part of the output of `iptables-save` that shows whether rules were removed. */
 export interface SavedRules {
   /** `table chain` -> number of rules. */
   readonly counts: ReadonlyMap<string, number>;
@@ -387,7 +380,7 @@ export interface SavedRules {
   readonly dropsForwarded: boolean;
 }
 
-/** iptables prints rules in its own spelling, so a jump is known by its target, and our chains by how many rules they have. */
+/** iptables normalizes rules, so a jump is recognized by its target, and a chain by its number of rules. */
 export function readSaved(family: Family, text: string): SavedRules {
   const counts = new Map<string, number>();
   const jumps = new Set<string>();
@@ -405,7 +398,7 @@ export function readSaved(family: Family, text: string): SavedRules {
   return { counts, missingHooks, dropsForwarded: text.includes('\n:FORWARD DROP') };
 }
 
-/** Reads the published ports out of what `iptables-save` shows; rules for what other nodes pass on are left out. */
+/** Parses the published ports from the output of `iptables-save`, without the rules for forwarded connections. */
 export function readPorts(saved: string): ObservedPort[] {
   const ports = new Map<string, ObservedPort>();
   for (const line of saved.split('\n')) {
@@ -421,7 +414,7 @@ export function readPorts(saved: string): ObservedPort[] {
   return [...ports.values()];
 }
 
-/** Whether all our chains are as long as they should be and all jumps are there. */
+/** Whether every chain has the expected number of rules, and every jump is present. */
 export function isIntact(tables: readonly Table[], saved: SavedRules): boolean {
   const chains = tables.flatMap(({ name, chains: all }) =>
     Object.entries(all).map(([chain, rules]) => (saved.counts.get(`${name} ${chain}`) ?? 0) === rules.length),
@@ -430,10 +423,7 @@ export function isIntact(tables: readonly Table[], saved: SavedRules): boolean {
   return hasPolicy && saved.missingHooks.length === 0 && chains.every(Boolean);
 }
 
-/**
- * Takes our jumps and chains out of what `iptables-save` shows; empty when there are none. The operator's chain goes only when it has
- * no rules.
- */
+/** Removes the agent's jumps and chains, given the output of `iptables-save`. The operator's chain is removed only if it is empty. */
 export function removalText(saved: string): string {
   const blocks = saved.split('\n*').map((block) => block.replace(/^[^*]*\*/s, '').split('\n'));
   return blocks

@@ -3,9 +3,8 @@ import { Notifier, SerialQueue, sleep, type Input, type Reconciler } from '../..
 import type { ObservedPort } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { Netlink, deleteConntrackEntries, noticeGroup, run, runOrThrow } from '../host/index.ts';
-import type { BaseContext } from './context.ts';
-import { canonical, families } from './ip.ts';
-import type { Family } from './ip.ts';
+import type { BaseContext } from './base-context.ts';
+import { canonical, families, type Family } from './ip.ts';
 import {
   datagramRoutes,
   findDatagramRoute,

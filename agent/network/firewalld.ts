@@ -1,5 +1,4 @@
-import { runOrThrow } from '../host/index.ts';
-import type { KernelRequest, Netlink } from '../host/index.ts';
+import { runOrThrow, type KernelRequest, type Netlink } from '../host/index.ts';
 
 const timeoutMs = 60_000;
 /** NFT_MSG_GETTABLE for `inet firewalld`: a struct nfgenmsg and the attribute NFTA_TABLE_NAME. */

@@ -4,13 +4,14 @@ import type { Network } from '../../proto/gen/tallship/v1/Network.ts';
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
-import { Notifier, systemClock, type Clock, type Input, type Reconciler } from '../../proto/base/index.ts';
+import { Notifier, type Clock, type Input, type Reconciler } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { hasInactiveEncryption, inactiveEncryptionMessage } from '../../proto/model/encryption.ts';
 import type { Observation } from '../../proto/model/index.ts';
 import { Netlink, changeLink, deleteNamespace, hasIpv6, removeLink } from '../host/index.ts';
-import type { BaseContext, Context } from './context.ts';
+import type { BaseContext } from './base-context.ts';
+import type { Context } from './context.ts';
 import { Firewall } from './firewall.ts';
 import { firewallState, hostState, ingressDevice, ownsHostLink, ownsTable } from './host-plan.ts';
 import { HostResolver } from './host-resolver.ts';
@@ -52,7 +53,7 @@ export interface NetworkOptions {
   readonly dns?: ResolverSettings;
   /** `ts-wg` when absent. Hosts that share /run need different names, because wireguard-go names its socket after it. */
   readonly wireguardDevice?: string;
-  readonly clock?: Clock;
+  readonly clock: Clock;
   readonly log: NetworkLog;
 }
 
@@ -78,7 +79,7 @@ export class HostNetwork implements ContainerNetwork {
 
   /** Takes over the existing state, so running containers keep their connections. One process per host may do that. */
   static async open(options: NetworkOptions): Promise<HostNetwork> {
-    const { runDirectory, clock = systemClock, log } = options;
+    const { runDirectory, clock, log } = options;
     const context: BaseContext = {
       model: loadModel(options),
       hostNetlink: Netlink.open(),

@@ -3,19 +3,17 @@ import type { NodeNetwork } from '../../proto/gen/tallship/v1/NodeNetwork.ts';
 import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedService.ts';
 import { defaultDataPathPort } from '../../proto/model/address-plan.ts';
 import type { BridgeRules, FirewallState, PortRule, ServiceRule } from './firewall-plan.ts';
-import { ingressMark, ingressMask } from './peer-rules.ts';
-import type { IngressPeer } from './peer-rules.ts';
+import { ingressMark, ingressMask, type IngressPeer } from './peer-rules.ts';
 import { isAddress, parseSubnet } from './ip.ts';
 import { memoize } from './memoize.ts';
 import { meshPorts } from './mesh-ports.ts';
 import type { NetworkIndex } from './network-index.ts';
-import { emptyNamespace } from './plan.ts';
-import type { LinkState, NamespaceState } from './plan.ts';
+import { emptyNamespace, type LinkState, type NamespaceState } from './plan.ts';
 import { withoutPrefixLength, gatewayNetworkName, providesGateway, isBridge, isIccEnabled } from './records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts';
 import { tunnelAddressOf, wireguardMtu } from './wireguard/addressing.ts';
 
-/** PURE. What the host's own namespace must hold: bridges, the ingress device, routes back to other nodes, and iptables rules. */
+/** PURE. The desired state of the host's namespace: bridges, the ingress interface, return routes to other nodes, and iptables rules. */
 
 export interface Cluster {
   /** This host among the nodes; absent outside of a cluster. */
@@ -23,7 +21,7 @@ export interface Cluster {
   readonly peers: readonly NodeAddress[];
   readonly published: readonly PublishedService[];
   readonly states: ReadonlyMap<string, NetworkIndex>;
-  /** What the underlay's device carries at once; tunnels take their headers off it. */
+  /** The MTU of the interface that carries VXLAN. */
   readonly underlayMtu: number;
   /** Source address of VXLAN packets. Behind 1:1 NAT it differs from the advertised one. */
   readonly localVtep: string;
@@ -38,25 +36,22 @@ export interface HostModel {
 }
 
 export const ingressDevice = 'ts-ingress';
-/** The highest VXLAN id: the allocator counts from below. */
+/** The highest VNI; the allocator starts from the low end. */
 export const ingressVni = 0xffffff;
 export const vxlanPortOf = (self: NodeAddress | undefined): number => self?.network.vtepPort || defaultDataPathPort;
 const localVtepOf = ({ self, localVtep }: Cluster): string =>
   self === undefined ? '' : localVtep || self.network.vtepAddress;
 export const defaultMtu = 1500;
 
-/**
- * Ours are the routing tables from here on, with the rules that lead to them: one lists the other nodes, then comes one
- * per node's number.
- */
+/** The agent's first routing table holds the routes to other nodes. One table per node number follows. */
 const firstTable = 0x54530000;
 const lastTable = firstTable + 0xffff;
-/** Before the main table; the returnPaths to the nodes before the returnPaths back. */
+/** Both come before the main table, and the routes to nodes before the return routes. */
 const rulePriorities = { nodes: 110, back: 111 };
 
 export const ownsTable = (table: number): boolean => firstTable <= table && table <= lastTable;
 
-/** Devices of our making in the host's namespace; bridges with names of the user's choice come on top. */
+/** The agent's interfaces in the host's namespace, apart from bridges with user-defined names. */
 export const ownsHostLink = (name: string): boolean =>
   name === ingressDevice || name === gatewayNetworkName || /^ts(0$|-[0-9a-f]{11}$|v[0-9a-f]{11}$)/.test(name);
 
@@ -135,14 +130,14 @@ export function endpointsOf(networkId: string, sandboxes: readonly SandboxRecord
 
 function bridgeAddresses({ device, subnets }: NetworkRecord): { readonly device: string; readonly address: string }[] {
   return subnets.flatMap(({ cidr, gateway }) => {
-    const length = parseSubnet(cidr)?.prefixLength;
+    const length = parseSubnet(cidr)?.prefix;
     return length === undefined || gateway === '' ? [] : [{ device, address: `${gateway}/${length}` }];
   });
 }
 
 /**
- * One tunnel device joins all nodes. Its neighbours and tunnels are written down, one per node; answers to connections that another node
- * passed on are led back there by their mark.
+ * One VXLAN interface connects all nodes, with static neighbour and FDB entries. Replies to forwarded connections are routed back by
+ * their mark.
  */
 export function ingressState(cluster: Cluster): NamespaceState {
   const { self, peers } = cluster;

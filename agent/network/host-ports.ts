@@ -2,9 +2,8 @@ import { closeSync } from 'node:fs';
 import type { Clock } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { KernelError, openSocket } from '../host/index.ts';
-import type { BaseContext } from './context.ts';
-import { relayTcp, relayUdp } from './relay.ts';
-import type { Relay } from './relay.ts';
+import type { BaseContext } from './base-context.ts';
+import { relayTcp, relayUdp, type Relay } from './relay.ts';
 import type { PortBinding } from './types.ts';
 
 /** A free port must be free for both families, and others may take it in between. */

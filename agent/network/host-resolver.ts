@@ -2,7 +2,7 @@ import { readFileSync, readlinkSync, realpathSync, watch, type FSWatcher } from 
 import { basename, dirname, resolve } from 'node:path';
 import { Notifier, type Reconciler } from '../../proto/base/index.ts';
 import { isEqual } from '../../proto/model/index.ts';
-import type { BaseContext } from './context.ts';
+import type { BaseContext } from './base-context.ts';
 import { Timer, reconcileDelayMs, startReconciler } from './reconciling.ts';
 import { parseResolvConf, type ResolverSettings } from './resolver-files.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Notifier, type Reconciler } from '../../proto/base/index.ts';
-import type { BaseContext } from './context.ts';
+import type { BaseContext } from './base-context.ts';
 import { configureBridgePorts } from './endpoints.ts';
 import { ingressDevice } from './host-plan.ts';
 import { families, type Family } from './ip.ts';

@@ -1,11 +1,9 @@
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
-import { ingressState, peersById } from './host-plan.ts';
-import type { Cluster } from './host-plan.ts';
+import { ingressState, peersById, type Cluster } from './host-plan.ts';
 import type { NetworkIndex } from './network-index.ts';
 import { remoteEntries } from './overlay-plan.ts';
-import { planNamespace } from './plan.ts';
-import type { NamespaceState, Step } from './plan.ts';
+import { planNamespace, type NamespaceState, type Step } from './plan.ts';
 import type { NetworkRecord } from './records.ts';
 
 /** PURE. The kernel steps for a change: the full planners, run on only the affected items before and after it. */

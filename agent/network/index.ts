@@ -1,10 +1,6 @@
-import { HostNetwork } from './host-network.ts';
-import type { NetworkOptions } from './host-network.ts';
+import { HostNetwork, type NetworkOptions } from './host-network.ts';
 
-/** Opens this host's networks, and takes over those of running containers. */
-export function openNetwork(options: NetworkOptions): Promise<HostNetwork> {
-  return HostNetwork.open(options);
-}
+export const openNetwork = (options: NetworkOptions): Promise<HostNetwork> => HostNetwork.open(options);
 
 export type { HostNetwork, NetworkInfo, NetworkLog, NetworkOptions } from './host-network.ts';
 export type { NetworkRequest } from './networks.ts';

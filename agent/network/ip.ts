@@ -1,19 +1,8 @@
-import { Address4, Address6 } from 'ip-address';
+import { bitsOf, cidrAt, containsAddress, formatAddress, parseAddress, type Cidr } from '../../proto/model/cidr.ts';
 
-/** PURE. Addresses as numbers: one code path for both families, because the family is data. */
+/** PURE. Helpers for addresses in text form. */
 
 export type Family = 'ipv4' | 'ipv6';
-
-export interface Subnet {
-  readonly family: Family;
-  /** The network's own address. */
-  readonly first: bigint;
-  /** The last address: the broadcast address in IPv4. */
-  readonly last: bigint;
-  readonly prefixLength: number;
-}
-
-const familyBits = { ipv4: 32, ipv6: 128 } as const;
 
 export const families: readonly Family[] = ['ipv4', 'ipv6'];
 
@@ -21,53 +10,29 @@ export function familyOf(address: string): Family {
   return address.includes(':') ? 'ipv6' : 'ipv4';
 }
 
-/** One address alone, without prefix length and zone. */
+/** False if it has a prefix length or a zone. */
 export function isAddress(address: string): boolean {
-  return !/[/%]/.test(address) && (Address4.isValid(address) || Address6.isValid(address));
+  return parseAddress(address) !== undefined;
 }
 
-export function addressValue(address: string): bigint {
-  return address.includes(':') ? new Address6(address).bigInt() : new Address4(address).bigInt();
+/** The form in which the kernel's addresses are read. */
+export function canonical(text: string): string {
+  const address = parseAddress(text);
+  if (address === undefined) throw new RangeError(`"${text}" is not an IP address`);
+  return formatAddress(address);
 }
 
-export function addressText(family: Family, value: bigint): string {
-  return family === 'ipv6' ? Address6.fromBigInt(value).correctForm() : Address4.fromBigInt(value).correctForm();
+/** Unlike `parseCidr`, it accepts host bits, and clears them. */
+export function parseSubnet(cidr: string): Cidr | undefined {
+  const [host = '', length = ''] = cidr.split('/');
+  const address = parseAddress(host);
+  if (address === undefined || !/^\d+$/.test(length) || Number(length) > bitsOf(address.family)) return undefined;
+  return cidrAt(address, Number(length));
 }
 
-/** In the one spelling that the kernel's answers are read in. */
-export function canonical(address: string): string {
-  return addressText(familyOf(address), addressValue(address));
-}
+export const parseSubnets = (cidrs: readonly string[]): Cidr[] => cidrs.flatMap((cidr) => parseSubnet(cidr) ?? []);
 
-/** Undefined for anything but `address/length`; bits after the prefix are cut off. */
-export function parseSubnet(cidr: string): Subnet | undefined {
-  const [address = '', length = ''] = cidr.split('/');
-  const prefixLength = Number(length);
-  if (!/^\d+$/.test(length) || !isAddress(address)) return undefined;
-  const family = familyOf(address);
-  const hostBits = familyBits[family] - prefixLength;
-  if (hostBits < 0) return undefined;
-  const size = 1n << BigInt(hostBits);
-  const first = addressValue(address) & ~(size - 1n);
-  return { family, first, last: first + size - 1n, prefixLength };
-}
-
-export function subnetText({ family, first, prefixLength }: Subnet): string {
-  return `${addressText(family, first)}/${prefixLength}`;
-}
-
-export function subnetHas(subnet: Subnet, address: string): boolean {
-  if (familyOf(address) !== subnet.family) return false;
-  const value = addressValue(address);
-  return subnet.first <= value && value <= subnet.last;
-}
-
-export function subnetsOverlap(one: Subnet, other: Subnet): boolean {
-  return one.family === other.family && one.first <= other.last && other.first <= one.last;
-}
-
-/** First and last address that a container may have. */
-export function hostRange(subnet: Subnet): { readonly first: bigint; readonly last: bigint } {
-  if (subnet.last - subnet.first < 2n) return subnet;
-  return { first: subnet.first + 1n, last: subnet.family === 'ipv4' ? subnet.last - 1n : subnet.last };
+export function subnetHas(subnet: Cidr, text: string): boolean {
+  const address = parseAddress(text);
+  return address !== undefined && containsAddress(subnet, address);
 }

@@ -1,9 +1,8 @@
 import type { Input, Reconciler } from '../../proto/base/index.ts';
 import { openSocket, runOrThrow, type BoundSocket, type SocketOptions } from '../host/index.ts';
-import type { BaseContext } from './context.ts';
+import type { BaseContext } from './base-context.ts';
 import { attempted, startReconciler, whenChanged } from './reconciling.ts';
-import { relayTcp, relayUdp } from './relay.ts';
-import type { Relay } from './relay.ts';
+import { relayTcp, relayUdp, type Relay } from './relay.ts';
 
 interface Target {
   readonly protocol: 'tcp' | 'udp';

@@ -31,18 +31,18 @@ import {
   routeDump,
   ruleDump,
 } from '../host/index.ts';
-import type { KernelError, KernelRequest, Link } from '../host/index.ts';
+import type { KernelError, KernelRequest, Link, LinkAddress } from '../host/index.ts';
 import type { LinkFix, LinkState, NamespaceState, Step } from './plan.ts';
 import { isTunnelAddress } from './wireguard/addressing.ts';
 
-/** Which part of a namespace is ours: the rest is neither read nor changed. */
+/** The part of a namespace that the agent owns. The rest is neither read nor changed. */
 export interface Scope {
   readonly ownsLink: (name: string) => boolean;
-  /** Which routing tables are ours, with the rules that lead to them; absent where we keep none. */
+  /** Also covers the policy rules that refer to the table. Absent if the agent owns no table. */
   readonly ownsTable?: (table: number) => boolean;
 }
 
-/** A socket in the namespace itself, and one in the host's, where tunnels are born so that their packets leave there. */
+/** A socket in the namespace, and one in the host's, from which VXLAN interfaces are created so that their packets leave there. */
 export interface NetlinkSockets {
   readonly netlink: Netlink;
   readonly hostNetlink: Netlink;
@@ -61,7 +61,6 @@ export function ensureNamespace(path: string): void {
 
 const linkKinds: Readonly<Record<string, LinkState['kind']>> = { bridge: 'bridge', vxlan: 'vxlan', veth: 'port' };
 
-/** Reads what is ours in a namespace, in the form that plans are made of. */
 export async function readNamespace({ netlink }: NetlinkSockets, scope: Scope): Promise<NamespaceState> {
   const links = await readLinks(netlink);
   const names = new Map(links.map((link) => [link.index, link.name]));
@@ -69,7 +68,7 @@ export async function readNamespace({ netlink }: NetlinkSockets, scope: Scope): 
   const tunnelDevices = own.filter((link) => link.kind === 'vxlan');
   const addressed = own.filter((link) => link.kind !== 'veth');
   const [addresses, neighbours, tunnels, routing] = await Promise.all([
-    readAddresses(netlink, addressed),
+    readOwnAddresses(netlink, addressed),
     Promise.all(tunnelDevices.map((link) => readNeighbours(netlink, link))),
     Promise.all(tunnelDevices.map((link) => readTunnels(netlink, link))),
     readRouting(netlink, scope, names),
@@ -87,6 +86,20 @@ export async function readLinks(netlink: Netlink): Promise<Link[]> {
   return (await netlink.dump(linkDump.type, linkDump.body)).map(parseLink);
 }
 
+export async function readLink(netlink: Netlink, name: string): Promise<Link> {
+  return parseLink(await netlink.ask(getLink(name)));
+}
+
+export async function readAddresses(netlink: Netlink): Promise<LinkAddress[]> {
+  return (await netlink.dump(addressDump.type, addressDump.body)).map(parseAddress);
+}
+
+/** Lends `work` a file descriptor of the namespace. */
+export async function withNamespace<T>(path: string, work: (namespace: number) => Promise<T>): Promise<T> {
+  const namespace = openSync(path, 'r');
+  return Promise.try(work, namespace).finally(() => closeSync(namespace));
+}
+
 function linkState(link: Link, names: ReadonlyMap<number, string>): LinkState {
   const { name, mtu, up, mac, vxlan } = link;
   const common = {
@@ -102,11 +115,10 @@ function linkState(link: Link, names: ReadonlyMap<number, string>): LinkState {
   return { ...common, vxlan: { vni, local, port, proxy } };
 }
 
-async function readAddresses(netlink: Netlink, links: readonly Link[]): Promise<NamespaceState['addresses']> {
+async function readOwnAddresses(netlink: Netlink, links: readonly Link[]): Promise<NamespaceState['addresses']> {
   const names = new Map(links.map((link) => [link.index, link.name]));
-  const all = (await netlink.dump(addressDump.type, addressDump.body)).map(parseAddress);
   // Link-local addresses are the kernel's own.
-  return all.flatMap(({ index, address }) => {
+  return (await readAddresses(netlink)).flatMap(({ index, address }) => {
     const device = names.get(index);
     return device === undefined || address.startsWith('fe80:') ? [] : [{ device, address }];
   });
@@ -152,21 +164,18 @@ async function readRouting(
   };
 }
 
-/** What a step asks for may be so already: then it is done. */
+/** These errors mean that the step is unnecessary. */
 const tolerated: readonly string[] = ['EEXIST', 'ENOENT', 'ESRCH', 'ENODEV', 'EADDRNOTAVAIL'];
 
-/**
- * Takes the steps in order, batched. Gives back the refusals; the steps after a refused one are taken all the same, so that one
- * bad entry does not hold up a thousand good ones.
- */
-export async function takeSteps(sockets: NetlinkSockets, steps: readonly Step[]): Promise<KernelError[]> {
+/** Applies the steps in order, in batches, and returns the errors. One bad entry does not stop the steps after it. */
+export async function applySteps(sockets: NetlinkSockets, steps: readonly Step[]): Promise<KernelError[]> {
   const errors: KernelError[] = [];
   let indexes = indexesOf(await readLinks(sockets.netlink));
   let batch: KernelRequest[] = [];
   const flush = async (): Promise<void> => {
     const results = await sockets.netlink.apply(batch);
     batch = [];
-    errors.push(...results.filter((error) => error !== undefined && !tolerated.includes(error.errno)).flatMap(present));
+    errors.push(...results.flatMap((error) => (error === undefined || tolerated.includes(error.errno) ? [] : [error])));
   };
   for (const step of steps) {
     if (step.do !== 'create link') {
@@ -181,22 +190,22 @@ export async function takeSteps(sockets: NetlinkSockets, steps: readonly Step[])
   return errors;
 }
 
-const present = <T>(value: T | undefined): T[] => (value === undefined ? [] : [value]);
-
 const indexesOf = (links: readonly Link[]): Map<string, number> =>
   new Map(links.map((link) => [link.name, link.index]));
 
-/** Made, then configured: in another namespace neither the bridge's index nor the up flag can be given at birth. */
+/** Two requests: a link that is created in another namespace cannot be given its bridge or be set up at once. */
 async function createNow(
   sockets: NetlinkSockets,
   link: LinkState,
   indexes: ReadonlyMap<string, number>,
 ): Promise<KernelError[]> {
-  const errors = (await createDevice(sockets, link)).flatMap(present);
+  const errors = (await createDevice(sockets, link)).flatMap((error) => error ?? []);
   if (errors.length > 0) return errors;
-  const { index } = parseLink(await sockets.netlink.ask(getLink(link.name)));
+  const { index } = await readLink(sockets.netlink, link.name);
   const change = { up: link.up, ...(link.master === '' ? {} : { master: link.master }) };
-  return (await sockets.netlink.apply(changeRequests(link.name, change, indexes, index))).flatMap(present);
+  return (await sockets.netlink.apply(changeRequests(link.name, change, indexes, index))).flatMap(
+    (error) => error ?? [],
+  );
 }
 
 async function createDevice(sockets: NetlinkSockets, link: LinkState): Promise<(KernelError | undefined)[]> {
@@ -205,12 +214,9 @@ async function createDevice(sockets: NetlinkSockets, link: LinkState): Promise<(
   const kind = { kind: 'vxlan', ...link.vxlan } as const;
   // The interface sends and receives only in the namespace that it was created from.
   using encrypted = isTunnelAddress(kind.local) ? Netlink.open(sockets.wireguardNamespace()) : undefined;
-  const namespace = openSync(sockets.path || '/proc/thread-self/ns/net', 'r');
-  try {
-    return await (encrypted ?? sockets.hostNetlink).apply([createLink({ ...common, kind, namespace })]);
-  } finally {
-    closeSync(namespace);
-  }
+  return await withNamespace(sockets.path || '/proc/thread-self/ns/net', (namespace) =>
+    (encrypted ?? sockets.hostNetlink).apply([createLink({ ...common, kind, namespace })]),
+  );
 }
 
 function changeRequests(
@@ -224,7 +230,7 @@ function changeRequests(
   return [changeLink(index, { ...rest, ...masterIndex }, name)];
 }
 
-/** None for a step on a device that is gone: the next plan sees what is left to do. */
+/** None if the step's interface is gone; the next plan finds what is left to do. */
 function requestsOf(step: Exclude<Step, { do: 'create link' }>, indexes: ReadonlyMap<string, number>): KernelRequest[] {
   const on = <T extends { readonly device: string }>(
     state: T,

@@ -7,8 +7,7 @@ import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedServ
 import { isEqual } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { VirtualService } from './balancer-plan.ts';
-import { gatewayEndpointOf, ownsHostLink, peersById } from './host-plan.ts';
-import type { Cluster, HostModel } from './host-plan.ts';
+import { gatewayEndpointOf, ownsHostLink, peersById, type Cluster, type HostModel } from './host-plan.ts';
 import { applyIncrement, selectPeers, type PeerChange } from './increments.ts';
 import { NetworkIndex } from './network-index.ts';
 import type { Step } from './plan.ts';

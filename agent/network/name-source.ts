@@ -1,13 +1,12 @@
 import { endpointsOf } from './host-plan.ts';
 import { memoize } from './memoize.ts';
 import type { NetworkModel } from './model.ts';
-import { clusterNames, localNames, resolveName } from './names.ts';
-import type { NameTable } from './names.ts';
+import { clusterNames, localNames, resolveName, type NameTable } from './names.ts';
 import type { NetworkIndex } from './network-index.ts';
 import { withoutPrefixLength } from './records.ts';
 import type { NameSource } from './types.ts';
 
-/** Answers from the same state that the kernel is programmed with: a name never leads where no tunnel does. */
+/** Answers from the state that the kernel is programmed with, so a name never resolves to an unreachable address. */
 export class NameTables {
   readonly #model: NetworkModel;
   readonly #clusterTable = memoize(({ index }: NetworkIndex['revision']) => clusterNames(index));
@@ -17,10 +16,7 @@ export class NameTables {
     this.#model = model;
   }
 
-  /**
-   * The names that one container sees: those of all its networks, in the order in which it joined them. `web.shop_default` is `web` on the
-   * network `shop_default`.
-   */
+  /** The names on all of a container's networks, in the order of attachment. `web.shop_default` is `web` on `shop_default`. */
   sourceFor(containerId: string): NameSource {
     const endpoints = () => this.#model.sandboxes.get(containerId)?.endpoints ?? [];
     const linked = (name: string): string | undefined =>

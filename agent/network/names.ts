@@ -1,13 +1,11 @@
 import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
-import { familyOf } from './ip.ts';
-import type { Family } from './ip.ts';
+import { familyOf, type Family } from './ip.ts';
 import type { NetworkIndex } from './network-index.ts';
-import { withoutPrefixLength } from './records.ts';
-import type { EndpointRecord } from './records.ts';
+import { withoutPrefixLength, type EndpointRecord } from './records.ts';
 
-/** PURE. Which names mean what on one network. */
+/** PURE. The DNS records of one network. */
 
-/** Addresses of a name by family; both empty for a name that exists but has nobody behind it now. */
+/** A name's addresses by family; both are empty if it exists but has no backend. */
 export type Answer = Readonly<Record<Family, readonly string[]>>;
 
 type Lookup<T> = Pick<ReadonlyMap<string, T>, 'get'>;
@@ -20,38 +18,20 @@ export interface NameTable {
   readonly selfServed: Lookup<NetworkService>;
 }
 
-class TableBuilder {
-  readonly answers = new Map<string, { ipv4: string[]; ipv6: string[] }>();
-  readonly owners = new Map<string, string>();
-  readonly selfServed = new Map<string, NetworkService>();
-
-  /** Names are compared without case (RFC 4343). A name without addresses still exists. */
-  add(name: string, addresses: readonly string[]): void {
-    const key = name.toLowerCase();
-    if (key === '') return;
-    const answer = this.answers.get(key) ?? { ipv4: [], ipv6: [] };
-    this.answers.set(key, answer);
-    for (const address of addresses) {
-      if (address === '') continue;
-      const list = answer[familyOf(address)];
-      if (!list.includes(address)) list.push(address);
+/** The names of this host's containers on a network. They are case-insensitive (RFC 4343). */
+export function localNames(endpoints: readonly EndpointRecord[]): NameTable {
+  const answers = new Map<string, Record<Family, string[]>>();
+  const owners = new Map<string, string>();
+  for (const { endpoint } of endpoints) {
+    const addresses = [endpoint.ipv4, endpoint.ipv6].filter(Boolean).map(withoutPrefixLength);
+    for (const address of addresses) owners.set(address, endpoint.dnsNames[0] ?? '');
+    for (const name of new Set(endpoint.dnsNames.map((each) => each.toLowerCase()))) {
+      const answer = answers.get(name) ?? { ipv4: [], ipv6: [] };
+      for (const address of addresses) answer[familyOf(address)].push(address);
+      answers.set(name, answer);
     }
   }
-
-  own(name: string, addresses: readonly string[]): void {
-    for (const address of addresses) if (address !== '' && !this.owners.has(address)) this.owners.set(address, name);
-  }
-}
-
-/** Names of the containers that this host has on a network of its own. */
-export function localNames(endpoints: readonly EndpointRecord[]): NameTable {
-  const table = new TableBuilder();
-  for (const { endpoint } of endpoints) {
-    const addresses = [withoutPrefixLength(endpoint.ipv4), withoutPrefixLength(endpoint.ipv6)];
-    for (const name of endpoint.dnsNames) table.add(name, addresses);
-    table.own(endpoint.dnsNames[0] ?? '', addresses);
-  }
-  return table;
+  return { answers, owners, selfServed: new Map() };
 }
 
 /**
@@ -68,8 +48,8 @@ export function resolveName(table: NameTable, name: string, own: Readonly<Record
 }
 
 /**
- * Names of a cluster network: a service by its virtual address, or by all its ready tasks in `dnsrr` mode; `tasks.NAME` always by its
- * tasks; each endpoint by names of its own. Valid until the index changes.
+ * The names of a cluster network, valid until the index changes. A service resolves to its virtual IP, or to its ready tasks in
+ * `dnsrr` mode; `tasks.NAME` always resolves to the tasks.
  */
 export function clusterNames(index: NetworkIndex): NameTable {
   const cache = new Map<string, Answer>();

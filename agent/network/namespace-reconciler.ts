@@ -1,7 +1,7 @@
 import { Reconciler, SerialQueue, type Input } from '../../proto/base/index.ts';
 import { Netlink, neighbourNotice, noticeGroup, parseLink, type Message } from '../host/index.ts';
-import type { BaseContext } from './context.ts';
-import { readNamespace, takeSteps, type NetlinkSockets, type Scope } from './kernel.ts';
+import type { BaseContext } from './base-context.ts';
+import { readNamespace, applySteps, type NetlinkSockets, type Scope } from './kernel.ts';
 import { OwnChanges } from './own-changes.ts';
 import { planNamespace, type NamespaceState, type Step } from './plan.ts';
 import { Timer, kernelChanges, tap, reconcileDelayMs } from './reconciling.ts';
@@ -153,7 +153,7 @@ export class NamespaceReconciler {
     if (steps.length === 0) return true;
     this.#known = undefined;
     this.#ownChanges.expect(steps);
-    return (await takeSteps(this.#sockets, steps).catch(() => undefined))?.length === 0;
+    return (await applySteps(this.#sockets, steps).catch(() => undefined))?.length === 0;
   }
 
   /** Returns whether the kernel has reached the desired state. */
@@ -200,7 +200,7 @@ export class NamespaceReconciler {
     this.#known = this.#settled = undefined;
     if (steps.some((step) => step.do === 'create link' && step.link.kind === 'vxlan'))
       await this.#context.beforeVxlan();
-    const errors = await takeSteps(this.#sockets, steps);
+    const errors = await applySteps(this.#sockets, steps);
     const changesLinks = steps.some((step) => step.do === 'create link' || step.do === 'remove link');
     if (errors.length === 0 && !changesLinks) this.#known = desired;
     return errors;

@@ -2,10 +2,8 @@ import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoin
 import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
 import { isEqual } from '../../proto/model/index.ts';
-import { virtualServices } from './balancer-plan.ts';
-import type { VirtualService } from './balancer-plan.ts';
-import { families } from './ip.ts';
-import type { Family } from './ip.ts';
+import { virtualServices, type VirtualService } from './balancer-plan.ts';
+import { families, type Family } from './ip.ts';
 import { MultiIndex } from './multi-index.ts';
 
 const addressesOf = ({ ipv4, ipv6 }: Readonly<Record<Family, string>>): string[] => [ipv4, ipv6];

@@ -2,38 +2,28 @@ import { randomBytes } from 'node:crypto';
 import type { Network } from '../../proto/gen/tallship/v1/Network.ts';
 import type { NodeAddress } from '../../proto/gen/tallship/v1/NodeAddress.ts';
 import { SerialQueue, type Reconciler } from '../../proto/base/index.ts';
+import { formatAddress, formatCidr, overlaps, sizeOf, type Cidr } from '../../proto/model/cidr.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { addressDump, createLink, hasIpv6, parseAddress } from '../host/index.ts';
-import type { BaseContext } from './context.ts';
+import { createLink, hasIpv6 } from '../host/index.ts';
+import type { BaseContext } from './base-context.ts';
 import { selectPeers } from './increments.ts';
-import {
-  addressText,
-  familyOf,
-  hostRange,
-  isAddress,
-  parseSubnet,
-  subnetHas,
-  subnetText,
-  subnetsOverlap,
-} from './ip.ts';
-import type { Family, Subnet } from './ip.ts';
-import { readLinks } from './kernel.ts';
+import { familyOf, parseSubnet, parseSubnets, subnetHas, type Family } from './ip.ts';
+import { readAddresses, readLinks } from './kernel.ts';
 import type { NetworkModel } from './model.ts';
-import { defaultPools, nextSubnet, uniqueLocalSubnet } from './pool.ts';
-import type { AddressPool } from './pool.ts';
+import { defaultPools, nextSubnet, uniqueLocalSubnet, type AddressPool } from './pool.ts';
 import { attempted, tap, startReconciler } from './reconciling.ts';
 import { defaultNetworkName, drivers, gatewayNetworkName, iccOption } from './records.ts';
 import type { Driver, NetworkRecord, SubnetRecord } from './records.ts';
 import { hostCidr, readUplinks } from './uplinks.ts';
 
-/** A request for a network of this host alone. */
+/** A request for a local network. */
 export interface NetworkRequest {
   readonly name: string;
   /** `bridge` when absent. */
   readonly driver?: string;
-  /** Chosen from the private blocks when absent. */
+  /** Chosen from the address pools when absent. */
   readonly subnets?: readonly (Pick<SubnetRecord, 'cidr'> & Partial<SubnetRecord>)[];
-  /** Also an IPv6 subnet, when none is given. */
+  /** Adds an IPv6 subnet if none is given. */
   readonly ipv6?: boolean;
   readonly internal?: boolean;
   readonly attachable?: boolean;
@@ -80,7 +70,6 @@ export class Networks {
     void this.#relocation.stop();
   }
 
-  /** The networks that every host has. */
   async createPredefined(): Promise<void> {
     for (const [name, driver] of [
       [defaultNetworkName, 'bridge'],
@@ -98,15 +87,14 @@ export class Networks {
     for (const name of [defaultNetworkName, gatewayNetworkName]) {
       const network = this.#model.findNetwork(name);
       const own = parseSubnets(network?.subnets.map(({ cidr }) => cidr) ?? []);
-      if (network === undefined || !own.some((subnet) => taken.some((other) => subnetsOverlap(subnet, other))))
-        continue;
+      if (network === undefined || !own.some((subnet) => taken.some((other) => overlaps(subnet, other)))) continue;
       this.#uncheckedNodes = undefined;
       const subnets = await this.#subnets('bridge', [], { name, ipv6: own.length > 1 });
       if (this.usersOf(network).length === 0) await this.#model.saveNetwork({ ...network, subnets });
     }
   }
 
-  /** The bridge by which containers of overlay networks reach the world; made with the first of them. */
+  /** The gateway bridge, which is created with the first container on an overlay network. */
   gateway(): Promise<NetworkRecord> {
     const options = { [bridgeNameOption]: gatewayNetworkName, [iccOption]: 'false' };
     return this.#queue.run(async () => {
@@ -143,7 +131,7 @@ export class Networks {
     return this.#create(requested);
   }
 
-  /** A cluster network that exists on each host by itself (bridge, macvlan) or across hosts (overlay). */
+  /** Creates or updates the record of a cluster network. */
   adopt(network: Network): Promise<NetworkRecord> {
     return this.#queue.run(() => this.#adoptNow(network));
   }
@@ -153,7 +141,7 @@ export class Networks {
     const driver = driverOf(spec.driver, spec.name);
     const known = this.#model.networks.get(network.id);
     const requests = network.subnets.length > 0 || !subnetDrivers.includes(driver) ? network.subnets : spec.subnets;
-    // A network keeps its subnets for life. Looked at once more, they would overlap with themselves.
+    // A network's subnets never change. Validated again, they would overlap themselves.
     const subnets = known?.subnets ?? (await this.#subnets(driver, requests, spec));
     const record: NetworkRecord = {
       id: network.id,
@@ -176,7 +164,7 @@ export class Networks {
     return record;
   }
 
-  /** The record of a network that may go: no container is in it, and it is none of this host's predefined ones. */
+  /** Returns the network, or throws if it is predefined or has containers. */
   removable(reference: string): NetworkRecord {
     const network = this.#model.findNetwork(reference);
     if (network === undefined) throw new AppError('notFound', `network ${reference} not found`);
@@ -230,7 +218,7 @@ export class Networks {
     const given = requests.map((requested) => checkedSubnet(name, requested));
     const ours = this.#ownSubnets();
     const used = [...ours, ...(await this.#hostSubnets())];
-    // Containers of a macvlan are neighbours of the host: they are meant to have addresses of the subnet that it is in.
+    // A macvlan network is meant to share the host's subnet.
     for (const { cidr } of given) refuseOverlap(name, cidr, driver === 'macvlan' ? ours : used);
     const chosen = [...given];
     if (!given.some(({ cidr }) => !cidr.includes(':')))
@@ -255,7 +243,7 @@ export class Networks {
     );
   }
 
-  #nodeAddresses(nodes: readonly NodeAddress[] = this.#model.nodes): Subnet[] {
+  #nodeAddresses(nodes: readonly NodeAddress[] = this.#model.nodes): Cidr[] {
     const all = nodes.flatMap(({ network, addresses }) => [network.vtepAddress, network.ingressIpv4, ...addresses]);
     return parseSubnets(all.map(hostCidr));
   }
@@ -266,9 +254,8 @@ export class Networks {
     );
   }
 
-  /** Those that the host itself is in. */
   async #hostSubnets(): Promise<UsedSubnet[]> {
-    const addresses = (await this.#context.hostNetlink.dump(addressDump.type, addressDump.body)).map(parseAddress);
+    const addresses = await readAddresses(this.#context.hostNetlink);
     return addresses
       .filter(({ address }) => !address.startsWith('fe80:') && !/\/(32|128)$/.test(address))
       .flatMap(({ address }) => usedSubnet(`this host's address ${address}`, address));
@@ -287,7 +274,7 @@ export class Networks {
     return wanted;
   }
 
-  /** `eth0.50` is made when missing: VLAN 50 of `eth0`. */
+  /** A missing `eth0.50` is created as VLAN 50 of `eth0`. */
   async #parent(name: string): Promise<string> {
     if (name === '')
       throw new AppError('invalid', 'a macvlan network requires the parent option: the host interface to attach to');
@@ -328,21 +315,21 @@ function checkedSubnet(network: string, requested: NonNullable<NetworkRequest['s
       `network ${network}: invalid subnet "${requested.cidr}": expected CIDR notation, such as 10.1.0.0/24`,
     );
   const { gateway = '', range = '' } = requested;
-  if (gateway !== '' && (!isAddress(gateway) || !subnetHas(subnet, gateway)))
+  if (gateway !== '' && !subnetHas(subnet, gateway))
     throw new AppError('invalid', `network ${network}: gateway ${gateway} is not in subnet ${requested.cidr}`);
   const part = range === '' ? undefined : parseSubnet(range);
-  if (range !== '' && (part === undefined || part.first < subnet.first || part.last > subnet.last))
+  if (range !== '' && (part === undefined || part.prefix < subnet.prefix || !overlaps(part, subnet)))
     throw new AppError('invalid', `network ${network}: range ${range} is not in subnet ${requested.cidr}`);
-  const first = addressText(subnet.family, hostRange(subnet).first);
+  const first = formatAddress({ family: subnet.family, value: subnet.base + (sizeOf(subnet) > 2n ? 1n : 0n) });
   const reserved = Object.entries(requested.reserved ?? {});
-  const outside = reserved.find(([, address]) => !isAddress(address) || !subnetHas(subnet, address));
+  const outside = reserved.find(([, address]) => !subnetHas(subnet, address));
   if (outside !== undefined)
     throw new AppError(
       'invalid',
       `network ${network}: auxiliary address ${outside[1]} is not in subnet ${requested.cidr}`,
     );
   return {
-    cidr: subnetText(subnet),
+    cidr: formatCidr(subnet),
     gateway: gateway === '' ? first : gateway,
     range,
     ...(reserved.length === 0 ? {} : { reserved: Object.fromEntries(reserved) }),
@@ -351,10 +338,8 @@ function checkedSubnet(network: string, requested: NonNullable<NetworkRequest['s
 
 interface UsedSubnet {
   readonly owner: string;
-  readonly subnet: Subnet;
+  readonly subnet: Cidr;
 }
-
-const parseSubnets = (cidrs: readonly string[]): Subnet[] => cidrs.flatMap((cidr) => parseSubnet(cidr) ?? []);
 
 function usedSubnet(owner: string, cidr: string): UsedSubnet[] {
   const subnet = parseSubnet(cidr);
@@ -363,9 +348,9 @@ function usedSubnet(owner: string, cidr: string): UsedSubnet[] {
 
 function refuseOverlap(name: string, cidr: string, used: readonly UsedSubnet[]): void {
   const subnet = parseSubnet(cidr);
-  const other = used.find((each) => subnet !== undefined && subnetsOverlap(each.subnet, subnet));
+  const other = used.find((each) => subnet !== undefined && overlaps(each.subnet, subnet));
   if (other === undefined) return;
-  const theirs = subnetText(other.subnet);
+  const theirs = formatCidr(other.subnet);
   throw new AppError(
     'forbidden',
     `network ${name}: subnet ${cidr} overlaps ${theirs} of ${other.owner}: choose another`,

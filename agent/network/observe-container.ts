@@ -1,6 +1,5 @@
 import type { ObservedContainer } from '../../proto/model/index.ts';
-import { isNamespace } from '../host/index.ts';
-import type { ObservedBalance } from '../host/index.ts';
+import { isNamespace, type ObservedBalance } from '../host/index.ts';
 import type { VirtualService } from './balancer-plan.ts';
 import { readBalancer } from './balancer-rules.ts';
 import { containerNetworkDrift, readInside } from './container-state.ts';
@@ -8,7 +7,7 @@ import type { SandboxRecord } from './records.ts';
 
 export interface ContainerView {
   readonly container: ObservedContainer;
-  /** Virtual addresses that this container's kernel balances, and the tasks behind them. */
+  /** The virtual IPs and backends in the container's table. */
   readonly balances: readonly ObservedBalance[];
   readonly differences: readonly string[];
 }

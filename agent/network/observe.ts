@@ -3,11 +3,9 @@ import type { Observation, ObservedNetwork } from '../../proto/model/index.ts';
 import type { Context } from './context.ts';
 import { describeStep } from './describe-step.ts';
 import { hostState, vxlanPortOf } from './host-plan.ts';
-import { observeContainer } from './observe-container.ts';
-import type { ContainerView } from './observe-container.ts';
+import { observeContainer, type ContainerView } from './observe-container.ts';
 import { overlayBridge, overlayState } from './overlay-plan.ts';
-import { planNamespace } from './plan.ts';
-import type { NamespaceState } from './plan.ts';
+import { planNamespace, type NamespaceState } from './plan.ts';
 import type { NetworkRecord } from './records.ts';
 
 /** The kernel lags behind the desired state while containers start and stop. Only a difference that outlasts these pauses is drift. */
@@ -105,7 +103,7 @@ async function observeNetwork(
 const portsOf = ({ links }: NamespaceState, bridge: string): string[] =>
   links.filter((link) => link.kind === 'port' && link.master === bridge).map((link) => link.name);
 
-/** Each container has its own rules, and all should be alike; the first that has an address speaks for it. */
+/** Every container should have the same rules, so a virtual IP is reported from the first that has it. */
 function virtualAddressesOf(
   services: readonly { readonly ipv4: string; readonly ipv6: string }[],
   containers: readonly ContainerView[],

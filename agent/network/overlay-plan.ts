@@ -1,15 +1,10 @@
 import type { NetworkEndpoint } from '../../proto/gen/tallship/v1/NetworkEndpoint.ts';
-import { endpointsOf, isEncrypted, peersById, transportOf, vxlanPortOf } from './host-plan.ts';
-import type { Cluster } from './host-plan.ts';
+import { endpointsOf, isEncrypted, peersById, transportOf, vxlanPortOf, type Cluster } from './host-plan.ts';
 import type { NetworkIndex } from './network-index.ts';
-import { emptyNamespace } from './plan.ts';
-import type { NamespaceState } from './plan.ts';
+import { emptyNamespace, type NamespaceState } from './plan.ts';
 import type { NetworkRecord, SandboxRecord } from './records.ts';
 
-/**
- * PURE. What the namespace of one overlay network holds on this host: a bridge with the containers' ports and one tunnel device, which
- * knows every endpoint on other hosts and answers for them.
- */
+/** PURE. An overlay's namespace: a bridge with the containers' ports, and a VXLAN interface that answers ARP for remote endpoints. */
 
 export const overlayBridge = 'br0';
 const tunnelDevice = 'vx0';

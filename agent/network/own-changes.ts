@@ -1,7 +1,6 @@
 import { neighbourNotice, parseForwarding, parseNeighbour, parseRoute, parseRule } from '../host/index.ts';
 import type { Message } from '../host/index.ts';
-import { ruleKey } from './plan.ts';
-import type { RouteState, Step } from './plan.ts';
+import { ruleKey, type RouteState, type Step } from './plan.ts';
 
 type Entry = readonly [key: string, value: string];
 

@@ -1,9 +1,7 @@
 import { Reconciler, type Clock } from '../../proto/base/index.ts';
-import { isLossy } from '../../proto/model/path-health.ts';
-import type { PathHealth } from '../../proto/model/path-health.ts';
+import { isLossy, type PathHealth } from '../../proto/model/path-health.ts';
 import type { BurstResult } from '../host/index.ts';
-import { findMtu } from './mtu-search.ts';
-import type { SendBurst } from './mtu-search.ts';
+import { findMtu, type SendBurst } from './mtu-search.ts';
 
 /** The data path to one peer. */
 export interface PeerPath extends Pick<PathHealth, 'nodeId' | 'vtep' | 'encrypted'> {

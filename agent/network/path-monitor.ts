@@ -1,5 +1,5 @@
 import type { DegradedPath, PathHealth } from '../../proto/model/index.ts';
-import type { BaseContext } from './context.ts';
+import type { BaseContext } from './base-context.ts';
 import { PathMeter, lossSamples } from './path-meter.ts';
 import { PathSchedule } from './path-schedule.ts';
 import { PeerPaths } from './peer-paths.ts';

@@ -1,5 +1,4 @@
-import { familyOf } from './ip.ts';
-import type { Family } from './ip.ts';
+import { familyOf, type Family } from './ip.ts';
 import { memoize } from './memoize.ts';
 
 /** PURE. The iptables rules that exist once per node. They come last in their chains, so that a joining node only appends. */
@@ -8,15 +7,15 @@ export interface IngressPeer {
   /** The node's number in the cluster, 1 to 65534. */
   readonly number: number;
   readonly mac: string;
-  /** Under which its own connections come, both families. */
+  /** The source addresses of the node's own connections, in both families. */
   readonly hostAddresses: readonly string[];
-  /** Where it gets what others pass on, both families. */
+  /** The addresses at which it receives forwarded connections, in both families. */
   readonly ingressAddresses: readonly string[];
 }
 
 /**
- * The upper half of the packet mark names the node by which a connection came in: its answers must leave by it too. Counted from above, for
- * other programs mark their packets with low numbers there (Tailscale: 4 and 8), and would find them led to another node.
+ * The upper half of the packet mark identifies a connection's entry node, through which replies must return. It counts down, because
+ * other programs use low values there (Tailscale: 4 and 8), and their packets would be routed to a node.
  */
 export const ingressMask = 0xffff0000;
 export const ingressMark = (nodeNumber: number): number => ((0xffff - nodeNumber) << 16) >>> 0;

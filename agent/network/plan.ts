@@ -1,11 +1,13 @@
+import { isEqual } from '../../proto/model/index.ts';
+
 /**
- * PURE. What a network namespace must hold, what it holds, and the steps from one to the other. Everything is named by
- * device name, so that a plan can be read, and made before the devices exist.
+ * PURE. The state of a network namespace, and the steps from one state to another. Interfaces are identified by name, so that a plan
+ * is readable, and can be made before they exist.
  */
 
 export interface VxlanState {
   readonly vni: number;
-  /** This end of the tunnels, in the underlay. */
+  /** The local VTEP address. */
   readonly local: string;
   readonly port: number;
   readonly proxy: boolean;
@@ -13,11 +15,11 @@ export interface VxlanState {
 
 export interface LinkState {
   readonly name: string;
-  /** `port`: one end of a container's veth, made with the container; a plan only puts it where it belongs. */
+  /** A `port` is the outer end of a container's veth. It is created with the container; a plan only configures it. */
   readonly kind: 'bridge' | 'vxlan' | 'port';
   readonly mtu: number;
   readonly up: boolean;
-  /** Name of the bridge it is in; empty for none. */
+  /** The name of its bridge; empty for none. */
   readonly master: string;
   /** Any when empty. */
   readonly mac: string;
@@ -75,18 +77,13 @@ export const emptyNamespace: NamespaceState = {
   rules: [],
 };
 
-export interface LinkFix {
-  readonly mtu?: number;
-  readonly up?: boolean;
-  readonly master?: string;
-  readonly mac?: string;
-}
+export type LinkFix = Partial<Pick<LinkState, 'mtu' | 'up' | 'master' | 'mac'>>;
 
 export type Step =
   | { readonly do: 'create link'; readonly link: LinkState }
   | { readonly do: 'change link'; readonly name: string; readonly change: LinkFix }
   | { readonly do: 'remove link'; readonly name: string }
-  /** A container's port is gone: only the owner of the container can make it anew. */
+  /** A container's port is missing. Only the container's reconciler can re-create it. */
   | { readonly do: 'restore port'; readonly name: string }
   | { readonly do: 'add address' | 'remove address'; readonly address: AddressState }
   | { readonly do: 'set neighbour' | 'remove neighbour'; readonly neighbour: NeighbourState }
@@ -95,31 +92,16 @@ export type Step =
   | { readonly do: 'add rule' | 'remove rule'; readonly rule: RuleState };
 
 /**
- * The steps that turn `observed` into `desired`, in an order that the kernel accepts; none when they agree. `observed` holds
- * only what is ours to change. A link that must be made anew loses what hung on it: a second plan after the first finds that.
+ * The steps from `observed` to `desired`, in an order that the kernel accepts. `observed` holds only what the agent owns. A re-created
+ * link loses its addresses and entries, which the next plan restores.
  */
 export function planNamespace(desired: NamespaceState, observed: NamespaceState): Step[] {
   const links = planLinks(desired.links, observed.links);
-  const addresses = compare(desired.addresses, observed.addresses, (each) => `${each.device} ${each.address}`, same);
-  const neighbours = compare(
-    desired.neighbours,
-    observed.neighbours,
-    (each) => `${each.device} ${each.address}`,
-    (one, other) => one.mac === other.mac,
-  );
-  const tunnels = compare(
-    desired.tunnels,
-    observed.tunnels,
-    (each) => `${each.device} ${each.mac}`,
-    (one, other) => one.vtep === other.vtep,
-  );
-  const routes = compare(
-    desired.routes,
-    observed.routes,
-    (each) => `${each.table} ${each.destination}`,
-    (one, other) => one.gateway === other.gateway && one.device === other.device,
-  );
-  const rules = compare(desired.rules, observed.rules, ruleKey, same);
+  const addresses = compare(desired.addresses, observed.addresses, addressKey);
+  const neighbours = compare(desired.neighbours, observed.neighbours, addressKey, ['mac']);
+  const tunnels = compare(desired.tunnels, observed.tunnels, ({ device, mac }) => `${device} ${mac}`, ['vtep']);
+  const routes = compare(desired.routes, observed.routes, routeKey, ['gateway', 'device']);
+  const rules = compare(desired.rules, observed.rules, ruleKey);
   return [
     ...rules.extra.map((rule): Step => ({ do: 'remove rule', rule })),
     ...routes.extra.map((route): Step => ({ do: 'remove route', route })),
@@ -135,8 +117,8 @@ export function planNamespace(desired: NamespaceState, observed: NamespaceState)
   ];
 }
 
-const same = (): boolean => true;
-
+const addressKey = ({ device, address }: AddressState): string => `${device} ${address}`;
+const routeKey = ({ table, destination }: RouteState): string => `${table} ${destination}`;
 export const ruleKey = (rule: RuleState): string =>
   `${rule.family} ${rule.priority} ${rule.mark}/${rule.mask} ${rule.table}`;
 
@@ -147,24 +129,24 @@ interface Difference<T> {
   readonly extra: readonly T[];
 }
 
-function compare<T>(
+function compare<T extends object>(
   desired: readonly T[],
   observed: readonly T[],
   keyOf: (item: T) => string,
-  equal: (one: T, other: T) => boolean,
+  fields: readonly (keyof T)[] = [],
 ): Difference<T> {
   const seen = new Map(observed.map((item) => [keyOf(item), item]));
-  const requests = new Set(desired.map(keyOf));
+  const keys = new Set(desired.map(keyOf));
   return {
     wanted: desired.filter((item) => {
       const match = seen.get(keyOf(item));
-      return match === undefined || !equal(item, match);
+      return match === undefined || fields.some((field) => item[field] !== match[field]);
     }),
-    extra: observed.filter((item) => !requests.has(keyOf(item))),
+    extra: observed.filter((item) => !keys.has(keyOf(item))),
   };
 }
 
-/** Bridges come before what is put into them. */
+/** Bridges come before their ports. */
 function planLinks(desired: readonly LinkState[], observed: readonly LinkState[]): Step[] {
   const seen = new Map(observed.map((link) => [link.name, link]));
   const names = new Set(desired.map((link) => link.name));
@@ -179,7 +161,8 @@ function planLinks(desired: readonly LinkState[], observed: readonly LinkState[]
 function planLink(desired: LinkState, observed: LinkState | undefined): Step[] {
   if (observed === undefined && desired.kind === 'port') return [{ do: 'restore port', name: desired.name }];
   if (observed === undefined) return [{ do: 'create link', link: desired }];
-  if (!compatible(desired, observed))
+  // The kernel cannot change a link's kind, nor most VXLAN properties.
+  if (desired.kind !== observed.kind || !isEqual(desired.vxlan, observed.vxlan))
     return [
       { do: 'remove link', name: desired.name },
       { do: 'create link', link: desired },
@@ -191,12 +174,4 @@ function planLink(desired: LinkState, observed: LinkState | undefined): Step[] {
     ...(desired.up === observed.up ? {} : { up: desired.up }),
   };
   return Object.keys(change).length === 0 ? [] : [{ do: 'change link', name: desired.name, change }];
-}
-
-/** The kernel cannot change the kind of a link, nor most of a tunnel's properties. */
-function compatible(desired: LinkState, observed: LinkState): boolean {
-  if (desired.kind !== observed.kind) return false;
-  const [one, other] = [desired.vxlan, observed.vxlan];
-  if (one === undefined || other === undefined) return one === other;
-  return one.vni === other.vni && one.local === other.local && one.port === other.port && one.proxy === other.proxy;
 }

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { addressText, addressValue, parseSubnet, subnetHas, subnetText } from './ip.ts';
+import { formatCidr, parseAddress } from '../../proto/model/cidr.ts';
+import { canonical, parseSubnet, subnetHas } from './ip.ts';
 import { nextAddress, nextSubnet, uniqueLocalSubnet } from './pool.ts';
 
 const subnet = (cidr: string) => {
@@ -33,11 +34,10 @@ test('texts and numbers of addresses agree in both families', () => {
   fc.assert(
     fc.property(fc.oneof(fc.ipV4(), fc.ipV6()), (text) => {
       const family = text.includes(':') ? 'ipv6' : 'ipv4';
-      const canonical = addressText(family, addressValue(text));
-      assert.equal(addressValue(canonical), addressValue(text));
-      const around = subnet(`${canonical}/${family === 'ipv4' ? 20 : 64}`);
+      assert.deepEqual(parseAddress(canonical(text)), parseAddress(text));
+      const around = subnet(`${canonical(text)}/${family === 'ipv4' ? 20 : 64}`);
       assert.ok(subnetHas(around, text));
-      assert.equal(subnetText(subnet(subnetText(around))), subnetText(around));
+      assert.equal(formatCidr(subnet(formatCidr(around))), formatCidr(around));
     }),
     { seed: 1 },
   );

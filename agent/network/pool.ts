@@ -1,41 +1,45 @@
-import { addressText, addressValue, hostRange, parseSubnet, subnetsOverlap, subnetText } from './ip.ts';
-import type { Subnet } from './ip.ts';
+import { formatAddress, formatCidr, overlaps, parseAddress, sizeOf, type Cidr } from '../../proto/model/cidr.ts';
+import { parseSubnet } from './ip.ts';
 
-/** PURE. Which address a new endpoint gets, and which subnet a new network. */
+/** PURE. Chooses addresses for endpoints, and subnets for networks. */
 
 /**
- * The first free address after the one given out last, wrapping around once: an address that was just freed is used again as
- * late as possible, because neighbours still remember its old owner. Undefined when all are taken.
+ * The first free address after `lastGiven`, wrapping around once. A released address is reused as late as possible, because neighbour
+ * caches still hold its old MAC address.
  */
 export function nextAddress(
-  subnet: Subnet,
-  range: Subnet | undefined,
+  subnet: Cidr,
+  range: Cidr | undefined = subnet,
   taken: ReadonlySet<string>,
-  lastGiven?: string,
+  lastGiven = '',
 ): string | undefined {
-  const hosts = hostRange(subnet);
-  const first = range === undefined || range.first < hosts.first ? hosts.first : range.first;
-  const last = range === undefined || range.last > hosts.last ? hosts.last : range.last;
-  const after = lastGiven === undefined ? first : addressValue(lastGiven) + 1n;
+  const { family, base } = subnet;
+  const size = sizeOf(subnet);
+  // A subnet of one or two addresses has no network or broadcast address.
+  const hosts =
+    size <= 2n
+      ? { first: base, last: base + size - 1n }
+      : { first: base + 1n, last: base + size - (family === 4 ? 2n : 1n) };
+  const end = range.base + sizeOf(range) - 1n;
+  const first = range.base < hosts.first ? hosts.first : range.base;
+  const last = end > hosts.last ? hosts.last : end;
+  const after = (parseAddress(lastGiven)?.value ?? first - 1n) + 1n;
   const start = after < first || after > last ? first : after;
-  return firstFree(subnet, start, last, taken) ?? firstFree(subnet, first, start - 1n, taken);
-}
-
-function firstFree(subnet: Subnet, from: bigint, to: bigint, taken: ReadonlySet<string>): string | undefined {
-  for (let value = from; value <= to; value++) {
-    const address = addressText(subnet.family, value);
+  const count = last - first + 1n;
+  for (let tried = 0n; tried < count; tried++) {
+    const address = formatAddress({ family, value: first + ((start - first + tried) % count) });
     if (!taken.has(address)) return address;
   }
   return undefined;
 }
 
-/** A block of addresses from which networks get subnets of `size` bits of prefix. */
+/** An address range that is divided into subnets of prefix length `size`. */
 export interface AddressPool {
   readonly base: string;
   readonly size: number;
 }
 
-/** The private blocks that Docker's users know, in its order: 172.17-31 by /16, then 192.168 by /20. */
+/** Docker's default pools, in its order. */
 export const defaultPools: readonly AddressPool[] = [
   { base: '172.17.0.0/16', size: 16 },
   { base: '172.18.0.0/15', size: 16 },
@@ -45,21 +49,19 @@ export const defaultPools: readonly AddressPool[] = [
 ];
 
 /** The first subnet of the pools that overlaps none of the used ones; undefined when all are taken. */
-export function nextSubnet(used: readonly Subnet[], pools: readonly AddressPool[] = defaultPools): string | undefined {
+export function nextSubnet(used: readonly Cidr[], pools: readonly AddressPool[] = defaultPools): string | undefined {
   for (const pool of pools) {
     const whole = parseSubnet(pool.base);
-    if (whole === undefined || pool.size < whole.prefixLength) continue;
-    const { family } = whole;
-    const size = 1n << BigInt((family === 'ipv4' ? 32 : 128) - pool.size);
-    for (let first = whole.first; first <= whole.last; first += size) {
-      const candidate = { family, first, last: first + size - 1n, prefixLength: pool.size };
-      if (!used.some((each) => subnetsOverlap(each, candidate))) return subnetText(candidate);
+    if (whole === undefined || pool.size < whole.prefix) continue;
+    const first = { ...whole, prefix: pool.size };
+    for (let base = whole.base; base < whole.base + sizeOf(whole); base += sizeOf(first)) {
+      if (!used.some((each) => overlaps(each, { ...first, base }))) return formatCidr({ ...first, base });
     }
   }
   return undefined;
 }
 
-/** A unique local /64 (RFC 4193) whose 56 random-looking bits come from the seed, 14 hexadecimal digits or more. */
+/** A unique local /64 (RFC 4193) whose 56 random bits are the first 14 hexadecimal digits of the seed. */
 export function uniqueLocalSubnet(seed: string): string {
   const digits = `fd${seed.slice(0, 14)}`;
   return `${(digits.match(/.{4}/g) ?? []).map((group) => Number.parseInt(group, 16).toString(16)).join(':')}::/64`;

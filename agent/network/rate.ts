@@ -3,7 +3,7 @@ import type { AttachmentRequest } from './types.ts';
 
 const units: Readonly<Record<string, number>> = { '': 1, k: 1e3, m: 1e6, g: 1e9 };
 
-/** Bytes a second that the option `rate` (`10mbit`, `1gbit`, bits a second) allows an endpoint each way; undefined for no limit. */
+/** Converts the option `rate`, such as `10mbit`, to bytes per second; undefined for no limit. */
 export function rateOf({ driverOptions = {} }: Pick<AttachmentRequest, 'driverOptions'>): number | undefined {
   const text = driverOptions['rate'];
   if (text === undefined) return undefined;

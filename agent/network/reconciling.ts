@@ -2,7 +2,7 @@ import { Reconciler, type Clock, type Input, type Notifier } from '../../proto/b
 import type { ReconcilerOptions } from '../../proto/base/reconciler.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { NetlinkNotifications, type Message } from '../host/index.ts';
-import type { BaseContext } from './context.ts';
+import type { BaseContext } from './base-context.ts';
 
 /** How long to collect the kernel's notifications before acting, and how often to check for changes that it does not report. */
 export const reconcileDelayMs = { short: 20, long: 300, audit: 30_000 } as const;

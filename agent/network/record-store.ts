@@ -6,7 +6,7 @@ import { writeFileAtomic } from '../host/index.ts';
 
 export interface RecordStoreOptions {
   readonly directory: string;
-  /** Survives a power cut; costs two writes to the disk. Folders in memory need none. */
+  /** Uses fsync, which a directory on tmpfs does not need. */
   readonly durable: boolean;
 }
 
@@ -23,12 +23,12 @@ export class RecordStore<T> {
     mkdirSync(options.directory, { recursive: true, mode: 0o700 });
   }
 
-  /** All records by id. `parse` gives undefined for what is not one. */
+  /** All records by ID. `parse` returns undefined for an invalid one. */
   readAll<Parsed = T>(parse: (value: unknown, changes: readonly unknown[]) => Parsed | undefined): Map<string, Parsed> {
     const records = new Map<string, Parsed>();
     for (const name of readdirSync(this.#options.directory)) {
       if (!name.endsWith('.json')) {
-        // A crash came before the file got its name.
+        // A temporary file that a crash left behind.
         rmSync(join(this.#options.directory, name), { force: true });
         continue;
       }

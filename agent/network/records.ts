@@ -1,6 +1,6 @@
 import type { AttachmentRequest, Endpoint, NameServerHandle, PortBinding, SandboxRequest } from './types.ts';
 
-/** PURE. What the agent remembers of networks and containers, as it is written to disk. */
+/** PURE. The stored records of networks and containers. */
 
 export const drivers = ['bridge', 'macvlan', 'overlay', 'host', 'none'] as const;
 export type Driver = (typeof drivers)[number];
@@ -11,7 +11,7 @@ export interface SubnetRecord {
   readonly gateway: string;
   /** Part of the subnet from which containers get their addresses; empty for all of it. */
   readonly range: string;
-  /** Addresses that are other machines', by name: containers do not get them. */
+  /** Auxiliary addresses by name, which containers do not get. */
   readonly reserved?: Readonly<Record<string, string>>;
 }
 
@@ -31,16 +31,15 @@ export interface NetworkRecord {
   readonly device: string;
   /** VXLAN id of an overlay; 0 for others. */
   readonly vni: number;
-  /** 0 for what the devices below allow. */
+  /** 0 for the MTU of the underlying interface. */
   readonly mtu: number;
   /** An overlay that is encrypted whatever the cluster's setting. */
   readonly encrypted?: true;
 }
 
-/** A live attachment with what only the agent needs to know of it. */
 export interface EndpointRecord {
   readonly endpoint: Endpoint;
-  /** The other end of the container's device, in a bridge; empty where there is none (macvlan). */
+  /** The outer end of the container's veth; empty for macvlan. */
   readonly port: string;
   readonly attachment: AttachmentRequest;
 }
@@ -51,17 +50,17 @@ export interface SandboxRecord {
   readonly path: string;
   readonly endpoints: readonly EndpointRecord[];
   readonly ports: readonly PortBinding[];
-  /** Where the name server listens inside, on 127.0.0.11; absent where the container has no namespace of its own. */
+  /** Absent if the container has no namespace of its own. */
   readonly nameServer?: NameServerHandle;
-  /** The service whose published ports this container answers now. */
+  /** The service whose published ports this container serves. */
   readonly serving?: string;
 }
 
-/** The bridge by which containers of overlay networks reach the world, and are reached by published ports. */
+/** The bridge for the outbound traffic and published ports of containers on overlay networks. */
 export const gatewayNetworkName = 'ts_gwbridge';
 export const defaultNetworkName = 'bridge';
 
-/** Containers of this network find the way out, and the way in for published ports. */
+/** Whether the network gives its containers a default route and published ports. */
 export function providesGateway(network: NetworkRecord): boolean {
   return network.driver === 'bridge' && !network.internal;
 }
@@ -74,7 +73,7 @@ export const isOverlay = (network: NetworkRecord): boolean => network.driver ===
 
 export const iccOption = 'com.docker.network.bridge.enable_icc';
 
-/** Whether containers of this network may talk to each other. */
+/** Whether the network's containers may connect to each other. */
 export function isIccEnabled({ options }: NetworkRecord): boolean {
   return options[iccOption] !== 'false';
 }

@@ -1,7 +1,5 @@
-import { createSocket } from 'node:dgram';
-import type { RemoteInfo, Socket as DatagramSocket } from 'node:dgram';
-import { connect, createServer } from 'node:net';
-import type { Socket } from 'node:net';
+import { createSocket, type RemoteInfo, type Socket as DatagramSocket } from 'node:dgram';
+import { connect, createServer, type Socket } from 'node:net';
 import type { Clock } from '../../proto/base/index.ts';
 
 /** Userland proxies for traffic that DNAT cannot deliver, such as IPv6 to IPv4. */

@@ -20,12 +20,12 @@ export function parseResolvConf(text: string): ResolverSettings {
   };
 }
 
-/** What the user set wins; the rest is the host's. */
+/** A non-empty list overrides the host's. */
 export function mergeSettings(request: SandboxRequest['dns'], host: ResolverSettings): ResolverSettings {
   const choose = (own: readonly string[], other: readonly string[]) => (own.length > 0 ? own : other);
   return {
     servers: choose(request.servers, host.servers),
-    // A lone dot asks for no search domains at all.
+    // A single dot means no search domains.
     search: choose(request.search, host.search).filter((domain) => domain !== '.'),
     options: choose(request.options, host.options),
   };
@@ -50,8 +50,8 @@ const fixedHosts = [
 ];
 
 /**
- * `hostGateway` stands in for `host-gateway` in the extra hosts; those lines are left out when it is empty. `first` are the lines of the
- * host's own file, for a container on its network.
+ * Extra hosts with the address `host-gateway` get `hostGateway`, or are omitted if it is empty. `first` are the lines of the host's
+ * file, for a container on the host's network.
  */
 export function hostsText(
   { hostname, extraHosts }: Pick<SandboxRequest, 'hostname' | 'extraHosts'>,

@@ -14,11 +14,10 @@ import { readIfExists, type HostResolver } from './host-resolver.ts';
 import { attempted, startReconciler, whenChanged } from './reconciling.ts';
 import { repairCounts } from './repairs.ts';
 import { NameTables } from './name-source.ts';
-import { setLoopbackUp, setRoutes } from './attach.ts';
+import { configureDevice, setRoutes } from './attach.ts';
 import { withoutPrefixLength, gatewayNetworkName, providesGateway } from './records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts';
-import { hostsText, mergeSettings, resolvConfText } from './resolver-files.ts';
-import type { ResolverSettings } from './resolver-files.ts';
+import { hostsText, mergeSettings, resolvConfText, type ResolverSettings } from './resolver-files.ts';
 import { setSysctls } from './sysctl.ts';
 import type { AttachmentRequest, Endpoint, ForwardServer, NameServers, Sandbox, SandboxRequest } from './types.ts';
 
@@ -242,7 +241,7 @@ export class Sandboxes {
       if (request.idMap === undefined) createNamespace(path);
       else await createOwnedNamespace(path, request.idMap);
       setSysctls(path, { ...defaultSysctls, ...request.sysctls });
-      await setLoopbackUp(path);
+      await configureDevice(path, { device: 'lo', ipv4: '', ipv6: '' });
       await Promise.all(endpoints.map((endpoint) => attachEndpoint(this.#context, path, endpoint)));
       return await this.#commit(record, { isNew: true });
     } catch (error) {

@@ -1,8 +1,7 @@
 import { existsSync, readFileSync, readdirSync, writeFileSync } from 'node:fs';
 import { AppError } from '../../proto/rpc/error.ts';
 import { inNamespace } from '../host/index.ts';
-import { families } from './ip.ts';
-import type { Family } from './ip.ts';
+import { families, type Family } from './ip.ts';
 
 /** /proc/sys/net shows the settings of whichever network namespace the reader is in. */
 const folder = '/proc/sys/net';
@@ -12,7 +11,7 @@ function fileOf(name: string): string {
   return `/proc/sys/${name.split('.').join('/').replaceAll('//', '/')}`;
 }
 
-/** Sets `net.*` sysctls inside a namespace. Throws `invalid` with the kernel's word for one that it does not take. */
+/** Sets `net.*` sysctls in a namespace. Throws `invalid` with the kernel's error if one is rejected. */
 export function setSysctls(namespace: string, settings: Readonly<Record<string, string>>): void {
   inNamespace(namespace, () => {
     for (const [name, value] of Object.entries(settings)) writeSetting(name, value);
@@ -53,7 +52,7 @@ export function isForwardingDisabled(family: Family): boolean {
 }
 
 export function enableForwarding(family: Family): void {
-  // A router no longer listens to router advertisements, and would lose its own default route, unless told so by 2.
+  // With forwarding on, the kernel ignores router advertisements unless accept_ra is 2, and would lose its default route.
   for (const device of family === 'ipv6' ? readdirSync(`${folder}/ipv6/conf`) : []) {
     const setting = `${folder}/ipv6/conf/${device}/accept_ra`;
     if (existsSync(setting) && readFileSync(setting, 'utf8').trim() === '1') writeFileSync(setting, '2');
@@ -62,9 +61,8 @@ export function enableForwarding(family: Family): void {
 }
 
 /**
- * Lets connections of the host to itself (127.0.0.1) go on through this device, and packets come in whose way back is another: clients
- * of published ports keep their own addresses. Containers must not tell the host its routes by router advertisements. Where an operator
- * has turned IPv6 off for the host, our own devices have it all the same.
+ * Allows DNAT from 127.0.0.1 to this interface, and asymmetric routes, because clients of published ports keep their addresses.
+ * Ignores router advertisements from containers. Enables IPv6 even if the operator has disabled it for the host.
  */
 export function tuneGatewayBridge(device: string): void {
   const settings = { ipv4: { route_localnet: 1, rp_filter: 2 }, ipv6: { accept_ra: 0, disable_ipv6: 0 } };
@@ -79,7 +77,7 @@ function writeIfOther(path: string, value: string): void {
   if (readFileSync(path, 'utf8').trim() !== value) writeFileSync(path, value);
 }
 
-/** Frames between containers of one bridge need no look from this namespace's firewall, which is empty. */
+/** Bridged frames need not pass this namespace's firewall, which is empty. */
 export function skipBridgeFirewall(namespace: string): void {
   inNamespace(namespace, () => {
     for (const name of ['bridge-nf-call-iptables', 'bridge-nf-call-ip6tables', 'bridge-nf-call-arptables']) {
@@ -89,7 +87,7 @@ export function skipBridgeFirewall(namespace: string): void {
   });
 }
 
-/** Whether frames between ports of one bridge pass the host's iptables: other programs may have set it so. */
+/** Whether bridged frames pass the host's iptables. Other programs may change this. */
 export function bridgeCallsIptables(): boolean {
   const path = `${folder}/bridge/bridge-nf-call-iptables`;
   return existsSync(path) && readFileSync(path, 'utf8').trim() === '1';

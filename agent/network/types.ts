@@ -1,39 +1,35 @@
-/**
- * What the runtime asks of the network, and what it gets back. The runtime knows nothing of bridges or tunnels: it hands in
- * wishes and gets a network namespace that is ready before the container's first process starts.
- */
+/** The network's interface for the runtime, which gets a configured namespace before a container's first process starts. */
 
 import type { Input } from '../../proto/base/index.ts';
 import type { IdMap } from '../host/index.ts';
 
-/** How a container is joined to a network, as a user or the cluster asked for it. */
 export interface AttachmentRequest {
   /** Name or id of the network on this host. */
   readonly network: string;
-  /** Extra names by which other containers of that network find this one. */
+  /** Additional DNS names of the container on that network. */
   readonly aliases: readonly string[];
-  /** Names by which this container alone finds others of that network, each with the other's name. */
+  /** Aliases that only this container resolves, each with the name that it stands for. */
   readonly links?: Readonly<Record<string, string>>;
   /** Fixed addresses without prefix length, e.g. `10.0.1.7` and `fd00::7`; chosen by the network's own pool when absent. */
   readonly ipv4?: string;
   readonly ipv6?: string;
   /** `02:42:…`; unique per endpoint and never derived from the address when absent. */
   readonly mac?: string;
-  /** Given by the cluster's allocator for overlay networks; absent for networks of this host alone. */
+  /** Set by the cluster's allocator; absent for local networks. */
   readonly endpointId?: string;
-  /** `rate`: most that the endpoint sends and receives, e.g. `10mbit`. Others mean nothing here. */
+  /** `rate` limits each direction, e.g. `10mbit`. Other options are ignored. */
   readonly driverOptions?: Readonly<Record<string, string>>;
   /** The network with the highest number gives the default route; 0 when absent. */
   readonly gatewayPriority?: number;
 }
 
-/** A port of the container that the host answers on. */
+/** A published port. */
 export interface PortBinding {
   readonly protocol: 'tcp' | 'udp' | 'sctp';
   readonly containerPort: number;
   /** 0 asks for a free port of the ephemeral range. */
   readonly hostPort: number;
-  /** The end of a range that begins with `hostPort`: the first of them that is free is taken. */
+  /** The end of a range that starts at `hostPort`; its first free port is used. */
   readonly lastHostPort?: number;
   /** Empty for all addresses of the host, both families. */
   readonly hostIp: string;
@@ -43,10 +39,7 @@ export interface SandboxRequest {
   readonly containerId: string;
   readonly containerName: string;
   readonly hostname: string;
-  /**
-   * `networks`: a namespace of its own with the attachments (none of them: loopback only); `host`: the host's;
-   * `container`: that of the running container `joins`.
-   */
+  /** `networks`: a new namespace with the attachments; `host`: the host's; `container`: that of the running container `joins`. */
   readonly mode: 'networks' | 'host' | 'container';
   readonly joins?: string;
   readonly attachments: readonly AttachmentRequest[];
@@ -61,9 +54,9 @@ export interface SandboxRequest {
   readonly extraHosts: readonly string[];
   /** `net.*` sysctls, written inside the namespace. */
   readonly sysctls: Readonly<Record<string, string>>;
-  /** Ids of the user namespace that the network is to belong to; the host's when absent. */
+  /** The ID map of the user namespace that owns the network namespace; the host's when absent. */
   readonly idMap?: IdMap | undefined;
-  /** The container may change its devices and routes (`CAP_NET_ADMIN`): what it takes away is not put back. */
+  /** The container has `CAP_NET_ADMIN`, so addresses and routes that it removes are not restored. */
   readonly ownMaster?: boolean;
 }
 
@@ -89,40 +82,40 @@ export interface Sandbox {
   /** Path of the namespace for the OCI bundle; empty for the host's own. */
   readonly namespacePath: string;
   readonly endpoints: readonly Endpoint[];
-  /** The request's ports with the host ports that were really taken. */
+  /** The request's ports, with the host ports that were assigned. */
   readonly ports: readonly PortBinding[];
   /** Complete text for the container's /etc/resolv.conf and /etc/hosts. */
   readonly resolvConf: string;
   readonly hosts: string;
 }
 
-/** The port by which runtime and worker reach the network. Every call is idempotent: after a crash it can be made again. */
+/** Every call is idempotent, so it can be repeated after a crash. */
 export interface ContainerNetwork {
-  /** Throws an `AppError` that names the network, port or address when the request cannot be met; leaves nothing behind then. */
+  /** On failure, rolls back and throws an `AppError` that names the network, port or address. */
   setUp(request: SandboxRequest): Promise<Sandbox>;
-  /** Takes namespace, links, rules, ports and names away; does nothing for an unknown container. */
+  /** Removes the namespace, interfaces, rules, ports and DNS names. Does nothing for an unknown container. */
   tearDown(containerId: string): Promise<void>;
-  /** Joins a live container to one more network, or takes it out (`docker network connect|disconnect`). */
+  /** `docker network connect` and `disconnect` for a running container. */
   connect(containerId: string, attachment: AttachmentRequest): Promise<Endpoint>;
   disconnect(containerId: string, network: string): Promise<void>;
-  /** From now on a live container answers to its new name in place of the old one. */
+  /** Changes the DNS name of a running container. */
   rename(containerId: string, name: string): Promise<void>;
   sandbox(containerId: string): Sandbox | undefined;
   /** Reports that the `resolvConf` of sandboxes may have changed. */
   readonly resolverChanges?: Input;
 }
 
-/** Who a name stands for on the networks of one container. */
+/** The DNS records of one container's networks. */
 export interface NameSource {
-  /** Addresses by family, without prefix length; undefined for a name that is none of ours. */
+  /** Addresses by family, without prefix length; undefined for an external name. */
   lookup(name: string): { readonly ipv4: readonly string[]; readonly ipv6: readonly string[] } | undefined;
-  /** The name of an address; undefined when it is none of ours. */
+  /** Undefined for an external address. */
   reverse(address: string): string | undefined;
 }
 
 export interface ForwardServer {
   readonly address: string;
-  /** Ask from the container's namespace: the server may be another container. Else from the host's. */
+  /** Query from the container's namespace instead of the host's, because the server may be another container. */
   readonly inside: boolean;
 }
 
@@ -133,7 +126,7 @@ export interface NameServerOptions {
   readonly names: NameSource;
   /** The servers for all other names, in order; none on internal networks. Called per query, because the host's resolver can change. */
   readonly forwardTo: () => readonly ForwardServer[];
-  /** What `start` returned before the agent was restarted: the same sockets are served again. */
+  /** What `start` returned to a previous agent, whose sockets are then reused. */
   readonly previous?: NameServerHandle;
 }
 
@@ -145,12 +138,12 @@ export interface NameServerHandle {
   readonly holder: number;
 }
 
-/** The port by which the network gives each container a name server; `agent/dns` has it. */
+/** Runs a name server for each container. `agent/dns` implements it. */
 export interface NameServers {
-  /** Listens when it returns. */
+  /** Resolves once the server listens. */
   start(requested: NameServerOptions): Promise<NameServerHandle>;
-  /** Ends the name server for good; `previous` names one that an earlier agent started. */
+  /** Closes the server's sockets. `previous` identifies one that a previous agent started. */
   stop(containerId: string, previous?: NameServerHandle): void;
-  /** Ends serving, but lets questions wait for the next agent. */
+  /** Stops answering, but keeps the sockets open, so that queries wait for the next agent. */
   leave(): void;
 }

@@ -1,8 +1,8 @@
 import type { Reconciler } from '../../proto/base/index.ts';
-import { addressDump, parseAddress, sourceAddressFor } from '../host/index.ts';
-import type { BaseContext } from './context.ts';
+import { sourceAddressFor } from '../host/index.ts';
+import type { BaseContext } from './base-context.ts';
 import { canonical } from './ip.ts';
-import { readLinks } from './kernel.ts';
+import { readAddresses, readLinks } from './kernel.ts';
 import { reconcileDelayMs, startReconciler } from './reconciling.ts';
 import { withoutPrefixLength } from './records.ts';
 import { readUplinks, uplinkChanges } from './uplinks.ts';
@@ -23,7 +23,7 @@ export function watchUnderlay(context: BaseContext): Reconciler {
 async function readUnderlay({ model, hostNetlink }: BaseContext): Promise<void> {
   const uplinks = await readUplinks(hostNetlink, (name) => model.ownsLink(name));
   const links = await readLinks(hostNetlink);
-  const addresses = (await hostNetlink.dump(addressDump.type, addressDump.body)).map(parseAddress);
+  const addresses = await readAddresses(hostNetlink);
   const indexOf = (wanted: string): number | undefined =>
     addresses.find(({ address }) => withoutPrefixLength(address) === wanted)?.index;
   const self = model.cluster().self ?? model.nodes.find(({ network }) => indexOf(network.vtepAddress) !== undefined);

@@ -1,9 +1,9 @@
 import type { Clock, Input } from '../../proto/base/index.ts';
-import { addressDump, mainTable, noticeGroup, parseAddress, parseLink, parseRoute, routeDump } from '../host/index.ts';
-import type { Message, Netlink } from '../host/index.ts';
+import { formatCidr } from '../../proto/model/cidr.ts';
+import { mainTable, noticeGroup, parseLink, parseRoute, routeDump, type Message, type Netlink } from '../host/index.ts';
 import { defaultMtu, ownsTable } from './host-plan.ts';
-import { parseSubnet, subnetText } from './ip.ts';
-import { readLinks } from './kernel.ts';
+import { parseSubnets } from './ip.ts';
+import { readAddresses, readLinks } from './kernel.ts';
 import { kernelChanges, reconcileDelayMs } from './reconciling.ts';
 import { withoutPrefixLength } from './records.ts';
 
@@ -24,7 +24,7 @@ export const noUplinks: Uplinks = { addresses: [], connected: [], networks: [], 
 const unicastRoute = 1;
 const lastLinkMessage = 19;
 /** Wider routes, such as a VPN's 0.0.0.0/1, are default routes in disguise. */
-const prefixLengthMin = { ipv4: 8, ipv6: 16 };
+const prefixLengthMin = { 4: 8, 6: 16 };
 /** The list is stored in Raft, and a host may have a full BGP table. */
 const networksMax = 256;
 /** The kernel disables IPv6 on an interface with a smaller MTU. */
@@ -36,9 +36,9 @@ const hostLocalBridge = /^(docker|br-[0-9a-f]{12}$|podman|cni|virbr|lx[cd]br)/;
 export async function readUplinks(netlink: Netlink, ownsLink: (name: string) => boolean): Promise<Uplinks> {
   const links = new Map((await readLinks(netlink)).map((link) => [link.index, link]));
   const nameOf = (index: number): string => links.get(index)?.name ?? '';
-  const addresses = (await netlink.dump(addressDump.type, addressDump.body))
-    .map(parseAddress)
-    .filter(({ index, address }) => links.has(index) && !ownsLink(nameOf(index)) && !linkScoped.test(address));
+  const addresses = (await readAddresses(netlink)).filter(
+    ({ index, address }) => links.has(index) && !ownsLink(nameOf(index)) && !linkScoped.test(address),
+  );
   const routes = (await netlink.dump(routeDump.type, routeDump.body))
     .map(parseRoute)
     .filter(({ index, type }) => type === unicastRoute && !ownsLink(nameOf(index)));
@@ -59,12 +59,10 @@ export const hostCidr = (address: string): string => `${address}/${address.inclu
 
 /** Normalized, widest first. */
 function subnetsOf(cidrs: readonly string[]): string[] {
-  return [...new Set(cidrs)]
-    .filter((cidr) => !linkScoped.test(cidr))
-    .flatMap((cidr) => parseSubnet(cidr) ?? [])
-    .filter(({ family, prefixLength }) => prefixLength >= prefixLengthMin[family])
-    .sort((one, other) => one.prefixLength - other.prefixLength)
-    .map(subnetText);
+  return parseSubnets([...new Set(cidrs)].filter((cidr) => !linkScoped.test(cidr)))
+    .filter(({ family, prefix }) => prefix >= prefixLengthMin[family])
+    .sort((one, other) => one.prefix - other.prefix)
+    .map(formatCidr);
 }
 
 /** Changes of the host's own interfaces and routes. A new address always comes with a route. */

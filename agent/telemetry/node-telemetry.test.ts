@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { createLog } from '../../proto/base/index.ts';
+import { VirtualClock, createLog } from '../../proto/base/index.ts';
 import type { PathHealth } from '../../proto/model/path-health.ts';
 import type { NodeReport } from '../../proto/model/telemetry.ts';
 import { decode } from '../../proto/rpc/index.ts';
@@ -28,6 +28,7 @@ async function reportOnce(paths: PathHealth[]): Promise<{ reports: NodeReport[];
     network: { model: { nodes: [], sandboxes: new Map() }, pathHealth: (): PathHealth[] => paths },
     runtime: { list: (): never[] => [] },
     runDirectory,
+    clock: new VirtualClock(),
     log: createLog({ component: 'agent', level: 'error' }),
   } as unknown as TelemetryOptions;
   const telemetry = new NodeTelemetry('a', bus, options);

@@ -1,7 +1,7 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { sleep, systemClock, type Clock, type Log } from '../../proto/base/index.ts';
+import { sleep, type Clock, type Log } from '../../proto/base/index.ts';
 import type { PathHealth } from '../../proto/model/path-health.ts';
 import {
   reportPeriodMs,
@@ -17,7 +17,7 @@ import type { Runtime } from '../runtime/index.ts';
 import type { Bus } from '../session/index.ts';
 import { FlowCollector, removeFlowTables } from './flow-collector.ts';
 import { ReportPublisher } from './report-publisher.ts';
-import { serviceLabel, StatsSampler } from './stats-sampler.ts';
+import { serviceNameOf, StatsSampler } from './stats-sampler.ts';
 
 export interface TelemetryOptions {
   /** The agent's `flows` setting. */
@@ -26,7 +26,7 @@ export interface TelemetryOptions {
   readonly network: HostNetwork;
   readonly runtime: Runtime;
   readonly runDirectory: string;
-  readonly clock?: Clock;
+  readonly clock: Clock;
   readonly log: Log;
 }
 
@@ -50,9 +50,9 @@ export class NodeTelemetry {
   #running: Promise<Publishers> | undefined;
 
   constructor(nodeId: string, bus: Bus, options: TelemetryOptions) {
-    const { flows, network, runtime, clock = systemClock, log } = options;
+    const { flows, network, runtime, clock, log } = options;
     const serviceOf = (containerId: string): string =>
-      runtime.list().find(({ id }) => id === containerId)?.config.labels?.[serviceLabel] ?? '';
+      serviceNameOf(runtime.list().find(({ id }) => id === containerId));
     this.#nodeId = nodeId;
     this.#bus = bus;
     this.#options = options;
@@ -89,7 +89,7 @@ export class NodeTelemetry {
   }
 
   async #run(): Promise<Publishers> {
-    const { network, clock = systemClock } = this.#options;
+    const { network, clock } = this.#options;
     const { model } = network;
     const { signal } = this.#stopping;
     const warn = (error: unknown): void => this.#options.log.warn({ err: error }, 'failed to publish telemetry');

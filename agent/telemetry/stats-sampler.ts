@@ -3,9 +3,13 @@ import { availableParallelism, freemem, totalmem, uptime } from 'node:os';
 import type { ContainerStats, NodeReport } from '../../proto/model/telemetry.ts';
 import type { Container, Runtime } from '../runtime/index.ts';
 
-export const serviceLabel = 'com.docker.swarm.service.name';
 /** USER_HZ is 100 on every architecture that Node runs on. */
 const nsPerTick = 1e7;
+
+/** Empty unless the container is a task. Its labels alone do not show that, because images inherit them. */
+export function serviceNameOf(container: Container | undefined): string {
+  return (container?.config.taskId && container.config.labels?.['com.docker.swarm.service.name']) ?? '';
+}
 
 /** Turns the CPU counters of the host and its containers into usage per interval. */
 export class StatsSampler {
@@ -27,18 +31,12 @@ export class StatsSampler {
       this.#cpuNs.set(key, totalNs);
       return Math.max(0, totalNs - (before.get(key) ?? 0)) / elapsedNs;
     };
-    const describe = ({ id, name, startedAt, config: { labels = {}, taskId = '' } }: Container): ContainerStats[] => {
+    const describe = (container: Container): ContainerStats[] => {
+      const { id, name, startedAt, config } = container;
       try {
         const { cpuTotalNs, ...memory } = this.#runtime.sample(id);
-        return [
-          {
-            name,
-            taskId,
-            service: taskId === '' ? '' : (labels[serviceLabel] ?? ''),
-            cpuCores: cores(id + startedAt, cpuTotalNs),
-            ...memory,
-          },
-        ];
+        const cpuCores = cores(id + startedAt, cpuTotalNs);
+        return [{ name, taskId: config.taskId ?? '', service: serviceNameOf(container), cpuCores, ...memory }];
       } catch {
         // It has just exited.
         return [];

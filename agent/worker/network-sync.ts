@@ -1,4 +1,4 @@
-import { Reconciler, systemClock, untilAborted, type Clock, type Log } from '../../proto/base/index.ts';
+import { Reconciler, untilAborted, type Clock, type Log } from '../../proto/base/index.ts';
 import type { Assignments } from '../../proto/gen/tallship/v1/Assignments.ts';
 import type { FeedUpdate } from '../../proto/gen/tallship/v1/FeedUpdate.ts';
 import type { NetworkState } from '../../proto/gen/tallship/v1/NetworkState.ts';
@@ -26,7 +26,7 @@ export interface NetworkSyncPorts {
   readonly fetch: (networkId: string) => Promise<NetworkState>;
   /** The kernel has a newer version of a network. */
   readonly onApplied: () => void;
-  readonly clock?: Clock;
+  readonly clock: Clock;
   readonly log: Log;
 }
 
@@ -130,7 +130,7 @@ export class NetworkSync {
 
   /** Removes the cluster's state from the kernel after the node has left. It gives up after a while, so that leaving ends. */
   async clear(): Promise<void> {
-    const { network, clock = systemClock } = this.#ports;
+    const { network, clock } = this.#ports;
     await this.stop();
     for (const id of this.#all()) this.#unassign(id);
     const done = Promise.withResolvers<void>();
@@ -148,7 +148,7 @@ export class NetworkSync {
   }
 
   #reconciler(what: string, reconcile: (signal: AbortSignal) => Promise<void>): Reconciler {
-    const { clock = systemClock, log } = this.#ports;
+    const { clock, log } = this.#ports;
     const onError = (err: unknown): void => log.warn({ err }, `failed to apply ${what}; retrying`);
     return new Reconciler({ reconcile, clock, backoff, onError });
   }

@@ -9,7 +9,7 @@ export interface NewEndpoint extends EndpointAddresses {
   readonly aliases: readonly string[];
 }
 
-/** What the allocator wants written. */
+/** A write that the allocator has planned. */
 export type Action =
   | {
       readonly type: 'node';
@@ -28,7 +28,7 @@ export type Action =
     }
   /** The task has all its addresses: it may be scheduled. */
   | { readonly type: 'task'; readonly id: string; readonly endpoints: readonly NewEndpoint[] }
-  /** The task has to wait: why. */
+  /** The task cannot get its addresses yet. */
   | { readonly type: 'wait'; readonly id: string; readonly message: string }
   | { readonly type: 'release'; readonly endpointId: string }
   | { readonly type: 'free'; readonly endpointId: string };

@@ -2,29 +2,29 @@ import type { Subnet } from '../../proto/gen/tallship/v1/Subnet.ts';
 import { formatAddress, parseAddress, parseCidr, sizeOf, type Cidr, type Family } from '../../proto/model/index.ts';
 import { NumberPool } from './number-pool.ts';
 
-/** Addresses that are given out of one subnet at most; an IPv6 subnet has more than anybody counts. */
+/** The most addresses that are allocated from one subnet, which bounds an IPv6 subnet. */
 const addressesMax = 2 ** 32;
 
-/** The free addresses of one subnet. Asking for one costs the same however many are in use. */
+/** The free addresses of one subnet. An allocation takes constant time. */
 export class AddressPool {
   readonly subnet: Subnet;
   readonly family: Family;
   readonly #cidr: Cidr;
   readonly #offsets: NumberPool;
-  readonly #isPromised: (address: string) => boolean;
+  readonly #isStatic: (address: string) => boolean;
 
-  /** The subnet has been validated and has its gateway. Promised addresses go only to those who ask for them. */
-  constructor(subnet: Subnet, isPromised: (address: string) => boolean) {
+  /** The subnet is valid and has a gateway. Static addresses are allocated only on request. */
+  constructor(subnet: Subnet, isStatic: (address: string) => boolean) {
     const cidr = parseCidr(subnet.cidr);
     if (cidr === undefined) throw new RangeError(`"${subnet.cidr}" is not a valid subnet`);
     this.subnet = subnet;
     this.family = cidr.family;
     this.#cidr = cidr;
-    this.#isPromised = isPromised;
+    this.#isStatic = isStatic;
     const range = parseCidr(subnet.range) ?? cidr;
     const start = range.base - cidr.base;
     const end = start + sizeOf(range) - 1n;
-    // The first address names the subnet (IPv6: its routers), the last one is IPv4's broadcast.
+    // The first address is the network address (in IPv6, subnet-router anycast), and IPv4's last is for broadcast.
     const last = sizeOf(cidr) - (cidr.family === 4 ? 2n : 1n);
     const highest = Math.min(Number(end < last ? end : last), Number(start) + addressesMax);
     this.#offsets = new NumberPool(Math.max(Number(start), 1), highest);
@@ -35,8 +35,8 @@ export class AddressPool {
   take(): string | undefined {
     const passedOver: string[] = [];
     let address = this.#takeNext();
-    for (; address !== undefined && this.#isPromised(address); address = this.#takeNext()) passedOver.push(address);
-    for (const promised of passedOver) this.release(promised);
+    for (; address !== undefined && this.#isStatic(address); address = this.#takeNext()) passedOver.push(address);
+    for (const skipped of passedOver) this.release(skipped);
     return address;
   }
 
@@ -46,7 +46,7 @@ export class AddressPool {
     return formatAddress({ family: this.family, value: this.#cidr.base + BigInt(offset) });
   }
 
-  /** Undefined for an address that is not of this subnet. */
+  /** Undefined for an address outside this subnet. */
   isUsed(address: string): boolean | undefined {
     const offset = this.#offsetOf(address);
     return offset === undefined ? undefined : this.#offsets.isUsed(offset);

@@ -4,8 +4,8 @@ import type { Transaction } from '../store/index.ts';
 import type { Action } from './action.ts';
 
 /**
- * Writes one action over the newest state. Throws `conflict` when a task no longer wants its addresses, so that they can be given back;
- * whatever else has changed in between leads to a new plan by its own event.
+ * Applies an action to the latest state. Throws `conflict` if a task no longer needs its addresses, so that they can be released. Any
+ * other concurrent change causes a new plan through its own event.
  */
 export function applyAction(tx: Transaction, action: Action, nowMs: number): void {
   switch (action.type) {
@@ -24,9 +24,9 @@ export function applyAction(tx: Transaction, action: Action, nowMs: number): voi
       tx.patch('NETWORK', action.id, { error: action.error });
       return;
     case 'service':
-      return placeService(tx, action);
+      return writeService(tx, action);
     case 'task':
-      return placeTask(tx, action, nowMs);
+      return writeTask(tx, action, nowMs);
     case 'wait': {
       const task = tx.get('TASK', action.id);
       if (task?.status.state !== 'NEW') return;
@@ -42,8 +42,8 @@ export function applyAction(tx: Transaction, action: Action, nowMs: number): voi
   }
 }
 
-/** An address that the service gives up goes into quarantine by the same write, whoever leads then. */
-function placeService(tx: Transaction, { id, ports, virtualAddresses }: Action & { type: 'service' }): void {
+/** An address that the service releases is quarantined in the same transaction, so a change of leader cannot lose it. */
+function writeService(tx: Transaction, { id, ports, virtualAddresses }: Action & { type: 'service' }): void {
   const kept = new Set(virtualAddresses.map(({ networkId }) => networkId));
   const given = tx.get('SERVICE', id)?.virtualAddresses ?? [];
   for (const address of given)
@@ -51,7 +51,7 @@ function placeService(tx: Transaction, { id, ports, virtualAddresses }: Action &
   tx.patch('SERVICE', id, { ports, virtualAddresses });
 }
 
-function placeTask(tx: Transaction, { id, endpoints }: Action & { type: 'task' }, nowMs: number): void {
+function writeTask(tx: Transaction, { id, endpoints }: Action & { type: 'task' }, nowMs: number): void {
   const task = tx.get('TASK', id);
   if (task?.status.state !== 'NEW' || compareTaskStates(task.desiredState, 'RUNNING') > 0) {
     throw new AppError('conflict', `task ${id} no longer needs addresses`);

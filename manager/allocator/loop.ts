@@ -4,7 +4,7 @@ import { applyAction } from './apply.ts';
 import { AllocatorModel } from './model.ts';
 import { passActionsMax, releaseAddresses, planAllocation, type AcknowledgedVersion } from './plan.ts';
 
-/** How often the quarantine is looked through while anything is in it. */
+/** How often quarantined endpoints are checked. */
 const quarantinePeriodMs = 500;
 
 export interface AllocatorOptions {
@@ -12,11 +12,11 @@ export interface AllocatorOptions {
   readonly clock: Clock;
   readonly log: Log;
   readonly random: Random;
-  /** What the agents have reported about a network's version: known to whoever talks to them. */
+  /** The network versions that agents have acknowledged to the dispatcher. */
   readonly acknowledged: AcknowledgedVersion;
 }
 
-/** Gives out subnets, addresses, ports and node numbers. Runs on the leader, for one term. */
+/** Allocates subnets, addresses, ports and node numbers. Runs on the leader, for one term. */
 export function startAllocator({ store, clock, log, random, acknowledged }: AllocatorOptions): Running {
   const projection = new Projection(store, (view) => AllocatorModel.build(view));
   return follow({
@@ -33,7 +33,7 @@ export function startAllocator({ store, clock, log, random, acknowledged }: Allo
           for (const action of refused) if (action.type === 'task') releaseAddresses(action.endpoints, model);
           if (actions.length >= passActionsMax) return clock.now();
         } catch (error) {
-          // Nobody knows now what of the plan was stored.
+          // Any part of the plan may have been stored.
           projection.drop();
           throw error;
         }

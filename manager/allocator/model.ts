@@ -15,22 +15,22 @@ import { isCoordinated, NetworkAddresses } from './network-addresses.ts';
 import { NumberPool } from './number-pool.ts';
 import { PortRegistry } from './port-registry.ts';
 
-/** Below are ids that other software on the hosts likes to use. */
+/** Other software on the hosts tends to use lower VNIs. */
 const vniFirst = 4096;
 const vniLast = 2 ** 24 - 1;
 const nodeNumberLast = 65_534;
 
-/** Everything that is given out, so that giving out one more costs the same however large the cluster is; and what is left to do. */
+/** Indexes all allocations, so that a new one takes constant time, and tracks the pending work. */
 export class AllocatorModel implements Model {
   readonly networks = new Map<string, NetworkAddresses>();
   readonly vnis = new NumberPool(vniFirst, vniLast);
   readonly nodeNumbers = new NumberPool(1, nodeNumberLast);
   readonly ports = new PortRegistry();
   readonly macs = new Set<string>();
-  /** Services that cannot have what they ask for, and why: their tasks wait. */
+  /** The reason, by ID, why a service cannot be allocated. Its tasks wait. */
   readonly blocked = new Map<string, string>();
-  /** Fixed addresses that services ask for: nobody else gets them by chance, not even while their owners have no task. */
-  readonly #promised = new Map<string, readonly string[]>();
+  /** Static addresses by service. They are never allocated dynamically, even while the service has no task. */
+  readonly #staticAddresses = new Map<string, readonly string[]>();
   /** Endpoints in quarantine: id -> network. */
   readonly quarantine = new Map<string, string>();
 
@@ -39,13 +39,13 @@ export class AllocatorModel implements Model {
   /** How many nodes are in each host network. */
   readonly #hostNetworks = new Map<string, number>();
 
-  /** Ids to look at, by kind. What cannot be served yet stays. */
+  /** The IDs to process, by kind. Those that cannot be allocated yet stay. */
   readonly todo = {
     nodes: new Set<string>(),
     networks: new Set<string>(),
     services: new Set<string>(),
     tasks: new Set<string>(),
-    /** Tasks that may be over, whose endpoints are to be released then. */
+    /** Tasks that may have ended, whose endpoints must then be released. */
     ended: new Set<string>(),
   };
 
@@ -81,8 +81,7 @@ export class AllocatorModel implements Model {
       case 'CLUSTER':
         this.meshSubnet = undefined;
         return;
-      case 'SECRET':
-      case 'CONFIG':
+      default:
         return;
     }
   }
@@ -101,10 +100,10 @@ export class AllocatorModel implements Model {
     if (!isDone) this.todo.networks.add(now.id);
   }
 
-  /** Begins to give out addresses of a network whose subnets are known. */
+  /** Starts allocating addresses in a network whose subnets are known. */
   openNetwork({ id, spec, subnets }: Pick<Network, 'id' | 'spec' | 'subnets'>): void {
-    const isPromised = (address: string): boolean => this.#promised.values().some((own) => own.includes(address));
-    if (!this.networks.has(id)) this.networks.set(id, new NetworkAddresses(spec.name, subnets, isPromised));
+    const isStatic = (address: string): boolean => this.#staticAddresses.values().some((own) => own.includes(address));
+    if (!this.networks.has(id)) this.networks.set(id, new NetworkAddresses(spec.name, subnets, isStatic));
   }
 
   #countHostNetwork(cidr: string, by: 1 | -1): void {
@@ -129,14 +128,14 @@ export class AllocatorModel implements Model {
   #service(now: Service | undefined, before: Service | undefined): void {
     if (before !== undefined) {
       this.ports.release(before);
-      this.#promised.delete(before.id);
+      this.#staticAddresses.delete(before.id);
     }
     if (now !== undefined) {
       this.ports.reserve(now);
       const fixed = fixedAddresses(now);
-      if (fixed.length > 0) this.#promised.set(now.id, fixed);
+      if (fixed.length > 0) this.#staticAddresses.set(now.id, fixed);
     }
-    for (const { networkId, ...place } of now?.virtualAddresses ?? []) this.networks.get(networkId)?.reserve(place);
+    for (const { networkId, ...taken } of now?.virtualAddresses ?? []) this.networks.get(networkId)?.reserve(taken);
     if (now !== undefined && (now.removing || now.specVersion !== before?.specVersion)) this.todo.services.add(now.id);
   }
 

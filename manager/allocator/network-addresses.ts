@@ -2,7 +2,7 @@ import type { Subnet } from '../../proto/gen/tallship/v1/Subnet.ts';
 import type { Network } from '../../proto/model/index.ts';
 import { AddressPool } from './address-pool.ts';
 
-/** One place in a network; a family that the network lacks is empty. */
+/** The address of a family that the network lacks is empty. */
 export interface EndpointAddresses {
   readonly ipv4: string;
   readonly ipv6: string;
@@ -13,31 +13,31 @@ export class NetworkAddresses {
   readonly name: string;
   readonly #pools: readonly AddressPool[];
 
-  constructor(name: string, subnets: readonly Subnet[], isPromised: (address: string) => boolean) {
+  constructor(name: string, subnets: readonly Subnet[], isStatic: (address: string) => boolean) {
     this.name = name;
-    this.#pools = subnets.map((subnet) => new AddressPool(subnet, isPromised));
+    this.#pools = subnets.map((subnet) => new AddressPool(subnet, isStatic));
   }
 
   get subnets(): Subnet[] {
     return this.#pools.map((pool) => pool.subnet);
   }
 
-  /** One free address of each family that the network has, those asked for where some are, or a sentence that says why there is none. */
+  /** One address of each of the network's families, as requested or else a free one; or an error message. */
   take(request: EndpointAddresses = { ipv4: '', ipv6: '' }): EndpointAddresses | string {
-    const refusal = this.#refusalOf(request.ipv4) ?? this.#refusalOf(request.ipv6);
-    if (refusal !== undefined) return refusal;
+    const conflict = this.#conflictOf(request.ipv4) ?? this.#conflictOf(request.ipv6);
+    if (conflict !== undefined) return conflict;
     this.reserve(request);
-    const place = { ipv4: request.ipv4 || this.#takeOf(4), ipv6: request.ipv6 || this.#takeOf(6) };
-    if (place.ipv4 !== undefined && place.ipv6 !== undefined) return { ipv4: place.ipv4, ipv6: place.ipv6 };
-    const missing = place.ipv4 === undefined ? 4 : 6;
-    this.release({ ipv4: place.ipv4 ?? '', ipv6: place.ipv6 ?? '' });
+    const taken = { ipv4: request.ipv4 || this.#takeFamily(4), ipv6: request.ipv6 || this.#takeFamily(6) };
+    if (taken.ipv4 !== undefined && taken.ipv6 !== undefined) return { ipv4: taken.ipv4, ipv6: taken.ipv6 };
+    const missing = taken.ipv4 === undefined ? 4 : 6;
+    this.release({ ipv4: taken.ipv4 ?? '', ipv6: taken.ipv6 ?? '' });
     const full = this.#pools.filter((pool) => pool.family === missing);
     const subnets = full.map((pool) => pool.subnet.cidr).join(', ');
     const used = full.reduce((sum, pool) => sum + pool.usedCount, 0);
     return `network ${this.name} has no free address: all ${used} of ${subnets} are in use; use a network with a larger subnet`;
   }
 
-  #refusalOf(address: string): string | undefined {
+  #conflictOf(address: string): string | undefined {
     if (address === '') return undefined;
     const answers = this.#pools.map((pool) => pool.isUsed(address)).filter((isUsed) => isUsed !== undefined);
     const subnets = this.#pools.map((pool) => pool.subnet.cidr).join(', ');
@@ -54,7 +54,7 @@ export class NetworkAddresses {
     for (const pool of this.#pools) pool.release(pool.family === 4 ? ipv4 : ipv6);
   }
 
-  #takeOf(family: 4 | 6): string | undefined {
+  #takeFamily(family: 4 | 6): string | undefined {
     const pools = this.#pools.filter((pool) => pool.family === family);
     if (pools.length === 0) return '';
     for (const pool of pools) {
@@ -65,10 +65,7 @@ export class NetworkAddresses {
   }
 }
 
-/**
- * Whether the cluster gives out the network's addresses: for overlays, and for a macvlan whose subnet the user has named. Others are
- * each host's own matter.
- */
+/** Whether the cluster allocates the network's addresses, as it does for overlays, and for macvlan with an explicit subnet. */
 export function isCoordinated({ spec }: Network): boolean {
   return spec.driver === 'overlay' || (spec.driver === 'macvlan' && spec.subnets.length > 0);
 }

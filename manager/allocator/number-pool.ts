@@ -1,9 +1,9 @@
-/** Gives out whole numbers of a range, each once. A number that came back is used again as late as possible. */
+/** Allocates integers from a range. A released number is reused as late as possible. */
 export class NumberPool {
   readonly #first: number;
   readonly #last: number;
   readonly #used = new Set<number>();
-  /** Never given out by choice, but held all the same. */
+  /** Reserved numbers outside the range. */
   readonly #outside = new Set<number>();
   #next: number;
 
@@ -26,7 +26,7 @@ export class NumberPool {
     return this.#used.has(number) || this.#outside.has(number);
   }
 
-  /** Marks a number as used that is known from before, or was asked for by itself. */
+  /** Marks a stored or explicitly requested number as used. */
   reserve(number: number): void {
     if (number < this.#first || number > this.#last) {
       this.#outside.add(number);

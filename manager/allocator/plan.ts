@@ -22,7 +22,7 @@ import { chooseSubnets } from './subnets.ts';
 export type AcknowledgedVersion = (networkId: string) => number;
 
 export interface AllocatorInput {
-  /** Addresses that are planned are marked in it as used; whoever fails to store a plan makes the model anew. */
+  /** Planned addresses are marked as used in it, so it must be rebuilt if a plan is not stored. */
   readonly model: AllocatorModel;
   readonly view: View;
   readonly acknowledged: AcknowledgedVersion;
@@ -30,20 +30,20 @@ export interface AllocatorInput {
   readonly nowMs: number;
 }
 
-/** A host that cannot be heard may still run the container of a task that was given up: its addresses rest for so long. */
+/** An unreachable host may still run the container of an abandoned task, so its addresses are quarantined for this long. */
 const downRestMs = 5 * 60_000;
-/** A host that is back stops such containers; this covers their grace period. */
+/** A host that reconnects stops such containers; this covers their grace period. */
 const returnRestMs = 30_000;
 
 /** Of tasks, per pass: a longer pass would block the event loop and overflow the watch. */
 export const passActionsMax = 2000;
 
-/** What is to be written; `waits` when the object cannot be served yet and only that is said. */
+/** `waits` is set if the object cannot be allocated yet, and the actions only report that. */
 type Planned = readonly Action[] | { readonly waits: readonly Action[] };
 
 const later: Planned = { waits: [] };
 
-/** Serves everything in the model's `todo` that can be served now, in the order in which one needs the other. */
+/** Plans everything in the model's `todo` that can be allocated now, in dependency order. */
 export function planAllocation(input: AllocatorInput): Action[] {
   const { todo, meshSubnet: known } = input.model;
   const mesh = known ?? meshSubnet(input.view);
@@ -59,7 +59,7 @@ export function planAllocation(input: AllocatorInput): Action[] {
   ];
 }
 
-/** Plans each id; what has to wait stays in the list for the next time. */
+/** IDs that have to wait stay in the set for the next pass. */
 function drain(ids: Set<string>, plan: (id: string) => Planned, actionsMax = Infinity): Action[] {
   const actions: Action[] = [];
   for (const id of ids) {
@@ -71,7 +71,7 @@ function drain(ids: Set<string>, plan: (id: string) => Planned, actionsMax = Inf
   return actions;
 }
 
-/** Ends the quarantine of addresses that no host can confuse any more. */
+/** Ends the quarantine of addresses that no host still associates with their old endpoint. */
 function planFreeing({ model, view, acknowledged, nowMs }: AllocatorInput): Action[] {
   const versions = new Map<string, number>();
   const reached = (networkId: string, version: number): boolean => {
@@ -82,12 +82,12 @@ function planFreeing({ model, view, acknowledged, nowMs }: AllocatorInput): Acti
   return [...model.quarantine].flatMap(([endpointId, networkId]) => {
     const endpoint = view.get('ENDPOINT', endpointId);
     const isFree =
-      endpoint !== undefined && reached(networkId, endpoint.version) && restsUntil(endpoint, view, nowMs) <= nowMs;
+      endpoint !== undefined && reached(networkId, endpoint.version) && quarantineEndMs(endpoint, view, nowMs) <= nowMs;
     return isFree ? [{ type: 'free' as const, endpointId }] : [];
   });
 }
 
-function restsUntil(endpoint: Endpoint, view: View, nowMs: number): number {
+function quarantineEndMs(endpoint: Endpoint, view: View, nowMs: number): number {
   const node = view.get('NODE', endpoint.nodeId);
   if (node === undefined) return 0;
   const changedAtMs = pastTime(node.updatedAtMs, nowMs);
@@ -100,7 +100,7 @@ function planRelease(taskId: string, { view }: AllocatorInput): Action[] {
   if (task !== undefined && !isFinal(task.status.state)) return [];
   return view.endpointsOfTask(taskId).flatMap((endpoint): Action[] => {
     if (endpoint.released) return [];
-    // No host has ever heard of an endpoint without a node.
+    // An endpoint without a node was never sent to a host.
     return [{ type: endpoint.nodeId === '' ? 'free' : 'release', endpointId: endpoint.id }];
   });
 }
@@ -115,10 +115,10 @@ function planNode(id: string, mesh: string, { view, model, random }: AllocatorIn
   return [{ type: 'node', id, number, ingress, mac: newMac(model, random) }];
 }
 
-/** Never made from an address: a host that still knows an address's old owner would send to the new one's neighbour. */
+/** Never derived from the IP address: a host with a stale FDB entry would send the new endpoint's frames to the old one's node. */
 function newMac(model: AllocatorModel, random: Random): string {
   for (;;) {
-    // The second-lowest bit of the first byte says that the number is not a manufacturer's.
+    // The second-lowest bit of the first byte marks it as locally administered.
     const bytes = [0x02, ...Array.from({ length: 5 }, () => Math.floor(random() * 256))];
     const mac = bytes.map((byte) => byte.toString(16).padStart(2, '0')).join(':');
     if (model.macs.has(mac)) continue;
@@ -133,7 +133,7 @@ function planNetwork(id: string, { view, model }: AllocatorInput): Planned {
   if (network === undefined) return [];
   if (cluster === undefined) return later;
   if (network.removing || !isCoordinated(network) || network.subnets.length > 0) return [];
-  // Networks of this very plan are not in the view yet.
+  // The networks of this plan are not in the view yet.
   const networks = view
     .list('NETWORK')
     .map((other) => ({ ...other, subnets: [...(model.networks.get(other.id)?.subnets ?? other.subnets)] }));
@@ -170,19 +170,19 @@ function block(serviceId: string, reason: string, model: AllocatorModel): Planne
   return later;
 }
 
-/** A service keeps its address for as long as it is in the network, also while DNS answers with its tasks' own ones. */
+/** A service keeps its virtual IP while it is attached to the network, even in `dnsrr` mode. */
 function chooseVirtualAddresses(service: Service, view: View, model: AllocatorModel): VirtualAddress[] | string {
   const chosen: VirtualAddress[] = [];
   const taken: VirtualAddress[] = [];
   for (const network of coordinatedNetworks(service.spec.task.networks, view)) {
     const present = service.virtualAddresses.find(({ networkId }) => networkId === network.id);
     if (present === undefined && service.spec.endpointMode === 'DNSRR') continue;
-    const place = present ?? takePlace(network, model);
-    if (typeof place === 'string') {
+    const addresses = present ?? takeAddresses(network, model);
+    if (typeof addresses === 'string') {
       for (const one of taken) model.networks.get(one.networkId)?.release(one);
-      return place;
+      return addresses;
     }
-    const address = { networkId: network.id, ipv4: place.ipv4, ipv6: place.ipv6 };
+    const address = { networkId: network.id, ipv4: addresses.ipv4, ipv6: addresses.ipv6 };
     if (present === undefined) taken.push(address);
     chosen.push(address);
   }
@@ -194,7 +194,7 @@ function coordinatedNetworks(requests: readonly NetworkWish[], view: View): Netw
   return [...networks].filter((network) => network !== undefined).filter(isCoordinated);
 }
 
-function takePlace(
+function takeAddresses(
   network: Network,
   model: AllocatorModel,
   attachment?: EndpointAddresses,
@@ -216,8 +216,8 @@ function planTask(id: string, { view, model, random }: AllocatorInput): Planned 
 }
 
 /**
- * A fixed address does not rest with a dead host: whoever asks for it gets it as soon as the task that had it is told
- * to stop. Should that host live on unheard, all others send to the new owner.
+ * A static address skips a dead host's quarantine: it is reassigned once its task is told to stop. If that host is only partitioned,
+ * all others send to the new task.
  */
 function planHandOver(attachment: NetworkWish, view: View): Action[] {
   const isAskedFor = ({ ipv4, ipv6 }: EndpointAddresses): boolean =>
@@ -240,20 +240,20 @@ function planEndpoints(task: Task, view: View, model: AllocatorModel, random: Ra
   const endpoints: NewEndpoint[] = [];
   for (const network of coordinatedNetworks(task.spec.networks, view)) {
     const requests = task.spec.networks.filter((attachment) => attachment.network === network.id);
-    const place = takePlace(network, model, requests[0]);
-    if (typeof place === 'string') {
+    const addresses = takeAddresses(network, model, requests[0]);
+    if (typeof addresses === 'string') {
       releaseAddresses(endpoints, model);
-      return place;
+      return addresses;
     }
     const aliases = [...new Set(requests.flatMap((attachment) => attachment.aliases))];
     // Overlays forward by MAC address, so a task and its replacement cannot share one there.
     const fixedMac = network.spec.driver === 'macvlan' ? requests[0]?.mac.toLowerCase() : undefined;
-    endpoints.push({ networkId: network.id, ...place, mac: fixedMac || newMac(model, random), aliases });
+    endpoints.push({ networkId: network.id, ...addresses, mac: fixedMac || newMac(model, random), aliases });
   }
   return endpoints;
 }
 
-/** Addresses of a plan that came to nothing. */
+/** Releases the addresses of a plan that was not stored. */
 export function releaseAddresses(endpoints: readonly NewEndpoint[], model: AllocatorModel): void {
   for (const endpoint of endpoints) {
     model.networks.get(endpoint.networkId)?.release(endpoint);

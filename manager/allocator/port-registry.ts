@@ -10,7 +10,7 @@ function keyOf(port: Pick<PublishedPort, 'protocol' | 'publishedPort'>): string 
   return `${port.publishedPort}/${port.protocol.toLowerCase()}`;
 }
 
-/** Which service holds which port: `INGRESS` ones on every node for itself, `HOST` ones only where its tasks run. */
+/** The owners of published ports. An `INGRESS` port is exclusive on every node, a `HOST` port only where its tasks run. */
 export class PortRegistry {
   /** Port -> mode -> services. */
   readonly #owners = new Map<string, { readonly INGRESS: Map<string, string>; readonly HOST: Map<string, string> }>();
@@ -28,10 +28,7 @@ export class PortRegistry {
     for (const port of held(service)) this.#owners.get(keyOf(port))?.[port.mode].delete(service.id);
   }
 
-  /**
-   * The spec's ports with numbers for those that left the choice to us, keeping what the service has; or a sentence that says which port
-   * somebody else holds.
-   */
+  /** The spec's ports with dynamic ones assigned, keeping the service's current numbers; or a message that names a conflict. */
   complete(service: PortOwner): PublishedPort[] | string {
     const kept = [...service.ports];
     const completed: PublishedPort[] = [];

@@ -18,12 +18,12 @@ import {
   type Network,
 } from '../../proto/model/index.ts';
 
-/** What a new subnet must keep clear of. */
+/** What a new subnet must not overlap. */
 export interface SubnetContext {
   readonly cluster: Cluster;
   /** Every other network of the cluster. */
   readonly networks: readonly Network[];
-  /** Addresses by which nodes reach each other: a subnet that holds one would cut its hosts off. */
+  /** The addresses at which nodes reach each other. A subnet that contains one would disconnect hosts. */
   readonly nodeAddresses: readonly string[];
   /** Networks that hosts reach directly. Pools avoid them; an explicit subnet may overlap them. */
   readonly hostNetworks: readonly string[];
@@ -38,13 +38,10 @@ interface Occupied {
   readonly owner: string;
 }
 
-/** Subnets tried in a pool before it counts as full: bounds the search in a hopeless pool. */
+/** Bounds the search in an exhausted pool. */
 const candidatesMax = 100_000;
 
-/**
- * The subnets that a network gets: those its user named, and one from the pools for each family that is wanted besides. A sentence when
- * that cannot be.
- */
+/** The subnets of the spec, and one from the pools for each further family that is needed; or an error message. */
 export function chooseSubnets(network: Network, context: SubnetContext): Subnet[] | string {
   const { spec } = network;
   const occupied = occupiedBy(network, context);
@@ -113,7 +110,7 @@ function freeSubnet(family: Family, cluster: Cluster, occupied: readonly Occupie
   return undefined;
 }
 
-/** The first free subnet behind the highest one in use, so that a removed network's addresses rest for long; then any free one. */
+/** The first free subnet after the highest one in use, so that a removed network's addresses are reused late; then any free one. */
 function freeIn(pool: Cidr, prefix: number, occupied: readonly Occupied[]): Cidr | undefined {
   const inPool = occupied.filter((other) => overlaps(pool, other.cidr)).map((other) => other.cidr);
   const own = inPool.filter((cidr) => cidr.prefix === prefix).map((cidr) => cidr.base);

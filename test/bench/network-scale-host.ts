@@ -11,6 +11,7 @@ import {
   serviceOf,
   stateOf,
 } from '../../agent/network/testing/large-cluster.ts';
+import { systemClock } from '../../proto/base/index.ts';
 
 /** `network-scale-host.ts DIRECTORY NODES SERVICES CHANGES`, in an empty network namespace: prints CPU milliseconds per change. */
 
@@ -36,7 +37,8 @@ async function measure(count: number, change: (number: number) => Promise<void>)
 const network = await openNetwork({
   stateDirectory: `${directory}/state`,
   runDirectory: `${directory}/run`,
-  nameServers: createNameServers(),
+  nameServers: createNameServers(undefined, systemClock),
+  clock: systemClock,
   log: { warn: (details, message) => console.error(message, details) },
 });
 try {

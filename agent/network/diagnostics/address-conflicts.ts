@@ -1,7 +1,7 @@
 import { sleep, type Clock } from '../../../proto/base/index.ts';
-import { ArpSocket, Netlink, addressDump, parseAddress } from '../../host/index.ts';
+import { ArpSocket, Netlink } from '../../host/index.ts';
 import { familyOf } from '../ip.ts';
-import { readLinks } from '../kernel.ts';
+import { readAddresses, readLinks } from '../kernel.ts';
 import { withoutPrefixLength } from '../records.ts';
 
 const waitMs = 300;
@@ -10,7 +10,7 @@ const waitMs = 300;
 export async function findAddressConflicts(clock: Clock, address: string, namespace?: string): Promise<string[]> {
   using netlink = Netlink.open(namespace);
   const links = await readLinks(netlink);
-  const addresses = (await netlink.dump(addressDump.type, addressDump.body)).map(parseAddress);
+  const addresses = await readAddresses(netlink);
   const own = addresses.find((each) => withoutPrefixLength(each.address) === address);
   const link = links.find(({ index, mac }) => index === own?.index && mac.length === '00:00:00:00:00:00'.length);
   if (link === undefined || familyOf(address) !== 'ipv4') return [];

@@ -4,8 +4,7 @@ import type { Context } from '../context.ts';
 import { datagramRoutes, findDatagramRoute } from '../firewall-plan.ts';
 import { firewallState } from '../host-plan.ts';
 import { canonical } from '../ip.ts';
-import { withoutPrefixLength } from '../records.ts';
-import type { SandboxRecord } from '../records.ts';
+import { withoutPrefixLength, type SandboxRecord } from '../records.ts';
 import { findAddressConflicts } from './address-conflicts.ts';
 
 /** The agent deletes conntrack entries shortly after a task leaves, so a fault must outlast this. */

@@ -1,6 +1,5 @@
 import type { HopObservation } from '../../../proto/model/index.ts';
-import { addressBytes, readAddress } from '../../host/index.ts';
-import type { PacketCondition } from '../../host/index.ts';
+import { addressBytes, readAddress, type PacketCondition } from '../../host/index.ts';
 import { familyOf } from '../ip.ts';
 
 /** PURE. Recognizes the packets of a traced connection, plain or inside VXLAN. */

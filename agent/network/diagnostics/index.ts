@@ -3,8 +3,7 @@ import type { Context } from '../context.ts';
 import type { SandboxRecord } from '../records.ts';
 import type { ForwardServer } from '../types.ts';
 import { auditHost } from './audit.ts';
-import { PacketCapture } from './packet-capture.ts';
-import type { CaptureRequest } from './packet-capture.ts';
+import { PacketCapture, type CaptureRequest } from './packet-capture.ts';
 
 /** The DNS servers to which a container's queries for external names go. */
 export interface Upstreams {

@@ -8,8 +8,7 @@ import { familyOf, isAddress } from '../ip.ts';
 import { readLinks } from '../kernel.ts';
 import { readDropCounters, risenCounters } from './drop-counters.ts';
 import { FirewallTrace, matchOf } from './firewall-trace.ts';
-import { patternsOf, readPacket } from './flow.ts';
-import type { Flow, FlowPattern } from './flow.ts';
+import { patternsOf, readPacket, type Flow, type FlowPattern } from './flow.ts';
 
 export interface CaptureRequest {
   readonly flow: Flow;

@@ -1,23 +1,18 @@
-import { closeSync, openSync } from 'node:fs';
 import { AppError } from '../../../proto/rpc/error.ts';
 import {
   Netlink,
   addAddress,
-  addressDump,
   changeLink,
   createLink,
-  getLink,
-  parseAddress,
-  parseLink,
   removeAddress,
   removeLink,
   run,
   runOrThrow,
 } from '../../host/index.ts';
 import type { Link } from '../../host/index.ts';
+import { readAddresses, readLink, withNamespace } from '../kernel.ts';
 import { tunnelPrefixLength } from './addressing.ts';
-import { keepaliveSeconds } from './plan.ts';
-import type { PeerChanges, PeerStatus, TunnelState } from './plan.ts';
+import { keepaliveSeconds, type PeerChanges, type PeerStatus, type TunnelState } from './plan.ts';
 
 export interface DeviceStatus {
   readonly publicKey: string;
@@ -40,18 +35,16 @@ export class WireguardDevice {
 
   async link(): Promise<Link | undefined> {
     using inside = Netlink.open(this.#namespace);
-    return await this.#find(inside);
+    return await readLink(inside, this.#name).catch(() => undefined);
   }
 
   async ensureLink({ mtu, tunnelAddress }: TunnelState): Promise<void> {
+    if ((await this.link()) === undefined) await this.#create();
     using inside = Netlink.open(this.#namespace);
-    if ((await this.#find(inside)) === undefined) await this.#create();
-    const link = parseLink(await inside.ask(getLink(this.#name)));
+    const link = await readLink(inside, this.#name);
     const { index } = link;
     const address = `${tunnelAddress}/${tunnelPrefixLength}`;
-    const present = (await inside.dump(addressDump.type, addressDump.body))
-      .map(parseAddress)
-      .filter((each) => each.index === index && !each.address.includes(':'));
+    const present = (await readAddresses(inside)).filter((each) => each.index === index && !each.address.includes(':'));
     await inside.applyAll([
       // The path monitor reports path MTUs to the kernel through loopback.
       changeLink(loopbackIndex, { up: true }, 'lo'),
@@ -98,25 +91,16 @@ export class WireguardDevice {
     return (await runOrThrow('wg', [command, this.#name, ...args], options)).stdout;
   }
 
-  #find(netlink: Netlink): Promise<Link | undefined> {
-    return netlink.ask(getLink(this.#name)).then(parseLink, () => undefined);
-  }
-
   async #create(): Promise<void> {
     const name = this.#name;
-    using home = Netlink.open();
-    const [error] = await home.apply([createLink({ name, kind: { kind: 'wireguard' } })]);
+    using hostNetlink = Netlink.open();
+    const [error] = await hostNetlink.apply([createLink({ name, kind: { kind: 'wireguard' } })]);
     // It exists if an agent died before moving it.
     if (error !== undefined && error.errno !== 'EEXIST') await startWireguardGo(name);
     // wireguard-go looks its interface up by name while it starts, and answers only afterwards.
     await runOrThrow('wg', ['show', name, 'listen-port'], { timeoutMs });
-    const { index } = parseLink(await home.ask(getLink(name)));
-    const namespace = openSync(this.#namespace, 'r');
-    try {
-      await home.applyAll([changeLink(index, { namespace }, name)]);
-    } finally {
-      closeSync(namespace);
-    }
+    const { index } = await readLink(hostNetlink, name);
+    await withNamespace(this.#namespace, (namespace) => hostNetlink.applyAll([changeLink(index, { namespace }, name)]));
   }
 }
 

@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { sleep, type Clock } from '../../../proto/base/index.ts';
 import type { NodeNetwork } from '../../../proto/gen/tallship/v1/NodeNetwork.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
-import { run, runOrThrow, spawnDetached } from '../../host/index.ts';
+import { run, runOrThrow, spawnProcess } from '../../host/index.ts';
 import { ingressAddresses } from '../host-plan.ts';
 
 const table = 'inet tallship-mesh';
@@ -60,10 +60,11 @@ export class MeshGuard {
     // Being a writer itself, nft never reads the end of the file.
     const input = openSync(this.#fifo, 'r+');
     try {
-      spawnDetached('nft', ['--interactive'], {
+      spawnProcess('nft', ['--interactive'], {
         descriptors: { 0: input },
         env: { HOME: dirname(this.#fifo) },
         cwd: '/',
+        newSession: true,
       });
     } finally {
       closeSync(input);

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 import type { Reconciler } from '../../../proto/base/index.ts';
 import type { ObservedEncryption, ObservedPeer } from '../../../proto/model/encryption.ts';
 import { deleteNamespace, isNamespace, noticeGroup } from '../../host/index.ts';
-import type { BaseContext } from '../context.ts';
+import type { BaseContext } from '../base-context.ts';
 import { encryptsAll } from '../host-plan.ts';
 import { ensureNamespace } from '../kernel.ts';
 import { attempted, kernelChanges, reconcileDelayMs, startReconciler, whenChanged } from '../reconciling.ts';

@@ -1,0 +1,17 @@
+import type { Clock, Notifier } from '../../proto/base/index.ts';
+import type { Netlink } from '../host/index.ts';
+import type { NetworkModel } from './model.ts';
+
+/** What exists before any component. */
+export interface BaseContext {
+  readonly model: NetworkModel;
+  /** A socket in the host's namespace. */
+  readonly hostNetlink: Netlink;
+  readonly runDirectory: string;
+  /** The directory of the namespace files. */
+  readonly namespaces: string;
+  /** Reports the name of a container's bridge port that is missing from the kernel. */
+  readonly lostPorts: Notifier<string>;
+  readonly clock: Clock;
+  readonly report: (message: string, details: object) => void;
+}
