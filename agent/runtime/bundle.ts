@@ -7,6 +7,7 @@ import type { Sandbox } from '../network/types.ts';
 import type { ContainerConfig } from './config.ts';
 import type { OciMount, OciProcess, OciSpec } from './oci/spec.ts';
 import { idMapOf } from './user-namespace.ts';
+import { pristineResolvConf } from './resolv-conf.ts';
 
 /** Where Docker mounts the init. */
 const initTarget = '/sbin/docker-init';
@@ -46,6 +47,7 @@ export async function writeEtcFiles(
   await Promise.all(
     Object.entries(files).map(([name, text]) => writeFile(join(directory, name), text, { mode: 0o644 })),
   );
+  await writeFile(join(directory, pristineResolvConf), sandbox.resolvConf);
   return Object.keys(files).map((name) => ({
     destination: `/etc/${name}`,
     type: 'bind',

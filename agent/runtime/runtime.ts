@@ -1,10 +1,12 @@
 import type { FSWatcher } from 'node:fs';
 import type { Readable } from 'node:stream';
+import type { Reconciler } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { StepRunner } from '../build/types.ts';
 import type { LogQuery, LogRecord, LogSource } from '../logs/types.ts';
 import type { AttachmentRequest } from '../network/types.ts';
 import { adoptAll } from './adopt.ts';
+import { etcDirectory } from './bundle.ts';
 import type { ContainerConfig, FileSpec } from './config.ts';
 import { resolveContainerPath, shownPath, statResolvedPath, viewFiles } from './container-files.ts';
 import type { Container } from './container.ts';
@@ -17,6 +19,7 @@ import { Execs, type CollectedOutput, type CollectOptions } from './execs.ts';
 import { watchExits } from './exits.ts';
 import { setFrozen } from './freeze.ts';
 import { Lifecycle, withContainerLock } from './lifecycle.ts';
+import { followResolvConf } from './resolv-conf.ts';
 import type {
   ContainerUpdate,
   CopyInOptions,
@@ -52,6 +55,7 @@ export class ContainerRuntime implements Runtime {
   readonly #lifecycle: Lifecycle;
   readonly runStep: StepRunner;
   #watcher: FSWatcher | undefined;
+  #resolvConf: Reconciler | undefined;
 
   constructor(context: Context) {
     this.#context = context;
@@ -67,6 +71,7 @@ export class ContainerRuntime implements Runtime {
       if (entry !== undefined) this.#lifecycle.onExit(entry);
     });
     await adoptAll(this.#context, this.#lifecycle);
+    this.#resolvConf = followResolvConf(this.#context, (id) => etcDirectory(this.#context.paths.bundle(id)));
   }
 
   #entry(ref: string): ContainerEntry {
@@ -287,6 +292,7 @@ export class ContainerRuntime implements Runtime {
 
   async close(): Promise<void> {
     this.#watcher?.close();
+    await this.#resolvConf?.stop();
     this.#lifecycle.close();
     await this.#context.logs.close();
   }

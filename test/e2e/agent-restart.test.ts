@@ -60,8 +60,20 @@ it("a running container follows a change of the host's resolver", async (t) => {
   const original = await shell('cat /etc/resolv.conf');
   t.after(() => shell('printf %s "$0" >/etc/resolv.conf', original));
   await shell('timeout 120 "$0" -e "$1" >/dev/null 2>&1 &', process.execPath, server);
-  await shell('echo nameserver 127.0.0.54 >/etc/resolv.conf');
+  await onWorker('run', '-d', '--name', 'on-host', '--network', 'host', cluster.image);
+  await onWorker('run', '-d', '--name', 'edited', cluster.image);
+  t.after(() => onWorker('rm', '-f', 'on-host', 'edited'));
+  await onWorker('exec', 'edited', 'sh', '-c', 'echo search own.test >/etc/resolv.conf');
+  await shell('printf "nameserver 127.0.0.54\\nsearch example.test\\n" >/etc/resolv.conf');
   await eventually('the container asks the new server', async () =>
     (await inTask(cluster, task, ['busybox', 'nslookup', '-type=a', 'pay.example.test.'])).includes('192.0.2.7'),
   );
+  const resolvConf = (name: string): Promise<string> => onWorker('exec', name, 'cat', '/etc/resolv.conf');
+  await eventually('the task has the new search domain', async () =>
+    (await inTask(cluster, task, ['cat', '/etc/resolv.conf'])).includes('search example.test'),
+  );
+  await eventually("a container on the host's network has the new server", async () =>
+    (await resolvConf('on-host')).includes('127.0.0.54'),
+  );
+  assert.equal(await resolvConf('edited'), 'search own.test\n');
 });
