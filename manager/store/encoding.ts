@@ -36,7 +36,8 @@ export function toStored(kind: StoredKind, object: AnyObject, version: number, i
 
 /** Reads what any version wrote. Undefined for an unknown kind. */
 export function fromStored(written: StoredObject): { kind: StoredKind; object: AnyObject } | undefined {
-  const { service } = written;
+  const { service, task } = written;
+  if (task !== undefined) return { kind: 'TASK', object: withOptions(task, task.labels) };
   if (service !== undefined) return { kind: 'SERVICE', object: withOptions(service, service.spec.labels) };
   const stored = fromRecord(written);
   for (const kind of kinds) {

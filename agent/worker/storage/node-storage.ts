@@ -7,7 +7,7 @@ import { isWritableProjectFile } from '../../../proto/model/data-mounts.ts';
 import {
   dataMountsOf,
   describeSource,
-  disposableLabel,
+  defaultOptions,
   isBindSource,
   isEqual,
   normalizeSource,
@@ -183,7 +183,7 @@ export class NodeStorage {
 
   /** Includes disposable ones, because the label can be removed while the task runs. */
   #bindsOf(task: Task): { path: string; isProjectData: boolean }[] {
-    return dataMountsOf({ ...task, labels: { ...task.labels, [disposableLabel]: '' } })
+    return dataMountsOf(task, defaultOptions)
       .filter(({ source }) => isBindSource(source))
       .map(({ source, mount }) => ({
         path: sourceOnNode(source, this.#options.node),

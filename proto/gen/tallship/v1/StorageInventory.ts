@@ -17,7 +17,7 @@ export interface StorageInventoryInput {
    */
   'formerNodeIds'?: (string)[];
   /**
-   * The agent takes part in volume moves.
+   * Tells a version 2 manager that the agent takes part in volume moves.
    */
   'canMove'?: (boolean);
   /**
@@ -40,7 +40,7 @@ export interface StorageInventory {
    */
   'formerNodeIds': (string)[];
   /**
-   * The agent takes part in volume moves.
+   * Tells a version 2 manager that the agent takes part in volume moves.
    */
   'canMove': (boolean);
   /**
