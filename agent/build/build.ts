@@ -3,7 +3,6 @@ import { mkdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock } from '../../proto/base/index.ts';
 import type { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { hostPlatform } from '../host/index.ts';
@@ -28,7 +27,6 @@ export const buildPrefix = 'build-';
 
 /** State shared by all builds on this host. */
 export interface BuilderContext extends BuilderOptions {
-  readonly clock: Clock;
   readonly cache: BuildCache;
   readonly locks: KeyedLock;
   readonly usedMounts: Set<string>;

@@ -1,7 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { systemClock } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { buildImage, buildPrefix } from './build.ts';
 import { unusedMsOf } from './cache-policy.ts';
@@ -17,11 +16,10 @@ export async function openBuilder(options: BuilderOptions): Promise<Builder> {
   if (options.runDirectory !== undefined) await rm(options.runDirectory, { recursive: true, force: true });
   const leftovers = options.images.rootIds().filter((id) => id.startsWith(buildPrefix));
   await Promise.all(leftovers.map((id) => options.images.removeRoot(id)));
-  const { clock = systemClock } = options;
-  const cache = new BuildCache(options.root, options.images, clock);
+  const cache = new BuildCache(options.root, options.images, options.clock);
   await cache.open();
   await cache.pruneUploads(unusedMsOf({}));
-  const builderContext = { ...options, clock, cache, locks: new KeyedLock(), usedMounts: new Set<string>() };
+  const builderContext = { ...options, cache, locks: new KeyedLock(), usedMounts: new Set<string>() };
   return {
     cache,
     buildImage: (request) => cache.during(() => buildImage(builderContext, request)),

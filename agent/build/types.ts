@@ -69,7 +69,7 @@ export interface BuilderOptions {
   /** The ID map for steps that need no host privileges. If absent, all steps use host IDs. */
   readonly userNamespace?: IdMap;
   readonly log?: { warn(details: object, message: string): void };
-  readonly clock?: Clock;
+  readonly clock: Clock;
 }
 
 /** A client's directory, whose files are transferred on demand. */

@@ -3,13 +3,12 @@ export { KernelError, returnFreeMemory } from './libc.ts';
 export { createPipe, Descriptor, streamOf, tryLock } from './descriptors.ts';
 export { killGroup, signalProcess, spawnPiped, spawnProcess } from './spawn.ts';
 export type { Child, ChildExit, SpawnOptions } from './spawn.ts';
-export { run, runOrThrow, spawnDetached } from './run.ts';
+export { run, runOrThrow } from './run.ts';
 export type { RunOptions, RunResult } from './run.ts';
 export { mount, mountFlags, mountInfo, unmount } from './mount.ts';
 export type { MountEntry, UnmountOptions } from './mount.ts';
 export {
   fsyncPath,
-  fsyncPath as fsyncDirectory,
   getAttribute,
   listAttributes,
   makeNode,

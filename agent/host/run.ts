@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import { AppError } from '../../proto/rpc/error.ts';
-import { killGroup, spawnPiped, spawnProcess } from './spawn.ts';
+import { killGroup, spawnPiped } from './spawn.ts';
 import type { Child, ChildExit, SpawnOptions } from './spawn.ts';
 
 export interface RunOptions extends Pick<SpawnOptions, 'env' | 'cwd' | 'networkNamespace'> {
@@ -73,9 +73,4 @@ async function collect(stream: Socket, child: Child): Promise<string> {
   await ended;
   clearTimeout(timer);
   return Buffer.concat(chunks).toString('utf8');
-}
-
-/** Starts a program that must outlive the agent, in its own session. */
-export function spawnDetached(command: string, args: readonly string[], options: SpawnOptions = {}): Child {
-  return spawnProcess(command, args, { ...options, newSession: true });
 }

@@ -1,6 +1,5 @@
 import { closeSync, mkdirSync, openSync } from 'node:fs';
 import { join } from 'node:path';
-import { systemClock } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { readTextIfReadable, tryLock, writeFileAtomic } from '../host/index.ts';
 import type { RootDriver } from './drivers/driver.ts';
@@ -69,7 +68,7 @@ function limitsOf(limits: UnpackLimits = {}): TreeLimits {
  * `failedPrecondition` if the driver does not work there.
  */
 export async function openImageStore(options: ImageStoreOptions): Promise<ImageStore> {
-  const { root, log = silent, clock = systemClock } = options;
+  const { root, log = silent, clock } = options;
   mkdirSync(root, { recursive: true, mode: 0o711 });
   const lock = lockStore(root);
   try {

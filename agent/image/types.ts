@@ -175,7 +175,7 @@ export interface ImageStoreOptions {
   readonly driver?: StorageDriverName;
   readonly limits?: UnpackLimits;
   readonly log?: ImageLog;
-  readonly clock?: Clock;
+  readonly clock: Clock;
 }
 
 export interface RootOptions {

@@ -1,5 +1,4 @@
 import type { Clock } from '../../proto/base/index.ts';
-import { systemClock } from '../../proto/base/index.ts';
 import type { LogCursor } from '../../proto/gen/tallship/v1/LogCursor.ts';
 import type { LiveLog } from './live-log.ts';
 import { followBatches, type PositionedRecord } from './read.ts';
@@ -21,7 +20,7 @@ export async function* readLines(
   live: LiveLog | undefined,
   after: LogCursor,
   signal: AbortSignal,
-  clock: Clock = systemClock,
+  clock: Clock,
 ): AsyncGenerator<LineBatch> {
   const from = parsePosition(after.stdout < after.stderr ? after.stdout : after.stderr);
   const oldest = (await closedSegments(directory))[0] ?? live?.number ?? (await currentNumber(directory));

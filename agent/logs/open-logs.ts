@@ -1,7 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Clock } from '../../proto/base/index.ts';
-import { systemClock } from '../../proto/base/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { settlesWithin } from '../host/index.ts';
 import { Forwarder } from './forwarder.ts';
@@ -21,7 +20,7 @@ import type { ContainerLogs, LogQuery, LogRecord, LogSetting, LogSource, LogTarg
 export interface LogsOptions {
   /** The default driver, `local` if absent. Its options also apply to containers that select the same driver. */
   readonly defaults?: LogSetting;
-  readonly clock?: Clock;
+  readonly clock: Clock;
   readonly log: { warn(details: object, message: string): void };
 }
 
@@ -47,12 +46,10 @@ export function openLogs(options: LogsOptions): ContainerLogs {
 
 class Logs implements ContainerLogs {
   readonly #options: LogsOptions;
-  readonly #clock: Clock;
   readonly #running = new Map<string, Running>();
 
   constructor(options: LogsOptions) {
     this.#options = options;
-    this.#clock = options.clock ?? systemClock;
   }
 
   check(target: LogTarget): void {
@@ -77,9 +74,9 @@ class Logs implements ContainerLogs {
     const onError = (error: unknown): void =>
       this.#options.log.warn({ id: target.id, error }, 'failed to rotate a log file');
     const retention = retentionOf(target.driver, target.options);
-    const live = await LiveLog.open({ ...target, retention, clock: this.#clock, onError });
+    const live = await LiveLog.open({ ...target, retention, clock: this.#options.clock, onError });
     const sink = sinks[target.driver]?.(target);
-    const forwarder = sink === undefined ? undefined : new Forwarder(live, sink, this.#clock);
+    const forwarder = sink === undefined ? undefined : new Forwarder(live, sink, this.#options.clock);
     this.#running.set(target.id, { live, forwarder });
     return `k8s-file:${join(target.directory, currentName)}`;
   }
@@ -89,7 +86,8 @@ class Logs implements ContainerLogs {
     if (running === undefined) return;
     this.#running.delete(id);
     await running.live.end();
-    if (running.forwarder !== undefined) await settlesWithin(this.#clock, running.forwarder.finished, flushTimeoutMs);
+    if (running.forwarder !== undefined)
+      await settlesWithin(this.#options.clock, running.forwarder.finished, flushTimeoutMs);
   }
 
   async *read(target: LogTarget, query: LogQuery): AsyncGenerator<LogRecord> {
@@ -102,7 +100,7 @@ class Logs implements ContainerLogs {
   source({ id, driver, directory }: LogTarget): LogSource | undefined {
     if (driver === 'none') return undefined;
     const live = this.#running.get(id)?.live;
-    return { directory, lines: (after, signal) => readLines(directory, live, after, signal, this.#clock) };
+    return { directory, lines: (after, signal) => readLines(directory, live, after, signal, this.#options.clock) };
   }
 
   async close(): Promise<void> {

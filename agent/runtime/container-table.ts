@@ -60,7 +60,8 @@ export class ContainerTable {
   /** A task's container can also be found by its `container_name`: the running one, or else the newest. */
   #byComposeName(name: string): ContainerEntry | undefined {
     const named = this.all()
-      .filter(({ container }) => container.config.labels?.['tallship.container-name'] === name)
+      // A standalone container can inherit the label from an image that was committed from a task.
+      .filter(({ container: { config } }) => config.taskId && config.labels?.['tallship.container-name'] === name)
       .toSorted((a, b) => b.container.createdAt.localeCompare(a.container.createdAt));
     return named.find(({ container }) => container.status === 'running') ?? named[0];
   }

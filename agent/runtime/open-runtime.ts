@@ -2,7 +2,6 @@ import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { basename, join, resolve } from 'node:path';
 import type { Clock } from '../../proto/base/index.ts';
-import { systemClock } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { hostFacts, run } from '../host/index.ts';
@@ -40,7 +39,7 @@ export interface RuntimeOptions {
   readonly readArchive: ArchiveReader;
   readonly logs: ContainerLogs;
   readonly log: RuntimeLog;
-  readonly clock?: Clock;
+  readonly clock: Clock;
   /** OCI runtime, by name or path; `crun` when absent. */
   readonly runtimePath?: string;
   /** The parent of all containers' cgroups; default `/tallship`. */
@@ -72,7 +71,6 @@ export async function openRuntime(options: RuntimeOptions): Promise<Runtime> {
 }
 
 async function makeContext(options: RuntimeOptions): Promise<Context> {
-  const { clock = systemClock } = options;
   const paths = new Paths(options.root, options.runDirectory);
   await mkdir(paths.exits, { recursive: true, mode: 0o710 });
   await mkdir(paths.root, { recursive: true, mode: 0o710 });
@@ -87,7 +85,7 @@ async function makeContext(options: RuntimeOptions): Promise<Context> {
     tools: findTools(options, paths),
     seccompCache: new SeccompCache(paths.runtimeState),
     containers: new ContainerTable(),
-    events: new Events(clock),
+    events: new Events(options.clock),
     locks: new KeyedLock(),
     facts,
     appArmor: new AppArmor(appArmorHost, options.log),
@@ -95,7 +93,6 @@ async function makeContext(options: RuntimeOptions): Promise<Context> {
     initPath: initPaths.find((path) => existsSync(path)),
     cgroupParent: options.cgroupParent ?? '/tallship',
     defaults: options.defaults ?? { ulimits: [] },
-    clock,
   };
 }
 

@@ -13,6 +13,8 @@ import { restartBackoff, restartDelay } from './restart-policy.ts';
 import type { EndedRun } from './restart-policy.ts';
 import { hasRecursiveReadOnly, versionWarningFor } from './safe-versions.ts';
 import { signalNumber } from './stop.ts';
+import { ContainerEntry } from './container-entry.ts';
+import { blankContainer } from './create.ts';
 import { ContainerTable } from './container-table.ts';
 
 const config: ContainerConfig = { name: 'x', image: 'y' };
@@ -171,6 +173,20 @@ test('a name counts as taken from the claim on, so that two containers made at o
   assert.ok(containers.isClaimed('sober_cog'));
   containers.freeName('sober_cog', 'a');
   assert.ok(!containers.isClaimed('sober_cog'));
+});
+
+test("only a task's container answers to the container_name in its labels", () => {
+  const containers = new ContainerTable();
+  const add = (id: string, taskId: string): void => {
+    const config = { name: id, image: 'db', taskId, labels: { 'tallship.container-name': 'shop-db' } };
+    containers.add(
+      new ContainerEntry({ ...blankContainer, id, name: id, config, imageId: '', path: '', args: [], createdAt: id }),
+    );
+  };
+  add('2', '');
+  assert.equal(containers.find('shop-db'), undefined);
+  add('1', 't1');
+  assert.equal(containers.find('shop-db')?.id, '1');
 });
 
 test('recursive read-only mounts need crun 1.4 or runc 1.1, and Linux 5.12', () => {

@@ -1,4 +1,3 @@
-import { systemClock } from '../../proto/base/index.ts';
 import { processEnd, settlesWithin, signalProcess } from '../host/index.ts';
 import { timestamp } from './context.ts';
 import type { Context } from './context.ts';
@@ -23,7 +22,7 @@ const killTimeoutMs = 10_000;
  */
 export async function stopContainersForShutdown(options: ShutdownOptions): Promise<void> {
   const paths = new Paths(options.root, options.runDirectory);
-  const { log, clock = systemClock } = options;
+  const { log, clock } = options;
   const context = { paths, tools: findTools(options, paths), log, clock };
   const { containers } = await loadEntries(paths);
   // Waiting for a process does not keep the event loop alive.
