@@ -2,13 +2,11 @@ import { randomInt } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import type { ClusterSpecInput } from '../proto/gen/tallship/v1/ClusterSpec.ts';
 import { formatVersion } from '../proto/model/format.ts';
+import { builtInNetworks } from './api/change-network.ts';
 import { setAutolock } from './api/key-settings.ts';
 import { createToken } from './ca/index.ts';
 import type { ManagerConfig } from './config.ts';
 import type { Store } from './store/index.ts';
-
-/** Docker's predefined networks. There is no `ingress`, because published ports need no network. */
-const builtInNetworks = ['bridge', 'host', 'none'];
 
 /** Restores a backup with this node as the only manager. Its nodes keep valid certificates, and former managers return as workers. */
 export async function restoreCluster(store: Store, { nodeId, hostname }: ManagerConfig, file: string): Promise<void> {

@@ -18,8 +18,8 @@ import { wireguardPortConflicts } from './data-path-port.ts';
 import { refuseUsed } from './users.ts';
 import { refuse, type ObjectChange } from './object-change.ts';
 
-/** Created with the cluster, as in Docker. */
-const builtIn = ['host', 'none', 'bridge'];
+/** Created with the cluster, as in Docker. There is no `ingress`, because published ports need no network. */
+export const builtInNetworks = ['bridge', 'host', 'none'];
 
 export function createNetwork(tx: Transaction, { object }: ObjectChange<'NETWORK'>): Network {
   const spec = { ...object.spec, driver: object.spec.driver === '' ? 'overlay' : object.spec.driver };
@@ -73,7 +73,7 @@ export function updateNetwork(tx: Transaction, network: Network, { object }: Obj
 /** While tasks of removed services still use the network, it is only marked; sweeper.ts deletes it later. */
 export function removeNetwork(tx: Transaction, network: Network): void {
   const { name, driver } = network.spec;
-  if (builtIn.includes(name) && name === driver) {
+  if (builtInNetworks.includes(name) && name === driver) {
     throw new AppError('failedPrecondition', `network ${name} is predefined and cannot be removed`);
   }
   refuseUsed(tx, 'NETWORK', network);

@@ -10,16 +10,10 @@ export function requireManagerVersion(tx: Transaction, name: string, version: nu
   tx.touch('CLUSTER', cluster.id);
   const needed = clusterVersion(tx.view);
   if (version === 0) return;
-  if (needed > 2 && version < needed) {
-    throw new AppError(
-      'failedPrecondition',
-      `the cluster has format version ${needed}, but ${name} reads only up to version ${version}; upgrade it first, or use it as a worker`,
-    );
-  }
-  if (version < 2 && cluster.spec.autolock === true) {
-    throw new AppError(
-      'failedPrecondition',
-      `autolock is on, but ${name} would store the cluster state unencrypted; upgrade it first, or use it as a worker`,
-    );
-  }
+  const refusal = (reason: string): AppError =>
+    new AppError('failedPrecondition', `${reason}; upgrade it first, or use it as a worker`);
+  if (needed > 2 && version < needed)
+    throw refusal(`the cluster has format version ${needed}, but ${name} reads only up to version ${version}`);
+  if (version < 2 && cluster.spec.autolock === true)
+    throw refusal(`autolock is on, but ${name} would store the cluster state unencrypted`);
 }
