@@ -6,7 +6,7 @@ import type { Context } from './context.ts';
 import { Ipv6Fallback } from './ipv6-fallback.ts';
 import type { StateChange } from './model.ts';
 import { attempted, kernelChanges, startReconciler } from './reconciling.ts';
-import { withoutPrefixLength, type EndpointRecord, type SandboxRecord } from './records.ts';
+import { addressesOf, type EndpointRecord, type SandboxRecord } from './records.ts';
 
 export interface ContainerReconcilerOptions extends Omit<BalancerOptions, 'namespace'> {
   /** Restores the container's interfaces, addresses and routes. */
@@ -90,11 +90,10 @@ export class ContainerReconciler {
     // A new backend gets connections only once the overlay can reach it. A container's start does not wait for that.
     if (!this.#isStarting) await attempted(overlays.applied(endpoints.map(({ endpoint }) => endpoint.networkId)));
     this.#isStarting = false;
-    for (const { networkId, device, ipv4, ipv6 } of endpoints.map(({ endpoint }) => endpoint)) {
-      const own = [ipv4, ipv6].map(withoutPrefixLength);
-      const addresses = [...(moved.get(networkId) ?? [])].filter((address) => !own.includes(address));
+    for (const { endpoint } of endpoints) {
+      const addresses = [...(moved.get(endpoint.networkId)?.difference(new Set(addressesOf(endpoint))) ?? [])];
       if (addresses.length === 0 || signal.aborted) continue;
-      await flushNeighbours(this.#sandbox.path, device, addresses).catch((error: unknown) =>
+      await flushNeighbours(this.#sandbox.path, endpoint.device, addresses).catch((error: unknown) =>
         report('failed to flush stale neighbour entries in a container', { error }),
       );
     }

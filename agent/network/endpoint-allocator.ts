@@ -3,7 +3,7 @@ import { AppError } from '../../proto/rpc/error.ts';
 import { familyOf, isAddress, parseSubnet, parseSubnets, subnetHas, type Family } from './ip.ts';
 import type { NetworkModel } from './model.ts';
 import { nextAddress } from './pool.ts';
-import { withoutPrefixLength, type EndpointRecord, type NetworkRecord, type SubnetRecord } from './records.ts';
+import { addressesOf, type EndpointRecord, type NetworkRecord, type SubnetRecord } from './records.ts';
 import type { AttachmentRequest, Endpoint, SandboxRequest } from './types.ts';
 
 /** Chooses the addresses and port name of an endpoint. It is synchronous, so that two containers never get the same. */
@@ -56,10 +56,7 @@ export class EndpointAllocator {
       gateway,
       ...Object.values(reserved),
     ]);
-    return new Set([
-      ...reservedAddresses,
-      ...here.flatMap(({ endpoint }) => [withoutPrefixLength(endpoint.ipv4), withoutPrefixLength(endpoint.ipv6)]),
-    ]);
+    return new Set([...reservedAddresses, ...here.flatMap(({ endpoint }) => addressesOf(endpoint))]);
   }
 
   /** With prefix length; empty where the network lacks the family. */

@@ -276,7 +276,8 @@ export class HostNetwork implements ContainerNetwork {
     const id = model.findNetwork(reference)?.id ?? reference;
     return this.#lock.run(id, async () => {
       const known = model.findNetwork(id);
-      if (known?.scope === 'cluster' && networks.usersOf(known).length > 0) return void this.#pendingRemovals.add(id);
+      if (known?.scope === 'cluster' && model.sandboxesOn(known.id).length > 0)
+        return void this.#pendingRemovals.add(id);
       if (known !== undefined || !this.#pendingRemovals.has(id)) await this.#deleteNetwork(networks.removable(id));
       this.#pendingRemovals.delete(id);
       await this.#applied([]);
@@ -312,11 +313,11 @@ export class HostNetwork implements ContainerNetwork {
 
   /** All nodes of the cluster with their underlay addresses; none after this host has left. */
   async applyNodes(nodes: readonly NodeAddress[]): Promise<void> {
-    const { model, networks } = this.#context;
+    const { model } = this.#context;
     await model.setNodes(hasIpv6() ? nodes : nodes.map(withoutIpv6));
     // Only overlay networks need the gateway.
     const gateway = nodes.length === 0 ? model.findNetwork(gatewayNetworkName) : undefined;
-    if (gateway !== undefined && networks.usersOf(gateway).length === 0) await this.#deleteNetwork(gateway);
+    if (gateway !== undefined && model.sandboxesOn(gateway.id).length === 0) await this.#deleteNetwork(gateway);
     await this.#applied([...model.networks.keys()]);
   }
 
@@ -377,11 +378,7 @@ export class HostNetwork implements ContainerNetwork {
   }
 
   async #finishRemovals(): Promise<void> {
-    const { model, networks } = this.#context;
-    for (const id of this.#pendingRemovals) {
-      const network = model.networks.get(id);
-      if (network === undefined || networks.usersOf(network).length === 0) await this.removeNetwork(id);
-    }
+    for (const id of this.#pendingRemovals) if (this.model.sandboxesOn(id).length === 0) await this.removeNetwork(id);
   }
 }
 

@@ -2,7 +2,7 @@ import { HostNetwork, type NetworkOptions } from './host-network.ts';
 
 export const openNetwork = (options: NetworkOptions): Promise<HostNetwork> => HostNetwork.open(options);
 
-export type { HostNetwork, NetworkInfo, NetworkLog, NetworkOptions } from './host-network.ts';
+export type { HostNetwork, NetworkInfo } from './host-network.ts';
 export type { NetworkRequest } from './networks.ts';
 export { listenersIn, probe } from './probe.ts';
 export { gatewayNetworkName } from './records.ts';

@@ -146,6 +146,7 @@ async function readRouting(
   names: ReadonlyMap<number, string>,
 ): Promise<Pick<NamespaceState, 'routes' | 'rules'>> {
   if (ownsTable === undefined) return { routes: [], rules: [] };
+  const nameOf = (index: number): string => names.get(index) ?? '';
   const [routes, rules] = await Promise.all([
     netlink.dump(routeDump.type, routeDump.body),
     netlink.dump(ruleDump.type, ruleDump.body),
@@ -154,12 +155,7 @@ async function readRouting(
     routes: routes
       .map(parseRoute)
       .filter((route) => ownsTable(route.table))
-      .map(({ destination, gateway, table, index }) => ({
-        destination,
-        gateway,
-        table,
-        device: names.get(index) ?? '',
-      })),
+      .map(({ destination, gateway, table, index }) => ({ destination, gateway, table, device: nameOf(index) })),
     rules: rules.map(parseRule).filter((rule) => ownsTable(rule.table)),
   };
 }

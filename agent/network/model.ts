@@ -7,7 +7,7 @@ import type { PublishedService } from '../../proto/gen/tallship/v1/PublishedServ
 import { isEqual } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import type { VirtualService } from './balancer-plan.ts';
-import { gatewayEndpointOf, ownsHostLink, peersById, type Cluster, type HostModel } from './host-plan.ts';
+import { endpointsOf, gatewayEndpointOf, ownsHostLink, peersById, type Cluster, type HostModel } from './host-plan.ts';
 import { applyIncrement, selectPeers, type PeerChange } from './increments.ts';
 import { NetworkIndex } from './network-index.ts';
 import type { Step } from './plan.ts';
@@ -161,6 +161,10 @@ class Model {
     const network = this.findNetwork(reference);
     if (network === undefined) throw new AppError('notFound', `network ${reference} not found on this host`);
     return network;
+  }
+
+  sandboxesOn(networkId: string): SandboxRecord[] {
+    return [...this.sandboxes.values()].filter((sandbox) => endpointsOf(networkId, [sandbox]).length > 0);
   }
 
   ownsLink(name: string): boolean {

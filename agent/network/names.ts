@@ -1,7 +1,7 @@
 import type { NetworkService } from '../../proto/gen/tallship/v1/NetworkService.ts';
 import { familyOf, type Family } from './ip.ts';
 import type { NetworkIndex } from './network-index.ts';
-import { withoutPrefixLength, type EndpointRecord } from './records.ts';
+import { addressesOf, type EndpointRecord } from './records.ts';
 
 /** PURE. The DNS records of one network. */
 
@@ -23,7 +23,7 @@ export function localNames(endpoints: readonly EndpointRecord[]): NameTable {
   const answers = new Map<string, Record<Family, string[]>>();
   const owners = new Map<string, string>();
   for (const { endpoint } of endpoints) {
-    const addresses = [endpoint.ipv4, endpoint.ipv6].filter(Boolean).map(withoutPrefixLength);
+    const addresses = addressesOf(endpoint);
     for (const address of addresses) owners.set(address, endpoint.dnsNames[0] ?? '');
     for (const name of new Set(endpoint.dnsNames.map((each) => each.toLowerCase()))) {
       const answer = answers.get(name) ?? { ipv4: [], ipv6: [] };

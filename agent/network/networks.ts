@@ -90,7 +90,7 @@ export class Networks {
       if (network === undefined || !own.some((subnet) => taken.some((other) => overlaps(subnet, other)))) continue;
       this.#uncheckedNodes = undefined;
       const subnets = await this.#subnets('bridge', [], { name, ipv6: own.length > 1 });
-      if (this.usersOf(network).length === 0) await this.#model.saveNetwork({ ...network, subnets });
+      if (this.#model.sandboxesOn(network.id).length === 0) await this.#model.saveNetwork({ ...network, subnets });
     }
   }
 
@@ -170,19 +170,13 @@ export class Networks {
     if (network === undefined) throw new AppError('notFound', `network ${reference} not found`);
     if (network.scope === 'local' && predefined.includes(network.name))
       throw new AppError('forbidden', `${network.name} is a pre-defined network and cannot be removed`);
-    const users = this.usersOf(network);
+    const users = this.#model.sandboxesOn(network.id).map(({ request }) => request.containerName);
     if (users.length > 0)
       throw new AppError(
         'forbidden',
         `error while removing network: network ${network.name} has active endpoints: disconnect ${users.join(', ')} first`,
       );
     return network;
-  }
-
-  usersOf({ id }: NetworkRecord): string[] {
-    return [...this.#model.sandboxes.values()]
-      .filter(({ endpoints }) => endpoints.some(({ endpoint }) => endpoint.networkId === id))
-      .map(({ request }) => request.containerName);
   }
 
   async #create(requested: NetworkRequest): Promise<NetworkRecord> {

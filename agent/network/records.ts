@@ -79,3 +79,7 @@ export function isIccEnabled({ options }: NetworkRecord): boolean {
 }
 
 export const withoutPrefixLength = (address: string): string => address.split('/')[0] ?? '';
+
+/** An endpoint's addresses, without prefix lengths. */
+export const addressesOf = ({ ipv4, ipv6 }: Endpoint): string[] =>
+  [ipv4, ipv6].filter(Boolean).map(withoutPrefixLength);

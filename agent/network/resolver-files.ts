@@ -66,6 +66,6 @@ export function hostsText(
   });
   // `hostname -s` and `-d` go by the first two names of the line.
   const names = hostname.includes('.') ? `${hostname} ${hostname.split('.', 1)[0]}` : hostname;
-  const own = addresses.filter((address) => address !== '').map((address) => `${address}\t${names}`);
+  const own = addresses.map((address) => `${address}\t${names}`);
   return [...first, ...extra, ...own].map((line) => `${line}\n`).join('');
 }

@@ -15,7 +15,7 @@ import { attempted, startReconciler, whenChanged } from './reconciling.ts';
 import { repairCounts } from './repairs.ts';
 import { NameTables } from './name-source.ts';
 import { configureDevice, setRoutes } from './attach.ts';
-import { withoutPrefixLength, gatewayNetworkName, providesGateway } from './records.ts';
+import { addressesOf, gatewayNetworkName } from './records.ts';
 import type { EndpointRecord, NetworkRecord, SandboxRecord } from './records.ts';
 import { hostsText, mergeSettings, resolvConfText, type ResolverSettings } from './resolver-files.ts';
 import { setSysctls } from './sysctl.ts';
@@ -176,12 +176,10 @@ export class Sandboxes {
 
   /** Resolves when the containers of a network have its current backends. Those that fail are retried. */
   async balanced(networkId: string): Promise<void> {
-    const members = [...this.#context.model.sandboxes.values()].filter(({ endpoints }) =>
-      endpoints.some(({ endpoint }) => endpoint.networkId === networkId),
-    );
-    await Promise.allSettled(
-      members.flatMap(({ request }) => this.#reconcilers.get(request.containerId)?.applied() ?? []),
-    );
+    const reconcilers = this.#context.model
+      .sandboxesOn(networkId)
+      .map(({ request }) => this.#reconcilers.get(request.containerId));
+    await Promise.allSettled(reconcilers.flatMap((reconciler) => reconciler?.applied() ?? []));
   }
 
   async relaysAttempted(): Promise<void> {
@@ -236,7 +234,10 @@ export class Sandboxes {
     const record: SandboxRecord = { request, path, endpoints, ports };
     model.reserveSandbox(record);
     try {
-      if (ports.length > 0) this.#requireGateway(record);
+      if (ports.length > 0 && model.gatewayAddresses(request.containerId).ipv4 === '') {
+        const reason = 'none of its networks is connected to the host';
+        throw new AppError('failedPrecondition', `container ${request.containerName} cannot publish ports: ${reason}`);
+      }
       deleteNamespace(path);
       if (request.idMap === undefined) createNamespace(path);
       else await createOwnedNamespace(path, request.idMap);
@@ -261,17 +262,6 @@ export class Sandboxes {
         `cannot join the network of container ${request.joins}: it is not running`,
       );
     return { ...common, path: other.path };
-  }
-
-  #requireGateway({ request, endpoints }: SandboxRecord): void {
-    const gatewayNetworks = endpoints.filter(({ endpoint }) =>
-      providesGateway(this.#context.model.network(endpoint.networkId)),
-    );
-    if (gatewayNetworks.length > 0) return;
-    throw new AppError(
-      'failedPrecondition',
-      `container ${request.containerName} cannot publish ports: none of its networks is connected to the host`,
-    );
   }
 
   /** Comes before `#choose`, which cannot wait. */
@@ -409,7 +399,8 @@ export class Sandboxes {
       this.#options.nameServers.stop(containerId);
       this.#stopReconciler(containerId);
     }
-    await this.#context.model.saveSandbox(before);
+    // The interfaces must go even if the record cannot be written.
+    await this.#context.model.saveSandbox(before).catch(() => undefined);
     for (const record of added) await detachEndpoint(this.#context, before.path, record).catch(() => undefined);
   }
 
@@ -429,27 +420,19 @@ export class Sandboxes {
     const shown = record.endpoints.filter(({ endpoint }) => endpoint.networkName !== gatewayNetworkName);
     const owner = request.mode === 'container' ? this.#context.model.sandboxes.get(request.joins ?? '') : undefined;
     if (owner !== undefined) return { ...this.#view(owner), endpoints: [], ports: [] };
-    const host = this.#hostResolver();
-    const settings = mergeSettings(request.dns, host);
+    const settings = mergeSettings(request.dns, this.#hostResolver());
     const own =
       record.nameServer === undefined
         ? settings
         : { ...settings, servers: [nameServerAddress], options: withDots(settings.options) };
-    const addresses = shown.flatMap(({ endpoint }) => [
-      withoutPrefixLength(endpoint.ipv4),
-      withoutPrefixLength(endpoint.ipv6),
-    ]);
+    const addresses = shown.flatMap(({ endpoint }) => addressesOf(endpoint));
+    const hostLines = request.mode === 'host' ? readIfExists('/etc/hosts').trimEnd().split('\n') : undefined;
     return {
       namespacePath: record.path,
       endpoints: shown.map(({ endpoint }) => endpoint),
       ports: record.ports,
       resolvConf: resolvConfText(own),
-      hosts: hostsText(
-        request,
-        addresses,
-        this.#hostGateway(record),
-        request.mode === 'host' ? readIfExists('/etc/hosts').trimEnd().split('\n') : undefined,
-      ),
+      hosts: hostsText(request, addresses, this.#hostGateway(record), hostLines),
     };
   }
 

@@ -4,7 +4,7 @@ import { inNamespace } from '../host/index.ts';
 import { families, type Family } from './ip.ts';
 
 /** /proc/sys/net shows the settings of whichever network namespace the reader is in. */
-const folder = '/proc/sys/net';
+const netDirectory = '/proc/sys/net';
 
 /** `net.ipv4.ip_forward` -> its file. Interface names hold dots: `net.ipv4.conf.eth0/50.forwarding`. */
 function fileOf(name: string): string {
@@ -39,12 +39,12 @@ const neighbourLimits = { gc_thresh3: 65_536, gc_thresh2: 49_152, gc_thresh1: 81
 export function raiseNeighbourLimits(): void {
   for (const family of families)
     for (const [name, limit] of Object.entries(neighbourLimits)) {
-      const path = `${folder}/${family}/neigh/default/${name}`;
+      const path = `${netDirectory}/${family}/neigh/default/${name}`;
       if (existsSync(path) && Number(readFileSync(path, 'utf8')) < limit) writeFileSync(path, `${limit}`);
     }
 }
 
-const forwardingFiles = { ipv4: `${folder}/ipv4/ip_forward`, ipv6: `${folder}/ipv6/conf/all/forwarding` };
+const forwardingFiles = { ipv4: `${netDirectory}/ipv4/ip_forward`, ipv6: `${netDirectory}/ipv6/conf/all/forwarding` };
 
 /** False if the kernel lacks the family. */
 export function isForwardingDisabled(family: Family): boolean {
@@ -53,8 +53,8 @@ export function isForwardingDisabled(family: Family): boolean {
 
 export function enableForwarding(family: Family): void {
   // With forwarding on, the kernel ignores router advertisements unless accept_ra is 2, and would lose its default route.
-  for (const device of family === 'ipv6' ? readdirSync(`${folder}/ipv6/conf`) : []) {
-    const setting = `${folder}/ipv6/conf/${device}/accept_ra`;
+  for (const device of family === 'ipv6' ? readdirSync(`${netDirectory}/ipv6/conf`) : []) {
+    const setting = `${netDirectory}/ipv6/conf/${device}/accept_ra`;
     if (existsSync(setting) && readFileSync(setting, 'utf8').trim() === '1') writeFileSync(setting, '2');
   }
   writeFileSync(forwardingFiles[family], '1');
@@ -67,9 +67,9 @@ export function enableForwarding(family: Family): void {
 export function tuneGatewayBridge(device: string): void {
   const settings = { ipv4: { route_localnet: 1, rp_filter: 2 }, ipv6: { accept_ra: 0, disable_ipv6: 0 } };
   for (const [family, values] of Object.entries(settings)) {
-    const place = `${folder}/${family}/conf/${device}`;
-    if (existsSync(place))
-      for (const [name, value] of Object.entries(values)) writeIfOther(`${place}/${name}`, `${value}`);
+    const directory = `${netDirectory}/${family}/conf/${device}`;
+    if (existsSync(directory))
+      for (const [name, value] of Object.entries(values)) writeIfOther(`${directory}/${name}`, `${value}`);
   }
 }
 
@@ -81,7 +81,7 @@ function writeIfOther(path: string, value: string): void {
 export function skipBridgeFirewall(namespace: string): void {
   inNamespace(namespace, () => {
     for (const name of ['bridge-nf-call-iptables', 'bridge-nf-call-ip6tables', 'bridge-nf-call-arptables']) {
-      const path = `${folder}/bridge/${name}`;
+      const path = `${netDirectory}/bridge/${name}`;
       if (existsSync(path)) writeIfOther(path, '0');
     }
   });
@@ -89,6 +89,6 @@ export function skipBridgeFirewall(namespace: string): void {
 
 /** Whether bridged frames pass the host's iptables. Other programs may change this. */
 export function bridgeCallsIptables(): boolean {
-  const path = `${folder}/bridge/bridge-nf-call-iptables`;
+  const path = `${netDirectory}/bridge/bridge-nf-call-iptables`;
   return existsSync(path) && readFileSync(path, 'utf8').trim() === '1';
 }

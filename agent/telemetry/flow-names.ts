@@ -1,13 +1,12 @@
 import type { Flow, FlowCounts, FlowPeer } from '../../proto/model/telemetry.ts';
+import { memoize } from '../network/memoize.ts';
 import type { NetworkModel } from '../network/model.ts';
 import type { NetworkIndex } from '../network/network-index.ts';
-import { withoutPrefixLength, type SandboxRecord } from '../network/records.ts';
+import { addressesOf, withoutPrefixLength, type SandboxRecord } from '../network/records.ts';
 import type { Endpoint } from '../network/types.ts';
 import type { FlowKey, Side } from './flow-rules.ts';
 
-export type NetworkView = Readonly<
-  Pick<NetworkModel, 'nodeId' | 'nodes' | 'networks' | 'states' | 'sandboxes' | 'published'>
->;
+export type NetworkView = Pick<NetworkModel, 'nodeId' | 'nodes' | 'networks' | 'states' | 'sandboxes' | 'published'>;
 export type NamedFlow = Omit<Flow, keyof FlowCounts>;
 
 export interface LocalContainer {
@@ -100,13 +99,8 @@ export class FlowNames {
         networks.get(endpoint.networkId)?.driver === 'bridge',
     );
     if (!isGateway) return this.host(address);
-    return {
-      kind: 'node',
-      address,
-      name: nodes.find((node) => node.nodeId === nodeId)?.hostname ?? '',
-      service: '',
-      nodeId,
-    };
+    const name = nodes.find((node) => node.nodeId === nodeId)?.hostname ?? '';
+    return { kind: 'node', address, name, service: '', nodeId };
   }
 
   #member({ networkId }: Endpoint, address: string): FlowPeer | undefined {
@@ -120,19 +114,6 @@ export class FlowNames {
     const state = this.#view.states.get(networkId);
     return (state && peerAt(state, address)) ?? this.#local.get(`${networkId} ${address}`);
   }
-}
-
-function addressesOf({ ipv4, ipv6 }: { readonly ipv4: string; readonly ipv6: string }): string[] {
-  return [ipv4, ipv6].filter((address) => address !== '').map(withoutPrefixLength);
-}
-
-/** The model replaces node lists instead of changing them. */
-const indexes = new WeakMap<object, PeerIndex>();
-
-function indexOf(source: object, peers: () => FlowPeer[]): PeerIndex {
-  const index = indexes.get(source) ?? new Map(peers().map((peer) => [peer.address, peer]));
-  indexes.set(source, index);
-  return index;
 }
 
 function peerAt(state: NetworkIndex, address: string): FlowPeer | undefined {
@@ -149,16 +130,11 @@ function peerAt(state: NetworkIndex, address: string): FlowPeer | undefined {
   return { kind: 'container', address, name, service, nodeId };
 }
 
-function nodeIndex(nodes: NetworkView['nodes']): PeerIndex {
-  return indexOf(nodes, () =>
-    nodes.flatMap(({ nodeId, hostname: name, addresses, network }) =>
-      [...addresses, network.vtepAddress, network.ingressIpv4, network.ingressIpv6].map((address) => ({
-        kind: 'node',
-        address,
-        name,
-        service: '',
-        nodeId,
-      })),
-    ),
-  );
-}
+/** The model replaces node lists instead of changing them. */
+const nodeIndex = memoize((nodes: NetworkView['nodes']): PeerIndex => {
+  const peers = nodes.flatMap(({ nodeId, hostname: name, addresses, network }) => {
+    const own = [...addresses, network.vtepAddress, network.ingressIpv4, network.ingressIpv6];
+    return own.map((address): FlowPeer => ({ kind: 'node', address, name, service: '', nodeId }));
+  });
+  return new Map(peers.map((peer) => [peer.address, peer]));
+});

@@ -274,11 +274,11 @@ describe('the allocator', () => {
       for (const id of ['a', 'b']) tx.create('NODE', { id });
     });
     await world.allocate();
-    const places = world.store
+    const addresses = world.store
       .view()
       .list('NODE')
       .map(({ network }) => [network.number, network.ingressIpv4]);
-    assert.deepEqual(places, [
+    assert.deepEqual(addresses, [
       [1, '10.255.0.1'],
       [2, '10.255.0.2'],
     ]);
@@ -317,9 +317,9 @@ describe('the allocator', () => {
 
 function assertUnique(store: Store): void {
   const view = store.view();
-  const places = [...view.list('ENDPOINT'), ...view.list('SERVICE').flatMap((service) => service.virtualAddresses)];
+  const addresses = [...view.list('ENDPOINT'), ...view.list('SERVICE').flatMap((service) => service.virtualAddresses)];
   const values = [
-    ...places.flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]),
+    ...addresses.flatMap(({ ipv4, ipv6 }) => [ipv4, ipv6]),
     // A service's address in quarantine has none.
     ...view.list('ENDPOINT').flatMap(({ mac, taskId }) => (taskId === '' ? [] : mac)),
     ...view.list('SERVICE').flatMap((service) => service.ports.map((port) => port.publishedPort)),
