@@ -1,9 +1,10 @@
-import type { Clock, Notifier } from '../../proto/base/index.ts';
+import type { Notifier } from '../../proto/base/index.ts';
 import type { Netlink } from '../host/index.ts';
 import type { NetworkModel } from './model.ts';
+import type { ReconcilerContext } from './reconciling.ts';
 
 /** What exists before any component. */
-export interface BaseContext {
+export interface BaseContext extends ReconcilerContext {
   readonly model: NetworkModel;
   /** A socket in the host's namespace. */
   readonly hostNetlink: Netlink;
@@ -12,6 +13,4 @@ export interface BaseContext {
   readonly namespaces: string;
   /** Reports the name of a container's bridge port that is missing from the kernel. */
   readonly lostPorts: Notifier<string>;
-  readonly clock: Clock;
-  readonly report: (message: string, details: object) => void;
 }

@@ -2,8 +2,7 @@ import { readFileSync, readlinkSync, realpathSync, watch, type FSWatcher } from 
 import { basename, dirname, resolve } from 'node:path';
 import { Notifier, type Reconciler } from '../../proto/base/index.ts';
 import { isEqual } from '../../proto/model/index.ts';
-import type { BaseContext } from './base-context.ts';
-import { Timer, reconcileDelayMs, startReconciler } from './reconciling.ts';
+import { Timer, reconcileDelayMs, startReconciler, type ReconcilerContext } from './reconciling.ts';
 import { parseResolvConf, type ResolverSettings } from './resolver-files.ts';
 
 /** inotify reports neither a mount over the file nor a new directory on its path, and may have no watches left. */
@@ -19,7 +18,7 @@ export class HostResolver {
   #watchers: FSWatcher[] = [];
   #settings = parseResolvConf('');
 
-  constructor(context: Pick<BaseContext, 'clock' | 'report'>, path: string) {
+  constructor(context: ReconcilerContext, path: string) {
     this.#path = path;
     this.#timer = new Timer(context.clock);
     this.#reconciler = startReconciler(context, `failed to read ${path}`, {

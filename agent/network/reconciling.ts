@@ -2,14 +2,18 @@ import { Reconciler, type Clock, type Input, type Notifier } from '../../proto/b
 import type { ReconcilerOptions } from '../../proto/base/reconciler.ts';
 import { isEqual } from '../../proto/model/index.ts';
 import { NetlinkNotifications, type Message } from '../host/index.ts';
-import type { BaseContext } from './base-context.ts';
 
 /** How long to collect the kernel's notifications before acting, and how often to check for changes that it does not report. */
 export const reconcileDelayMs = { short: 20, long: 300, audit: 30_000 } as const;
 
+export interface ReconcilerContext {
+  readonly clock: Clock;
+  readonly report: (message: string, details: object) => void;
+}
+
 /** Creates a reconciler that logs its errors with the message `failure`, and schedules its first run. */
 export function startReconciler(
-  { clock, report }: Pick<BaseContext, 'clock' | 'report'>,
+  { clock, report }: ReconcilerContext,
   failure: string,
   options: Omit<ReconcilerOptions, 'clock' | 'onError'>,
 ): Reconciler {
