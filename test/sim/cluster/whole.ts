@@ -1,4 +1,3 @@
-import { volumeMoves } from '../../../manager/scheduler/index.ts';
 import type { Store, View } from '../../../manager/store/index.ts';
 import { systemClock } from '../../../proto/base/index.ts';
 import { isFinal, isJob, type Service, type Task } from '../../../proto/model/index.ts';
@@ -124,7 +123,7 @@ export class WholeCluster {
       const difference = this.#findDifferenceIn(service, view);
       if (difference !== undefined) return `service ${service.spec.name} ${difference}`;
     }
-    if (volumeMoves.list(view).some(({ unclean }) => unclean.length > 0)) return 'a volume move has not ended';
+    if (view.list('VOLUME_MOVE').some(({ unclean }) => unclean.length > 0)) return 'a volume move has not ended';
     const removed = view.list('NETWORK').find((network) => network.removing);
     if (removed !== undefined) return `network ${removed.spec.name} is still there`;
     for (const host of this.hosts) {

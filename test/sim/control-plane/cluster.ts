@@ -6,8 +6,9 @@ import type { Service, Task } from '../../../proto/model/index.ts';
 import { startAllocator } from '../../../manager/allocator/index.ts';
 import { dispatcherService, startDispatcher, type Dispatcher } from '../../../manager/dispatcher/index.ts';
 import { startOrchestrator } from '../../../manager/orchestrator/index.ts';
-import { startMover, startScheduler } from '../../../manager/scheduler/index.ts';
+import { startScheduler, tryPlacement } from '../../../manager/scheduler/index.ts';
 import { createMemoryStore, type Store } from '../../../manager/store/index.ts';
+import { startMover, trackVolumes } from '../../../manager/volumes/index.ts';
 import type { MoveStep } from '../../../proto/model/volume-move.ts';
 import { SimulatedHost } from '../agent/host.ts';
 import { observeMoveSteps } from '../agent/move-steps.ts';
@@ -123,8 +124,8 @@ export class SimulatedCluster {
       dispatcher,
       startOrchestrator({ store, clock, log }),
       startAllocator({ store, clock, log, random: this.world.random, acknowledged }),
-      startScheduler({ store, clock, log }),
-      startMover({ store, clock, log, runSteps }),
+      startScheduler({ store, clock, log, createDataRules: trackVolumes }),
+      startMover({ store, clock, log, runSteps, tryPlacement }),
     ];
   }
 
