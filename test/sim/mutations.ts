@@ -479,8 +479,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'agent: statuses are not reported to a new session',
-    world: 'agent',
-    scenario: 'a job runs',
+    world: 'controlPlane',
     file: 'agent/worker-node.ts',
     find: 'for (const task of this.worker.tasks()) this.session.report(task.id, task.status);',
     replace: '',

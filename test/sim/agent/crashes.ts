@@ -8,15 +8,14 @@ import { scenarios, type Scenario } from './scenarios.ts';
 import { Scene } from './scene.ts';
 
 /** The killed agent is back before the leader misses it. The host that lost power is not. */
-const crashes = {
-  kill: (host: SimulatedHost): void => host.restart(500),
-  'power failure': (host: SimulatedHost): void => host.powerOff(6000),
-};
+const awayMs = { kill: 300, 'power failure': 7000 };
+/** The new agent first has to act on its own records, without a leader. */
+const offlineMs = 800;
 
 interface Crash {
   /** Index into the scenario's crash points. */
   readonly point: number;
-  readonly kind: keyof typeof crashes;
+  readonly kind: keyof typeof awayMs;
 }
 
 export interface Run {
@@ -33,7 +32,11 @@ export async function runScenario(scenario: Scenario, seed: number, crash?: Cras
     host.onEffect = (phase, effect) => {
       if (points.push(`${host.nodeId} ${phase} ${effect}`) - 1 !== crash?.point) return;
       cluster.world.tell('fate', `${crash.kind} of ${points.at(-1)}`);
-      crashes[crash.kind](host);
+      const downMs = awayMs[crash.kind];
+      if (crash.kind === 'kill') host.restart(downMs);
+      else host.powerOff(downMs);
+      cluster.world.after(downMs, () => host.cut(true));
+      cluster.world.after(downMs + offlineMs, () => host.cut(false));
     };
   }
   const scene = new Scene(cluster);
