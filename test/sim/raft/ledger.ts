@@ -58,7 +58,11 @@ export class Ledger {
         const known = this.#states.get(index) ?? hash;
         this.#states.set(index, known);
         if (known === hash) return;
-        this.#report(new Violation('applied states are equal', `the state of ${name} diverges after ${index}`));
+        let offset = 0;
+        while (known[offset] === hash[offset]) offset += 1;
+        const [found, expected] = [hash, known].map((text) => text.slice(Math.max(offset - 100, 0), offset + 100));
+        const message = `the state of ${name} diverges after ${index}: ${found} instead of ${expected}`;
+        this.#report(new Violation('applied states are equal', message));
       },
     };
   }
