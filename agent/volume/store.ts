@@ -1,6 +1,5 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
-import { systemClock } from '../../proto/base/index.ts';
 import { KeyedLock } from '../../proto/base/keyed-lock.ts';
 import { AppError } from '../../proto/rpc/error.ts';
 import { makeDiskFile, readJsonIfValid, writeFileAtomic } from '../host/index.ts';
@@ -188,7 +187,7 @@ class LocalVolumes implements VolumeStore {
     const staging = this.#directory(`${temporaryPrefix}${randomBytes(8).toString('hex')}`);
     const isAnonymous = request.name === '' || request.anonymous === true;
     const labels = isAnonymous ? { [anonymousLabel]: '', ...request.labels } : request.labels;
-    const createdAt = new Date((this.#options.clock ?? systemClock).now()).toISOString();
+    const createdAt = new Date(this.#options.clock.now()).toISOString();
     const file: VolumeFile = { name, labels, options: request.driverOptions, createdAt };
     try {
       this.driver.create(staging, 0o701);

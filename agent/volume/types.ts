@@ -33,7 +33,7 @@ export type VolumeListener = (action: 'create' | 'remove', volume: Volume) => vo
 export interface VolumeStoreOptions {
   /** For example `/var/lib/tallship/volumes`. Created if it is missing. */
   readonly root: string;
-  readonly clock?: Clock;
+  readonly clock: Clock;
   readonly driver?: StorageDriver;
   readonly log?: Pick<Log, 'warn'>;
   /** IDs of the containers that use a volume, including stopped ones. They protect it from removal. */

@@ -268,7 +268,7 @@ export const mutations: readonly Mutation[] = [
     world: 'controlPlane',
     seed: 18,
     file: 'manager/allocator/plan.ts',
-    find: '&& restsUntil(endpoint, view, nowMs) <= nowMs;',
+    find: '&& quarantineEndMs(endpoint, view, nowMs) <= nowMs;',
     replace: ';',
   },
   {

@@ -1,3 +1,4 @@
+import type { Clock } from '../../../proto/base/index.ts';
 import { dataMountsOf, describeSource, type Task } from '../../../proto/model/index.ts';
 import { AppError } from '../../../proto/rpc/error.ts';
 import { Marker, type MarkerOptions } from '../move/marker.ts';
@@ -5,13 +6,17 @@ import { Marker, type MarkerOptions } from '../move/marker.ts';
 const fingerprintMsMax = 10 * 60_000;
 
 /** A cluster that was restored from a snapshot older than a move takes the copy left behind for the current one. */
-export async function refuseMovedAway(task: Task, options: MarkerOptions): Promise<void> {
+export async function refuseMovedAway(task: Task, options: MarkerOptions & { readonly clock: Clock }): Promise<void> {
   const { required = [], adopted = [] } = { ...task.storage };
   for (const source of new Set([...required, ...dataMountsOf(task).map((mount) => mount.source)])) {
     const marker = new Marker(source, options);
     if (!marker.isRetired) continue;
-    const signal = AbortSignal.timeout(fingerprintMsMax);
-    if (!adopted.includes(source) && (await marker.unchangedSince({ signal })) !== undefined) {
+    const timeout = new AbortController();
+    const cancel = options.clock.after(fingerprintMsMax, () => timeout.abort());
+    const check = adopted.includes(source)
+      ? Promise.resolve(undefined)
+      : marker.unchangedSince({ signal: timeout.signal });
+    if ((await check.finally(cancel)) !== undefined) {
       throw new AppError(
         'failedPrecondition',
         `${describeSource(source)} was moved to another node, so this copy is stale; scale the service to 0, then choose a copy with \`tsctl volume adopt ${source} NODE\``,

@@ -11,7 +11,6 @@ export class SimulatedDisk {
   readonly driver: FakeDriver;
   /** False plays an agent that predates volume moves. */
   canMove = true;
-  readonly formerNodeIds: string[] = [];
   readonly #host: SimulatedHost;
 
   /** `set` makes the agent find a source in that state. `delete` removes it behind the agent's back. */
@@ -75,10 +74,6 @@ export class SimulatedDisk {
   #write(path: string, text: string): void {
     this.#host.machine.disk.put(path, text);
     this.#host.machine.disk.syncNames();
-  }
-
-  applyMoveStep(_step: unknown, _sender: unknown): void {
-    throw new Error('agents run the real move steps');
   }
 }
 

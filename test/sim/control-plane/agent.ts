@@ -1,1 +1,0 @@
-export { SimulatedHost as SimulatedAgent } from '../agent/host.ts';
