@@ -3,7 +3,6 @@ import type { Listener } from '../machine/world.ts';
 import type { ChaosOptions, Outcome } from '../raft/chaos.ts';
 import { Tally } from '../tally.ts';
 import { Violation } from '../violation.ts';
-import type { SimulatedHost } from './host.ts';
 import { scenarios, type Scenario } from './scenarios.ts';
 import { Scene } from './scene.ts';
 

@@ -71,7 +71,13 @@ function hashed(store: Store): HashedState {
 
 function hashOf(view: View): string {
   const kinds = Object.keys(fieldOfKind) as KnownKind[];
-  return JSON.stringify([view.version, ...kinds.map((kind) => view.list(kind))]);
+  return JSON.stringify([view.version, ...kinds.map((kind) => view.list(kind))], sortKeys);
+}
+
+/** An object that was built in memory and one that was decoded from a snapshot may order their keys differently. */
+function sortKeys(_key: string, value: unknown): unknown {
+  if (typeof value !== 'object' || value === null || Array.isArray(value)) return value;
+  return Object.fromEntries(Object.entries(value).toSorted(([a], [b]) => (a < b ? -1 : 1)));
 }
 
 /** Registers for the clients: configs, each with its value as a label. */
