@@ -244,7 +244,7 @@ test('requests only the client files that required steps copy', async () => {
   });
   const asked: object[] = [];
   const remote: RemoteDirectory = {
-    bring: async ({ into, paths, ignore }) => {
+    sync: async ({ into, paths, ignore }) => {
       asked.push({ paths, ignore });
       cpSync(context, into, { recursive: true });
       for (const name of ['x/1/y', 'z1', 'w']) {
@@ -265,7 +265,7 @@ test('requests only the client files that required steps copy', async () => {
 test('reports a failed download while the client is still sending files', async () => {
   write({ Dockerfile: 'FROM scratch\nADD http://127.0.0.1:1/x a /to/' });
   const remote: RemoteDirectory = {
-    bring: async ({ into, paths, signal }) => {
+    sync: async ({ into, paths, signal }) => {
       cpSync(context, into, { recursive: true });
       if (paths.includes('a')) await once(signal, 'abort');
     },
@@ -275,7 +275,7 @@ test('reports a failed download while the client is still sending files', async 
 
 test('lets named contexts override images and stages', async () => {
   const more: RemoteDirectory = {
-    bring: async ({ into }) => {
+    sync: async ({ into }) => {
       writeFileSync(join(into, '.dockerignore'), 'no');
       for (const name of ['f', 'no']) writeFileSync(join(into, name), name);
     },

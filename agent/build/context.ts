@@ -29,7 +29,7 @@ export async function openContext(
   const beside = request.dockerfileDirectory === undefined ? found : openRemote(request.dockerfileDirectory, workspace);
   // Docker also accepts a lowercase name.
   const names = name === 'Dockerfile' ? [name, 'dockerfile'] : [name];
-  await beside.bring([...names, ...names.map((one) => `${one}.dockerignore`)], []);
+  await beside.sync([...names, ...names.map((one) => `${one}.dockerignore`)], []);
   const text = found.dockerfileText ?? request.dockerfileText ?? readFirst(beside.directory, names);
   if (text === undefined) throw new AppError('invalid', `Cannot locate specified Dockerfile: ${name}`);
   const ignore = isRemote(request.context) ? [] : await readIgnore(found, beside.directory, names);
@@ -37,7 +37,7 @@ export async function openContext(
     directory: found.directory,
     ignore,
     dockerfile: new Source(name, text.replace(/^\uFEFF/, '')),
-    bring: (paths) => found.bring(paths, ignore),
+    sync: (paths) => found.sync(paths, ignore),
   };
 }
 
@@ -45,11 +45,11 @@ export async function openContext(
 export async function copyContext(
   images: BuildImages,
   id: string,
-  { directory, ignore, bring }: Pick<BuildContext, 'directory' | 'ignore' | 'bring'>,
+  { directory, ignore, sync }: Pick<BuildContext, 'directory' | 'ignore' | 'sync'>,
   path: string,
   idMap?: IdMap,
 ): Promise<{ readonly path: string }> {
-  await bring([path]);
+  await sync([path]);
   const scratch = await images.create({ layersOf: '', config: { ...hostPlatform }, hidden: true });
   const root = await images.prepareRoot(id, scratch.id, { idMap });
   const files = { root: directory, paths: [escapeGlob(path)], ignore, parents: joinDirectory('/', path) !== '/' };
@@ -67,7 +67,7 @@ export async function contextImage(session: Session, context: string | RemoteDir
     await copyContext(
       images,
       id,
-      { directory: found.directory, ignore, bring: (paths) => found.bring(paths, ignore) },
+      { directory: found.directory, ignore, sync: (paths) => found.sync(paths, ignore) },
       '/',
     );
     const image = await images.commit(id, { hidden: true });
@@ -102,7 +102,7 @@ type Workspace = FetchWorkspace & Pick<Session, 'keptFiles'>;
 
 interface Files {
   readonly directory: string;
-  readonly bring: (paths: readonly string[], ignore: readonly string[]) => Promise<void>;
+  readonly sync: (paths: readonly string[], ignore: readonly string[]) => Promise<void>;
 }
 
 interface FoundContext extends Files {
@@ -117,7 +117,7 @@ async function findDirectory(
   keepGitDirectory = false,
 ): Promise<FoundContext> {
   if (typeof context === 'object')
-    return 'bring' in context ? openRemote(context, workspace) : complete(await unpack(images, context, workspace));
+    return 'sync' in context ? openRemote(context, workspace) : complete(await unpack(images, context, workspace));
   if (isAddress(context)) return await fetchRemote(images, context, workspace, keepGitDirectory);
   if (existsSync(context)) return complete(context);
   throw new AppError('invalid', `unable to prepare context: path "${context}" not found`);
@@ -141,7 +141,7 @@ async function fetchRemote(
 
 /** A directory that needs no transfer. */
 function complete(directory: string): Files {
-  return { directory, bring: () => Promise.resolve() };
+  return { directory, sync: () => Promise.resolve() };
 }
 
 /** Serializes requests from concurrent stages, so that no file is transferred twice. */
@@ -154,10 +154,10 @@ function openRemote(remote: RemoteDirectory, { keptFiles: kept, ...workspace }: 
     const paths = wanted.map(followedPath);
     const key = JSON.stringify(paths.includes('') ? [] : paths);
     if (asked.has(key) || asked.has(everything)) return;
-    await remote.bring({ into, kept, paths: key === everything ? [] : paths, ignore, signal: workspace.signal });
+    await remote.sync({ into, kept, paths: key === everything ? [] : paths, ignore, signal: workspace.signal });
     asked.add(key);
   };
-  return { directory: into, bring: (paths, ignore) => queue.run(() => next(paths, ignore)) };
+  return { directory: into, sync: (paths, ignore) => queue.run(() => next(paths, ignore)) };
 }
 
 /** The form that clients expect: relative, normalized, and cut at the first wildcard that spans directories. */
@@ -198,7 +198,7 @@ async function readIgnore(context: Files, beside: string, dockerfiles: readonly 
     beside,
     dockerfiles.map((name) => `${name}.dockerignore`),
   );
-  if (own === undefined) await context.bring(['.dockerignore'], []);
+  if (own === undefined) await context.sync(['.dockerignore'], []);
   const lines = (own ?? readInside(context.directory, '.dockerignore') ?? '').split(/\r?\n/).map((line) => line.trim());
   return lines.filter((line) => line !== '' && !line.startsWith('#')).map(cleanRule);
 }

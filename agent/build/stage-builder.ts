@@ -77,7 +77,7 @@ export class StageBuilder {
     const step = this.#firstSteps.get(stage.index) ?? 0;
     const { position } = stage.instruction;
     const labels = progressLabelsOf(stage, session.plan.stages.length);
-    const start = await reported(session, stage, stage.instruction, { step, place: labels[0] }, async () =>
+    const start = await reported(session, stage, stage.instruction, { step, position: labels[0] }, async () =>
       this.#start(stage).catch((error: unknown) => {
         throw session.context.dockerfile.locate(position, toAppError(error));
       }),

@@ -63,7 +63,7 @@ export async function runStage(
   let state = await runTriggers(session, sources, stage, start, first);
   for (const [index, instruction] of stage.instructions.entries()) {
     const step = first + 1 + index;
-    state = await reported(session, stage, instruction, { step, place: labels[index + 1] }, () =>
+    state = await reported(session, stage, instruction, { step, position: labels[index + 1] }, () =>
       located(session.context.dockerfile, instruction, () =>
         runInstruction(session, sources, stage, state, instruction, step),
       ),
@@ -94,11 +94,11 @@ export async function reported<T>(
   session: Session,
   { name: stage }: Stage,
   { original: text }: Instruction,
-  { step, place }: { readonly step: number; readonly place: string | undefined },
+  { step, position }: { readonly step: number; readonly position: string | undefined },
   work: () => Promise<T>,
 ): Promise<T> {
   session.signal.throwIfAborted();
-  session.report({ kind: 'step', step, total: session.totalSteps, stage, text, place });
+  session.report({ kind: 'step', step, total: session.totalSteps, stage, text, position });
   try {
     const result = await work();
     session.report({ kind: 'done', step });

@@ -74,7 +74,7 @@ export interface BuilderOptions {
 
 /** A client's directory, whose files are transferred on demand. */
 export interface RemoteDirectory {
-  bring(request: FileSyncRequest): Promise<void>;
+  sync(request: FileSyncRequest): Promise<void>;
 }
 
 export interface FileSyncRequest {
@@ -148,7 +148,7 @@ export type BuildProgress =
       /** The instruction as written. */
       readonly text: string;
       /** `builder 2/5`: its number among the stage's instructions that make files; undefined for others. */
-      readonly place: string | undefined;
+      readonly position: string | undefined;
     }
   | { readonly kind: 'cached'; readonly step: number }
   | { readonly kind: 'output'; readonly step: number; readonly stream: 'stdout' | 'stderr'; readonly data: Buffer }
@@ -217,5 +217,5 @@ export interface BuildContext {
   readonly ignore: readonly string[];
   readonly dockerfile: Source;
   /** Fetches the files at these paths into the directory; an empty list fetches all. */
-  readonly bring: (paths: readonly string[]) => Promise<void>;
+  readonly sync: (paths: readonly string[]) => Promise<void>;
 }

@@ -1,5 +1,5 @@
 import type { Clock, Input } from '../../proto/base/index.ts';
-import { Netlink, changedTable, deleteConntrackEntries, noticeGroup, type Message } from '../host/index.ts';
+import { Netlink, changedTable, deleteConntrackEntries, multicastGroup, type Message } from '../host/index.ts';
 import { planBalancer, retiredBackends, type VirtualService } from './balancer-plan.ts';
 import { balancerRequests, balancerTable } from './balancer-rules.ts';
 import { canonical } from './ip.ts';
@@ -38,7 +38,7 @@ export class Balancer {
     this.drift = kernelChanges(clock, {
       namespacePath: options.namespace,
       protocol: 'netfilter',
-      groups: [noticeGroup.netfilter],
+      groups: [multicastGroup.netfilter],
       matters: (messages) => this.#countTransactions(messages),
     });
   }
@@ -64,7 +64,7 @@ export class Balancer {
     this.#applied = services;
     // Otherwise, established UDP flows would keep going to the removed tasks.
     const retired = new Set(retiredBackends(before ?? [], services).map(canonical));
-    if (retired.size > 0) await deleteConntrackEntries(netlink, ({ answerer }) => retired.has(answerer));
+    if (retired.size > 0) await deleteConntrackEntries(netlink, ({ replySource }) => retired.has(replySource));
   }
 
   /** Returns whether someone else may have changed the table. */

@@ -1,5 +1,5 @@
 import { Reconciler } from '../../proto/base/index.ts';
-import { noticeGroup, parseLink, type Message } from '../host/index.ts';
+import { multicastGroup, parseLink, type Message } from '../host/index.ts';
 import { flushNeighbours } from './attach.ts';
 import { Balancer, type BalancerOptions } from './balancer.ts';
 import type { Context } from './context.ts';
@@ -13,7 +13,13 @@ export interface ContainerReconcilerOptions extends Omit<BalancerOptions, 'names
   readonly repair: () => Promise<void>;
 }
 
-const groups = [noticeGroup.link, noticeGroup.address4, noticeGroup.address6, noticeGroup.route4, noticeGroup.route6];
+const groups = [
+  multicastGroup.link,
+  multicastGroup.address4,
+  multicastGroup.address6,
+  multicastGroup.route4,
+  multicastGroup.route6,
+];
 const newLink = 16;
 /** Of links, addresses and routes. */
 const removals: readonly number[] = [17, 21, 25];

@@ -2,7 +2,7 @@ import { networkInterfaces } from 'node:os';
 import { Notifier, SerialQueue, sleep, type Input, type Reconciler } from '../../proto/base/index.ts';
 import type { ObservedPort } from '../../proto/model/index.ts';
 import { AppError } from '../../proto/rpc/error.ts';
-import { Netlink, deleteConntrackEntries, noticeGroup, run, runOrThrow } from '../host/index.ts';
+import { Netlink, deleteConntrackEntries, multicastGroup, run, runOrThrow } from '../host/index.ts';
 import type { BaseContext } from './base-context.ts';
 import { canonical, families, type Family } from './ip.ts';
 import {
@@ -68,7 +68,7 @@ export class Firewall {
     this.#auditTimer = new Timer(context.clock);
     this.#audit = startReconciler(context, 'failed to check iptables rules', {
       inputs: [
-        kernelChanges(context.clock, { protocol: 'netfilter', groups: [noticeGroup.netfilter] }),
+        kernelChanges(context.clock, { protocol: 'netfilter', groups: [multicastGroup.netfilter] }),
         tap(this.#auditTimer, () => (this.#isAuditDue = true)),
       ],
       reconcile: () => this.#queue.run(() => this.#verify()),
@@ -144,10 +144,10 @@ export class Firewall {
     );
     if (changed.size === 0) return;
     const own = new Set(Object.values(networkInterfaces()).flatMap((list = []) => list.map(({ address }) => address)));
-    await deleteConntrackEntries(this.#netlink, ({ destination, port, answerer, answererPort }) => {
+    await deleteConntrackEntries(this.#netlink, ({ destination, port, replySource, replySourcePort }) => {
       if (!changed.has(port) || !(own.has(destination) || destination.startsWith('127.'))) return false;
       const route = findDatagramRoute(after, destination, port);
-      return route?.targetPort !== answererPort || !route.targets.map(canonical).includes(answerer);
+      return route?.targetPort !== replySourcePort || !route.targets.map(canonical).includes(replySource);
     });
   }
 

@@ -1,5 +1,5 @@
 import { Reconciler, SerialQueue, type Input } from '../../proto/base/index.ts';
-import { Netlink, neighbourNotice, noticeGroup, parseLink, type Message } from '../host/index.ts';
+import { Netlink, neighbourNotice, multicastGroup, parseLink, type Message } from '../host/index.ts';
 import type { BaseContext } from './base-context.ts';
 import { readNamespace, applySteps, type NetlinkSockets, type Scope } from './kernel.ts';
 import { OwnChanges } from './own-changes.ts';
@@ -39,9 +39,9 @@ const unsettledRetryMs = 5000;
 const delayPerEntryMs = { notified: 0.5, audit: 5 };
 const linkMessages = { first: 16, last: 19 };
 const neighbourMessages = { first: 28, last: 29 };
-const tables = [noticeGroup.link, noticeGroup.neighbour, noticeGroup.address4, noticeGroup.address6];
-const routing = [noticeGroup.route4, noticeGroup.route6, noticeGroup.rule4, noticeGroup.rule6];
-const settings = [noticeGroup.settings4, noticeGroup.settings6];
+const tables = [multicastGroup.link, multicastGroup.neighbour, multicastGroup.address4, multicastGroup.address6];
+const routing = [multicastGroup.route4, multicastGroup.route6, multicastGroup.rule4, multicastGroup.rule6];
+const settings = [multicastGroup.settings4, multicastGroup.settings6];
 
 /** Keeps one network namespace in its desired state, and repairs what others change in it. */
 export class NamespaceReconciler {

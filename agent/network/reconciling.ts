@@ -84,7 +84,7 @@ export class Timer implements Input {
   }
 }
 
-interface KernelChangesOptions extends Omit<ConstructorParameters<typeof NetlinkNotifications>[0], 'hear'> {
+interface KernelChangesOptions extends Omit<ConstructorParameters<typeof NetlinkNotifications>[0], 'onMessages'> {
   /** Gets undefined if notifications were lost. */
   readonly matters?: (messages: readonly Message[] | undefined) => boolean;
   readonly delayMs?: () => number;
@@ -98,7 +98,7 @@ export function kernelChanges(clock: Clock, { matters, delayMs, ...options }: Ke
       const stopTimer = timer.subscribe(onChange);
       const notifications = new NetlinkNotifications({
         ...options,
-        hear: (messages) => {
+        onMessages: (messages) => {
           if (matters?.(messages) ?? true) timer.start(delayMs?.() ?? reconcileDelayMs.short);
         },
       });

@@ -1,6 +1,14 @@
 import type { Clock, Input } from '../../proto/base/index.ts';
 import { formatCidr } from '../../proto/model/cidr.ts';
-import { mainTable, noticeGroup, parseLink, parseRoute, routeDump, type Message, type Netlink } from '../host/index.ts';
+import {
+  mainTable,
+  multicastGroup,
+  parseLink,
+  parseRoute,
+  routeDump,
+  type Message,
+  type Netlink,
+} from '../host/index.ts';
 import { defaultMtu, ownsTable } from './host-plan.ts';
 import { parseSubnets } from './ip.ts';
 import { readAddresses, readLinks } from './kernel.ts';
@@ -72,7 +80,7 @@ export function uplinkChanges(clock: Clock, ownsLink: (name: string) => boolean)
       ? !ownsLink(parseLink(message).name)
       : !ownsTable(parseRoute(message).table) && !linkScoped.test(parseRoute(message).destination);
   return kernelChanges(clock, {
-    groups: [noticeGroup.link, noticeGroup.route4, noticeGroup.route6],
+    groups: [multicastGroup.link, multicastGroup.route4, multicastGroup.route6],
     matters: (messages) => messages?.some(matters) ?? true,
     delayMs: () => reconcileDelayMs.long,
   });

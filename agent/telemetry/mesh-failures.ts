@@ -15,14 +15,14 @@ export class MeshFailures {
       return [];
     using netlink = Netlink.open(undefined, 'netfilter');
     const entries = (await listUnansweredConnections(netlink)).filter(
-      ({ destination, answerer }) => answerer !== destination && unreachable.has(names.host(answerer).nodeId),
+      ({ destination, replySource }) => replySource !== destination && unreachable.has(names.host(replySource).nodeId),
     );
     const fresh = entries.filter(({ id }) => !this.#counted.has(id));
     this.#counted = new Set(entries.map(({ id }) => id));
-    return fresh.flatMap(({ source, answerer, port }): Flow[] => {
-      const service = names.publishedService(answerer, 'tcp', port);
+    return fresh.flatMap(({ source, replySource, port }): Flow[] => {
+      const service = names.publishedService(replySource, 'tcp', port);
       if (service === undefined) return [];
-      const destination = { ...service, nodeId: names.host(answerer).nodeId };
+      const destination = { ...service, nodeId: names.host(replySource).nodeId };
       const counts = { connections: 1, bytesSent: 0, bytesReceived: 0, refused: 0, unanswered: 1, stalled: 0 };
       return [
         { source: names.host(source), destination, protocol: 'tcp', port, network: '', via: 'published', ...counts },

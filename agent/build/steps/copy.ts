@@ -146,7 +146,7 @@ async function localOrigin(
     const root = await roots.of(await imageFrom(session, sources, stage, flags.from));
     return { root, paths, ignore: excluded, unpack };
   }
-  await context.bring(written);
+  await context.sync(written);
   return { root: context.directory, paths, ignore: [...context.ignore, ...excluded], unpack };
 }
 

@@ -77,7 +77,7 @@ async function bindMount(context: MountContext, options: MountOptions, text: str
   const target = targetOf(context, options);
   const readOnly = !flagOf(options, 'rw');
   const image = from === undefined ? undefined : await imageFrom(session, sources, stage, from);
-  if (image === undefined) await session.context.bring([source]);
+  if (image === undefined) await session.context.sync([source]);
   const files =
     image === undefined
       ? { root: session.context.directory, ignore: session.context.ignore }

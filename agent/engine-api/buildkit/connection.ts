@@ -107,10 +107,10 @@ function outcomeOf(stream: ClientHttp2Stream, signal: AbortSignal): Promise<void
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   let error: unknown;
   let told: IncomingHttpHeaders | undefined;
-  const hear = (headers: IncomingHttpHeaders): void => {
+  const onHeaders = (headers: IncomingHttpHeaders): void => {
     if (headers['grpc-status'] !== undefined) told = headers;
   };
-  stream.on('response', hear).on('trailers', hear);
+  stream.on('response', onHeaders).on('trailers', onHeaders);
   stream.on('error', (cause) => (error = cause));
   stream.on('close', () => {
     if (signal.aborted) reject(signal.reason as Error);

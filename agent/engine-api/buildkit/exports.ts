@@ -32,10 +32,10 @@ export async function exportImage(
   context: ApiContext,
   id: string,
   { type, attributes }: Export,
-  place: ExportTarget,
+  target: ExportTarget,
 ): Promise<Attributes> {
   const names = (attributes['name'] ?? '').split(',').filter(Boolean).map(familiarName);
-  const { trace } = place;
+  const { trace } = target;
   let digest = id;
   switch (type) {
     case '':
@@ -44,18 +44,18 @@ export async function exportImage(
     case 'image':
       for (const name of names) await trace.during(`naming to ${name}`, () => context.images.tag(id, name));
       emitTags(context, id, names);
-      if (isTrue(attributes['push'])) digest = (await push(context, names, place)) ?? id;
+      if (isTrue(attributes['push'])) digest = (await push(context, names, target)) ?? id;
       break;
     case 'docker':
     case 'oci':
       digest = await trace.during(`exporting to ${type} image format`, () =>
-        sendArchive(context, id, names, attributes, place),
+        sendArchive(context, id, names, attributes, target),
       );
       break;
     case 'tar':
     case 'local':
       await trace.during(`exporting to client ${type === 'tar' ? 'tarball' : 'directory'}`, () =>
-        sendFiles(context, id, type, place),
+        sendFiles(context, id, type, target),
       );
       return {};
     default:

@@ -50,7 +50,7 @@ export function filesOf(
 /** A directory whose session is looked for when its first file is needed. */
 function lateDirectory(find: () => Promise<RemoteDirectory>): RemoteDirectory {
   let found: Promise<RemoteDirectory> | undefined;
-  return { bring: async (request) => (await (found ??= find())).bring(request) };
+  return { sync: async (request) => (await (found ??= find())).sync(request) };
 }
 
 /** `docker-image://shop/web:1`, `local:NAME` of a directory in the session, or an address. */

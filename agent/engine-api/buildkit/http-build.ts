@@ -18,7 +18,7 @@ const uploadMark = 'upload-request:';
 
 /**
  * `POST /build?version=2`: files, secrets and logins come over the client's session, and the progress goes back as a graph. Requests of their
- * own bring a context from standard input, and cancel.
+ * own send a context from standard input, and cancel.
  */
 export class HttpBuilds {
   readonly #kit: BuildKit;
@@ -72,8 +72,8 @@ export class HttpBuilds {
       };
       const trace = new Trace(randomUUID(), tell, context.clock);
       const id = await solve(context, sessions, request, trace, signal);
-      const place = { index: 0, session: () => sessions.get(session, signal), trace, signal };
-      await exportImage(context, id, exportOf(exchange), place);
+      const target = { index: 0, session: () => sessions.get(session, signal), trace, signal };
+      await exportImage(context, id, exportOf(exchange), target);
       write({ id: 'moby.image.id', aux: { ID: id } });
       if (quiet) write({ stream: `${id}\n` });
     });

@@ -46,7 +46,7 @@ export class ClientSession {
       onProgress(told, false);
     };
     return {
-      bring: async (request) => {
+      sync: async (request) => {
         const call = this.#connection.open('/moby.filesync.v1.FileSync/DiffCopy', ['Packet', 'Packet'], {
           metadata: { 'dir-name': name, ...filtersOf(request) },
           signal: request.signal,

@@ -71,13 +71,13 @@ export class Trace {
     }
   }
 
-  #start({ step, stage, text, place }: BuildProgress & { kind: 'step' }): void {
-    // Settings need no time and have no place in the graph.
-    if (place === undefined) return;
+  #start({ step, stage, text, position }: BuildProgress & { kind: 'step' }): void {
+    // Settings need no time and have no position in the graph.
+    if (position === undefined) return;
     const before = this.#latest.get(stage);
     const vertex = {
       digest: this.#digestOf(step),
-      name: `[${place}] ${text}`,
+      name: `[${position}] ${text}`,
       inputs: before === undefined ? [] : [before],
     };
     this.#latest.set(stage, vertex.digest);

@@ -26,8 +26,8 @@ export interface ConntrackEntry {
   readonly destination: string;
   readonly port: number;
   /** The destination after NAT. */
-  readonly answerer: string;
-  readonly answererPort: number;
+  readonly replySource: string;
+  readonly replySourcePort: number;
 }
 
 /**
@@ -75,8 +75,8 @@ function parseConntrackEntry({ body }: Message, wanted: number): ConntrackEntry 
     source: address(original, part.source),
     destination: address(original, part.destination),
     port: protocol.get(part.destinationPort)?.readUInt16BE() ?? 0,
-    answerer: address(reply, part.source),
-    answererPort: decodeAttributes(reply?.get(tuple.protocol)).get(part.sourcePort)?.readUInt16BE() ?? 0,
+    replySource: address(reply, part.source),
+    replySourcePort: decodeAttributes(reply?.get(tuple.protocol)).get(part.sourcePort)?.readUInt16BE() ?? 0,
   };
 }
 

@@ -1,6 +1,6 @@
 /** Links, addresses, routes and nftables over netlink. Requests are plain data, which a `Netlink` socket sends. */
 export { Netlink } from './socket.ts';
-export { NetlinkNotifications, noticeGroup } from './notifications.ts';
+export { NetlinkNotifications, multicastGroup } from './notifications.ts';
 export type { KernelRequest, NetlinkProtocol } from './socket.ts';
 export { changeLink, changePort, createLink, getLink, linkDump, parseLink, removeLink } from './link.ts';
 export type { Link, LinkChange, LinkKind, NewLink, PortChange, VethPeer, VxlanKind } from './link.ts';

@@ -18,7 +18,7 @@ import {
   getLink,
   linkDump,
   neighbourDump,
-  noticeGroup,
+  multicastGroup,
   parseAddress,
   parseForwarding,
   parseLink,
@@ -155,10 +155,10 @@ test('a batch larger than one send is fully answered', async () => {
 
 test('reports external changes', async () => {
   const heard = Promise.withResolvers<void>();
-  const hear = (messages: readonly Message[] = []): void => {
+  const onMessages = (messages: readonly Message[] = []): void => {
     if (messages.map(parseLink).some(({ name, up }) => name === 'bridge0' && !up)) heard.resolve();
   };
-  using _ = new NetlinkNotifications({ namespacePath: host, groups: [noticeGroup.link], hear });
+  using _ = new NetlinkNotifications({ namespacePath: host, groups: [multicastGroup.link], onMessages });
   const { index } = await linkOf(netlink, 'bridge0');
   await netlink.applyAll([changeLink(index, { up: false })]);
   await heard.promise;
@@ -172,10 +172,10 @@ test('a monitor recovers from an overrun even if the namespace is briefly unavai
   await inside.applyAll([createLink({ name: 'bridge0', kind: { kind: 'bridge' } })]);
   const { index } = await linkOf(inside, 'bridge0');
   const lost = Promise.withResolvers<void>();
-  const hear = (messages: readonly Message[] | undefined): void => {
+  const onMessages = (messages: readonly Message[] | undefined): void => {
     if (messages === undefined) lost.resolve();
   };
-  using _ = new NetlinkNotifications({ namespacePath: path, groups: [noticeGroup.link], hear });
+  using _ = new NetlinkNotifications({ namespacePath: path, groups: [multicastGroup.link], onMessages });
   deleteNamespace(path);
   const changes = Array.from({ length: 500 }, (_each, turn) => changeLink(index, { up: turn % 2 === 0 }));
   const done = Promise.all(sockets.map((socket) => socket.applyAll(changes)));

@@ -7,7 +7,7 @@ import { decodeMessages } from './wire.ts';
 import type { Message } from './wire.ts';
 
 /** Groups of change notifications (RTNLGRP_*, and NFNLGRP_NFTABLES of the protocol netfilter). */
-export const noticeGroup = {
+export const multicastGroup = {
   link: 1,
   neighbour: 3,
   address4: 5,
@@ -27,7 +27,7 @@ export interface NotificationOptions {
   readonly protocol?: NetlinkProtocol;
   readonly groups: readonly number[];
   /** Called with each batch of messages, or with undefined after the kernel has dropped some. */
-  readonly hear: (messages: readonly Message[] | undefined) => void;
+  readonly onMessages: (messages: readonly Message[] | undefined) => void;
 }
 
 const retryMs = 1000;
@@ -48,10 +48,10 @@ export class NetlinkNotifications implements Disposable {
   }
 
   #listen(): Socket {
-    const { namespacePath, protocol = 'route', groups, hear } = this.#request;
+    const { namespacePath, protocol = 'route', groups, onMessages } = this.#request;
     using socket = new Descriptor(openNotificationSocket(namespacePath, protocol, groups));
     const callback = (bytes: number): boolean => {
-      hear(decodeMessages(Buffer.from(buffer.subarray(0, bytes))));
+      onMessages(decodeMessages(Buffer.from(buffer.subarray(0, bytes))));
       return true;
     };
     const stream = streamOver(socket.fd, { buffer, callback });
@@ -68,7 +68,7 @@ export class NetlinkNotifications implements Disposable {
       this.#retry = setTimeout(() => this.#listenAgain(), retryMs);
       return;
     }
-    this.#request.hear(undefined);
+    this.#request.onMessages(undefined);
   }
 
   [Symbol.dispose](): void {

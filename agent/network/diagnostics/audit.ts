@@ -62,13 +62,13 @@ type TargetsOf = (address: string, port: number) => readonly string[] | undefine
 async function staleFlows(targetsOf: TargetsOf, namespace?: string): Promise<string[]> {
   using netlink = Netlink.open(namespace, 'netfilter');
   const stale = (await readUdpEntries(netlink)).filter(
-    ({ destination, port, answerer }) =>
-      answerer !== destination && targetsOf(destination, port)?.map(canonical).includes(answerer) === false,
+    ({ destination, port, replySource }) =>
+      replySource !== destination && targetsOf(destination, port)?.map(canonical).includes(replySource) === false,
   );
   const conntrack = namespace === undefined ? 'conntrack' : `nsenter --net=${namespace} conntrack`;
   const problems = stale.map(
-    ({ destination, port, answerer }) =>
-      `a stale conntrack entry sends UDP for ${destination} port ${port} to ${answerer}, which is not a backend; run \`${conntrack} -D -p udp --reply-src ${answerer}\``,
+    ({ destination, port, replySource }) =>
+      `a stale conntrack entry sends UDP for ${destination} port ${port} to ${replySource}, which is not a backend; run \`${conntrack} -D -p udp --reply-src ${replySource}\``,
   );
   return [...new Set(problems)];
 }

@@ -208,7 +208,7 @@ class HostProcess implements TestHost {
     this.#input = streamOf(input.write, 'write');
     this.#input.on('error', () => undefined);
     const ready = new Promise<never>((resolve, reject) => this.#waiting.set(0, { resolve, reject }));
-    createInterface({ input: streamOf(output.read, 'read') }).on('line', (line) => this.#hear(line));
+    createInterface({ input: streamOf(output.read, 'read') }).on('line', (line) => this.#onLine(line));
     void this.#child.exited.then(() => {
       this.#child = undefined;
       for (const { reject } of this.#waiting.values()) reject(new Error(`the agent of host ${this.number} has exited`));
@@ -234,7 +234,7 @@ class HostProcess implements TestHost {
     this.#input?.destroy();
   }
 
-  #hear(line: string): void {
+  #onLine(line: string): void {
     const { id, result, error }: { id: number; result: never; error?: string } = JSON.parse(line);
     const waiting = this.#waiting.get(id);
     this.#waiting.delete(id);

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import type { Reconciler } from '../../../proto/base/index.ts';
 import type { ObservedEncryption, ObservedPeer } from '../../../proto/model/encryption.ts';
-import { deleteNamespace, isNamespace, noticeGroup } from '../../host/index.ts';
+import { deleteNamespace, isNamespace, multicastGroup } from '../../host/index.ts';
 import type { BaseContext } from '../base-context.ts';
 import { encryptsAll } from '../host-plan.ts';
 import { ensureNamespace } from '../kernel.ts';
@@ -71,7 +71,7 @@ export class WireguardReconciler {
     ensureNamespace(this.#path);
     this.#unwatch = kernelChanges(this.#context.clock, {
       namespacePath: this.#path,
-      groups: [noticeGroup.link, noticeGroup.address4],
+      groups: [multicastGroup.link, multicastGroup.address4],
       delayMs: () => reconcileDelayMs.long,
     }).subscribe(() => this.#reconciler.markDirty());
     return this.#path;
