@@ -479,7 +479,8 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'agent: statuses are not reported to a new session',
-    world: 'controlPlane',
+    world: 'cluster',
+    seed: 2,
     file: 'agent/worker-node.ts',
     find: 'for (const task of this.worker.tasks()) this.session.report(task.id, task.status);',
     replace: '',
@@ -503,6 +504,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'agent: the cleanup of a move is not synced',
     world: 'agent',
+    seed: 2,
     scenario: 'a volume and a directory are moved',
     file: 'agent/worker/move/steps.ts',
     find: 'if (this.#driver.exists(parent)) await fsyncPath(parent);',
@@ -511,7 +513,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'agent: a lease is stretched',
     world: 'cluster',
-    seed: 3,
+    seed: 9,
     file: 'agent/worker/fence.ts',
     find: 'sentMs + durationMs',
     replace: 'sentMs + 3 * durationMs',
@@ -519,6 +521,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'agent: a removed endpoint stays in the kernel',
     world: 'controlPlane',
+    seed: 2,
     file: 'agent/worker/feed-replica.ts',
     find: 'removedEndpointIds: removed,',
     replace: 'removedEndpointIds: [],',

@@ -17,6 +17,8 @@ export class Scene {
   completions = 0;
   #serviceId = '';
   #rowCount = 0;
+  /** The creation time of the task that started last. */
+  #newestStartedMs = 0;
   #violation: Violation | undefined;
 
   constructor(cluster: SimulatedCluster) {
@@ -77,6 +79,7 @@ export class Scene {
     await this.until('the removal', () => store.view().count('SERVICE') === 0);
     for (let waitedMs = 0; ; waitedMs += 250) {
       const leaks = agents.flatMap(leaksOf);
+      if (this.#violation !== undefined) throw this.#violation;
       if (leaks.length === 0) return;
       if (waitedMs > convergenceMsMax) throw new Violation('nothing leaks', leaks.join(', '));
       await world.run(250);
@@ -92,8 +95,9 @@ export class Scene {
 
   /** Each task appends a row to each of its mounts, where it must find the rows of all earlier tasks. */
   #checkStart({ id, nodeId, status, createdAtMs }: Task): void {
-    if (this.tasks('RUNNING').some((other) => other.createdAtMs > createdAtMs))
+    if (createdAtMs < this.#newestStartedMs)
       this.#violation ??= new Violation('a replaced task never starts', `${id} starts on ${nodeId}`);
+    this.#newestStartedMs = createdAtMs;
     const host = this.cluster.agents.find((one) => one.nodeId === nodeId);
     for (const { name, source } of host?.containers.find(status.containerId)?.mounts ?? []) {
       const rows = host?.disk.rows.get(name || source) ?? [];
